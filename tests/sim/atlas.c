@@ -245,6 +245,7 @@ static void note_replaced(struct world *world)
         if (is_there && is_other && node->loss == LOSS_NONE) {
             TRACE(world, node, "has lost its seat");
             atlas_lose(world, node, LOSS_REPLACED);
+            liveness_note_replaced(world, node);
         }
     }
 }

@@ -70,6 +70,7 @@ static uint32_t draw_core(struct world *world)
 static void make_whole(struct world *world, struct node *node)
 {
     struct sim_clock *clock = &node->clock;
+    node->stays_down = false;
     node->crash_plan = CRASH_NOT;
     // Neither will strike.
     sim_disk_fail_next(node->disk, SIM_DISK_ANY, UINT64_MAX, EIO);
@@ -227,6 +228,7 @@ static enum liveness_shape draw_shape(struct world *world)
 void liveness_begin(struct world *world)
 {
     uint32_t count = world->swarm.node_count;
+    world->liveness = (struct liveness){0};
     world->network.is_calm = true;
     world->network.calm_since_us = world->now_us;
     world->network.loss_permille = 0;
@@ -257,6 +259,21 @@ void liveness_begin(struct world *world)
         draw_burden(world);
     }
     world->liveness.is_timed = is_ready && world->liveness.burden == BURDEN_NONE;
+}
+
+/*
+ * The old copy is switched off when this phase begins, but its last answer may still make a leader
+ * name it (M2). The core then has one vote less than it was drawn with: perhaps no quorum, or no
+ * hub. The copy has one incarnation from now on, so this can happen only once.
+ */
+void liveness_note_replaced(struct world *world, const struct node *node)
+{
+    bool is_for_copy = atlas_same_id(world->judge.config.incarnation[node->seat],
+                                     world->nodes[DOUBLE].incarnation);
+    if (world->phase == PHASE_LIVENESS && is_for_copy &&
+        (world->liveness.core_mask >> node->seat & 1)) {
+        world->liveness.begins_again = true;
+    }
 }
 
 void liveness_note(struct world *world)

@@ -298,7 +298,7 @@ int main(int argument_count, char **arguments)
         world_destroy(&world);
         return is_shrunk ? 0 : 1;
     }
-    variant_print(&options.variant, flags, sizeof flags);
+    variant_print(&options.variant, &options.swarm, flags, sizeof flags);
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};
     for (uint64_t i = 0; i < options.count; i++) {

@@ -333,7 +333,7 @@ bool shrink_seed(struct world *world,
     name_all(&self);
     take_away(&self);
     static char flags[FLAGS_BYTES_MAX];
-    variant_print(&self.best, flags, sizeof flags);
+    variant_print(&self.best, &world->options, flags, sizeof flags);
     (void)printf("shrunk seed=%" PRIu64 " found=%s: %" PRIu64 " of %" PRIu64
                  " events (%" PRIu64 ".%" PRIu64 "%%) after %" PRIu64 " runs in %" PRIu64
                  " s\n",

@@ -200,10 +200,15 @@ static void append_names(struct text *text,
     }
 }
 
-void variant_print(const struct variant *variant, char *text, size_t bytes)
+void variant_print(const struct variant *variant,
+                   const struct swarm_options *options,
+                   char *text,
+                   size_t bytes)
 {
     struct text out = {.at = text, .room = bytes};
-    text[0] = '\0';
+    append(&out, "%s%s%s", options->is_long ? " --long" : "",
+           options->has_damage ? " --damage" : "",
+           options->has_snapshots ? " --snapshots" : "");
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);
     append_number(&out, "--clients", variant->client_count);

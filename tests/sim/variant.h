@@ -13,6 +13,7 @@
 #include <stdint.h>
 
 struct swarm;
+struct swarm_options;
 
 enum calm { // troubles of every frame and turn that can be left out
     CALM_LOSS = 0,
@@ -45,7 +46,10 @@ bool variant_keeps_strike(const struct variant *variant, uint32_t number);
 
 /* One flag of the command and its value. False: it is none of these, or nonsense. */
 bool variant_parse(struct variant *variant, const char *flag, const char *value);
-/* The flags that make it, each after a space; "" for the whole world. */
-void variant_print(const struct variant *variant, char *text, size_t bytes);
+/* The flags that replay a seed in this world, each after a space. */
+void variant_print(const struct variant *variant,
+                   const struct swarm_options *options,
+                   char *text,
+                   size_t bytes);
 
 #endif

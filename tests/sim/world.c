@@ -300,8 +300,8 @@ static void enter_phase(struct world *world, enum phase phase)
         events_plan(&world->events, now + SETTLED_US, SIM_PHASE, 0, PHASE_END);
         return;
     }
-    world->phase = phase;
-    if (phase == PHASE_LIVENESS) {
+    world->phase = world->liveness.begins_again ? PHASE_LIVENESS : phase;
+    if (world->phase == PHASE_LIVENESS) {
         liveness_begin(world);
         events_plan(&world->events, now + world->liveness.bound_us, SIM_PHASE, 0,
                     PHASE_SETTLED);

@@ -275,6 +275,7 @@ struct liveness {
     uint32_t core_mask;
     bool is_borne;              // its disks have all that was chosen
     bool is_timed;              // until it has a leader: nothing has to be mended first
+    bool begins_again;          // an earlier fault has struck the core late
     bool is_judged;             // the bound is over
     struct paxos_ballot naming; // the last one that named a guest (M2)
     const struct node *leader;  // then
@@ -473,6 +474,8 @@ void monitoring_stepped(void *context,
 /* ---- liveness.c ---- */
 const char *liveness_name(uint32_t shape); // NULL: there are no more
 void liveness_begin(struct world *world);
+/* The node's seat was given to another directory. */
+void liveness_note_replaced(struct world *world, const struct node *node);
 /* After each turn: how long until there is a leader. */
 void liveness_note(struct world *world);
 void liveness_judge(struct world *world);
