@@ -209,10 +209,11 @@ static void with_durability_interval_answers_come_before_the_sync(void **state)
     wal_rig_start(rig);
     uint64_t before = shared_disk_counters_of(&rig->disk).syncs;
     shared_disk_hold(&rig->disk, true); // written-through blocks: there are none
-    for (int i = 0; i < 20; i++) {
+    // They fit into one segment: the header of the next one would be written through.
+    for (int i = 0; i < 8; i++) {
         wal_rig_append(rig, 1, 100);
+        wal_rig_receive_durable(rig);
     }
-    wal_rig_receive_durable(rig);
     uint64_t deadline_ms = wal_rig_deadline_ms();
     while (shared_disk_counters_of(&rig->disk).syncs == before) {
         wal_rig_pause(deadline_ms);

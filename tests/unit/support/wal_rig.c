@@ -26,6 +26,7 @@ int wal_rig_tear_down(void **state)
 {
     struct wal_rig *rig = *state;
     shared_disk_hold(&rig->disk, false); // a test that failed may have left it so
+    shared_disk_hold_syncs(&rig->disk, false);
     (void)wal_thread_stop(&rig->thread);
     assert_int_equal(zmq_ctx_term(rig->zmq_context), 0);
     log_fixture_destroy(&rig->log);
@@ -81,6 +82,10 @@ const struct wal_completion *wal_rig_receive(struct wal_rig *rig)
         zmq_pollitem_t item = {.socket = wal_thread_socket(rig->thread),
                                .events = ZMQ_POLLIN};
         (void)zmq_poll(&item, 1, 10);
+    }
+    // A disk that stays held is reported as slow for ever, so the deadline above never comes.
+    if (rig->completion.kind == WAL_COMPLETION_SLOW) {
+        assert_in_range(rig->completion.sync_us / 1000, 0, WAL_RIG_PATIENCE_MS);
     }
     if (rig->completion.kind == WAL_COMPLETION_DURABLE) {
         rig->is_repeated = rig->completion.token == rig->durable_token;
