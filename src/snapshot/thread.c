@@ -84,7 +84,6 @@ static void *run_keeper(void *context)
     }
     (void)zmq_msg_close(&message);
     keeper_destroy(&thread->keeper);
-    (void)zmq_close(thread->pair.far);
     return NULL;
 }
 
@@ -144,6 +143,7 @@ void keeper_thread_stop(struct keeper_thread **thread_slot)
     send(thread->pair.near, &end, sizeof end, view_of(NULL, 0));
     CHECK(pthread_join(thread->thread, NULL) == 0);
     CHECK(zmq_msg_close(&thread->received) == 0);
-    (void)zmq_close(thread->pair.near);
+    // Only now: a busy keeper may end before the order above is sent, which needs both ends.
+    socket_pair_close(&thread->pair);
     free(thread);
 }
