@@ -30,7 +30,6 @@ static void finish(struct replica *replica, struct waiter *waiter, struct reply 
     }
     settle_forget(&replica->settling, waiter);
     waits_end(replica, waiter);
-    waits_note_served(replica, waiter);
     write_item_destroy(&waiter->item);
     waiter_list_remove(waiter);
     waiters_remove(&replica->waiters, waiter);

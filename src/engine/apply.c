@@ -22,6 +22,7 @@ static bool apply_commands(struct replica *replica,
             return false;
         }
         kv_apply(replica->kv, &command, entry->time_ms, &result);
+        waits_note_applied(replica, &command);
         replica->stats.writes_applied++;
         if (origin.seat == self->seat && origin.boot == self->boot) {
             answers_finish_write(replica, origin.request_id, &result);

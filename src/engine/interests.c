@@ -70,13 +70,15 @@ void interests_add(struct interests *interests,
     }
     interest->topic = *place;
     struct interest *after = TAILQ_FIRST(&interest->topic->list);
-    const struct interest *last = TAILQ_LAST(&interest->topic->list, interest_list);
+    struct interest *last = TAILQ_LAST(&interest->topic->list, interest_list);
     if (last == NULL || last->age < interest->age) {
         TAILQ_INSERT_TAIL(&interest->topic->list, interest, links);
-    } else { // it was here before, near the front
-        while (after->age < interest->age) {
+    } else { // near the front if it was here before, else near the end
+        while (after->age < interest->age && last->age >= interest->age) {
             after = TAILQ_NEXT(after, links);
+            last = TAILQ_PREV(last, interest_list, links);
         }
+        after = after->age < interest->age ? TAILQ_NEXT(last, links) : after;
         TAILQ_INSERT_BEFORE(after, interest, links);
     }
     interests->count++;

@@ -68,8 +68,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->waiters.last_id = settings->core.nonce >> 2;
     replica->kv = kv_new();
     CHECK(replica->kv != NULL);
-    interests_init(&replica->waits.interests);
-    interests_init(&replica->waits.names);
+    waits_init(&replica->waits);
     watches_init(&replica->watches);
     kv_observe(replica->kv, note_change, replica);
     if (settings->sessions_max > 0) {
@@ -99,8 +98,7 @@ void replica_destroy(struct replica **replica_slot)
     }
     write_queue_fini(&replica->writes);
     waiters_fini(&replica->waiters);
-    interests_fini(&replica->waits.interests);
-    interests_fini(&replica->waits.names);
+    waits_fini(&replica->waits);
     watches_fini(&replica->watches);
     bodies_fini(&replica->bodies);
     kv_destroy(&replica->kv);

@@ -59,6 +59,9 @@ struct waiter {
     uint64_t wait_until_ms;   // it may be held so long; 0: not at all
     struct interest interest; // HELD: for a change of this key
     struct interest name;     // if it may wait: found by client and ticket
+    struct interest once;     // HELD writes: found by their idempotency key
+    uint64_t obstacle;        // ... and the digest of the condition that they wait for
+    bool has_queue; // writes: `key` names the one that it stands in, or stood in last
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;

@@ -3,14 +3,31 @@
  * until its key exists or has changed.
  *
  * A write is proposed at once. If a condition fails, it waits for a change of that condition's key,
- * and is proposed again once all hold here. Of those that wait for the same key only the oldest is
- * proposed, and the next one when that has its answer. So thousands that wait for one lock cost one
- * proposal a node when it is released (K4).
+ * and is proposed again once all hold here. The writes that wait for one key are a queue. Only the
+ * oldest one whose conditions hold is proposed, and the next one when that has been applied. So
+ * thousands that wait for one lock cost one proposal a node when it is released (K4).
  *
  * A client that has gone cancels its request: it must not be given what it waited for.
  */
 #include "base/check.h"
 #include "engine/parts.h"
+
+// The number of a queue is the obstacle that all its writes have, or this.
+enum { OBSTACLES_DIFFER = 1 };
+
+void waits_init(struct waits *waits)
+{
+    interests_init(&waits->interests);
+    interests_init(&waits->names);
+    interests_init(&waits->onces);
+}
+
+void waits_fini(struct waits *waits)
+{
+    interests_fini(&waits->interests);
+    interests_fini(&waits->names);
+    interests_fini(&waits->onces);
+}
 
 static bool is_write(const struct waiter *waiter)
 {
@@ -20,12 +37,6 @@ static bool is_write(const struct waiter *waiter)
 static void
 enter(struct replica *replica, struct waiter *waiter, struct cs_view key, bool is_prefix)
 {
-    if (is_write(waiter)) {
-        settle_forget(&replica->settling, waiter);
-        waiter->key.bytes = 0;
-        buffer_append(&waiter->key, key.data, key.bytes);
-        waiter->waits_for_prefix = is_prefix;
-    }
     waiter->state = WAITER_HELD;
     waiter->interest.owner = waiter;
     waiter->interest.age = is_write(waiter) ? waiter->id : 0; // reads stand before writes
@@ -33,20 +44,46 @@ enter(struct replica *replica, struct waiter *waiter, struct cs_view key, bool i
     waiters_set_deadline(&replica->waiters, waiter, waiter->wait_until_ms);
 }
 
-static void wake(struct replica *replica, struct waiter *waiter)
+static void leave(struct waits *waits, struct waiter *waiter)
 {
-    interests_remove(&replica->waits.interests, &waiter->interest);
-    waiter_list_push(&replica->waits.woken, waiter);
+    interests_remove(&waits->interests, &waiter->interest);
+    interests_remove(&waits->onces, &waiter->once);
+    waiter_list_remove(waiter);
 }
 
-/* Reads all learn of a change, of the writes only the oldest: the first one behind the reads. */
-static void wake_topic(struct replica *replica, const struct interest_list *list)
+static void wake(struct waits *waits, struct waiter *waiter)
+{
+    leave(waits, waiter);
+    waiter_list_push(&waits->woken, waiter);
+}
+
+/* NULL: only reads wait. */
+static struct interest *find_oldest_write(const struct interest_list *list)
 {
     struct interest *interest = TAILQ_FIRST(list);
-    while (interest != NULL) {
+    while (interest != NULL && !is_write(interest->owner)) {
+        interest = TAILQ_NEXT(interest, links);
+    }
+    return interest;
+}
+
+/* The oldest write stays in its queue, and stands for all of it among the woken ones. */
+static void wake_queue(struct waits *waits, const struct interest_list *list)
+{
+    const struct interest *interest = find_oldest_write(list);
+    struct waiter *oldest = interest == NULL ? NULL : interest->owner;
+    if (oldest != NULL && oldest->list == NULL) {
+        waiter_list_push(&waits->woken, oldest);
+    }
+}
+
+static void wake_reads(struct waits *waits, const struct interest_list *list)
+{
+    struct interest *interest = TAILQ_FIRST(list);
+    while (interest != NULL && !is_write(interest->owner)) {
         struct waiter *waiter = interest->owner;
-        interest = is_write(waiter) ? NULL : TAILQ_NEXT(interest, links);
-        wake(replica, waiter); // may free the topic if it is the last one
+        interest = TAILQ_NEXT(interest, links);
+        wake(waits, waiter); // frees the list if it is the last one
     }
 }
 
@@ -55,7 +92,20 @@ void waits_note_change(struct replica *replica, struct cs_view key)
     uint32_t length = INTEREST_KEY;
     struct interest_list *list = NULL;
     while ((list = interests_find(&replica->waits.interests, key, &length)) != NULL) {
-        wake_topic(replica, list);
+        wake_queue(&replica->waits, list);
+        wake_reads(&replica->waits, list);
+    }
+}
+
+void waits_note_applied(struct replica *replica, const struct command *command)
+{
+    struct waits *waits = &replica->waits;
+    const struct interest_list *copies = NULL;
+    if (waits->onces.count == 0 || !kv_is_answered(replica->kv, command)) {
+        return;
+    }
+    while ((copies = interests_of(&waits->onces, command->once, false)) != NULL) {
+        wake(waits, TAILQ_FIRST(copies)->owner);
     }
 }
 
@@ -70,6 +120,41 @@ static bool is_held_up(const struct replica *replica,
            kv_find_obstacle(replica->kv, command, out_obstacle);
 }
 
+/* The change that has taken this write out of its queue may serve the next one, too. */
+static void pass_turn(struct waits *waits, const struct waiter *waiter)
+{
+    if (!waiter->has_queue) {
+        return;
+    }
+    const struct interest_list *list = interests_of(
+        &waits->interests, view_of_buffer(&waiter->key), waiter->waits_for_prefix);
+    if (list != NULL) {
+        wake_queue(waits, list);
+    }
+}
+
+static void enqueue(struct replica *replica,
+                    struct waiter *waiter,
+                    struct cs_view once,
+                    const struct kv_obstacle *obstacle)
+{
+    pass_turn(&replica->waits, waiter);
+    settle_forget(&replica->settling, waiter);
+    waiter->has_queue = true;
+    waiter->key.bytes = 0;
+    buffer_append(&waiter->key, obstacle->key.data, obstacle->key.bytes);
+    waiter->waits_for_prefix = obstacle->is_prefix;
+    waiter->obstacle = obstacle->digest;
+    enter(replica, waiter, obstacle->key, obstacle->is_prefix);
+    uint64_t *common = interest_list_number(interest_list_of(&waiter->interest));
+    *common =
+        *common == 0 || *common == obstacle->digest ? obstacle->digest : OBSTACLES_DIFFER;
+    if (once.bytes > 0) {
+        waiter->once.owner = waiter;
+        interests_add(&replica->waits.onces, &waiter->once, once, false);
+    }
+}
+
 bool waits_hold_write(struct replica *replica, struct waiter *waiter)
 {
     if (replica->now_ms >= waiter->wait_until_ms || replica->is_stopping) {
@@ -77,46 +162,52 @@ bool waits_hold_write(struct replica *replica, struct waiter *waiter)
     }
     const struct command command = write_item_command(waiter->item);
     struct kv_obstacle obstacle;
-    if (!is_held_up(replica, &command, &obstacle)) {
-        settle_forget(&replica->settling,
-                      waiter); // a later write of the same slot has helped
-        waiter->state = WAITER_HELD;
-        waiter_list_push(&replica->waits.woken, waiter);
-        return true;
+    // The write was applied just now. Without an obstacle its refusal is one that was kept for an
+    // earlier try, and another try would only get that again.
+    if (!is_held_up(replica, &command, &obstacle) || obstacle.is_final) {
+        return false;
     }
-    if (!obstacle.is_final) {
-        enter(replica, waiter, obstacle.key, obstacle.is_prefix);
-    }
-    return !obstacle.is_final;
+    enqueue(replica, waiter, command.once, &obstacle);
+    return true;
 }
 
-void waits_note_served(struct replica *replica, const struct waiter *waiter)
+static void propose(struct replica *replica, struct waiter *waiter)
 {
-    if (!is_write(waiter) || waiter->key.bytes == 0) {
-        return;
-    }
-    // The change that has woken this one may serve others, too.
-    struct interest_list *list =
-        interests_of(&replica->waits.interests, view_of_buffer(&waiter->key),
-                     waiter->waits_for_prefix);
-    if (list != NULL) {
-        wake_topic(replica, list);
-    }
+    leave(&replica->waits, waiter);
+    waiter->state = WAITER_PENDING;
+    waiters_set_deadline(&replica->waiters, waiter, replica->now_ms + waiter->timeout_ms);
+    write_queue_push(&replica->writes, waiter->item);
 }
 
-static void try_again(struct replica *replica, struct waiter *waiter)
+/* Proposes the oldest write that can be done. Older ones that need another key now go there. */
+static void serve_queue(struct replica *replica, struct interest_list *list)
 {
-    const struct command command = write_item_command(waiter->item);
-    struct kv_obstacle obstacle;
-    if (!is_held_up(replica, &command, &obstacle)) {
-        waiter->state = WAITER_PENDING;
-        waiters_set_deadline(&replica->waiters, waiter,
-                             replica->now_ms + waiter->timeout_ms);
-        write_queue_push(&replica->writes, waiter->item);
-    } else if (obstacle.is_final) {
-        answers_finish_held(replica, waiter);
-    } else {
-        enter(replica, waiter, obstacle.key, obstacle.is_prefix);
+    uint64_t common = *interest_list_number(list);
+    uint64_t standing = 0; // an obstacle that is still there
+    struct interest *next = find_oldest_write(list);
+    while (next != NULL && standing != common) {
+        struct waiter *waiter = next->owner;
+        next = TAILQ_NEXT(next, links);
+        if (waiter->obstacle == standing) {
+            continue;
+        }
+        const struct command command = write_item_command(waiter->item);
+        struct kv_obstacle obstacle;
+        if (!is_held_up(replica, &command, &obstacle)) {
+            propose(replica, waiter);
+            return;
+        }
+        if (!obstacle.is_final && obstacle.digest == waiter->obstacle) {
+            standing = obstacle.digest;
+            continue;
+        }
+        leave(&replica->waits, waiter);
+        waiter->has_queue = false; // this loop goes on to the next one
+        if (obstacle.is_final) {
+            answers_finish_held(replica, waiter);
+        } else {
+            enqueue(replica, waiter, command.once, &obstacle);
+        }
     }
 }
 
@@ -146,8 +237,10 @@ void waits_flush(struct replica *replica)
     struct waiter *waiter = NULL;
     while ((waiter = replica->waits.woken.first) != NULL) {
         waiter_list_remove(waiter);
-        if (is_write(waiter)) {
-            try_again(replica, waiter);
+        if (waiter->interest.topic != NULL) {
+            serve_queue(replica, interest_list_of(&waiter->interest));
+        } else if (is_write(waiter)) {
+            propose(replica, waiter); // gets the answer to its copy (K5)
         } else if (!waits_hold_read(replica, waiter)) {
             answers_finish_item(replica, waiter);
         }
@@ -172,8 +265,12 @@ void waits_begin(struct replica *replica, struct waiter *waiter)
 
 void waits_end(struct replica *replica, struct waiter *waiter)
 {
-    interests_remove(&replica->waits.interests, &waiter->interest);
+    bool has_turn = waiter->interest.topic == NULL || waiter->list != NULL;
+    leave(&replica->waits, waiter);
     interests_remove(&replica->waits.names, &waiter->name);
+    if (has_turn) {
+        pass_turn(&replica->waits, waiter);
+    }
 }
 
 void waits_cancel(struct replica *replica, uint64_t client, uint64_t ticket)

@@ -13,17 +13,21 @@ struct replica;
 struct waits {
     struct interests interests; // of those that are held
     struct interests names;     // of all that may be: client and ticket
+    struct interests onces;     // of held writes: their idempotency keys
     struct waiter_list woken;   // to be looked at at the end of the turn
 };
 
+void waits_init(struct waits *waits);
+/* All requests have ended. */
+void waits_fini(struct waits *waits);
 /* From within the state machine: the key was changed. */
 void waits_note_change(struct replica *replica, struct cs_view key);
+/* After each command: held copies of it get its answer, wherever they stand in a queue (K5). */
+void waits_note_applied(struct replica *replica, const struct command *command);
 /* A condition of the write does not hold. False: it cannot wait, and is to be answered. */
 bool waits_hold_write(struct replica *replica, struct waiter *waiter);
 /* False: the read is to be answered now. */
 bool waits_hold_read(struct replica *replica, struct waiter *waiter);
-/* The request has its answer. */
-void waits_note_served(struct replica *replica, const struct waiter *waiter);
 /* Each request that may wait begins with the first of these; all end with the second. */
 void waits_begin(struct replica *replica, struct waiter *waiter);
 void waits_end(struct replica *replica, struct waiter *waiter);

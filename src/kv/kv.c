@@ -227,10 +227,9 @@ bool kv_find_obstacle(const struct kv *kv,
     if (command->operation == OP_TXN) {
         return requests_find_obstacle(kv, command->cases, out_obstacle);
     }
-    *out_obstacle =
-        (struct kv_obstacle){.key = command->key,
-                             .is_final = command->condition == COMMAND_IF_REVISION};
-    return !holds(command, items_find(&kv->items, command->key));
+    struct condition conditions[COMMAND_CONDITIONS_MAX];
+    uint32_t count = command_list_conditions(command, conditions);
+    return requests_find_failing(kv, conditions, count, out_obstacle);
 }
 
 void kv_explain(const struct kv *kv, const struct command *command, struct cs_buffer *out)

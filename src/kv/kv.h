@@ -109,12 +109,13 @@ void kv_observe(struct kv *kv,
                 void (*changed)(void *context, const struct kv_change *change),
                 void *context);
 
-struct kv_obstacle { // a condition that does not hold now
+struct kv_obstacle { // the first condition that does not hold now
     uint32_t what;   // enum condition_what
     uint64_t number; // that it asks for
     struct cs_view key;
-    bool is_prefix; // it depends on all keys that begin so
-    bool is_final;  // it never will
+    uint64_t digest; // equal for equal conditions
+    bool is_prefix;  // it depends on all keys that begin so
+    bool is_final;   // this condition, or a later one, will never hold
 };
 
 /* False: all conditions of the command hold. Views point into the command. */

@@ -355,13 +355,46 @@ uint64_t requests_growth(const struct kv *kv, struct cs_view bytes)
     return most;
 }
 
-/* Revisions only rise, so a key never has an old one again. */
+/* Revisions only rise, so a key never has an old one again. But it has 0 once it is deleted. */
 static bool is_final(const struct condition *condition)
 {
     bool is_revision =
         condition->what == CONDITION_REVISION || condition->what == CONDITION_CREATED;
-    return is_revision && (condition->relation == RELATION_EQUAL ||
-                           condition->relation == RELATION_LESS);
+    return is_revision && condition->relation == RELATION_EQUAL && condition->number != 0;
+}
+
+static uint64_t digest_condition(const struct condition *condition)
+{
+    const uint64_t words[] = {condition->what, condition->relation, condition->number};
+    uint64_t digest = digest_64(words, sizeof words, 0);
+    digest = digest_64(condition->key.data, condition->key.bytes, digest);
+    return digest_64(condition->text.data, condition->text.bytes, digest);
+}
+
+bool requests_find_failing(const struct kv *kv,
+                           const struct condition *conditions,
+                           uint32_t count,
+                           struct kv_obstacle *out_obstacle)
+{
+    uint32_t first = 0;
+    while (first < count && holds(kv, &conditions[first])) {
+        first++;
+    }
+    if (first == count) {
+        return false;
+    }
+    const struct condition *condition = &conditions[first];
+    *out_obstacle = (struct kv_obstacle){
+        .what = condition->what,
+        .number = condition->number,
+        .key = condition->key,
+        .digest = digest_condition(condition),
+        .is_prefix = condition->what == CONDITION_COUNT,
+    };
+    for (uint32_t i = first; i < count && !out_obstacle->is_final; i++) {
+        out_obstacle->is_final = is_final(&conditions[i]) && !holds(kv, &conditions[i]);
+    }
+    return true;
 }
 
 bool requests_find_obstacle(const struct kv *kv,
@@ -374,20 +407,8 @@ bool requests_find_obstacle(const struct kv *kv,
     if (!cases_unpack(bytes, &kv->requests->room, &cases, &reason) || cases.count > 1) {
         return true;
     }
-    for (uint32_t i = 0; i < cases.sizes[0].condition_count; i++) {
-        const struct condition *condition = &cases.conditions[i];
-        if (!holds(kv, condition)) {
-            *out_obstacle = (struct kv_obstacle){
-                .what = condition->what,
-                .number = condition->number,
-                .key = condition->key,
-                .is_prefix = condition->what == CONDITION_COUNT,
-                .is_final = is_final(condition),
-            };
-            return true;
-        }
-    }
-    return false;
+    return requests_find_failing(kv, cases.conditions, cases.sizes[0].condition_count,
+                                 out_obstacle);
 }
 
 /* What a condition has found: a number, or an owner or value of at most so many bytes. */

@@ -38,7 +38,12 @@ uint64_t requests_growth(const struct kv *kv, struct cs_view bytes);
 /* As kv_explain(), for cases. */
 void requests_explain(const struct kv *kv, struct cs_view bytes, struct cs_buffer *out);
 
-/* As kv_find_obstacle(), for cases. */
+/* As kv_find_obstacle(), for a list of conditions. */
+bool requests_find_failing(const struct kv *kv,
+                           const struct condition *conditions,
+                           uint32_t count,
+                           struct kv_obstacle *out_obstacle);
+/* ... and for packed cases. */
 bool requests_find_obstacle(const struct kv *kv,
                             struct cs_view bytes,
                             struct kv_obstacle *out_obstacle);

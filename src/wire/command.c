@@ -82,8 +82,7 @@ static void pack_plain(struct cs_buffer *out, const struct command *command)
     }
 }
 
-/* Returns how many there are: at most two. */
-static uint32_t list_conditions(const struct command *command, struct condition *out)
+uint32_t command_list_conditions(const struct command *command, struct condition *out)
 {
     uint32_t count = 0;
     if (command->condition != COMMAND_ALWAYS) {
@@ -108,7 +107,7 @@ static uint32_t list_conditions(const struct command *command, struct condition 
 /* A request with one operation as cases. */
 static void pack_single(struct cs_buffer *out, const struct command *command)
 {
-    struct condition conditions[2];
+    struct condition conditions[COMMAND_CONDITIONS_MAX];
     const struct operation operation = {
         .number = command->operation,
         .key = command->key,
@@ -118,7 +117,7 @@ static void pack_single(struct cs_buffer *out, const struct command *command)
         .amount = command->amount,
         .flags = command->flags,
     };
-    const struct case_size size = {list_conditions(command, conditions), 1};
+    const struct case_size size = {command_list_conditions(command, conditions), 1};
     const struct cases cases = {.count = 1,
                                 .sizes = &size,
                                 .conditions = conditions,

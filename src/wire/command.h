@@ -99,4 +99,14 @@ bool batch_take(struct reader *reader,
                 struct command_origin *out_origin,
                 struct command *out_command);
 
+struct condition;
+
+enum { COMMAND_CONDITIONS_MAX = 2 };
+
+/*
+ * Condition and fence of a command that is no TXN, in this order. Returns how many it has; `out` has
+ * room for COMMAND_CONDITIONS_MAX.
+ */
+uint32_t command_list_conditions(const struct command *command, struct condition *out);
+
 #endif

@@ -299,7 +299,8 @@ def is_held(state, request, answer):
         return True
     judged = [condition for condition, holds, _ in answer.more["judged"] if not holds]
     return "else" not in request["txn"] and not any(
-        condition[0] in ("revision", "created") and condition[2] in "=<" for condition in judged)
+        condition[0] in ("revision", "created") and condition[2] == "=" and condition[3] != 0
+        for condition in judged)
 
 
 def read(state, request):

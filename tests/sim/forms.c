@@ -3,28 +3,6 @@
 #include "wire/cases.h"
 #include "wire/client_answer.h"
 
-static uint32_t list_conditions(const struct command *command, struct condition out[2])
-{
-    uint32_t count = 0;
-    bool is_revision = command->condition == COMMAND_IF_REVISION;
-    bool is_there = command->condition == COMMAND_IF_EXISTS;
-    if (command->condition != COMMAND_ALWAYS) {
-        out[count++] = (struct condition){
-            .what = is_revision ? CONDITION_REVISION : CONDITION_VERSION,
-            .relation = is_there ? RELATION_GREATER : RELATION_EQUAL,
-            .key = command->key,
-            .number = is_revision ? command->condition_revision : 0,
-        };
-    }
-    if (command->fence.bytes > 0) {
-        out[count++] = (struct condition){.what = CONDITION_CREATED,
-                                          .relation = RELATION_EQUAL,
-                                          .key = command->fence,
-                                          .number = command->fence_created};
-    }
-    return count;
-}
-
 uint64_t forms_flags(bool keeps_life_and_owner)
 {
     return keeps_life_and_owner ? OPERATION_KEEPS : 0;
@@ -35,7 +13,7 @@ void forms_pack_txn(struct cs_buffer *out,
                     struct cs_view other_key,
                     bool deletes_other)
 {
-    struct condition conditions[2];
+    struct condition conditions[COMMAND_CONDITIONS_MAX];
     const struct operation operations[2] = {
         {.number = OP_PUT,
          .key = command->key,
@@ -47,7 +25,7 @@ void forms_pack_txn(struct cs_buffer *out,
          .value = deletes_other ? view_of(NULL, 0) : command->value},
     };
     const struct case_size size = {
-        .condition_count = list_conditions(command, conditions),
+        .condition_count = command_list_conditions(command, conditions),
         .operation_count = 2,
     };
     const struct cases cases = {.count = 1,

@@ -88,13 +88,13 @@ static void the_search_ends_for_the_longest_key_too(void **state)
 static void the_oldest_comes_first_whenever_it_was_entered(void **state)
 {
     (void)state;
-    struct interest all[4];
-    const uint64_t ages[4] = {3, 5, 1, 4};
-    const size_t order[4] = {2, 0, 3, 1};
-    for (size_t i = 0; i < 4; i++) {
+    struct interest all[6];
+    const uint64_t ages[6] = {3, 6, 1, 4, 5, 2};
+    const size_t order[6] = {2, 5, 0, 3, 4, 1};
+    for (size_t i = 0; i < 6; i++) {
         add(&all[i], "k", false, ages[i]);
     }
-    for (size_t i = 0; i < 4; i++) {
+    for (size_t i = 0; i < 6; i++) {
         assert_found(interests_of(&interests, view_of_text("k"), false), &all[order[i]]);
         interests_remove(&interests, &all[order[i]]);
     }

@@ -160,17 +160,15 @@ static void a_repeated_txn_is_told_what_failed(void **state)
     assert_string_equal(again->value.data, "condition 1 of 1 does not hold");
 }
 
-/* Writes a key as soon as `start` exists. Returns the ticket. */
-static uint64_t write_once_started(const char *key)
+/* Writes a key as soon as all conditions hold. Returns the ticket. */
+static uint64_t
+write_when(const char *key, const struct condition *conditions, uint32_t count)
 {
-    const struct condition condition = {.what = CONDITION_VERSION,
-                                        .relation = RELATION_GREATER,
-                                        .key = view_of_text("start")};
     const struct operation put = {.number = OP_PUT, .key = view_of_text(key)};
-    const struct case_size size = {1, 1};
+    const struct case_size size = {count, 1};
     const struct cases cases = {.count = 1,
                                 .sizes = &size,
-                                .conditions = &condition,
+                                .conditions = conditions,
                                 .operations = &put};
     struct cs_buffer bytes = {0};
     cases_pack(&bytes, &cases);
@@ -182,6 +180,156 @@ static uint64_t write_once_started(const char *key)
     nodes_request(nodes, 1, &request);
     buffer_fini(&bytes);
     return request.ticket;
+}
+
+static struct condition
+compare(uint32_t what, const char *key, uint32_t relation, uint64_t number)
+{
+    return (struct condition){.what = what,
+                              .relation = relation,
+                              .key = view_of_text(key),
+                              .number = number};
+}
+
+static struct condition absent(const char *key)
+{
+    return compare(CONDITION_VERSION, key, RELATION_EQUAL, 0);
+}
+
+static uint64_t write_if(const char *key, struct condition condition)
+{
+    return write_when(key, &condition, 1);
+}
+
+static uint64_t write_once_started(const char *key)
+{
+    return write_if(key, compare(CONDITION_VERSION, "start", RELATION_GREATER, 0));
+}
+
+static void set(const char *key, const char *value)
+{
+    (void)nodes_await(nodes, nodes_put(nodes, 0, key, value), 1000);
+}
+
+/* Long before any wait is over. */
+static enum cs_status status_soon(uint64_t ticket)
+{
+    nodes_run(nodes, 200);
+    assert_non_null(nodes_answer_to(nodes, ticket));
+    return nodes_status_of(nodes, ticket);
+}
+
+static void an_older_write_with_another_condition_holds_up_nobody(void **state)
+{
+    (void)state;
+    static const char *const turns[] = {"3", "3", "2", "1"};
+    uint64_t tickets[4];
+    for (size_t i = 0; i < 4; i++) {
+        struct condition is_its_turn =
+            compare(CONDITION_VALUE, "turn", RELATION_EQUAL, 0);
+        is_its_turn.text = view_of_text(turns[i]);
+        tickets[i] = write_if("k", is_its_turn);
+    }
+    nodes_run(nodes, 100);
+    for (size_t i = 3; i > 0; i--) {
+        assert_null(nodes_answer_to(nodes, tickets[i]));
+        set("turn", turns[i]);
+        assert_int_equal(status_soon(tickets[i]), CS_OK);
+    }
+    assert_int_equal(status_soon(tickets[0]), CS_OK);
+}
+
+static void a_write_that_waits_for_a_second_key_leaves_the_first_to_others(void **state)
+{
+    (void)state;
+    const struct condition both[] = {absent("lock"), absent("second")};
+    set("lock", "");
+    set("second", "");
+    uint64_t older = write_when("lock", both, 2);
+    uint64_t younger = lock(1, "");
+    nodes_run(nodes, 100);
+    unlock();
+    assert_int_equal(status_soon(younger), CS_CREATED);
+    (void)nodes_delete(nodes, 0, "second");
+    unlock();
+    assert_int_equal(status_soon(older), CS_OK);
+}
+
+static void a_try_that_fails_on_a_second_key_leaves_the_first_to_others(void **state)
+{
+    (void)state;
+    const struct condition both[] = {absent("lock"), absent("second")};
+    set("lock", "");
+    set("gate", "");
+    uint64_t spoiler = write_if("second", absent("gate"));
+    uint64_t older = write_when("lock", both, 2);
+    uint64_t younger = lock(1, "");
+    nodes_run(nodes, 100);
+    (void)nodes_delete(nodes, 0, "gate"); // in one slot with the release
+    unlock();
+    assert_int_equal(status_soon(spoiler), CS_OK);
+    assert_int_equal(status_soon(younger), CS_CREATED);
+    assert_null(nodes_answer_to(nodes, older));
+}
+
+static void a_retry_behind_other_writes_learns_that_it_has_the_lock(void **state)
+{
+    (void)state;
+    set("lock", "");
+    uint64_t first = lock(1, "K");
+    uint64_t other = lock(1, "");
+    (void)lock(1, "");
+    uint64_t retry = lock(1, "K");
+    nodes_run(nodes, 100);
+    unlock();
+    assert_int_equal(status_soon(first), CS_CREATED);
+    assert_int_equal(status_soon(retry), CS_CREATED);
+    assert_null(nodes_answer_to(nodes, other));
+}
+
+static void revisions_that_a_missing_key_has_are_waited_for(void **state)
+{
+    (void)state;
+    set("lock", "");
+    uint64_t tickets[3];
+    tickets[0] = write_if("a", compare(CONDITION_CREATED, "lock", RELATION_EQUAL, 0));
+    tickets[1] = write_if("b", compare(CONDITION_REVISION, "lock", RELATION_EQUAL, 0));
+    tickets[2] = write_if("c", compare(CONDITION_REVISION, "lock", RELATION_LESS, 1));
+    nodes_run(nodes, 100);
+    unlock();
+    for (size_t i = 0; i < 3; i++) {
+        assert_int_equal(status_soon(tickets[i]), CS_OK);
+    }
+}
+
+static void a_lost_fence_behind_another_failed_condition_is_told_at_once(void **state)
+{
+    (void)state;
+    const struct condition both[] = {
+        absent("lock"), compare(CONDITION_CREATED, "gone", RELATION_EQUAL, 1)};
+    set("lock", "");
+    assert_int_equal(status_soon(write_when("k", both, 2)), CS_PRECONDITION);
+}
+
+static void a_release_costs_one_proposal_however_many_wait(void **state)
+{
+    (void)state;
+    enum { WAITING = 20 };
+    uint64_t tickets[WAITING];
+    set("lock", "");
+    for (size_t i = 0; i < WAITING; i++) {
+        uint32_t what = i % 2 == 0 ? CONDITION_VERSION : CONDITION_CREATED;
+        tickets[i] = write_if("lock", compare(what, "lock", RELATION_EQUAL, 0));
+    }
+    nodes_run(nodes, 100);
+    for (size_t i = 0; i < 4; i++) {
+        uint64_t before = replica_stats_of(nodes->node[1].replica).writes_applied;
+        (void)nodes_put(nodes, 0, "lock", "a change in the same slot");
+        unlock();
+        assert_int_equal(status_soon(tickets[i]), CS_OK);
+        assert_int_equal(replica_stats_of(nodes->node[1].replica).writes_applied,
+                         before + 3);
+    }
 }
 
 static void one_change_serves_all_that_it_can(void **state)
@@ -239,6 +387,13 @@ int main(void)
         ON_NODES(a_retry_does_not_wait_for_its_own_lock),
         ON_NODES(a_txn_is_ok_whatever_its_only_operation_is),
         ON_NODES(a_repeated_txn_is_told_what_failed),
+        ON_NODES(an_older_write_with_another_condition_holds_up_nobody),
+        ON_NODES(a_write_that_waits_for_a_second_key_leaves_the_first_to_others),
+        ON_NODES(a_try_that_fails_on_a_second_key_leaves_the_first_to_others),
+        ON_NODES(a_retry_behind_other_writes_learns_that_it_has_the_lock),
+        ON_NODES(revisions_that_a_missing_key_has_are_waited_for),
+        ON_NODES(a_lost_fence_behind_another_failed_condition_is_told_at_once),
+        ON_NODES(a_release_costs_one_proposal_however_many_wait),
         ON_NODES(one_change_serves_all_that_it_can),
         ON_NODES(a_lost_fence_is_told_at_once),
         ON_NODES(a_node_that_stops_lets_them_go),
