@@ -51,6 +51,12 @@ static inline bool view_is_text(struct cs_view view, const char *text)
     return view.bytes == strlen(text) && memcmp(view.data, text, view.bytes) == 0;
 }
 
+static inline bool view_begins_with(struct cs_view view, struct cs_view prefix)
+{
+    return view.bytes >= prefix.bytes &&
+           (prefix.bytes == 0 || memcmp(view.data, prefix.data, prefix.bytes) == 0);
+}
+
 static inline struct cs_view view_of_buffer(const struct cs_buffer *buffer)
 {
     return view_of(buffer->data, buffer->bytes);

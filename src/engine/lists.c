@@ -47,9 +47,7 @@ struct client_item lists_show(const struct kv_item *item, bool has_value)
 static bool visit(void *context, const struct kv_item *item)
 {
     struct page *page = context;
-    bool is_below = item->key.bytes >= page->prefix.bytes &&
-                    (page->prefix.bytes == 0 ||
-                     memcmp(item->key.data, page->prefix.data, page->prefix.bytes) == 0);
+    bool is_below = view_begins_with(item->key, page->prefix);
     if (!is_below || is_full(page)) {
         page->has_more = is_below;
         return false;

@@ -238,9 +238,8 @@ void watches_note_change(struct replica *replica, const struct kv_change *change
 
 bool watcher_has_key(const struct watcher *watcher, struct cs_view key)
 {
-    size_t bytes = watcher->key_bytes;
-    bool is_long = watcher->watching.is_exact ? key.bytes == bytes : key.bytes >= bytes;
-    return is_long && (bytes == 0 || memcmp(key.data, watcher->key, bytes) == 0);
+    return view_begins_with(key, view_of(watcher->key, watcher->key_bytes)) &&
+           (!watcher->watching.is_exact || key.bytes == watcher->key_bytes);
 }
 
 void watches_add_item(struct watches *watches,

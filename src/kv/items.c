@@ -152,8 +152,7 @@ struct item *items_find_from(const struct items *items, struct cs_view key)
 
 bool item_begins_with(const struct item *item, struct cs_view prefix)
 {
-    return item->key_bytes >= prefix.bytes &&
-           (prefix.bytes == 0 || memcmp(item->bytes, prefix.data, prefix.bytes) == 0);
+    return view_begins_with(view_of(item->bytes, item->key_bytes), prefix);
 }
 
 uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t most)

@@ -151,12 +151,6 @@ static uint32_t find_written(const struct requests *requests, struct cs_view key
     return low;
 }
 
-static bool begins_with(struct cs_view key, struct cs_view prefix)
-{
-    return key.bytes >= prefix.bytes &&
-           (prefix.bytes == 0 || memcmp(key.data, prefix.data, prefix.bytes) == 0);
-}
-
 /* For operation_check(). */
 static const struct operation *find_operation(const void *context, struct cs_view key)
 {
@@ -168,7 +162,7 @@ static const struct operation *find_operation(const void *context, struct cs_vie
     }
     for (uint32_t i = 0; i < requests->operation_count; i++) {
         const struct operation *operation = &requests->operations[i];
-        if (operation->number == OP_CLEAR && begins_with(key, operation->key)) {
+        if (operation->number == OP_CLEAR && view_begins_with(key, operation->key)) {
             return operation;
         }
     }
@@ -183,12 +177,12 @@ static bool is_cleared_twice(const struct requests *requests,
 {
     struct cs_view prefix = operations[clear].key;
     uint32_t at = find_written(requests, prefix);
-    bool is_twice =
-        at < requests->written_count && begins_with(requests->written[at].key, prefix);
+    bool is_twice = at < requests->written_count &&
+                    view_begins_with(requests->written[at].key, prefix);
     for (uint32_t i = clear + 1; i < count && !is_twice; i++) {
         struct cs_view other = operations[i].key;
         is_twice = operations[i].number == OP_CLEAR &&
-                   (begins_with(prefix, other) || begins_with(other, prefix));
+                   (view_begins_with(prefix, other) || view_begins_with(other, prefix));
     }
     return is_twice;
 }

@@ -104,8 +104,8 @@ struct condition;
 enum { COMMAND_CONDITIONS_MAX = 2 };
 
 /*
- * Condition and fence of a command that is no TXN, in this order. Returns how many it has; `out` has
- * room for COMMAND_CONDITIONS_MAX.
+ * Condition and fence of a command that is no TXN, in this order. Returns how many it has; `out`
+ * has room for COMMAND_CONDITIONS_MAX.
  */
 uint32_t command_list_conditions(const struct command *command, struct condition *out);
 
