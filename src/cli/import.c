@@ -51,6 +51,7 @@ struct import {
     consens_future_t *future; // of the other one
     uint64_t keys;            // that are written
     bool is_refused;          // by a node: no more is sent
+    bool is_unknown;          // whether the last request was applied
     const char *word;         // of what went wrong; NULL: nothing did
     struct sentence reason;
     struct progress_line progress;
@@ -160,6 +161,7 @@ static int fail_answer(struct import *import,
 {
     char shown[256] = "";
     import->is_refused = true;
+    import->is_unknown = answer->applied == CONSENS_APPLIED_UNKNOWN;
     if (put != NULL) {
         (void)consens_request_format(put, shown, sizeof shown);
     }
@@ -387,11 +389,10 @@ static bool print_end(const struct import *import)
         return printf("%llu keys\n", keys) > 0 && fflush(stdout) == 0;
     }
     log_sentence("consens import: %s", import->reason.text);
-    if (keys > 0) {
+    if (keys > 0 || import->is_unknown) {
         log_sentence(
-            "consens import: %llu keys were written before that; the same import can be "
-            "repeated",
-            keys);
+            "consens import: %llu keys were written before that%s; the same import can be repeated",
+            keys, import->is_unknown ? ", and perhaps more" : "");
     } else {
         log_sentence("consens import: nothing was written");
     }

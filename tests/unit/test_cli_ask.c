@@ -101,9 +101,12 @@ static void every_kind_of_answer_has_its_exit_code(void **state)
         {CS_UNKNOWN, 5, {"put", "k", "v", "--at-most-once"}, "outcome_unknown: "},
         {CS_TIMED_OUT, 7, {"get", "k", "--min-revision", "99", WITHIN}, "timed_out: "},
         {CS_TIMED_OUT, 7, {"del", "k", WITHIN}, "timed_out: "},
+        {CS_UNKNOWN, 5, {"import", "keys", WITHIN}, "and perhaps more"},
+        {CS_NO_QUORUM, 4, {"import", "keys", WITHIN}, "nothing was written"},
         {CS_MALFORMED, 2, {"leader", "n9"}, "malformed: "},
         {CS_PRECONDITION, 3, {"leader", "n3"}, "precondition_failed: "},
     };
+    scratch_write("keys", "{\"key\":\"k\",\"value\":\"v\"}\n");
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
         struct asking asking = {0};
         run_against(ROWS[i].status, ROWS[i].command, &asking);
