@@ -52,6 +52,7 @@ like 'a wrong endpoint is refused in a sentence' 'is of no use' "$("$work/shared
 
 # ---- the recipes in C
 sed -n '/^```c$/,/^```$/{/^```/!p}' "$to/share/doc/consens/recipes.md" >"$work/recipes.h"
+sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h" >"$work/txn_example.h"
 ${CC:-gcc} -std=c11 -Wall -Wextra -Werror "${flags[@]}" -I "$work" "$here/recipes.c" -o "$work/recipes" \
     "${shared[@]}"
 is 'the recipes compile' 0 $?

@@ -70,6 +70,26 @@ static void take_slots_and_jobs(consens_client_t *client)
     MUST(take_job(client, job) == 0);
 }
 
+static struct said ask_txn_of_the_header(consens_client_t *client)
+{
+    consens_request_t *txn = NULL;
+    consens_request_t *put_a = consens_request_put("a", 1, "new", 3);
+    consens_request_t *delete_b = consens_request_delete("b", 1);
+#include "txn_example.h" // the lines of client.h
+    consens_request_destroy(&put_a);
+    consens_request_destroy(&delete_b);
+    return ask(client, txn);
+}
+
+static void write_two_keys(consens_client_t *client)
+{
+    MUST(ask(client, consens_request_put("b", 1, "old", 3)).code == CONSENS_CREATED);
+    MUST(ask_txn_of_the_header(client).code == CONSENS_OK);
+    MUST(strcmp(get(client, "a").text, "new") == 0);
+    MUST(get(client, "b").code == CONSENS_NOT_FOUND);
+    MUST(ask_txn_of_the_header(client).code == CONSENS_PRECONDITION_FAILED);
+}
+
 int main(int argc, char **argv)
 {
     char error[256];
@@ -79,6 +99,7 @@ int main(int argc, char **argv)
     lock_and_lead(client);
     register_and_cache(client);
     take_slots_and_jobs(client);
+    write_two_keys(client);
     MUST(may_call(client, "calls/c", 2));
     MUST(may_call(client, "calls/c", 2));
     MUST(!may_call(client, "calls/c", 2));
