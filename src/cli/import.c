@@ -390,9 +390,9 @@ static bool print_end(const struct import *import)
     }
     log_sentence("consens import: %s", import->reason.text);
     if (keys > 0 || import->is_unknown) {
-        log_sentence(
-            "consens import: %llu keys were written before that%s; the same import can be repeated",
-            keys, import->is_unknown ? ", and perhaps more" : "");
+        log_sentence("consens import: %llu keys were written before that%s; the same "
+                     "import can be repeated",
+                     keys, import->is_unknown ? ", and perhaps more" : "");
     } else {
         log_sentence("consens import: nothing was written");
     }
