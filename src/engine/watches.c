@@ -17,14 +17,16 @@
 #include <stdlib.h>
 
 enum {
-    TURN_WORK = 4000,        // takes about 0.4 ms
-    WALK_WORK_PER_MS = 1000, // takes a tenth of the time
-    LINE_WORK = 40,          // of sending one
-    WORK_BYTES = 128,        // of a line cost a unit more
-    SYNC_MS = 1000,          // between syncs while the revision rises
-    QUIET_SYNC_MS = 15000,   // ... and while it does not
-    SLOW_MS = 10,            // between two looks at clients with too many unread lines
-    SLOW_LOOKS = 256,        // each at so many of their watches
+    TURN_WORK = 4000,             // takes about 0.4 ms
+    WALK_WORK_PER_MS = 1000,      // takes a tenth of the time
+    LINE_WORK = 40,               // of sending one
+    WORK_BYTES = 128,             // of a line cost a unit more
+    PERIOD_MS = 8,                // news wait for its end once it has had PERIOD_WORK
+    PERIOD_WORK = 16 * LINE_WORK, // 2,000 lines a second
+    SYNC_MS = 1000,               // between syncs while the revision rises
+    QUIET_SYNC_MS = 15000,        // ... and while it does not
+    SLOW_MS = 10,     // between two looks at clients with too many unread lines
+    SLOW_LOOKS = 256, // each at so many of their watches
 };
 
 _Static_assert((int)KV_DELETED == (int)CLIENT_DELETED &&
@@ -519,6 +521,25 @@ static void serve_all(struct replica *replica, const struct watcher_queue *queue
     }
 }
 
+/*
+ * Lines that leave one by one cost a system call and several wake-ups each, which doubles the
+ * latency of requests. So a node with many lines sends them together, once in each period.
+ */
+static void serve_due(struct replica *replica)
+{
+    struct watches *watches = &replica->watches;
+    if (replica->now_ms >= watches->period_end_ms) {
+        watches->period_end_ms = replica->now_ms + PERIOD_MS;
+        watches->period_work = 0;
+    }
+    watches->work = TURN_WORK;
+    serve_all(replica, &watches->due);
+    watches->period_work += TURN_WORK - watches->work;
+    if (watches->period_work >= PERIOD_WORK && TAILQ_EMPTY(&watches->due)) {
+        watches->serve_ms = watches->period_end_ms;
+    }
+}
+
 void watches_flush(struct replica *replica)
 {
     struct watches *watches = &replica->watches;
@@ -527,8 +548,9 @@ void watches_flush(struct replica *replica)
     }
     call_slow(replica);
     call_resting(replica);
-    watches->work = TURN_WORK;
-    serve_all(replica, &watches->due);
+    if (replica->now_ms >= watches->serve_ms) {
+        serve_due(replica);
+    }
     watches->work = count_walk_work(replica);
     serve_all(replica, &watches->walking);
     watches->walk_work = watches->work;
@@ -541,12 +563,15 @@ uint64_t watches_next_ms(const struct replica *replica)
     if (watches->count == 0 || !is_ready(replica)) {
         return UINT64_MAX;
     }
-    if (!TAILQ_EMPTY(&watches->due)) {
+    if (!TAILQ_EMPTY(&watches->due) && replica->now_ms >= watches->serve_ms) {
         return replica->now_ms;
     }
     if (!TAILQ_EMPTY(&watches->walking)) {
         bool is_busy = replica->waiters.count > 0 && watches->walk_work <= 0;
         return replica->now_ms + (is_busy ? 1 : 0);
+    }
+    if (replica->now_ms < watches->serve_ms) {
+        return watches->serve_ms;
     }
     uint64_t slow_ms = TAILQ_EMPTY(&watches->slow) ? UINT64_MAX : watches->look_ms;
     uint64_t rest_ms = resting == NULL ? UINT64_MAX : resting->at_ms + SYNC_MS;

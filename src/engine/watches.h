@@ -61,12 +61,15 @@ struct watches {
     struct interests interests;
     struct interests names;
     struct news news;
-    bool keeps_all;        // also changes that nobody watches: since the first watch
-    uint64_t all_since;    // ... which began at this revision
-    uint64_t last_of_all;  // the end of the chain of all changes
-    int64_t work;          // left to do in this turn, in units of about 0.1 us
-    int64_t walk_work;     // ... for walks; below 0: the last one took too long
-    uint64_t walk_ms;      // when that was counted
+    bool keeps_all;       // also changes that nobody watches: since the first watch
+    uint64_t all_since;   // ... which began at this revision
+    uint64_t last_of_all; // the end of the chain of all changes
+    int64_t work;         // left to do in this turn, in units of about 0.1 us
+    int64_t walk_work;    // ... for walks; below 0: the last one took too long
+    uint64_t walk_ms;     // when that was counted
+    uint64_t period_end_ms;
+    int64_t period_work;   // done for the due watchers in this period
+    uint64_t serve_ms;     // they wait until then
     struct cs_buffer item; // scratch: a change
     struct cs_buffer line; // scratch: items
     uint32_t line_count;

@@ -6,6 +6,7 @@
 #include "kv/state.h"
 #include "unit/support/draw.h"
 #include "unit/support/nodes.h"
+#include "unit/support/watched_copy.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -14,30 +15,7 @@
 
 #include <cmocka.h>
 
-enum { COPIES_MAX = 8, KEYS_MAX = 64, KEY_BYTES = 16, PATIENCE_MS = 3000 };
-
-struct known { // a key of a copy
-    char key[KEY_BYTES];
-    uint64_t revision;
-    bool is_named; // since the last reset
-};
-
-struct copy {
-    uint64_t ticket;
-    uint32_t seat; // of its node
-    const char *prefix;
-    bool is_whole;     // it has begun with the whole state
-    uint32_t reads;    // so many more lines; then it is slow
-    bool is_catching;  // between skipped or reset and sync
-    uint64_t revision; // of the last line
-    struct known known[KEYS_MAX];
-    uint32_t count;
-    uint32_t events[CLIENT_EVENT_OTHER];
-    uint32_t items;            // that came in all
-    enum client_reason reason; // of the last key that went
-};
-
-#define ALL_LINES UINT32_MAX
+enum { COPIES_MAX = 8, PATIENCE_MS = 3000 };
 
 static struct nodes *nodes;
 static struct copy copies[COPIES_MAX];
@@ -55,102 +33,11 @@ static struct copy *copy_of(uint64_t ticket)
     return &copies[at];
 }
 
-static void drop(struct copy *copy, uint32_t at)
-{
-    copy->known[at] = copy->known[copy->count - 1];
-    copy->count--;
-}
-
-static void take_item(struct copy *copy, const struct client_item *item, uint64_t line)
-{
-    char key[KEY_BYTES] = "";
-    assert_true(item->key.bytes < KEY_BYTES);
-    memcpy(key, item->key.data, item->key.bytes);
-    assert_memory_equal(key, copy->prefix, strlen(copy->prefix));
-    copy->items++;
-    uint32_t at = 0;
-    while (at < copy->count && strcmp(copy->known[at].key, key) != 0) {
-        at++;
-    }
-    if (item->reason != CLIENT_IS_THERE) {
-        copy->reason = item->reason;
-        if (at < copy->count) {
-            drop(copy, at);
-        }
-        return;
-    }
-    assert_true(copy->is_catching || item->modified_revision == line);
-    if (at == copy->count) {
-        assert_true(at < KEYS_MAX);
-        copy->known[copy->count++] = (struct known){0};
-        memcpy(copy->known[at].key, key, sizeof key);
-    }
-    assert_true(item->modified_revision >=
-                copy->known[at].revision); // never an older state
-    copy->known[at].revision = item->modified_revision;
-    copy->known[at].is_named = true;
-}
-
-/* What was not named since the reset does not exist. */
-static void forget_unnamed(struct copy *copy)
-{
-    for (uint32_t i = copy->count; i > 0; i--) {
-        if (!copy->known[i - 1].is_named) {
-            drop(copy, i - 1);
-        }
-    }
-}
-
-static void compare(const struct copy *copy, const struct kv *kv)
-{
-    uint32_t count = 0;
-    struct kv_item item = {0};
-    while (kv_next(kv, item.key, &item) == CS_OK) {
-        size_t bytes = strlen(copy->prefix);
-        count += item.key.bytes >= bytes &&
-                 (bytes == 0 || memcmp(item.key.data, copy->prefix, bytes) == 0);
-    }
-    assert_int_equal(copy->count, count);
-    for (uint32_t i = 0; i < copy->count; i++) {
-        assert_int_equal(kv_get(kv, view_of_text(copy->known[i].key), &item), CS_OK);
-        assert_int_equal(item.modified_revision, copy->known[i].revision);
-    }
-}
-
 static bool take_line(void *context, uint32_t seat, const struct reply *reply)
 {
-    struct copy *copy = copy_of(reply->ticket);
-    const struct kv *kv = replica_state(nodes->node[seat].replica);
     (void)context;
-    if (copy->reads == 0) {
-        return false;
-    }
-    copy->reads--;
-    copy->events[reply->event]++;
-    copy->is_catching = copy->is_catching || reply->event == CLIENT_EVENT_SKIPPED ||
-                        reply->event == CLIENT_EVENT_RESET;
-    struct cs_view rest = reply->value;
-    struct client_item item;
-    for (uint32_t i = 0; i < reply->list_count; i++) {
-        assert_true(client_item_take(&rest, &item));
-        take_item(copy, &item, reply->revision);
-    }
-    assert_int_equal(rest.bytes, 0);
-    for (uint32_t i = 0; reply->event == CLIENT_EVENT_RESET && i < copy->count; i++) {
-        copy->known[i].is_named = false;
-    }
-    // Resuming there must lose nothing, so it is no higher than what is known for certain.
-    assert_true(reply->event == CLIENT_EVENT_RESET || reply->revision >= copy->revision);
-    copy->revision = reply->revision;
-    if (reply->event == CLIENT_EVENT_SYNC) {
-        forget_unnamed(copy);
-        copy->is_catching = false;
-        assert_int_equal(reply->revision, kv_revision(kv));
-        if (copy->is_whole) {
-            compare(copy, kv);
-        }
-    }
-    return true;
+    return copy_take_line(copy_of(reply->ticket),
+                          replica_state(nodes->node[seat].replica), reply);
 }
 
 static struct copy *
@@ -336,6 +223,37 @@ static void all_changes_of_a_revision_come_in_one_line(void **state)
     await_sync(copy);
     assert_int_equal(copy->events[CLIENT_EVENT_CHANGES], lines + 1);
     assert_int_equal(copy->count, 0);
+}
+
+static void many_lines_leave_together_and_few_at_once(void **state)
+{
+    (void)state;
+    enum { PUTS_PER_MS = 20, LOAD_MS = 48, LATE_MS = 8 };
+    const struct copy *copy = watch(0, "k", &FROM_NOW_ON);
+    const struct kv *kv = replica_state(nodes->node[0].replica);
+    uint32_t sendings = 0;
+    await_sync(copy);
+    for (int ms = 0; ms < LOAD_MS; ms++) {
+        uint64_t before = copy->revision;
+        for (int i = 0; i < PUTS_PER_MS; i++) {
+            (void)nodes_put(nodes, 0, "k", "v");
+        }
+        nodes_run(nodes, 1);
+        while (nodes->answer_count > 0) {
+            forget_last_answer();
+        }
+        sendings += copy->revision > before;
+        assert_in_range(kv_revision(kv) - copy->revision, 0, LATE_MS * PUTS_PER_MS);
+    }
+    assert_in_range(sendings, 1, LOAD_MS / LATE_MS + 1);
+    nodes_run(nodes, 2 * LATE_MS); // the last ones need no further write
+    assert_int_equal(copy->items, LOAD_MS * PUTS_PER_MS);
+    nodes_run(nodes, LATE_MS);
+    for (int i = 0; i < LATE_MS; i++) {
+        (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
+        nodes_flush(nodes, 0);
+        assert_int_equal(copy->revision, kv_revision(kv));
+    }
 }
 
 static void syncs_come_while_there_is_a_quorum(void **state)
@@ -631,6 +549,7 @@ int main(void)
         ON_NODES(each_change_below_the_prefix_is_told),
         ON_NODES(a_key_that_went_is_told_with_the_reason),
         ON_NODES(all_changes_of_a_revision_come_in_one_line),
+        ON_NODES(many_lines_leave_together_and_few_at_once),
         ON_NODES(syncs_come_while_there_is_a_quorum),
         ON_NODES(since_0_begins_with_the_whole_state),
         ON_NODES(a_client_goes_on_at_another_node),
