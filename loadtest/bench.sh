@@ -245,6 +245,12 @@ measure_single() {
     rm -r "$directory/single"
 }
 
+# Clusters of their own, likewise.
+measure_beside() {
+    (cd "$directory" && "$here/beside.py" "$program" "$seconds" "$runs") >>"$results" ||
+        fail "no figures of watches, lists and transfers"
+}
+
 # etcd runs only while it is measured; its data stays from run to run.
 start_etcd() {
     local i cluster='' deadline=$((SECONDS + 30))
@@ -363,6 +369,21 @@ print_single_rows() {
         saving.p99 between.p99
 }
 
+# All with 10,000 puts/s.
+print_beside_rows() {
+    local p
+    for p in p50 p99; do
+        row "put $p beside 10,500 watches (raw: without)" "us" watched.put.$p unwatched.put.$p
+        row "put to event $p, over ZeroMQ" "us" watched.watch.$p
+        row "put to event $p, over HTTP" "us" watched.stream.$p
+        row "put $p while 1,000,000 keys are listed (raw: without)" "us" listed.$p unlisted.$p
+    done
+    row "transfer of 1,000,000 keys to a node that was away" "ms" away.ms
+    row "slowest put meanwhile" "ms" away.longest
+    row "transfer of 1,000,000 keys to an empty disk" "ms" empty.ms
+    row "slowest put meanwhile" "ms" empty.longest
+}
+
 # Ours beside etcd's JSON gateway, as many requests under way.
 print_etcd_table() {
     local clients
@@ -421,6 +442,7 @@ print_table() {
     row "idle node, memory" "MB" idle.rss
     row "idle node, share of a core" "%" idle.cpu
     print_single_rows
+    print_beside_rows
     print_etcd_table
 }
 
@@ -458,6 +480,8 @@ done
 
 say "starts and snapshots"
 measure_single
+say "watches, lists and transfers"
+measure_beside
 
 print_table
 errors=$(awk '$1 == "errors" { sum += $2 } END { print sum + 0 }' "$results")

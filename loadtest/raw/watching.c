@@ -5,6 +5,9 @@
  * prefix of its own. Then sends --rate PUTs a second for --seconds, each below another of these
  * prefixes. Values are the time of sending.
  *
+ * The writer has a thread and a ZeroMQ context of its own, as another client would. Otherwise its
+ * latency would include the time that this program needs for the watchers.
+ *
  * Without watchers it measures the PUTs alone. Prints the latency of the answers, of the ZeroMQ
  * watchers and of the HTTP streams; exits 1 if a PUT fails or a change is not told.
  */
@@ -16,6 +19,8 @@
 
 #include <arpa/inet.h>
 #include <netinet/in.h>
+#include <pthread.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <zmq.h>
 
@@ -23,6 +28,7 @@ enum {
     WATCHES_OF_CLIENT = 2000,
     CLIENTS_MAX = 32,
     STREAMS_MAX = 1000,
+    EVENTS_MAX = 64,
     TEXT_BYTES = 4096,
     TIME_DIGITS = 20,
     KEYS_UNWATCHED = 10000,
@@ -51,6 +57,8 @@ struct run {
     uint64_t key_count;
     uint64_t sent;
     uint64_t begun_ns; // 0: not all of them watch yet
+    uint64_t end_ns;
+    int poll; // epoll: the clients, then the streams
     int synced;
     void *writer;
     int client_count;
@@ -83,6 +91,14 @@ static void send_request(struct run *run, void *socket, struct request *request)
     run->packed.bytes = 0;
     client_request_pack(&run->packed, request);
     (void)zmq_send(socket, run->packed.data, run->packed.bytes, 0);
+}
+
+static void listen_to(const struct run *run, int descriptor, int index)
+{
+    struct epoll_event event = {.events = EPOLLIN, .data.u32 = (uint32_t)index};
+    if (epoll_ctl(run->poll, EPOLL_CTL_ADD, descriptor, &event) != 0) {
+        program_fail_errno("cannot wait for a watcher");
+    }
 }
 
 static void begin_watches(struct run *run, void *context, const char *endpoint)
@@ -118,6 +134,7 @@ static void begin_streams(struct run *run)
             send(stream->socket, stream->text, (size_t)bytes, MSG_NOSIGNAL) != bytes) {
             program_fail_errno("cannot watch over HTTP");
         }
+        listen_to(run, stream->socket, CLIENTS_MAX + i);
     }
 }
 
@@ -163,11 +180,12 @@ static void take_changes(struct run *run, const struct client_reply *reply)
 
 static void take_messages(struct run *run, void *socket)
 {
-    static uint8_t bytes[1024 * 1024];
+    uint8_t bytes[TEXT_BYTES];
     int count = 0;
     while ((count = zmq_recv(socket, bytes, sizeof bytes, ZMQ_DONTWAIT)) >= 0) {
         struct client_reply reply;
-        if (!client_reply_unpack(view_of(bytes, (size_t)count), &reply)) {
+        if (count > TEXT_BYTES ||
+            !client_reply_unpack(view_of(bytes, (size_t)count), &reply)) {
             program_fail("no answer can be read", "it is malformed");
         }
         if (reply.event == CLIENT_EVENT_CHANGES) {
@@ -215,52 +233,72 @@ static void take_lines(struct run *run, struct stream *stream)
     memmove(stream->text, line, stream->bytes);
 }
 
-static void take_all(struct run *run)
+static void listen_to_clients(struct run *run)
 {
-    static zmq_pollitem_t items[1 + CLIENTS_MAX + STREAMS_MAX];
-    int count = 0;
-    items[count++] = (zmq_pollitem_t){.socket = run->writer, .events = ZMQ_POLLIN};
     for (int i = 0; i < run->client_count; i++) {
-        items[count++] =
-            (zmq_pollitem_t){.socket = run->clients[i], .events = ZMQ_POLLIN};
+        int descriptor = -1;
+        size_t bytes = sizeof descriptor;
+        (void)zmq_getsockopt(run->clients[i], ZMQ_FD, &descriptor, &bytes);
+        listen_to(run, descriptor, i);
+        take_messages(run, run->clients[i]); // the descriptor tells only of later ones
     }
-    for (int i = 0; i < run->stream_count; i++) {
-        items[count++] =
-            (zmq_pollitem_t){.fd = run->streams[i].socket, .events = ZMQ_POLLIN};
-    }
-    (void)zmq_poll(items, count, 1);
+}
+
+static void take_events(struct run *run)
+{
+    struct epoll_event events[EVENTS_MAX];
+    const int count = epoll_wait(run->poll, events, EVENTS_MAX, 100);
     for (int i = 0; i < count; i++) {
-        if (items[i].revents != 0 && items[i].socket != NULL) {
-            take_messages(run, items[i].socket);
-        } else if (items[i].revents != 0) {
-            take_lines(run, &run->streams[i - 1 - run->client_count]);
+        const uint32_t index = events[i].data.u32;
+        if (index < CLIENTS_MAX) {
+            take_messages(run, run->clients[index]);
+        } else {
+            take_lines(run, &run->streams[index - CLIENTS_MAX]);
         }
     }
 }
 
+/* ---- the run ---- */
+
 static bool is_all_told(const struct run *run)
 {
-    const bool is_watched = run->watch_count + run->stream_count > 0;
-    return run->answers.count == run->put_count &&
-           (!is_watched || run->watches.count + run->lines.count >= run->put_count);
+    return run->watch_count + run->stream_count == 0 ||
+           run->watches.count + run->lines.count >= run->put_count;
+}
+
+static bool has_time(const struct run *run)
+{
+    return !program_must_stop() && stats_now_ns() < run->end_ns;
+}
+
+static void *write_all(void *context)
+{
+    struct run *run = context;
+    while (has_time(run) && run->answers.count < run->put_count) {
+        zmq_pollitem_t item = {.socket = run->writer, .events = ZMQ_POLLIN};
+        send_due_puts(run);
+        (void)zmq_poll(&item, 1, 1);
+        take_messages(run, run->writer);
+    }
+    return NULL;
 }
 
 static void measure(struct run *run, int seconds)
 {
-    const uint64_t end_ns = (uint64_t)seconds * 1000000000u + (uint64_t)5 * PATIENCE_NS;
-    while (!program_must_stop() && !is_all_told(run)) {
-        const int watchers = run->watch_count + run->stream_count;
-        if (run->begun_ns == 0 && run->synced >= watchers) {
-            run->begun_ns = stats_now_ns();
-        }
-        if (run->begun_ns != 0) {
-            if (stats_now_ns() - run->begun_ns > end_ns) {
-                break;
-            }
-            send_due_puts(run);
-        }
-        take_all(run);
+    pthread_t writer;
+    while (!program_must_stop() && run->synced < run->watch_count + run->stream_count) {
+        take_events(run);
     }
+    run->begun_ns = stats_now_ns();
+    run->end_ns =
+        run->begun_ns + (uint64_t)seconds * 1000000000u + (uint64_t)5 * PATIENCE_NS;
+    if (pthread_create(&writer, NULL, write_all, run) != 0) {
+        program_fail("cannot write", "no thread");
+    }
+    while (has_time(run) && !is_all_told(run)) {
+        take_events(run);
+    }
+    (void)pthread_join(writer, NULL);
 }
 
 int main(int argc, char **argv)
@@ -293,12 +331,13 @@ int main(int argc, char **argv)
     run.answers.took_ns = malloc(run.put_count * sizeof(uint64_t));
     run.watches.took_ns = malloc(2 * run.put_count * sizeof(uint64_t));
     run.lines.took_ns = malloc(2 * run.put_count * sizeof(uint64_t));
-    void *context = zmq_ctx_new();
-    run.writer = connect_dealer(context, endpoint);
-    begin_watches(&run, context, endpoint);
+    run.poll = epoll_create1(EPOLL_CLOEXEC);
+    run.writer = connect_dealer(zmq_ctx_new(), endpoint);
+    begin_watches(&run, zmq_ctx_new(), endpoint);
+    listen_to_clients(&run);
     begin_streams(&run);
     measure(&run, seconds);
-    const bool is_whole = is_all_told(&run);
+    const bool is_whole = run.answers.count == run.put_count && is_all_told(&run);
     stats_print("put", run.answers.took_ns, run.answers.count);
     stats_print("watch", run.watches.took_ns, run.watches.count);
     stats_print("stream", run.lines.took_ns, run.lines.count);
