@@ -230,6 +230,8 @@ struct paxos_settings {
     uint64_t message_bytes;   // the same in payload bytes; one entry always fits
     bool joins;  // --join: an empty directory may be filled by the others (M1)
     bool adopts; // --adopt: directories count as they are, and all must promise (M1)
+    uint32_t
+        tell_ms; // silence until a follower is told of decisions (A6); 2. 0: resend_ms
 };
 
 /* What recovery found. All zero for a fresh directory. */

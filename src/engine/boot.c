@@ -19,6 +19,7 @@ enum {
     READY_SEGMENTS = 2, // of the log, made ahead of use
     // The core's times, in heartbeats of 50 ms by default.
     IDLE_BEATS = 4,
+    TELL_MS = 2, // under load the next entries leave sooner, and carry the decision
     RESEND_BEATS = 2,
     STALL_BEATS = 20,
     READ_RETRY_BEATS = 3,
@@ -214,6 +215,7 @@ static void fill_core_settings(const struct engine *engine,
         .seed = entropy_draw_u64(),
         .now_ms = clock_now_ms(),
         .heartbeat_ms = settings->heartbeat_ms,
+        .tell_ms = TELL_MS,
         .idle_heartbeat_ms = IDLE_BEATS * settings->heartbeat_ms,
         .resend_ms = RESEND_BEATS * settings->heartbeat_ms,
         .stall_ms = STALL_BEATS * settings->heartbeat_ms,

@@ -249,11 +249,24 @@ static void pump_peer(struct paxos_core *core, uint32_t seat)
     }
 }
 
+uint64_t leader_tell_ms(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer *peer = &core->peers[seat];
+    bool is_untold = core->role == PAXOS_LEADER && peer->is_streaming &&
+                     !peer->is_syncing && peer->decided_told < core->log.decided;
+    return is_untold && core->settings.tell_ms > 0
+               ? peer->sent_ms + core->settings.tell_ms
+               : UINT64_MAX;
+}
+
 void leader_pump(struct paxos_core *core)
 {
     for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
         if (core->role == PAXOS_LEADER && core->peers[seat].is_streaming) {
             pump_peer(core, seat);
+        }
+        if (core->now_ms >= leader_tell_ms(core, seat)) {
+            leader_send_decide(core, seat);
         }
     }
 }

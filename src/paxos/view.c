@@ -27,6 +27,10 @@ static uint64_t next_tick_ms(const struct paxos_core *core)
     if (core->role == PAXOS_FORMING) {
         return next;
     }
+    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+        uint64_t tell_ms = leader_tell_ms(core, seat);
+        next = tell_ms < next ? tell_ms : next;
+    }
     // Resend timers need no tick of their own: they are checked with each event, and rounds end
     // often enough.
     return core->election.round_end_ms < next ? core->election.round_end_ms : next;

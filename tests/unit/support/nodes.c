@@ -256,6 +256,7 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
         .now_ms = nodes->now_ms,
         .heartbeat_ms = 50,
         .resend_ms = 100,
+        .tell_ms = 2,
         .stall_ms = 1000,
         .read_retry_ms = 150,
         .window_entries = nodes->window_entries,

@@ -1,0 +1,321 @@
+/*
+ * state.h - the state of one replica and its constants, shared by the files of this folder only.
+ *
+ * Thread: the core's caller.
+ */
+#ifndef CONSENS_PAXOS_STATE_H
+#define CONSENS_PAXOS_STATE_H
+
+#include "paxos/search.h"
+
+#include <consens/paxos.h>
+
+#define NO_SEAT ((uint32_t)PAXOS_MEMBERS_MAX)
+
+enum {
+    UNSYNCED_MAX = 64,   // records not durable yet; further ones share the last place
+    TAKEOVER_ROUNDS = 2, // E4: unhappy rounds before taking over
+    PROMISE_GRACE_ROUNDS = 2, // P1: rounds for which a promise keeps a node happy
+    FAST_ROUNDS = 4,  // short rounds at start and after the leader's connection closed
+    FAST_DIVISOR = 5, // by which those are shorter
+    IDLE_ROUNDS = 8,  // rounds with nothing but heartbeats, before rounds become longer
+    CHUNKS_PER_STEP = 4,            // messages with entries to one peer in one step
+    RESEND_DIVISOR = 2,             // resend timers are checked twice in resend_ms
+    RESENDS_MAX = 10,               // without an ack; then a new stream begins
+    SYNC_SAMPLES = 5,               // times of the latest syncs that are kept
+    SLOW_SYNCS = 3,                 // E6: so many slow ones in a row make a disk slow
+    DISK_SLOW_FLOOR_US = 50 * 1000, // E6: a faster sync is never slow
+    DISK_STUCK_US = 1000 * 1000,    // E5, E6: a sync that takes longer is stuck
+    HELLO_OPEN_MS = 1000,           // between Hellos of a node whose gate is open (G4)
+    TWIN_ALIVE_MS = 3000,           // a process heard within this time still runs (G4)
+    COOL_DOWN_MS = 1000,            // E5: after resigning
+    HANDOVER_PAUSE_MS = 1000,     // E8: after a failed handover; twice as long each time
+    HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
+    ASK_AGAIN_MS = 50,            // least time between two requests for Prepare
+};
+
+#define SLOT_MAX (UINT64_MAX / 4) // larger slots are refused, so that sums cannot wrap
+// A round that is further above all known ones is not believed (T1).
+#define ROUND_LEAP_MAX (UINT32_MAX / 4)
+
+struct slot_record { // one entry in memory
+    struct paxos_entry entry;
+    uint64_t cumulative_bytes; // of payloads, from the log's start to this slot
+    uint32_t waiting_seats;    // mask: their clients wait for the decision
+    uint32_t unused;
+};
+
+/*
+ * The log in memory: slots base+1..length, at ring[slot & mask].
+ * base <= min(decided, durable) <= length, length - base <= ring_entries.
+ * The log on disk: slots cut+1..length. A snapshot covers the others (S5).
+ */
+struct slot_log {
+    struct slot_record *ring;
+    uint64_t mask;
+    cs_slot base;
+    struct paxos_digest base_chain;
+    uint64_t base_cumulative_bytes;
+    uint64_t base_time_ms;
+    cs_slot length;
+    cs_slot durable;
+    cs_slot decided;
+    cs_slot cut;
+    struct paxos_digest cut_chain;
+};
+
+/*
+ * Entries that will replace the log after slot `from`, all at once (A2, P3). A copy for lost
+ * slots (P5) is staged without a ballot.
+ */
+struct staging {
+    bool is_active;
+    struct paxos_ballot ballot;
+    uint64_t stream;
+    cs_slot sync_length; // S_b: entries up to here are needed
+    struct paxos_digest sync_chain;
+    cs_slot decided; // by the leader; taken over together with the log
+    uint64_t fetch_sent_ms;
+    cs_slot from;
+    struct paxos_digest from_chain;
+    uint32_t count;
+    struct paxos_entry *entries; // ring_entries of them
+};
+
+struct unsynced { // a record that is not durable yet, and the node's state after it
+    uint64_t token;
+    cs_slot length;
+    struct paxos_ballot promised;
+    struct paxos_ballot accepted;
+};
+
+/* What this node knows of another seat. */
+struct peer {
+    // identity and gate
+    struct paxos_watermark seen;
+    struct paxos_id nonce_incarnation; // G4: the directory of these processes
+    uint64_t nonce;
+    uint64_t nonce_boot;
+    uint64_t nonce_heard_ms;
+    uint64_t other_nonce; // of a second process with the same boot number
+    uint64_t other_nonce_heard_ms;
+    uint64_t relayed_nonce; // of the process whose Hello was passed on last (G2)
+    uint64_t relayed_ms;    // when that was
+    bool has_met;           // C8: it has answered Hello, and has no Config either
+    struct paxos_id met_incarnation;
+    bool has_formed; // C8: its Config is durable
+    bool vouched;    // G2: it remembers no more of this node than the disk does
+    // members and guests
+    uint64_t heard_ms;         // last message of the member
+    uint64_t members_heard_ms; // last answer to MEMBERS: it understands Configs (M2)
+    struct paxos_id guest;     // incarnation that answered at this seat's address
+    uint64_t guest_heard_ms;
+    bool reads_offers; // S6: its release knows OFFER
+    bool reads_cases;  // its release reads all that the log may have
+    // election
+    bool has_replied;                   // to the heartbeat of this round
+    struct paxos_heartbeat_reply reply; // the latest
+    // phase 1
+    bool has_promised;
+    struct paxos_promise promise;
+    uint64_t prepare_sent_ms;
+    // phase 2
+    bool is_streaming; // a stream to it is open
+    uint64_t stream;
+    uint64_t sequence;
+    cs_slot sent;    // the last slot sent
+    bool has_begun;  // AcceptSync has been sent in this stream
+    bool is_syncing; // it is still fetching entries up to S_b
+    cs_slot acked;
+    cs_slot received; // counts as received there; later slots up to `sent` are in flight
+    bool has_acked;   // it has acknowledged something in this stream
+    uint64_t read_round_acked;
+    cs_slot decided_told; // last `decided` sent to it
+    uint64_t sent_ms;
+    uint64_t progress_ms; // last ack of something new, or first entry sent after that
+};
+
+struct remote_read { // a question of another node (R3)
+    bool is_waiting;
+    uint64_t boot;
+    uint64_t counter;
+};
+
+struct read_group { // reads that share one round (R1)
+    bool is_active;
+    uint64_t round;
+    cs_slot slot;     // answered once this slot is applied
+    uint64_t read_id; // this node's own reads up to this number
+    uint64_t sent_ms;
+    struct remote_read remote[PAXOS_MEMBERS_MAX];
+};
+
+struct reads {
+    uint64_t last_id;         // number of the newest read
+    uint64_t done_id;         // reads up to here are confirmed
+    uint64_t round;           // leader: rounds sent under this ballot
+    struct read_group flying; // their round is under way
+    struct read_group open;   // they wait for the next round
+    // on other nodes: one question to the leader at a time
+    bool is_asking;
+    uint64_t counter;
+    uint64_t asked_id; // the question stands for reads up to here
+    struct paxos_ballot asked_ballot;
+    uint64_t asked_ms;
+};
+
+enum phase {           // of phase 1
+    PHASE_COLLECT = 1, // promises
+    PHASE_FETCH,       // entries of the best log that are missing here
+};
+
+struct proposer {
+    uint32_t phase;
+    struct paxos_ballot ballot;
+    uint64_t progress_ms;
+    bool own_promise_durable;
+    uint32_t best_seat;
+    cs_slot sync_length; // S_b
+    struct paxos_digest sync_chain;
+    uint64_t fetch_sent_ms;
+    bool fetch_waits;     // for the disk, which is behind
+    cs_slot durable_seen; // of the log: while it grows, the disk is making progress
+    // leading
+    uint64_t leading_since_ms;
+    uint64_t sync_time_ms; // log time at S_b
+    uint64_t stream_counter;
+    uint64_t commit_progress_ms;
+    uint32_t handover_target; // NO_SEAT: none
+    uint64_t handover_until_ms;
+    uint64_t handover_sent_ms;
+};
+
+struct fetch {
+    bool is_active;
+    bool is_waiting; // until the disk has caught up, then more is fetched
+    uint32_t seat;
+    cs_slot goal;
+    uint64_t sent_ms;
+};
+
+struct repair { // of lost slots (P5)
+    bool is_active;
+    bool tail_may_differ;             // entries above log.decided, from the decided ones
+    cs_slot last;                     // slots log.length + 1 .. last are lost
+    cs_slot length;                   // of the log on disk, lost slots included
+    struct paxos_digest length_chain; // chain(length)
+    cs_slot decided;                  // slots known decided before some were lost
+    struct paxos_entry *rest;         // entries after `last`, in order; ring_entries
+    uint32_t rest_count;
+    uint32_t rest_at;
+    bool is_traced;
+    struct search search; // for a copy
+    bool is_waiting;      // for the own disk, before anybody is asked again
+    // Of a copy that is staged in part:
+    uint32_t part_seats;   // mask: who gave pieces of it
+    uint32_t part_lacking; // mask: they have nothing that follows it
+    uint32_t start_asked;  // mask: asked for all of it, as they know it decided
+    uint64_t part_grew_ms;
+};
+
+struct follower_stream {
+    uint64_t id;
+    uint64_t expected;   // sequence
+    uint64_t read_round; // highest seen under this ballot
+    uint64_t round_acked;
+    bool wants_ack;    // send Accepted as soon as it is true
+    uint64_t asked_ms; // last request for Prepare
+    uint64_t asked_id; // the stream at that time
+};
+
+struct election {
+    struct paxos_ballot my_ballot; // claimed as this node's own; round 0: none yet (E0)
+    struct paxos_ballot leader;    // the ballot that this node follows (E1)
+    bool is_happy;
+    uint32_t unhappy_rounds; // in a row
+    uint32_t grace_rounds;   // in which a new promise keeps the node happy (P1)
+    uint32_t fast_rounds;    // short rounds that are left
+    uint32_t quiet_rounds;   // in which nothing but heartbeats came
+    uint64_t round;
+    uint64_t round_began_ms;
+    uint64_t round_end_ms;
+    uint64_t heard_since_ms; // when heard_now began
+    uint32_t heard_now;      // masks of seats: heard in this period and the last two
+    uint32_t heard_last;
+    uint32_t heard_before;
+    bool is_told; // a leader has named its decided slot since the start
+    uint64_t told_ms;
+    cs_slot told_decided;
+    uint64_t cool_until_ms;
+    bool is_resigning;    // the node stops: it never leads again
+    bool has_handed_over; // and the heir has not sent anything as the leader yet
+    uint64_t handover_pause_ms;
+    uint64_t handover_again_ms; // no handover because of the disk before this time (E8)
+    cs_slot lag_decided;        // log.decided at the last round end (fetch_tick)
+    uint32_t lag_rounds;
+};
+
+struct disk {
+    uint64_t samples_us[SYNC_SAMPLES];
+    uint32_t sample_count;
+    uint64_t in_flight_us;
+    uint64_t block;
+    bool is_full; // growing writes are refused (507)
+};
+
+struct paxos_core {
+    struct paxos_settings settings;
+    struct paxos_effects *effects; // during a step only
+    uint64_t now_ms;
+    uint64_t random;
+    uint32_t role;
+    uint32_t halt;
+    uint32_t halt_peer;
+
+    struct paxos_config config;
+    struct paxos_config known; // the latest member of each seat that any node has named
+    uint32_t naming;           // mask of seats whose guests the next ballot names (M2)
+    bool has_synced;           // since the start: settings.adopts has done its work
+    bool config_is_durable;
+    bool is_start_durable;
+
+    struct paxos_ballot promised;
+    struct paxos_ballot accepted;
+    struct paxos_ballot promised_durable;
+    struct paxos_ballot accepted_durable;
+    uint64_t last_token;
+    uint64_t durable_token;
+    uint64_t promise_token;  // of the record that made `promised` so
+    uint64_t accepted_token; // of the record that made `accepted` so
+    uint64_t config_token;
+    uint64_t form_nonce; // of the FORM to be answered once Config is durable
+    struct unsynced unsynced[UNSYNCED_MAX]; // a ring, in order of tokens
+    uint32_t unsynced_first;
+    uint32_t unsynced_count;
+
+    struct slot_log log;
+    struct repair repair;
+    bool is_behind; // the state machine waits for lost slots (P4, E5)
+    struct paxos_pull pull;
+    cs_slot drop_limit; // slots up to here may leave memory in this step
+    struct staging staging;
+    struct follower_stream stream;
+    struct proposer proposer;
+    struct fetch fetch;
+    struct reads reads;
+    struct election election;
+    struct disk disk;
+    struct paxos_life lives[PAXOS_LIVES_MAX];
+    uint64_t next_resend_ms;
+    uint64_t next_hello_ms;
+    struct peer peers[PAXOS_MEMBERS_MAX];
+    struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX]; // copy handed to the caller
+    struct paxos_message scratch; // messages beyond PAXOS_MESSAGES_MAX go here: lost
+
+    // values of the step before, for check_invariants()
+    struct paxos_ballot last_promised;
+    struct paxos_ballot last_accepted;
+    cs_slot last_decided;
+};
+
+#endif
