@@ -135,7 +135,7 @@ static void expire(struct replica *replica, uint64_t until_ms)
     struct waiter *waiter = waiters_first_due(&replica->waiters, until_ms);
     while (waiter != NULL) {
         if (waiter->state == WAITER_HELD) {
-            answers_finish_held(replica, waiter);
+            waits_expire(replica, waiter);
         } else {
             answers_finish_error(replica, waiter, status_at_deadline(replica, waiter));
         }

@@ -473,6 +473,8 @@ uint64_t replica_next_tick_ms(const struct replica *replica)
     next_ms = save_ms < next_ms ? save_ms : next_ms;
     uint64_t watch_ms = watches_next_ms(replica);
     next_ms = watch_ms < next_ms ? watch_ms : next_ms;
+    uint64_t wait_ms = waits_next_ms(replica);
+    next_ms = wait_ms < next_ms ? wait_ms : next_ms;
     uint64_t deadline_ms = waiters_next_deadline(&replica->waiters);
     next_ms = deadline_ms < next_ms ? deadline_ms : next_ms;
     uint64_t expiry_ms = writes_next_expiry_ms(replica);

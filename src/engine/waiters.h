@@ -61,6 +61,8 @@ struct waiter {
     struct interest name;     // if it may wait: found by client and ticket
     struct interest once;     // HELD writes: found by their idempotency key
     uint64_t obstacle;        // ... and the digest of the condition that they wait for
+    uint64_t yield_until_ms;  // the oldest write of a queue: other nodes try first; 0: no
+    bool is_untried;          // writes: held without having been proposed
     bool has_queue; // writes: `key` names the one that it stands in, or stood in last
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change

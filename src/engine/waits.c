@@ -5,15 +5,22 @@
  * A write is proposed at once. If a condition fails, it waits for a change of that condition's key,
  * and is proposed again once all hold here. The writes that wait for one key are a queue. Only the
  * oldest one whose conditions hold is proposed, and the next one when that has been applied. So
- * thousands that wait for one lock cost one proposal a node when it is released (K4).
+ * thousands that wait for one lock cost one proposal a node when it is released (K4). A new
+ * write that finds a queue joins it untried: it could overtake the others on its way to the log.
+ *
+ * The leader learns of a release first, so its clients would always win. The revision of the change
+ * therefore picks one node, and the others yield to it for a moment.
  *
  * A client that has gone cancels its request: it must not be given what it waited for.
  */
 #include "base/check.h"
+#include "base/digest.h"
 #include "engine/parts.h"
 
-// The number of a queue is the obstacle that all its writes have, or this.
-enum { OBSTACLES_DIFFER = 1 };
+enum {
+    OBSTACLES_DIFFER = 1, // as the number of a queue, which else is its only obstacle
+    YIELD_MS = 5, // a follower learns of a decision (A6) and forwards a write sooner
+};
 
 void waits_init(struct waits *waits)
 {
@@ -49,6 +56,7 @@ static void leave(struct waits *waits, struct waiter *waiter)
     interests_remove(&waits->interests, &waiter->interest);
     interests_remove(&waits->onces, &waiter->once);
     waiter_list_remove(waiter);
+    waiter->yield_until_ms = 0;
 }
 
 static void wake(struct waits *waits, struct waiter *waiter)
@@ -57,23 +65,34 @@ static void wake(struct waits *waits, struct waiter *waiter)
     waiter_list_push(&waits->woken, waiter);
 }
 
-/* NULL: only reads wait. */
-static struct interest *find_oldest_write(const struct interest_list *list)
+/* NULL: there is no list, or only reads wait. */
+static struct waiter *find_oldest_write(const struct interest_list *list)
 {
-    struct interest *interest = TAILQ_FIRST(list);
+    struct interest *interest = list == NULL ? NULL : TAILQ_FIRST(list);
     while (interest != NULL && !is_write(interest->owner)) {
         interest = TAILQ_NEXT(interest, links);
     }
-    return interest;
+    return interest == NULL ? NULL : interest->owner;
 }
 
 /* The oldest write stays in its queue, and stands for all of it among the woken ones. */
-static void wake_queue(struct waits *waits, const struct interest_list *list)
+static void wake_queue(struct waits *waits, struct waiter *oldest)
 {
-    const struct interest *interest = find_oldest_write(list);
-    struct waiter *oldest = interest == NULL ? NULL : interest->owner;
-    if (oldest != NULL && oldest->list == NULL) {
+    if (oldest != NULL && oldest->list != &waits->woken) {
+        waiter_list_remove(oldest);
         waiter_list_push(&waits->woken, oldest);
+    }
+}
+
+/* By a digest, as the revisions of releases may rise in steps of the number of nodes. */
+static void plan_yield(const struct replica *replica, struct waiter *oldest)
+{
+    const struct paxos_settings *self = &replica->settings.core;
+    uint64_t revision = kv_revision(replica->kv);
+    if (digest_words(&revision, 1).low % self->member_count == self->seat) {
+        oldest->yield_until_ms = 0;
+    } else if (oldest->yield_until_ms == 0) {
+        oldest->yield_until_ms = replica->now_ms + YIELD_MS;
     }
 }
 
@@ -92,7 +111,11 @@ void waits_note_change(struct replica *replica, struct cs_view key)
     uint32_t length = INTEREST_KEY;
     struct interest_list *list = NULL;
     while ((list = interests_find(&replica->waits.interests, key, &length)) != NULL) {
-        wake_queue(&replica->waits, list);
+        struct waiter *oldest = find_oldest_write(list);
+        if (oldest != NULL) {
+            plan_yield(replica, oldest);
+            wake_queue(&replica->waits, oldest);
+        }
         wake_reads(&replica->waits, list);
     }
 }
@@ -128,9 +151,7 @@ static void pass_turn(struct waits *waits, const struct waiter *waiter)
     }
     const struct interest_list *list = interests_of(
         &waits->interests, view_of_buffer(&waiter->key), waiter->waits_for_prefix);
-    if (list != NULL) {
-        wake_queue(waits, list);
-    }
+    wake_queue(waits, find_oldest_write(list));
 }
 
 static void enqueue(struct replica *replica,
@@ -155,6 +176,28 @@ static void enqueue(struct replica *replica,
     }
 }
 
+bool waits_join_queue(struct replica *replica, struct waiter *waiter)
+{
+    const struct command command = write_item_command(waiter->item);
+    struct kv_obstacle obstacle;
+    bool is_free = !kv_find_obstacle(replica->kv, &command, &obstacle);
+    if (obstacle.is_final || kv_is_answered(replica->kv, &command) ||
+        !answers_hear_quorum(replica)) {
+        return false;
+    }
+    struct waiter *oldest = find_oldest_write(
+        interests_of(&replica->waits.interests, obstacle.key, obstacle.is_prefix));
+    if (oldest == NULL) {
+        return false;
+    }
+    waiter->is_untried = true;
+    enqueue(replica, waiter, command.once, &obstacle);
+    if (is_free) {
+        wake_queue(&replica->waits, oldest);
+    }
+    return true;
+}
+
 bool waits_hold_write(struct replica *replica, struct waiter *waiter)
 {
     if (replica->now_ms >= waiter->wait_until_ms || replica->is_stopping) {
@@ -175,27 +218,31 @@ static void propose(struct replica *replica, struct waiter *waiter)
 {
     leave(&replica->waits, waiter);
     waiter->state = WAITER_PENDING;
+    waiter->is_untried = false;
     waiters_set_deadline(&replica->waiters, waiter, replica->now_ms + waiter->timeout_ms);
     write_queue_push(&replica->writes, waiter->item);
 }
 
-/* Proposes the oldest write that can be done. Older ones that need another key now go there. */
-static void serve_queue(struct replica *replica, struct interest_list *list)
+/*
+ * The oldest write that can be done, or NULL. Older ones that need another key now go to its queue.
+ * An untried write is never refused here: this node's state may be older than the request.
+ */
+static struct waiter *find_next(struct replica *replica, struct interest_list *list)
 {
     uint64_t common = *interest_list_number(list);
     uint64_t standing = 0; // an obstacle that is still there
-    struct interest *next = find_oldest_write(list);
+    struct interest *next = TAILQ_FIRST(list);
     while (next != NULL && standing != common) {
         struct waiter *waiter = next->owner;
         next = TAILQ_NEXT(next, links);
-        if (waiter->obstacle == standing) {
+        if (!is_write(waiter) || waiter->obstacle == standing) {
             continue;
         }
         const struct command command = write_item_command(waiter->item);
         struct kv_obstacle obstacle;
-        if (!is_held_up(replica, &command, &obstacle)) {
-            propose(replica, waiter);
-            return;
+        if (!is_held_up(replica, &command, &obstacle) ||
+            (obstacle.is_final && waiter->is_untried)) {
+            return waiter;
         }
         if (!obstacle.is_final && obstacle.digest == waiter->obstacle) {
             standing = obstacle.digest;
@@ -208,6 +255,24 @@ static void serve_queue(struct replica *replica, struct interest_list *list)
         } else {
             enqueue(replica, waiter, command.once, &obstacle);
         }
+    }
+    return NULL;
+}
+
+/* `woken` stands for its queue. */
+static void serve_queue(struct replica *replica, struct waiter *woken)
+{
+    uint64_t yield_until_ms = woken->yield_until_ms;
+    woken->yield_until_ms = 0;
+    struct waiter *next = find_next(replica, interest_list_of(&woken->interest));
+    if (next != NULL && replica->now_ms >= yield_until_ms) {
+        propose(replica, next);
+    } else if (next != NULL) {
+        struct waiter *oldest = find_oldest_write(interest_list_of(&next->interest));
+        CHECK(oldest != NULL);
+        oldest->yield_until_ms = yield_until_ms;
+        waiter_list_remove(oldest);
+        waiter_list_push(&replica->waits.yielding, oldest);
     }
 }
 
@@ -235,16 +300,30 @@ bool waits_hold_read(struct replica *replica, struct waiter *waiter)
 void waits_flush(struct replica *replica)
 {
     struct waiter *waiter = NULL;
+    // The list is in order of time, give or take YIELD_MS.
+    while ((waiter = replica->waits.yielding.first) != NULL &&
+           replica->now_ms >= waiter->yield_until_ms) {
+        wake_queue(&replica->waits, waiter);
+    }
     while ((waiter = replica->waits.woken.first) != NULL) {
         waiter_list_remove(waiter);
         if (waiter->interest.topic != NULL) {
-            serve_queue(replica, interest_list_of(&waiter->interest));
+            serve_queue(replica, waiter);
         } else if (is_write(waiter)) {
             propose(replica, waiter); // gets the answer to its copy (K5)
         } else if (!waits_hold_read(replica, waiter)) {
             answers_finish_item(replica, waiter);
         }
     }
+}
+
+uint64_t waits_next_ms(const struct replica *replica)
+{
+    const struct waiter *first = replica->waits.yielding.first;
+    if (replica->waits.woken.first != NULL) {
+        return replica->now_ms;
+    }
+    return first == NULL ? UINT64_MAX : first->yield_until_ms;
 }
 
 /* ---- clients that wait no longer ---- */
@@ -273,6 +352,26 @@ void waits_end(struct replica *replica, struct waiter *waiter)
     }
 }
 
+/* True if this node can tell by itself that the held request has waited in vain. */
+static bool is_in_vain(const struct replica *replica, const struct waiter *waiter)
+{
+    if (!is_write(waiter)) {
+        return true;
+    }
+    const struct command command = write_item_command(waiter->item);
+    struct kv_obstacle obstacle;
+    return !waiter->is_untried && is_held_up(replica, &command, &obstacle);
+}
+
+void waits_expire(struct replica *replica, struct waiter *waiter)
+{
+    if (is_in_vain(replica, waiter)) {
+        answers_finish_held(replica, waiter);
+    } else {
+        propose(replica, waiter);
+    }
+}
+
 void waits_cancel(struct replica *replica, uint64_t client, uint64_t ticket)
 {
     const struct name name = {client, ticket};
@@ -283,10 +382,9 @@ void waits_cancel(struct replica *replica, uint64_t client, uint64_t ticket)
     }
     struct waiter *waiter = TAILQ_FIRST(list)->owner;
     waiter->wait_until_ms = 0; // if it was handed on, and comes back
-    bool is_woken = waiter->state == WAITER_HELD && waiter->list != NULL;
-    if (waiter->state == WAITER_HELD && !is_woken) {
+    if (waiter->state == WAITER_HELD && is_in_vain(replica, waiter)) {
         answers_finish_held(replica, waiter);
-    } else if (waiter->state == WAITER_PENDING || is_woken) {
+    } else if (waiter->state == WAITER_HELD || waiter->state == WAITER_PENDING) {
         answers_finish_error(replica, waiter, CS_TIMED_OUT);
     }
 }

@@ -11,10 +11,11 @@
 struct replica;
 
 struct waits {
-    struct interests interests; // of those that are held
-    struct interests names;     // of all that may be: client and ticket
-    struct interests onces;     // of held writes: their idempotency keys
-    struct waiter_list woken;   // to be looked at at the end of the turn
+    struct interests interests;  // of those that are held
+    struct interests names;      // of all that may be: client and ticket
+    struct interests onces;      // of held writes: their idempotency keys
+    struct waiter_list woken;    // to be looked at at the end of the turn
+    struct waiter_list yielding; // oldest writes of queues that let other nodes try first
 };
 
 void waits_init(struct waits *waits);
@@ -24,6 +25,8 @@ void waits_fini(struct waits *waits);
 void waits_note_change(struct replica *replica, struct cs_view key);
 /* After each command: held copies of it get its answer, wherever they stand in a queue (K5). */
 void waits_note_applied(struct replica *replica, const struct command *command);
+/* A new write that may wait. False: no others wait for its key, and it is to be proposed. */
+bool waits_join_queue(struct replica *replica, struct waiter *waiter);
 /* A condition of the write does not hold. False: it cannot wait, and is to be answered. */
 bool waits_hold_write(struct replica *replica, struct waiter *waiter);
 /* False: the read is to be answered now. */
@@ -31,11 +34,15 @@ bool waits_hold_read(struct replica *replica, struct waiter *waiter);
 /* Each request that may wait begins with the first of these; all end with the second. */
 void waits_begin(struct replica *replica, struct waiter *waiter);
 void waits_end(struct replica *replica, struct waiter *waiter);
+/* The time of a held request is over: it is answered, or proposed a last time. */
+void waits_expire(struct replica *replica, struct waiter *waiter);
 /* The client waits no longer. Does nothing if its request has its answer. */
 void waits_cancel(struct replica *replica, uint64_t client, uint64_t ticket);
 /* The node stops: those that are held can go on at another one. */
 void waits_stop(struct replica *replica);
 /* End of a turn: proposes and answers those that were woken. */
 void waits_flush(struct replica *replica);
+/* When the next turn has something to do for them; UINT64_MAX: not before a change. */
+uint64_t waits_next_ms(const struct replica *replica);
 
 #endif

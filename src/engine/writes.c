@@ -28,7 +28,9 @@ void writes_add(struct replica *replica, uint64_t client, const struct request *
     waiter->state = WAITER_PENDING;
     waiter->item = write_item_new(&origin, &command);
     waiter->item->waiter = waiter;
-    write_queue_push(&replica->writes, waiter->item);
+    if (request->wait_ms == 0 || !waits_join_queue(replica, waiter)) {
+        write_queue_push(&replica->writes, waiter->item);
+    }
 }
 
 /* ---- proposing ---- */

@@ -118,7 +118,7 @@ struct kv_obstacle { // the first condition that does not hold now
     bool is_final;   // this condition, or a later one, will never hold
 };
 
-/* False: all conditions of the command hold. Views point into the command. */
+/* False: all conditions of the command hold, and this is the first. Views point into it. */
 bool kv_find_obstacle(const struct kv *kv,
                       const struct command *command,
                       struct kv_obstacle *out_obstacle);

@@ -374,10 +374,11 @@ bool requests_find_failing(const struct kv *kv,
     while (first < count && holds(kv, &conditions[first])) {
         first++;
     }
-    if (first == count) {
+    if (count == 0) {
+        *out_obstacle = (struct kv_obstacle){.is_final = true}; // nothing to wait for
         return false;
     }
-    const struct condition *condition = &conditions[first];
+    const struct condition *condition = &conditions[first < count ? first : 0];
     *out_obstacle = (struct kv_obstacle){
         .what = condition->what,
         .number = condition->number,
@@ -388,7 +389,7 @@ bool requests_find_failing(const struct kv *kv,
     for (uint32_t i = first; i < count && !out_obstacle->is_final; i++) {
         out_obstacle->is_final = is_final(&conditions[i]) && !holds(kv, &conditions[i]);
     }
-    return true;
+    return first < count;
 }
 
 bool requests_find_obstacle(const struct kv *kv,

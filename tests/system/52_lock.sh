@@ -47,3 +47,8 @@ is "nor with a txn" 412 \
     "$(code "$(url 0)/-/txn" -H 'Consens-Fence: locks/deploy=41' -d '{"then": [["put", "config", "old"]]}')"
 is "nor does it delete the lock" 412 \
     "$(code -XDELETE "$(url 0)/locks/deploy" -H 'Consens-Fence: locks/deploy=41')"
+
+endpoints=()
+for port in "${ports[@]}"; do endpoints+=("tcp://127.0.0.1:$((port + 20000))"); done
+like "10,000 waiters cost at most one proposal a node at each release" '^in order [123]$' \
+    "$(timeout 120 /usr/bin/python3 "$here/waiters.py" "${endpoints[@]}" 2>&1)"

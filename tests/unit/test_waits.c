@@ -332,6 +332,89 @@ static void a_release_costs_one_proposal_however_many_wait(void **state)
     }
 }
 
+static void a_new_write_does_not_overtake_those_that_wait(void **state)
+{
+    (void)state;
+    set("lock", "");
+    uint64_t older = lock(1, "");
+    nodes_run(nodes, 100);
+    // It comes with the release, or up to 9 ms later: also while its node yields.
+    for (uint64_t later_ms = 0; later_ms < 10; later_ms++) {
+        (void)nodes_delete(nodes, 1, "lock");
+        nodes_run(nodes, later_ms);
+        uint64_t younger = lock(1, "");
+        assert_int_equal(status_soon(older), CS_CREATED);
+        older = younger;
+    }
+}
+
+static void an_untried_write_is_refused_by_the_log_only(void **state)
+{
+    (void)state;
+    set("lock", "");
+    (void)write_if("lock", absent("lock"));
+    nodes_run(nodes, 100);
+    uint64_t before = replica_stats_of(nodes->node[1].replica).writes_applied;
+    uint64_t gone = lock(1, "");
+    uint64_t late = lock(1, "");
+    nodes_run(nodes, 1900);
+    cancel(1, gone);
+    assert_int_equal(nodes_status_of(nodes, gone), CS_TIMED_OUT);
+    assert_int_equal(replica_stats_of(nodes->node[1].replica).writes_applied, before);
+    assert_int_equal(status_soon(late), CS_PRECONDITION);
+    assert_int_equal(replica_stats_of(nodes->node[1].replica).writes_applied, before + 1);
+}
+
+static void a_new_write_that_can_be_done_passes_those_that_cannot(void **state)
+{
+    (void)state;
+    (void)write_once_started("a");
+    nodes_run(nodes, 100);
+    assert_int_equal(status_soon(write_if("b", absent("start"))), CS_OK);
+}
+
+static void clients_of_each_node_get_the_lock(void **state)
+{
+    (void)state;
+    uint64_t tickets[3];
+    uint32_t wins[3] = {0};
+    set("lock", "");
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        tickets[seat] = lock(seat, "");
+    }
+    for (int i = 0; i < 30; i++) {
+        nodes_run(nodes, 10);
+        unlock();
+        nodes_run(nodes, 10);
+        for (uint32_t seat = 0; seat < 3; seat++) {
+            if (nodes_answer_to(nodes, tickets[seat]) != NULL) {
+                assert_int_equal(nodes_status_of(nodes, tickets[seat]), CS_CREATED);
+                wins[seat]++;
+                tickets[seat] = lock(seat, "");
+            }
+        }
+    }
+    assert_int_equal(wins[0] + wins[1] + wins[2], 30);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        assert_in_range(wins[seat], 5, 15);
+    }
+}
+
+static void followers_learn_of_a_change_within_milliseconds(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    nodes_run(nodes, 500); // until all follow it
+    for (uint64_t revision = 1; revision <= 5; revision++) {
+        (void)nodes_await(nodes, nodes_put(nodes, leader, "k", "v"), 1000);
+        nodes_run(nodes, 2);
+        for (uint32_t seat = 0; seat < 3; seat++) {
+            assert_int_equal(kv_revision(replica_state(nodes->node[seat].replica)),
+                             revision);
+        }
+    }
+}
+
 static void one_change_serves_all_that_it_can(void **state)
 {
     (void)state;
@@ -394,6 +477,11 @@ int main(void)
         ON_NODES(revisions_that_a_missing_key_has_are_waited_for),
         ON_NODES(a_lost_fence_behind_another_failed_condition_is_told_at_once),
         ON_NODES(a_release_costs_one_proposal_however_many_wait),
+        ON_NODES(a_new_write_does_not_overtake_those_that_wait),
+        ON_NODES(an_untried_write_is_refused_by_the_log_only),
+        ON_NODES(a_new_write_that_can_be_done_passes_those_that_cannot),
+        ON_NODES(clients_of_each_node_get_the_lock),
+        ON_NODES(followers_learn_of_a_change_within_milliseconds),
         ON_NODES(one_change_serves_all_that_it_can),
         ON_NODES(a_lost_fence_is_told_at_once),
         ON_NODES(a_node_that_stops_lets_them_go),
