@@ -140,6 +140,14 @@ void leader_start_stream(struct paxos_core *core, uint32_t seat)
     peer->progress_ms = core->now_ms;
 }
 
+/* Asks for a new promise, which says where the follower's log ends. */
+static void restart_stream(struct paxos_core *core, uint32_t seat)
+{
+    core->peers[seat].is_streaming = false;
+    core->peers[seat].has_promised = false;
+    proposer_send_prepare(core, seat, false);
+}
+
 /* How many entries after slot `from` go into one message. */
 static uint32_t count_fitting(const struct paxos_core *core, cs_slot from)
 {
@@ -343,6 +351,10 @@ void leader_receive_accepted(struct paxos_core *core, const struct paxos_message
         return;
     }
     bool is_too_far = accepted->durable > peer->sent;
+    if (is_too_far && accepted->durable <= core->log.length) {
+        // A late copy of an old promise has opened this stream, far behind the follower (A1).
+        restart_stream(core, message->from);
+    }
     // An ack says that the follower's log reaches S_b (I5).
     bool is_too_short = accepted->durable < core->proposer.sync_length;
     if (is_too_far || is_too_short || accepted->read_round > core->reads.round) {
@@ -378,9 +390,7 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     uint64_t resend_ms = core->settings.resend_ms;
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
     if (is_behind && core->now_ms >= peer->progress_ms + RESENDS_MAX * resend_ms) {
-        peer->is_streaming = false;
-        peer->has_promised = false;
-        proposer_send_prepare(core, seat, false);
+        restart_stream(core, seat);
     } else if (is_behind && is_due) {
         leader_probe(core, seat);
     }

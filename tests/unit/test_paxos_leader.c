@@ -417,6 +417,32 @@ static void log_time_goes_on_where_the_log_ended_and_never_falls(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void a_stream_that_an_old_promise_opened_begins_again_at_once(void **state)
+{
+    (void)state;
+    enum { LENGTH = 14 }; // more than may be under way
+    struct paxos_rig rig;
+    struct paxos_message message;
+    paxos_rig_make_leader(&rig);
+    for (cs_slot slot = 1; slot <= LENGTH; slot++) {
+        assert_int_equal(paxos_rig_propose(&rig), slot);
+        paxos_rig_persisted(&rig);
+        message = paxos_rig_accepted_from(&rig, 1, slot);
+        paxos_rig_receive(&rig, &message);
+    }
+    message = paxos_rig_message(PAXOS_PREPARE_REQUEST, 1, &rig);
+    paxos_rig_receive(&rig, &message);
+    message = paxos_rig_promise_from(&rig, 1); // a late copy of its first one
+    paxos_rig_receive(&rig, &message);
+    const struct paxos_message *sync = paxos_rig_sent_now(&rig, PAXOS_ACCEPT_SYNC, 1);
+    assert_non_null(sync);
+    message = paxos_rig_accepted_from(&rig, 1, LENGTH);
+    message.accepted.stream = sync->accept_sync.stream;
+    paxos_rig_receive(&rig, &message);
+    assert_non_null(paxos_rig_sent_now(&rig, PAXOS_PREPARE, 1));
+    paxos_rig_fini(&rig);
+}
+
 static void nack_of_a_larger_promise_ends_a_leader(void **state)
 {
     (void)state;
@@ -494,6 +520,7 @@ int main(void)
         cmocka_unit_test(window_of_bytes_always_takes_one_entry),
         cmocka_unit_test(follower_refuses_proposals),
         cmocka_unit_test(log_time_goes_on_where_the_log_ended_and_never_falls),
+        cmocka_unit_test(a_stream_that_an_old_promise_opened_begins_again_at_once),
         cmocka_unit_test(nack_of_a_larger_promise_ends_a_leader),
         cmocka_unit_test(prepare_of_a_larger_ballot_ends_a_leader),
         cmocka_unit_test(lost_vote_is_asked_for_under_the_last_number),
