@@ -46,7 +46,33 @@ def describe(key):
     }
 
 
+def list_items(folder):
+    """With revisions, life times and owners."""
+    return [[field.decode() if isinstance(field, bytes) else field for field in item]
+            for item in ask("list", folder)[6]]
+
+
+def count_once(folder):
+    answer = ask("incr", folder + "count", 5, {"once": folder})
+    return answer[6], (answer[7] or {}).get(b"replay")
+
+
+def write_folder(folder):
+    """Each operation that is more than a put or a delete."""
+    day_ms = 24 * 3600 * 1000
+    fence = [folder + "host", put(folder + "host", "up", ttl_ms=day_ms)[4]]
+    put(folder + "service", "here", owner=folder + "host", fence=fence)
+    assert ask("touch", folder + "host", {"ttl_ms": 2 * day_ms})[1] == b"ok"
+    assert count_once(folder) == (b"5", None)
+    assert ask("add", folder + "jobs/", "first")[1] == b"created"
+    assert ask("txn", {"if": [["absent", folder + "host"]], "then": [["delete", folder + "count"]],
+                       "else": [["put", folder + "a", "1"], ["put", folder + "old/b", "2"]]})[1] == b"ok"
+    assert ask("clear", folder + "old/")[6] == b"1"
+    return list_items(folder)
+
+
 def write():
+    folders = {"in-snapshot/": write_folder("in-snapshot/")}
     # So much that each node has made snapshots and deleted the first file of its log.
     for i in range(110):
         put(b"big", b"%015d\n" % i * 65536)
@@ -78,6 +104,7 @@ def write():
         writes.append({"sequence": sequence, "value": value, "revision": answer[2],
                        "item_revision": answer[3], "version": answer[5]})
 
+    folders["in-log/"] = write_folder("in-log/")
     names = list(keys) + [b"in-session"] + [b"many/%04d" % i for i in range(500) if i % 5]
     items = [describe(key) for key in names]
     status = json.loads(ask("status")[6])
@@ -89,6 +116,7 @@ def write():
         "absent": ["many/%04d" % i for i in range(0, 500, 5)],
         "session": {"number": session, "key": "in-session", "writes": writes},
         "items": items,
+        "folders": folders,
     }, sys.stdout, indent=1)
 
 
@@ -102,6 +130,8 @@ def check(expected, added):
         same(repr(key[:40]), item, describe(key))
     for key in expected["absent"]:
         same(key, "not_found", describe(key.encode()))
+    for folder, items in expected.get("folders", {}).items():
+        same(folder, items, list_items(folder))
 
     # The reads before this one have brought the node up to date.
     status = json.loads(ask("status")[6])
@@ -112,6 +142,8 @@ def check(expected, added):
         same("state", expected["state_digest"], status["state_digest"])
         return  # a retry counts as a use of its session, which is part of the state
 
+    for folder in expected.get("folders", {}):
+        same("retry in " + folder, (b"5", True), count_once(folder))
     session = expected["session"]
     for first in session["writes"]:
         retry = put(session["key"], first["value"],
