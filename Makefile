@@ -129,6 +129,9 @@ CHAOS     := $(if $(filter build/release,$(B)),$(B)/chaos-preload.so)
 TRANSCRIPTS  := $(sort $(wildcard tests/scenarios/*.txt))
 SYSTEM_TESTS := $(filter-out tests/system/lib%.sh tests/system/tsan%.sh, \
     $(sort $(wildcard tests/system/*.sh)))
+# The longest ones begin first, so that none runs alone at the end.
+LONG_TESTS   := $(wildcard tests/system/70_* tests/system/96_* tests/system/76_*)
+SYSTEM_TESTS := $(LONG_TESTS) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
 TSAN_SYSTEM_TESTS := $(sort $(wildcard tests/system/tsan*.sh))
 MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/*.sh)))
 

@@ -48,7 +48,7 @@ step() {
     echo "$passed $failed" >>$counts
 }
 
-# The same, on one processor and behind everything else: for the two lanes that run while the steps
+# The same, on one processor and behind everything else: for the lanes that run while the steps
 # that mostly wait go on.
 step_beside() {
     JOBS=1 step "$1" "$2" nice -n 19 "${@:3}"
@@ -62,20 +62,24 @@ step tidy plain "${make[@]}" tidy
 step build-gcc plain "${make[@]}" programs
 step build-clang plain "${make[@]}" CC=clang VARIANT=debug program # `hashes` needs it, too
 step purity plain "${make[@]}" purity
+{
+    limit_s=$((2 * limit_s))
+    step lint plain nice -n 19 make --no-print-directory lint # all processors: it is the longest
+} &
 step unit counts "${make[@]}" test
 step scenarios counts "${make[@]}" scenarios
 step lincheck counts "${make[@]}" lincheck
-step sim counts "${make[@]}" SEEDS="$sim_seeds" sim
 step unit-asan counts "${make[@]}" VARIANT=asan test
 step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
-step sim-asan counts "${make[@]}" VARIANT=asan SEEDS="$asan_seeds" sim
+step build-asan plain "${make[@]}" VARIANT=asan program build/asan/sim # two lanes need them
 step fuzz-corpus counts "${make[@]}" fuzz-corpus
 step fuzz-mutants counts "${make[@]}" fuzz-mutants
 step mutants counts "${make[@]}" mutants-quick
 step shrink counts "$tools/shrink.sh" 4 19
 {
     limit_s=$((2 * limit_s))
-    step lint plain nice -n 19 make --no-print-directory lint # all processors: it is the longest
+    step sim counts nice -n 19 "${make[@]}" SEEDS="$sim_seeds" sim
+    step sim-asan counts nice -n 19 "${make[@]}" VARIANT=asan SEEDS="$asan_seeds" sim
 } &
 {
     limit_s=$((2 * limit_s))
