@@ -2,6 +2,7 @@
  * judge.c - the invariants over the logs, judged by the shadows (what is
  * really in memory and on disk) and by one chosen log of the whole world.
  */
+#include "sim/sleepers.h"
 #include "sim/world.h"
 
 #include "base/check.h"
@@ -433,6 +434,9 @@ void judge_turn(struct world *world, struct node *node)
     judge_memory(world, node, &view);
     judge_decided(world, node, &view);
     judge_state(world, node, &view);
+    if (sleepers_has_any(node->replica)) {
+        report_fail(world, "K4", node, 0, no_ballot, "holds a write that could be done");
+    }
     report_hash(world, view.decided << 32 ^ view.length << 8 ^ view.role);
     report_hash(world, (uint64_t)view.promised.round << 32 ^ view.promised.node);
 }

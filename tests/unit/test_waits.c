@@ -29,7 +29,7 @@ static int stop(void **state)
 }
 
 /* Takes the lock once nobody has it. Returns the ticket. */
-static uint64_t lock(uint32_t seat, const char *once)
+static uint64_t lock_within(uint32_t seat, const char *once, uint64_t wait_ms)
 {
     const struct request request = {.ticket = ++nodes->last_ticket,
                                     .command = {.operation = OP_PUT,
@@ -39,9 +39,14 @@ static uint64_t lock(uint32_t seat, const char *once)
                                                 .ttl_ms = 60000,
                                                 .once = view_of_text(once)},
                                     .timeout_ms = 5000,
-                                    .wait_ms = 2000};
+                                    .wait_ms = wait_ms};
     nodes_request(nodes, seat, &request);
     return request.ticket;
+}
+
+static uint64_t lock(uint32_t seat, const char *once)
+{
+    return lock_within(seat, once, 2000);
 }
 
 static void cancel(uint32_t seat, uint64_t ticket)
@@ -415,6 +420,16 @@ static void followers_learn_of_a_change_within_milliseconds(void **state)
     }
 }
 
+static void a_retry_gets_a_kept_refusal_at_once(void **state)
+{
+    (void)state;
+    set("lock", "");
+    assert_int_equal(status_soon(lock_within(1, "K", 0)), CS_PRECONDITION);
+    assert_int_equal(status_soon(lock(1, "K")), CS_PRECONDITION);
+    unlock();
+    assert_int_equal(status_soon(lock(1, "K")), CS_PRECONDITION);
+}
+
 static void one_change_serves_all_that_it_can(void **state)
 {
     (void)state;
@@ -482,6 +497,7 @@ int main(void)
         ON_NODES(a_new_write_that_can_be_done_passes_those_that_cannot),
         ON_NODES(clients_of_each_node_get_the_lock),
         ON_NODES(followers_learn_of_a_change_within_milliseconds),
+        ON_NODES(a_retry_gets_a_kept_refusal_at_once),
         ON_NODES(one_change_serves_all_that_it_can),
         ON_NODES(a_lost_fence_is_told_at_once),
         ON_NODES(a_node_that_stops_lets_them_go),

@@ -1,0 +1,24 @@
+#include "sim/sleepers.h"
+
+#include "engine/parts.h"
+
+bool sleepers_has_any(const struct replica *replica)
+{
+    bool has_sleeper = false;
+    if (replica->waits.interests.count == 0 || waits_next_ms(replica) != UINT64_MAX) {
+        return false;
+    }
+    for (uint32_t i = 0; i < replica->waiters.used; i++) {
+        const struct waiter *waiter = &replica->waiters.table[i];
+        if (waiter->state == WAITER_FREE || !waiter->has_queue) {
+            continue;
+        }
+        if (waiter->state != WAITER_HELD) {
+            return false; // its queue goes on once it is applied
+        }
+        const struct command command = write_item_command(waiter->item);
+        struct kv_obstacle obstacle;
+        has_sleeper = has_sleeper || !kv_find_obstacle(replica->kv, &command, &obstacle);
+    }
+    return has_sleeper;
+}
