@@ -11,7 +11,8 @@ _Static_assert(SNAPSHOT_CHUNK_BYTES_MAX <= (int)LIMIT_MESSAGE_BYTES,
 
 void snapshot_chunk_init(struct snapshot_chunk *chunk)
 {
-    *chunk = (struct snapshot_chunk){.data = segment_alloc(SNAPSHOT_CHUNK_BYTES_MAX)};
+    *chunk =
+        (struct snapshot_chunk){.data = segment_alloc_bulk(SNAPSHOT_CHUNK_BYTES_MAX)};
 }
 
 void snapshot_chunk_fini(struct snapshot_chunk *chunk)

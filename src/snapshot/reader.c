@@ -166,7 +166,7 @@ static uint8_t *alloc_piece(struct snapshot_reader *reader)
         size_t bytes = snapshot_disk_bytes(reader->pieces[i].bytes);
         reader->data_bytes = bytes > reader->data_bytes ? bytes : reader->data_bytes;
     }
-    uint8_t *data = segment_alloc(reader->data_bytes);
+    uint8_t *data = segment_alloc_bulk(reader->data_bytes);
     memset(data, 0, reader->data_bytes);
     return data;
 }

@@ -26,6 +26,7 @@
  * is that of the superblock, the number that of the file's name, and the first block
  * follows the last one of the segment before.
  */
+#define _DEFAULT_SOURCE 1 // NOLINT: madvise
 #include "wal/segment.h"
 
 #include "wal/pages.h"
@@ -35,6 +36,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/mman.h>
 
 enum {
     NAME_DIGITS = 10,
@@ -162,11 +164,24 @@ uint8_t *segment_alloc(size_t bytes)
     return memory;
 }
 
+uint8_t *segment_alloc_bulk(size_t bytes)
+{
+    enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
+    if (bytes < SEGMENT_CHUNK_BYTES) {
+        return segment_alloc(bytes);
+    }
+    size_t rounded = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
+    uint8_t *memory = aligned_alloc(HUGE_PAGE_BYTES, rounded);
+    CHECK(memory != NULL);
+    (void)madvise(memory, HUGE_PAGE_BYTES, MADV_HUGEPAGE); // most chunks need no more
+    return memory;
+}
+
 static int fill_with_zeros(const struct files *files, int handle, uint64_t bytes)
 {
     size_t chunk =
         bytes < SEGMENT_CHUNK_BYTES ? (size_t)bytes : (size_t)SEGMENT_CHUNK_BYTES;
-    uint8_t *zeros = segment_alloc(chunk);
+    uint8_t *zeros = segment_alloc_bulk(chunk);
     memset(zeros, 0, chunk);
     int error = 0;
     for (uint64_t at = 0; at < bytes && error == 0;) {
@@ -315,7 +330,7 @@ static void reserve(struct segment_reader *reader, size_t bytes)
 {
     if (bytes > reader->capacity_bytes) {
         free(reader->data);
-        reader->data = segment_alloc(bytes);
+        reader->data = segment_alloc_bulk(bytes);
         reader->capacity_bytes = bytes;
         reader->valid_bytes = 0;
     }

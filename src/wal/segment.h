@@ -58,6 +58,11 @@ enum segment_status segment_unpack_header(const uint8_t *page,
 
 /* Memory that is aligned for direct I/O; free() it. Aborts if there is none. */
 uint8_t *segment_alloc(size_t bytes);
+/*
+ * The same for a buffer that a whole file goes through. From 1 MiB on it asks for a huge page: the
+ * device then gets one piece of memory, not 256, which makes a virtual disk several times as fast.
+ */
+uint8_t *segment_alloc_bulk(size_t bytes);
 
 /*
  * The status for a failed open, rename or removal, which has changed nothing. WAL_FULL:
