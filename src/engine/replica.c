@@ -243,21 +243,40 @@ void replica_on_frame(struct replica *replica, struct cs_view bytes, uint64_t no
     }
 }
 
+/*
+ * Back-pressure (S1): while the log outruns a snapshot, the core learns of syncs late. It then
+ * behaves as with a slow disk: a leader proposes less, and a follower is sent less.
+ */
+static void maybe_tell_sync(struct replica *replica, uint64_t now_ms)
+{
+    struct saving *saving = &replica->saving;
+    if (saving->sync_until_ms == 0 ||
+        (now_ms < saving->sync_until_ms && saves_is_outrun(replica))) {
+        return;
+    }
+    saving->sync_until_ms = 0;
+    step(replica, saving->sync, now_ms);
+    if (replica->halt == PAXOS_HALT_NONE) {
+        output_send_held(replica);
+    }
+}
+
 void replica_on_durable(struct replica *replica,
                         const struct wal_commit *done,
                         uint64_t sync_us,
                         uint64_t now_ms)
 {
-    const struct paxos_event event = {.type = PAXOS_EVENT_PERSISTED,
-                                      .token = done->token,
-                                      .block = done->block,
-                                      .sync_us = sync_us};
+    struct saving *saving = &replica->saving;
     timings_add(&replica->syncs, sync_us);
-    replica->saving.log_bytes += done->bytes;
-    step(replica, event, now_ms);
-    if (replica->halt == PAXOS_HALT_NONE) {
-        output_send_held(replica);
+    saving->log_bytes += done->bytes;
+    saving->sync = (struct paxos_event){.type = PAXOS_EVENT_PERSISTED,
+                                        .token = done->token,
+                                        .block = done->block,
+                                        .sync_us = sync_us};
+    if (saving->sync_until_ms == 0) { // well before a leader counts as stalled (E6)
+        saving->sync_until_ms = now_ms + replica->settings.core.stall_ms / 2;
     }
+    maybe_tell_sync(replica, now_ms);
 }
 
 void replica_on_slice(struct replica *replica,
@@ -442,6 +461,7 @@ void replica_stop(struct replica *replica, uint64_t now_ms)
 void replica_flush(struct replica *replica, uint64_t now_ms)
 {
     replica->now_ms = now_ms;
+    maybe_tell_sync(replica, now_ms);
     if (replica->halt != PAXOS_HALT_NONE) {
         return;
     }

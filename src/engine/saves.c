@@ -90,6 +90,7 @@ static void begin(struct replica *replica)
     saving->number++;
     saving->begun_ms = replica->now_ms;
     saving->walked_bytes = 0;
+    saving->ordered_bytes = 0;
     saving->log_bytes_at_begin = saving->log_bytes;
     saving->head = (struct snapshot_head){
         .cluster_id = paxos_config_of(replica->core)->cluster_id,
@@ -109,6 +110,7 @@ static void send_records(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
     saving->unwritten_bytes += saving->records.bytes;
+    saving->ordered_bytes += saving->records.bytes;
     order(replica, (struct keeper_order){.kind = KEEPER_RECORDS,
                                          .data = view_of_buffer(&saving->records)});
     saving->records.bytes = 0;
@@ -128,6 +130,15 @@ static bool can_walk(const struct saving *saving)
     return saving->stage == SAVE_WALKING && saving->unwritten_bytes < UNWRITTEN_BYTES_MAX;
 }
 
+bool saves_is_outrun(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t allowed_bytes = replica->settings.snapshot_log_bytes / 2 +
+                             saving->ordered_bytes / WALK_PER_LOG_BYTE;
+    return saving->stage == SAVE_WALKING &&
+           saving->log_bytes - saving->log_bytes_at_begin > allowed_bytes;
+}
+
 /*
  * How far this turn walks; 0: it does not. While clients wait, the walk takes a small part of the
  * time, and more only if the log grows so quickly that the disk would fill up.
@@ -137,6 +148,9 @@ static size_t slice_bytes(const struct replica *replica)
     const struct saving *saving = &replica->saving;
     if (!can_walk(saving)) {
         return 0;
+    }
+    if (saves_is_outrun(replica)) {
+        return SLICE_BYTES_MAX;
     }
     if (replica->waiters.count == 0) {
         return SLICE_BYTES;
@@ -175,8 +189,11 @@ static void walk(struct replica *replica, size_t bytes)
 uint64_t saves_next_ms(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
+    if (saving->sync_until_ms != 0 && !saves_is_outrun(replica)) {
+        return replica->now_ms;
+    }
     if (!can_walk(saving)) {
-        return UINT64_MAX;
+        return saving->sync_until_ms != 0 ? saving->sync_until_ms : UINT64_MAX;
     }
     return replica->now_ms + (slice_bytes(replica) > 0 ? 0 : 1);
 }

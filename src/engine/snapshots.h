@@ -46,6 +46,7 @@ struct saving {
     uint64_t begun_ms;
     uint64_t walked_bytes;       // of the state
     struct cs_buffer records;    // of the state, not ordered yet
+    uint64_t ordered_bytes;      // of such records, in all
     uint64_t unwritten_bytes;    // ordered, not written yet
     uint64_t log_bytes;          // of the log behind the last one
     uint64_t log_bytes_at_begin; // ... when this one was begun
@@ -62,6 +63,8 @@ struct saving {
     cs_slot cut;              // the last slot that the log no longer has
     cs_slot applied;          // at the end of the last turn
     uint64_t applied_ms;      // when that changed
+    struct paxos_event sync;  // the last one of the log, while the core is not told of it
+    uint64_t sync_until_ms;   // then it is told in any case; 0: none is held back
 };
 
 /* End of a turn: begins a snapshot if it is time, and goes on with one. */
@@ -85,6 +88,8 @@ void saves_release_backup(struct replica *replica);
  * is made.
  */
 cs_slot saves_find(struct replica *replica, uint64_t revision);
+/* True if the log grows too quickly for the snapshot under way, and must wait for it (S1). */
+bool saves_is_outrun(const struct replica *replica);
 /* When the next turn has more to save. UINT64_MAX: never, or the disk must be waited for. */
 uint64_t saves_next_ms(const struct replica *replica);
 /* The log begins behind the snapshot now. */

@@ -214,7 +214,7 @@ static void a_node_that_stops_begins_none(void **state)
 static void writes_go_on_while_the_state_is_saved(void **state)
 {
     (void)state;
-    struct nodes *nodes = nodes_new_saving(1, 1000, 0);
+    struct nodes *nodes = nodes_new_saving(1, 1000, LIMIT_LOG_BYTES);
     (void)nodes_run_until_led(nodes);
     write_slots(nodes, 0, 3);
     fill_state(nodes, 0, 30);
@@ -232,6 +232,31 @@ static void writes_go_on_while_the_state_is_saved(void **state)
     assert_true(written > 1);
     assert_int_equal(saving_of(nodes, 0)->base.slot, 3);
     assert_loads(nodes, 0);
+    nodes_free(&nodes);
+}
+
+static void a_log_that_outruns_its_snapshot_waits_but_not_for_ever(void **state)
+{
+    (void)state;
+    enum { LIMIT_BYTES = 1000 * 1000 };
+    struct nodes *nodes = nodes_new_saving(1, 0, LIMIT_BYTES);
+    (void)nodes_run_until_led(nodes);
+    write_slots(nodes, 0, 3);
+    fill_state(nodes, 0, 100);
+    nodes->node[0].keeper->is_held = true;
+    saves_want(nodes->node[0].replica);
+    nodes_run(nodes, 100);
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "at once"), 2);
+    saving_of(nodes, 0)->log_bytes += 3 * LIMIT_BYTES; // as by large values
+    uint64_t late = nodes_put(nodes, 0, "k", "after half a second");
+    nodes_run(nodes, 490);
+    assert_null(nodes_answer_to(nodes, late));
+    (void)nodes_await(nodes, late, 20);
+    late = nodes_put(nodes, 0, "k", "once the snapshot has caught up");
+    nodes_run(nodes, 10);
+    assert_null(nodes_answer_to(nodes, late));
+    nodes->node[0].keeper->is_held = false;
+    assert_int_equal(nodes_await(nodes, late, 100)->reply.status, CS_UPDATED);
     nodes_free(&nodes);
 }
 
@@ -397,6 +422,7 @@ int main(void)
         cmocka_unit_test(a_node_that_stops_begins_none),
         cmocka_unit_test(writes_go_on_while_the_state_is_saved),
         cmocka_unit_test(the_walk_waits_for_the_disk),
+        cmocka_unit_test(a_log_that_outruns_its_snapshot_waits_but_not_for_ever),
         cmocka_unit_test(memory_that_changes_by_itself_ends_the_node),
         cmocka_unit_test(after_a_full_disk_it_is_tried_again_later),
         cmocka_unit_test(a_peer_that_waits_does_not_wait_so_long_for_room),
