@@ -21,8 +21,8 @@ enum {
     WALK_WORK_PER_MS = 1000,      // takes a tenth of the time
     LINE_WORK = 40,               // of sending one
     WORK_BYTES = 128,             // of a line cost a unit more
-    PERIOD_MS = 8,                // news wait for its end once it has had PERIOD_WORK
-    PERIOD_WORK = 16 * LINE_WORK, // 2,000 lines a second
+    PERIOD_MS = 16,               // news wait for its end once it has had PERIOD_WORK
+    PERIOD_WORK = 32 * LINE_WORK, // 2,000 lines a second
     SYNC_MS = 1000,               // between syncs while the revision rises
     QUIET_SYNC_MS = 15000,        // ... and while it does not
     SLOW_MS = 10,     // between two looks at clients with too many unread lines
