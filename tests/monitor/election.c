@@ -57,6 +57,14 @@ static uint64_t round_begun(const struct monitor *monitor)
     return 0;
 }
 
+void spec_election_forget(struct monitor *monitor, uint32_t seat)
+{
+    // A take-over at a round's end counts the answers first, and takes the new members then (M3).
+    if (!spec_election_takes_over(monitor) || round_begun(monitor) == 0) {
+        monitor->election.heard &= ~(1u << seat);
+    }
+}
+
 /*
  * ---- the end of a round
  */

@@ -242,7 +242,7 @@ static void forget_replaced(struct monitor *monitor)
         if (!id_equal(after->incarnation[seat], monitor->config.incarnation[seat])) {
             monitor->identity.boots[seat] = 0;
             monitor->identity.seen[seat] = (struct paxos_watermark){0};
-            monitor->election.heard &= ~(1u << seat);
+            spec_election_forget(monitor, seat);
             spec_members_hear(monitor, seat);
         }
     }

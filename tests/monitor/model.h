@@ -303,6 +303,8 @@ void spec_members_judge_prepare(struct monitor *monitor, const struct sent *sent
 
 /* ---- election.c ---- */
 void spec_election_begin(struct monitor *monitor);
+/* The seat has a new member: the answer of the one before counts no longer. */
+void spec_election_forget(struct monitor *monitor, uint32_t seat);
 void spec_election_receive(struct monitor *monitor, const struct paxos_message *message);
 void spec_election_judge(struct monitor *monitor);
 bool spec_election_takes_over(const struct monitor *monitor);
