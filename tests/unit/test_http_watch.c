@@ -60,6 +60,14 @@ static void await_seen(uint32_t count)
     assert_int_equal(rig_seen_count(&rig), count);
 }
 
+// Waits for the cancel, or the next test could take it for its own request.
+static void hang_up(int connection)
+{
+    uint32_t before = rig_seen_count(&rig);
+    (void)close(connection);
+    await_seen(before + 1);
+}
+
 static void a_watch_goes_on_until_the_engine_ends_it(void **state)
 {
     (void)state;
@@ -114,7 +122,7 @@ static void an_error_at_once_is_an_answer(void **state)
     connection = begin("GET /k?watch" HOST EVENTS "\r\n");
     expect(connection, "retry: 1000\n\n");
     expect(connection, "id: 7\ndata: {\"sync\":7}\n\n");
-    (void)close(connection);
+    hang_up(connection);
 }
 
 static void a_browser_goes_on_behind_its_last_event(void **state)
@@ -124,7 +132,7 @@ static void a_browser_goes_on_behind_its_last_event(void **state)
     int connection = begin("GET /?watch&since=0" HOST "Last-Event-ID: 41\r\n\r\n");
     assert_int_equal(response.status, 200);
     assert_int_equal(rig_seen(&rig)->request.watching.since, 41);
-    (void)close(connection);
+    hang_up(connection);
     rig_ask(&rig, "GET /?watch" HOST "Last-Event-ID: x\r\n\r\n", &response);
     assert_int_equal(response.status, 400);
 }
@@ -135,9 +143,7 @@ static void a_client_that_hangs_up_watches_no_longer(void **state)
     rig_set_silent(&rig, true); // no first line: the stream begins all the same
     int connection = begin("GET /k?watch" HOST "\r\n");
     assert_int_equal(response.status, 200);
-    uint32_t before = rig_seen_count(&rig);
-    (void)close(connection);
-    await_seen(before + 1);
+    hang_up(connection);
     assert_int_equal(rig_seen(&rig)->request.command.operation, OP_CANCEL);
 }
 
