@@ -124,6 +124,10 @@ bool peer_receive_lost(struct peer *peer)
     while (receive_event(peer->monitor)) {
         is_lost = true;
     }
+    if (is_lost) {
+        // An answer from the closed connection must not make the peer count as up afterwards.
+        take_answers(peer);
+    }
     if (is_lost && peer->is_up) {
         peer->is_up = false;
         log_line(LOG_LEVEL_WARN, "event=peer_lost peer=%s address=%s", peer->name,
