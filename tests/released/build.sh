@@ -1,15 +1,25 @@
 #!/usr/bin/env bash
-# build.sh: builds the program of the last release before requests had the form of cases (src/wire/cases.h),
-# which it does not read, and prints its path.
+# build.sh RELEASE: builds the program of an earlier release from program-RELEASE.tar.xz, once, and
+# prints its path. Several tests may call this at the same time.
 set -eu
 cd "$(dirname "$0")/../.."
-to=$PWD/build/released/04b40bf
+release=${1:-}
+sources=tests/released/program-$release.tar.xz
+if [ ! -e "$sources" ]; then
+    echo "usage: build.sh RELEASE, one of" tests/released/program-*.tar.xz >&2
+    exit 2
+fi
+to=$PWD/build/released/$release
 program=$to/build/debug/consens
+mkdir -p "$to"
+exec 9>"$to/lock"
+flock 9
 if [ ! -e "$program" ]; then
-    mkdir -p "$to"
-    tar -xJf tests/released/program-04b40bf.tar.xz -C "$to"
+    tar -xJf "$sources" -C "$to" --no-same-owner
+    # Its own LIBS name libmsgpackc, which it does not use and msgpack-c 6 does not have.
     env -u MAKEFLAGS -u MAKELEVEL -u WERROR \
-        make -s -C "$to" -j "$(nproc)" VARIANT=debug CFLAGS='-g0 -w' program >"$to/log" 2>&1 || {
+        make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT=debug CFLAGS='-g0 -w' \
+        LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm' program >"$to/log" 2>&1 || {
         tail -n 20 "$to/log" >&2
         exit 1
     }

@@ -1,7 +1,7 @@
 # A cluster of an earlier release is replaced node by node while clients write: it goes on working, and
 # takes requests that this release has brought only once all its nodes read them.
 . "$(dirname "$0")/lib.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh")}
+earlier=${EARLIER:-$("$here/../released/build.sh" 04b40bf)}
 is "the earlier release is built" 0 $?
 
 free_ports 3
