@@ -1,0 +1,350 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): O_TMPFILE, fallocate
+#include "cli/output.h"
+
+#include "base/entropy.h"
+#include "config/environment.h"
+#include "wal/files.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum {
+    LINKS_MAX = 40,   // in a row, as in Linux
+    FILE_MODE = 0600, // like the data directory, a backup is only for its owner
+    COPY_BYTES = 64 * 1024,
+};
+
+/* ---- the staging file's name ---- */
+
+static char litter[OUTPUT_PATH_BYTES]; // the name, while has_litter is set
+static volatile sig_atomic_t has_litter;
+
+static void remove_litter(void)
+{
+    if (has_litter) {
+        (void)unlink(litter);
+        has_litter = 0;
+    }
+}
+
+static void end_by_signal(int number)
+{
+    remove_litter();
+    (void)signal(number, SIG_DFL);
+    (void)raise(number);
+}
+
+/* A signal that was ignored at the start (nohup) stays ignored. */
+static void catch_signals(void)
+{
+    static const int ENDING[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM};
+    for (size_t i = 0; i < sizeof ENDING / sizeof ENDING[0]; i++) {
+        if (signal(ENDING[i], end_by_signal) == SIG_IGN) {
+            (void)signal(ENDING[i], SIG_IGN);
+        }
+    }
+    (void)signal(SIGPIPE, SIG_IGN);
+    (void)signal(SIGXFSZ, SIG_IGN);
+}
+
+/* The length of the directory in `path`, with its last slash. */
+static int directory_bytes(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return slash == NULL ? 0 : (int)(slash - path) + 1;
+}
+
+/* Draws a name in the directory of `beside`. The caller makes the file. 0 or an errno. */
+static int name_litter(const char *beside)
+{
+    int length =
+        snprintf(litter, sizeof litter, "%.*s.consens-%016llx.part",
+                 directory_bytes(beside), beside, (unsigned long long)entropy_draw_u64());
+    has_litter = length < (int)sizeof litter;
+    return has_litter ? 0 : ENAMETOOLONG;
+}
+
+/* ---- the staging file ---- */
+
+static void drop_staging(struct output *output)
+{
+    if (output->staging >= 0) {
+        (void)close(output->staging);
+    }
+    remove_litter();
+    output->staging = -1;
+    output->staged[0] = '\0';
+}
+
+/* A file without a name is gone however the process ends. /proc opens and links it. */
+static bool stage_unnamed(struct output *output, const char *beside)
+{
+    char directory[OUTPUT_PATH_BYTES + 1];
+    (void)snprintf(directory, sizeof directory, "%.*s.", directory_bytes(beside), beside);
+    output->staging = open(directory, O_TMPFILE | O_RDWR | O_CLOEXEC, FILE_MODE);
+    (void)snprintf(output->staged, sizeof output->staged, "/proc/self/fd/%d",
+                   output->staging);
+    if (output->staging < 0 || access(output->staged, R_OK) != 0) {
+        drop_staging(output);
+    }
+    return output->staging >= 0;
+}
+
+/* Makes the staging file in the directory of `beside`. 0 or an errno. */
+static int stage(struct output *output, const char *beside)
+{
+    if (stage_unnamed(output, beside)) {
+        return 0;
+    }
+    int error = name_litter(beside);
+    if (error != 0) {
+        return error;
+    }
+    output->staging = open(litter, O_RDWR | O_CREAT | O_EXCL | O_CLOEXEC, FILE_MODE);
+    if (output->staging < 0) {
+        has_litter = 0;
+        return errno;
+    }
+    memcpy(output->staged, litter, sizeof litter);
+    return 0;
+}
+
+/* Not in /tmp, which is often memory: a node on this machine may need that. */
+static void stage_for_stream(struct output *output)
+{
+    char variable[ENVIRONMENT_TEXT_BYTES];
+    char beside[ENVIRONMENT_TEXT_BYTES + 1];
+    const char *directory = environment_read("TMPDIR", variable);
+    (void)snprintf(beside, sizeof beside, "%s/",
+                   directory != NULL ? directory : "/var/tmp");
+    (void)stage(output, beside); // without it the bytes go straight to the stream
+}
+
+/* ---- the target ---- */
+
+static bool fail(const struct output *output, int error, struct sentence *out_error)
+{
+    bool is_stdout = strcmp(output->path, "-") == 0;
+    return sentence_set(out_error, "%.600s cannot be written: %s",
+                        is_stdout ? "stdout" : output->path, files_strerror(error).text);
+}
+
+/* Links in /proc stand for open files, not for names: /dev/stdout and /dev/fd/N lead there. */
+static bool is_open_file(const struct stat *link)
+{
+    struct stat proc;
+    return lstat("/proc/self", &proc) == 0 && proc.st_dev == link->st_dev;
+}
+
+/* Sets output->target. 0 or an errno. */
+static int follow_links(struct output *output, bool *out_is_open_file)
+{
+    char *target = output->target;
+    char next[OUTPUT_PATH_BYTES];
+    if (snprintf(target, OUTPUT_PATH_BYTES, "%s", output->path) >= OUTPUT_PATH_BYTES) {
+        return ENAMETOOLONG;
+    }
+    for (int i = 0; i < LINKS_MAX; i++) {
+        struct stat link;
+        bool is_link = lstat(target, &link) == 0 && S_ISLNK(link.st_mode);
+        *out_is_open_file = is_link && is_open_file(&link);
+        if (!is_link || *out_is_open_file) {
+            return 0;
+        }
+        ssize_t length = readlink(target, next, sizeof next);
+        if (length <= 0) {
+            return errno;
+        }
+        size_t kept = next[0] == '/' ? 0 : (size_t)directory_bytes(target);
+        if (kept + (size_t)length >= OUTPUT_PATH_BYTES) {
+            return ENAMETOOLONG;
+        }
+        memcpy(target + kept, next, (size_t)length);
+        target[kept + (size_t)length] = '\0';
+    }
+    return ELOOP;
+}
+
+static bool is_stdout(const struct stat *found)
+{
+    struct stat out;
+    return fstat(STDOUT_FILENO, &out) == 0 && out.st_dev == found->st_dev &&
+           out.st_ino == found->st_ino;
+}
+
+static int take_stream(struct output *output, int handle)
+{
+    if (handle < 0) {
+        return errno;
+    }
+    output->stream = handle;
+    stage_for_stream(output);
+    return 0;
+}
+
+static int open_target(struct output *output)
+{
+    struct stat found;
+    bool is_open = false;
+    if (strcmp(output->path, "-") == 0) {
+        return take_stream(output, fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+    }
+    // Unlike readlink(), stat() obeys fs.protected_symlinks.
+    bool exists = stat(output->path, &found) == 0;
+    if (!exists && (errno != ENOENT || output->path[0] == '\0')) {
+        return errno;
+    }
+    int error = follow_links(output, &is_open);
+    if (error != 0) {
+        return error;
+    }
+    if (!exists || (S_ISREG(found.st_mode) && !is_open)) {
+        return stage(output, output->target);
+    }
+    // A socket, or a pipe of another user, cannot be opened again by its name.
+    if (is_stdout(&found)) {
+        return take_stream(output, fcntl(STDOUT_FILENO, F_DUPFD_CLOEXEC, 0));
+    }
+    int append = S_ISREG(found.st_mode) ? O_APPEND : 0;
+    return take_stream(output,
+                       open(output->path, O_WRONLY | O_NOCTTY | O_CLOEXEC | append));
+}
+
+bool output_open(struct output *output, const char *path, struct sentence *out_error)
+{
+    *output = (struct output){.path = path, .stream = -1, .staging = -1};
+    int error = open_target(output);
+    catch_signals();
+    return error == 0 || fail(output, error, out_error);
+}
+
+/* ---- writing ---- */
+
+bool output_can_begin(const struct output *output)
+{
+    return output->staging >= 0 || output->bytes == 0;
+}
+
+bool output_begin(struct output *output, uint64_t bytes, struct sentence *out_error)
+{
+    int staging = output->staging;
+    output->bytes = 0;
+    if (staging < 0) {
+        return true;
+    }
+    if (ftruncate(staging, 0) != 0 || lseek(staging, 0, SEEK_SET) != 0) {
+        return fail(output, errno, out_error);
+    }
+    if (output->stream >= 0 && bytes > 0 &&
+        fallocate(staging, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes) != 0 &&
+        errno != EOPNOTSUPP) {
+        drop_staging(output);
+    }
+    return true;
+}
+
+/* 0 or an errno. */
+static int write_all(int handle, const uint8_t *data, size_t bytes)
+{
+    while (bytes > 0) {
+        ssize_t written = write(handle, data, bytes);
+        if (written < 0 && errno != EINTR) {
+            return errno;
+        }
+        data += written > 0 ? written : 0;
+        bytes -= written > 0 ? (size_t)written : 0;
+    }
+    return 0;
+}
+
+bool output_write(struct output *output,
+                  const void *data,
+                  size_t bytes,
+                  struct sentence *out_error)
+{
+    int handle = output->staging >= 0 ? output->staging : output->stream;
+    int error = write_all(handle, data, bytes);
+    output->bytes += bytes;
+    return error == 0 || fail(output, error, out_error);
+}
+
+/* ---- publishing ---- */
+
+static int copy_to_stream(const struct output *output)
+{
+    uint8_t part[COPY_BYTES];
+    off_t offset = 0;
+    while (output->staging >= 0) {
+        ssize_t got = pread(output->staging, part, sizeof part, offset);
+        if (got == 0) {
+            break;
+        }
+        int error = got < 0 ? errno : write_all(output->stream, part, (size_t)got);
+        if (error != 0) {
+            return error;
+        }
+        offset += got;
+    }
+    // Pipes and most devices cannot be synced.
+    return fsync(output->stream) == 0 || errno == EINVAL || errno == EROFS ? 0 : errno;
+}
+
+/* Only root can give a file away. The rights of a group that cannot be kept go to no other. */
+static void inherit_rights(const struct output *output)
+{
+    struct stat older;
+    if (stat(output->target, &older) != 0) {
+        return;
+    }
+    bool has_group = fchown(output->staging, older.st_uid, older.st_gid) == 0 ||
+                     fchown(output->staging, (uid_t)-1, older.st_gid) == 0;
+    mode_t kept = S_IRWXU | S_IRWXO | (has_group ? S_IRWXG : 0);
+    (void)fchmod(output->staging, older.st_mode & kept); // FAT has no modes
+}
+
+static int replace_target(struct output *output)
+{
+    inherit_rights(output);
+    if (fsync(output->staging) != 0) {
+        return errno;
+    }
+    if (!has_litter) {
+        int error = name_litter(output->target);
+        if (error != 0) {
+            return error;
+        }
+        if (linkat(AT_FDCWD, output->staged, AT_FDCWD, litter, AT_SYMLINK_FOLLOW) != 0) {
+            return errno;
+        }
+    }
+    if (rename(litter, output->target) != 0) {
+        return errno;
+    }
+    has_litter = 0;
+    return files_sync_parent(output->target);
+}
+
+bool output_commit(struct output *output, struct sentence *out_error)
+{
+    int error = output->stream >= 0 ? copy_to_stream(output) : replace_target(output);
+    return error == 0 || fail(output, error, out_error);
+}
+
+FILE *output_messages(const struct output *output)
+{
+    return output->stream >= 0 ? stderr : stdout;
+}
+
+void output_close(struct output *output)
+{
+    drop_staging(output);
+    if (output->stream >= 0) {
+        (void)close(output->stream);
+    }
+    output->stream = -1;
+}
