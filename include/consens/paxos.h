@@ -232,6 +232,7 @@ struct paxos_settings {
     bool adopts; // --adopt: directories count as they are, and all must promise (M1)
     uint32_t
         tell_ms; // silence until a follower is told of decisions (A6); 2. 0: resend_ms
+    struct paxos_id origin; // of a restored directory: names its backup (C9); else none
 };
 
 /* What recovery found. All zero for a fresh directory. */

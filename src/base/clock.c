@@ -32,3 +32,8 @@ int64_t clock_wall_s(void)
     CHECK(clock_gettime(CLOCK_REALTIME_COARSE, &now) == 0);
     return now.tv_sec;
 }
+
+uint64_t clock_wall_us(void)
+{
+    return read_us(CLOCK_REALTIME);
+}

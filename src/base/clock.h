@@ -1,5 +1,5 @@
 /*
- * clock.h - monotonic time, and wall time for people: nothing is decided by it.
+ * clock.h - monotonic time, and wall time, on which no safety rule depends.
  *
  * Thread: any.
  */
@@ -15,5 +15,6 @@ uint64_t clock_boot_ms(void);
 
 /* Seconds since 1970, as the system's clock has them. */
 int64_t clock_wall_s(void);
+uint64_t clock_wall_us(void);
 
 #endif

@@ -180,7 +180,7 @@ restore_file(const struct settings_source *source, const char *path, const char 
     struct settings settings = {0};
     struct sentence error = {0};
     struct seed seed = {0};
-    char cluster_id[ID_BYTES];
+    char origin[ID_BYTES];
     int code = settings_load(source, &settings, error.text, sizeof error.text);
     if (code == 0) {
         code = seed_directory(&settings, path, word, &seed, &error);
@@ -189,14 +189,15 @@ restore_file(const struct settings_source *source, const char *path, const char 
         log_sentence("consens snapshot: %s", error.text);
         return code;
     }
-    format_id(seed.cluster_id, cluster_id);
-    (void)printf("%s: revision %llu, %llu keys, cluster_id %s, data in %s\n",
+    format_id(seed.origin, origin);
+    (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
                  settings.nodes[settings.node_index].name,
-                 (unsigned long long)seed.revision, (unsigned long long)seed.keys,
-                 cluster_id, settings.data_directory);
+                 (unsigned long long)seed.revision, (unsigned long long)seed.keys, origin,
+                 settings.data_directory);
     if (settings.node_count > 1) {
         (void)printf(
-            "Restore the same file for each of the %u nodes, then start them all\n",
+            "Restore the same file for each of the %u nodes, then start them all. They "
+            "form a new cluster once all have met with this origin\n",
             settings.node_count);
     }
     return CLI_OK;

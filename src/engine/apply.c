@@ -1,5 +1,6 @@
 /* apply.c - decided slots into the state machine: in order, each once (I8). */
 #include "base/check.h"
+#include "engine/origin.h"
 #include "engine/parts.h"
 
 /* Applies the commands of a slot, and answers this node's clients that wait for them. */
@@ -47,8 +48,20 @@ bool apply_entry(struct replica *replica,
     return true;
 }
 
+void apply_enter_cluster(struct replica *replica)
+{
+    const struct paxos_config *config = paxos_config_of(replica->core);
+    if (!replica->awaits_cluster || config->member_count == 0) {
+        return;
+    }
+    replica->awaits_cluster = false;
+    origin_enter_cluster(replica->kv, config->cluster_id);
+    saves_want(replica); // peers take no snapshot that a restore wrote
+}
+
 void apply_decided(struct replica *replica)
 {
+    apply_enter_cluster(replica);
     while (replica->applied < replica->view.decided && !is_behind(replica)) {
         const struct paxos_entry *entry =
             paxos_entry_at(replica->core, replica->applied + 1);

@@ -2,11 +2,13 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/digest.h"
 #include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "config/outgoing.h"
 #include "engine/explain.h"
+#include "engine/origin.h"
 #include "engine/restore.h"
 #include "kv/record.h"
 #include "wal/halted.h"
@@ -201,6 +203,21 @@ enum wal_status boot_mark_stale(struct engine *engine)
 
 /* ---- replaying the log ---- */
 
+/* The id of a cluster that begins with a backup says where its revisions begin (C10). */
+static struct paxos_id draw_cluster_id(const struct engine *engine)
+{
+    struct paxos_id origin = engine->recovery.base.origin;
+    if (!origin_is_one(origin)) {
+        return draw_id();
+    }
+    uint64_t site = 0;
+    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
+        const char *address = engine->settings->nodes[seat].peer_advertise;
+        site = digest_128(address, strlen(address), site).low;
+    }
+    return origin_draw_cluster_id(origin, site, clock_wall_us(), draw_id());
+}
+
 static void fill_core_settings(const struct engine *engine,
                                struct paxos_settings *out_settings)
 {
@@ -209,7 +226,8 @@ static void fill_core_settings(const struct engine *engine,
         .seat = settings->node_index,
         .member_count = settings->node_count,
         .incarnation = engine->recovery.incarnation,
-        .fresh_cluster_id = draw_id(),
+        .fresh_cluster_id = draw_cluster_id(engine),
+        .origin = engine->recovery.base.origin,
         .boot = engine->recovery.boot,
         .nonce = entropy_draw_u64(),
         .seed = entropy_draw_u64(),

@@ -1,11 +1,15 @@
 #include "engine/changes.h"
 
+#include "base/digest.h"
 #include "base/log.h"
+#include "engine/advice.h"
 
 #include <stdio.h>
+#include <string.h>
 
 enum {
     NAMES_BYTES = 512,
+    ADVICE_EVERY_MS = 1000,
     SNAPSHOTS_EVERY_MS = 60 * 1000, // a line about all that were made meanwhile
 };
 
@@ -113,12 +117,35 @@ static void tell_differing(struct changes *told,
     told->differing = differing;
 }
 
+/* Logs advice once it has stayed the same for two looks: nodes that start meet within that time. */
+static void
+tell_advice(struct changes *told, const struct replica *replica, uint64_t now_ms)
+{
+    if (now_ms < told->advice_next_ms) {
+        return;
+    }
+    struct sentence advice = {0};
+    uint64_t seen = advice_add(replica, &advice)
+                        ? digest_128(advice.text, strlen(advice.text), 0).low
+                        : 0;
+    if (seen == told->advice_seen && seen != told->advice) {
+        told->advice = seen;
+        if (seen != 0) {
+            log_line(LOG_LEVEL_WARN, "event=operator_needed");
+            log_sentence("%s", advice.text);
+        }
+    }
+    told->advice_seen = seen;
+    told->advice_next_ms = now_ms + ADVICE_EVERY_MS;
+}
+
 void changes_tell(struct changes *told,
                   const struct replica *replica,
                   const struct settings *settings,
                   uint64_t now_ms)
 {
     tell_quorum(told, replica, settings, now_ms);
+    tell_advice(told, replica, now_ms);
     tell_replaced(told, replica);
     tell_release(told, replica);
     tell_snapshots(told, replica, now_ms);

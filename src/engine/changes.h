@@ -18,6 +18,9 @@ struct changes {                 // as last logged
     uint64_t snapshots_next_ms; // not before: a busy node makes several a second
     bool lacks_snapshot;
     uint32_t differing; // replica_differing()
+    uint64_t advice_next_ms;
+    uint64_t advice_seen; // digest of advice_add() at the last look; 0: there was none
+    uint64_t advice;
 };
 
 /* After a turn: logs what has changed since the last one. */

@@ -110,9 +110,8 @@ void explain_start(const struct engine *engine)
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
         log_sentence(
             "%s (%s). %s does not vote until %s have brought it up to date. They do so "
-            "by themselves. If too few of them are left, or all directories are copies, "
-            "start all nodes with --adopt: the newest directory then goes on, and writes "
-            "that only the others had are lost",
+            "by themselves. If too few voters are left for that, this log and warnings in "
+            "/-/status say what to do",
             why, settings->data_directory, own_name(engine), others.text);
     } else if (recovery->staleness != WAL_STALE_NONE) {
         log_line(LOG_LEVEL_WARN, "event=taken_as_it_is staleness=%u",
@@ -135,7 +134,8 @@ explain_wiped(const struct engine *engine, const char *peer, struct sentence *ou
         "the data directory of %s (%s) is empty, but %s knows %s as a member with data: "
         "perhaps a disk is not mounted, or the path is wrong. If the data is lost, start "
         "%s with JOIN=true (or --join): the other nodes fill the directory. Never put a "
-        "backup there. The others go on without %s as long as they are a majority",
+        "backup there. The others go on without %s as long as they are a majority. "
+        "If most disks are lost, run consens recover on a node that has its data",
         own, engine->settings->data_directory, peer, own, own, own);
 }
 
@@ -171,8 +171,8 @@ static void explain_lost(const struct engine *engine, struct sentence *out)
         "slots %llu to %llu of the log are damaged in the data directory of %s (%s), and "
         "no other node has a copy of them: writes that were acknowledged may be lost, so "
         "%s stops. Keep the directories of all nodes as they are, and never put an older "
-        "copy in the place of one: that could lose more. What can still be read from the "
-        "other nodes with ?consistency=local can be written to a new cluster",
+        "copy in the place of one: that could lose more. To go on without these writes, "
+        "run consens recover --partial on each node: it writes a backup of what is left",
         (unsigned long long)first, (unsigned long long)last, own,
         engine->settings->data_directory, own);
 }

@@ -156,6 +156,8 @@ bool apply_entry(struct replica *replica,
                  struct cs_view payload);
 /* Applies all decided slots, unless the node is behind. */
 void apply_decided(struct replica *replica);
+/* Gives a restored state its first revision, as soon as there is a Config (C10). */
+void apply_enter_cluster(struct replica *replica);
 
 /* ---- queries.c: GET and HEAD ---- */
 
@@ -385,6 +387,7 @@ struct replica {
     uint64_t now_ms;      // of the call being served
     uint64_t quorum_ms;   // when a quorum was heard last; the start counts, too
     bool has_ticked;
+    bool awaits_cluster; // the state is restored, and there is no Config yet (C10)
     bool is_stopping;
     bool has_room;  // for more of the log
     char lack[512]; // why there is none; ""
@@ -446,6 +449,12 @@ static inline bool is_behind(const struct replica *replica)
 static inline bool has_state(const struct replica *replica)
 {
     return replica->applied >= replica->saving.base.slot;
+}
+
+/* True if a restore wrote the snapshot that the log begins behind (C9). */
+static inline bool has_restored_base(const struct replica *replica)
+{
+    return replica->saving.base.origin.low != 0;
 }
 
 /* True if this node cannot catch up without a peer's snapshot. */

@@ -122,6 +122,8 @@ void replica_load(struct replica *replica, struct kv **kv)
     replica->applied = replica->saving.base.slot;
     replica->applied_time_ms = replica->saving.base.time_ms;
     checkpoints_begin(&replica->reports.checkpoints, replica->applied);
+    replica->awaits_cluster = has_restored_base(replica);
+    apply_enter_cluster(replica);
 }
 
 void replica_note_snapshot(struct replica *replica, uint64_t file_bytes)
@@ -352,14 +354,15 @@ void replica_on_before(struct replica *replica,
 
 /*
  * A node that needs a peer's snapshot can only answer from what it had before. Watchers wait
- * until it has more.
+ * until it has more. They cannot begin before a restored state has its revision (C10).
  */
 static bool can_serve(const struct replica *replica, const struct request *request)
 {
     uint32_t kind = op_row_of(request->command.operation)->kind;
     bool is_local = kind == OP_IS_READ && request->consistency == REQUEST_LOCAL;
-    return kind == OP_IS_LOCAL || kind == OP_IS_WATCH ||
-           (has_state(replica) && (is_local || !is_pulling(replica)));
+    return kind == OP_IS_LOCAL || (kind == OP_IS_WATCH && !replica->awaits_cluster) ||
+           (kind != OP_IS_WATCH && has_state(replica) &&
+            (is_local || !is_pulling(replica)));
 }
 
 static void

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "engine/origin.h"
 #include "engine/state_file.h"
 
 static enum engine_exit judge_loss(const struct engine *engine,
@@ -11,6 +12,14 @@ static enum engine_exit judge_loss(const struct engine *engine,
     bool is_alone = engine->settings->node_count == 1;
     if (file->status == WAL_VERSION) {
         (void)sentence_set(out_error, "%s. Start that release.", file->why.text);
+        return ENGINE_EXIT_DAMAGED;
+    }
+    if (origin_is_one(engine->recovery.base.origin) &&
+        engine->recovery.core.config.member_count == 0) {
+        (void)sentence_set(out_error,
+                           "%s. This restored directory was never part of a cluster: "
+                           "move %s away and run consens snapshot restore again",
+                           file->why.text, engine->settings->data_directory);
         return ENGINE_EXIT_DAMAGED;
     }
     if (is_alone) {

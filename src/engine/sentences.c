@@ -1,4 +1,5 @@
 /* sentences.c - errors and warnings in words: what happened, why, what to do. */
+#include "engine/advice.h"
 #include "engine/parts.h"
 
 uint32_t
@@ -30,7 +31,7 @@ void sentences_add_no_quorum(const struct replica *replica, struct sentence *out
         out,
         "%u of %u nodes cannot be reached from %s (no answer from %s); writes and "
         "linearizable reads need %u. Start or reconnect them; local reads "
-        "(consistency=local) work",
+        "(consistency=local) work. If their disks are lost for good, see consens recover",
         unheard, member_count, own_name(replica), names.text,
         paxos_quorum_accept(member_count));
 }
@@ -108,12 +109,7 @@ static void add_starting(const struct replica *replica, struct sentence *out)
     if (sentences_add_repair(replica, out)) {
         return;
     }
-    if (replica->view.role == PAXOS_FORMING && replica->saving.base.slot > 0) {
-        sentence_add(out,
-                     "%s begins with a backup and waits for the cluster to form: all %u "
-                     "nodes must be restored from the same file, and meet once",
-                     own_name(replica), member_count);
-    } else if (replica->view.role == PAXOS_FORMING) {
+    if (replica->view.role == PAXOS_FORMING) {
         sentence_add(
             out,
             "%s is waiting for the cluster to form: at its first start all %u nodes "
@@ -250,7 +246,11 @@ void sentences_set_status(const struct replica *replica,
                           struct sentence *out)
 {
     out->text[0] = '\0';
-    if (status == CS_NO_QUORUM) {
+    bool is_stuck =
+        status == CS_NO_QUORUM || status == CS_NO_LEADER || status == CS_STARTING;
+    if (is_stuck && replica->view.leader_seat == NO_SEAT && advice_add(replica, out)) {
+        sentence_add(out, ". Nothing was applied");
+    } else if (status == CS_NO_QUORUM) {
         sentences_add_no_quorum(replica, out);
     } else if (status == CS_NO_LEADER) {
         sentence_add(

@@ -1,5 +1,5 @@
 /*
- * state_file.h - the state machine from the snapshot that a log begins behind.
+ * state_file.h - the state machine to and from a snapshot file, in one go.
  *
  * Thread: any one at a time; the state belongs to the engine afterwards.
  */
@@ -24,5 +24,11 @@ struct kv *state_file_load(const struct files *files,
 
 /* Loads an open snapshot, whatever log it belongs to. NULL: out_error says why not. */
 struct kv *state_file_read(struct snapshot_reader *reader, struct sentence *out_error);
+
+/* Writes the snapshot of head->slot, which is durable on return. False: out_error says why not. */
+bool state_file_write(const struct files *files,
+                      struct kv *kv,
+                      const struct snapshot_head *head,
+                      struct sentence *out_error);
 
 #endif

@@ -137,7 +137,8 @@ static void ask_for_slot(struct replica *replica)
     struct settling *settling = &replica->settling;
     bool is_needed = settle_needs_slot(settling, &replica->waiters, replica->view.leader,
                                        replica->now_ms);
-    bool is_empty = replica->applied == 0 && replica->saving.is_wanted &&
+    cs_slot begin = has_restored_base(replica) ? replica->saving.base.slot : 0;
+    bool is_empty = replica->applied == begin && replica->saving.is_wanted &&
                     replica->now_ms >= settling->ask_at_ms;
     if (!is_needed && !is_empty) {
         return;

@@ -128,6 +128,8 @@ void forming_receive_form_reply(struct paxos_core *core,
 void forming_receive_start(struct paxos_core *core, const struct paxos_message *message);
 void forming_persisted(struct paxos_core *core);
 void forming_answer_hello(struct paxos_core *core, uint32_t seat);
+/* The cluster id that this node shows to others. Without a Config it is its origin (C9). */
+struct paxos_id forming_shown_id(const struct paxos_core *core);
 
 /* ---- gate.c ---- */
 void gate_tick(struct paxos_core *core);

@@ -5,7 +5,18 @@
 /*
  * Forming a new cluster (C8). When all seats have met by Hello, seat 0 makes a Config and sends it
  * (FORM). When all have stored it, seat 0 sends START. A node votes only with START on its disk.
+ * Restored directories form in the same way, but only with others of their origin (C9).
  */
+
+struct paxos_id forming_shown_id(const struct paxos_core *core)
+{
+    return core->config_is_durable ? core->config.cluster_id : core->settings.origin;
+}
+
+struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat)
+{
+    return core->peers[seat].sight;
+}
 
 static bool has_config(const struct paxos_core *core)
 {

@@ -128,9 +128,7 @@ static void answer_hello(struct paxos_core *core, const struct paxos_message *me
     reply->about_boot = hello->boot;
     reply->about_nonce = hello->nonce;
     reply->twin_nonce = living_twin(core, hello);
-    if (core->config_is_durable) {
-        reply->author_cluster_id = core->config.cluster_id;
-    }
+    reply->author_cluster_id = forming_shown_id(core);
     // A guest may remember too little of the author, so it vouches for nobody (M1).
     if (core->config_is_durable && core->config.is_guest == 0) {
         reply->known_incarnation = core->config.incarnation[hello->author];
@@ -250,6 +248,9 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
 {
     if (!id_is_none(reply->known_incarnation) &&
         !id_equal(reply->known_incarnation, core->settings.incarnation)) {
+        if (!id_is_none(core->settings.origin)) {
+            return; // a restored directory stays out of a cluster that exists (C9)
+        }
         // The others know this seat: a guest is filled by them (M1), any other node halts.
         core->config.is_guest |= core->settings.joins;
         if (core->config.is_guest == 0) {
@@ -271,7 +272,7 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
     }
     struct peer *peer = &core->peers[reply->author];
     peer->met_incarnation = reply->author_incarnation;
-    peer->has_met = id_is_none(reply->author_cluster_id);
+    peer->has_met = id_equal(reply->author_cluster_id, core->settings.origin);
     forming_tick(core); // Config can be made now if this was the last seat
 }
 
@@ -282,6 +283,14 @@ static void hear_reply(struct paxos_core *core, const struct paxos_hello_reply *
         return; // the answer is for an earlier process of this node
     }
     core->election.heard_now |= 1u << reply->author;
+    core->peers[reply->author].sight = (struct paxos_sight){
+        .is_seen = true,
+        .is_guest = id_is_none(reply->known_incarnation),
+        .names_us = id_equal(reply->known_incarnation, core->settings.incarnation),
+        .seen_ms = core->now_ms,
+        .incarnation = reply->author_incarnation,
+        .cluster_id = reply->author_cluster_id,
+    };
     if (!core->config_is_durable) {
         meet(core, reply);
         return;

@@ -100,6 +100,7 @@ send_members(struct paxos_core *core, uint32_t to, uint64_t asks, uint64_t answe
     if (core->config_is_durable) {
         members->config = core->config;
     }
+    members->config.cluster_id = forming_shown_id(core);
     members->config.is_guest = members_is_unnamed(core);
     members->asks = asks;
     members->answers = answers;
@@ -142,6 +143,15 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
     struct peer *peer = &core->peers[message->from];
     bool is_guest = members->config.is_guest != 0;
     bool has_past = !id_is_none(members->config.cluster_id);
+    peer->sight = (struct paxos_sight){
+        .is_seen = true,
+        .is_guest = is_guest,
+        .names_us = id_equal(members->config.incarnation[core->settings.seat],
+                             core->settings.incarnation),
+        .seen_ms = core->now_ms,
+        .incarnation = message->from_incarnation,
+        .cluster_id = members->config.cluster_id,
+    };
     if (has_past && core->config_is_durable) {
         if (!is_of_cluster(core, &members->config)) {
             return;

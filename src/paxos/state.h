@@ -8,6 +8,8 @@
 
 #include "paxos/search.h"
 
+#include "paxos/member.h"
+
 #include <consens/paxos.h>
 
 #define NO_SEAT ((uint32_t)PAXOS_MEMBERS_MAX)
@@ -101,8 +103,9 @@ struct peer {
     uint64_t other_nonce_heard_ms;
     uint64_t relayed_nonce; // of the process whose Hello was passed on last (G2)
     uint64_t relayed_ms;    // when that was
-    bool has_met;           // C8: it has answered Hello, and has no Config either
+    bool has_met;           // C8, C9: it has answered Hello, and can form with us
     struct paxos_id met_incarnation;
+    struct paxos_sight sight;
     bool has_formed; // C8: its Config is durable
     bool vouched;    // G2: it remembers no more of this node than the disk does
     // members and guests

@@ -70,6 +70,7 @@ struct wal {
     bool is_full;      // the next segment could not be made
     bool cannot_begin; // a segment is ready, but the last commit could not begin it
     bool has_helper;   // wal_use_helper()
+    bool is_inspected; // wal_inspect(): nothing is written
     bool has_failed;
     char error[WAL_SENTENCE_BYTES];
     char lack[WAL_SENTENCE_BYTES]; // wal_lack()

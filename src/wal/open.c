@@ -14,6 +14,7 @@
 #include "wal/catalog.h"
 #include "wal/ready.h"
 #include "wal/recovery.h"
+#include "wal/restored.h"
 #include "wal/rewrite.h"
 #include "wal/scan.h"
 #include "wal/snapshot_files.h"
@@ -42,7 +43,7 @@ static enum wal_status check_no_gap(struct wal *wal, const struct catalog *catal
         "all of them are needed. Nothing was changed. Put the file back from where it "
         "was moved to, or from a backup of this node that also has log-%010" PRIu64 ".%s",
         missing, missing + 1,
-        wal->settings.is_alone
+        wal->settings.is_alone || wal->is_inspected
             ? ""
             : " If it is lost, keep this directory and start with --join on an empty "
               "one.");
@@ -79,9 +80,11 @@ static enum wal_status read_superblock(struct wal *wal, const struct catalog *ca
     observation.superblock = superblock_read(&wal->superblock_file, &wal->superblock);
     switch (recovery_decide(&observation)) {
     case RECOVERY_ACCEPT:
-        return WAL_OK;
+        return restored_check_finished(wal);
     case RECOVERY_FORMAT:
-        return format_directory(wal);
+        return wal->is_inspected
+                   ? wal_set_error(wal, WAL_UNUSABLE, "it holds no data of a node.")
+                   : format_directory(wal);
     case RECOVERY_OTHER:
         return wal_set_error(
             wal, WAL_VERSION,
@@ -339,6 +342,7 @@ open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
         status = recover(wal, catalog, &result, out);
     }
     if (status == WAL_OK) {
+        restored_draw_incarnation(wal, out);
         status = stale_set_membership(wal, out);
     }
     if (status == WAL_OK) {
@@ -355,6 +359,25 @@ open_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
     }
     if (status == WAL_OK) {
         status = ready_prepare(wal);
+    }
+    if (status == WAL_OK) {
+        describe(wal, out);
+    }
+    return status;
+}
+
+static enum wal_status
+inspect_log(struct wal *wal, struct catalog *catalog, struct wal_recovery *out)
+{
+    struct scan_result result = {0};
+    wal->is_inspected = true;
+    enum wal_status status = catalog_read(wal, catalog);
+    if (status == WAL_OK) {
+        status = read_superblock(wal, catalog);
+    }
+    if (status == WAL_OK) {
+        stale_check_ready(wal, catalog, out);
+        status = recover(wal, catalog, &result, out);
     }
     if (status == WAL_OK) {
         describe(wal, out);
@@ -385,10 +408,12 @@ static struct wal *new_wal(const struct files *files, const struct wal_settings 
     return wal;
 }
 
-enum wal_status wal_open(struct wal **out_wal,
-                         const struct files *files,
-                         const struct wal_settings *settings,
-                         struct wal_recovery *out_recovery)
+static enum wal_status
+open_by(enum wal_status (*steps)(struct wal *, struct catalog *, struct wal_recovery *),
+        struct wal **out_wal,
+        const struct files *files,
+        const struct wal_settings *settings,
+        struct wal_recovery *out_recovery)
 {
     *out_wal = NULL;
     *out_recovery = (struct wal_recovery){0};
@@ -405,7 +430,7 @@ enum wal_status wal_open(struct wal **out_wal,
     }
     struct wal *wal = new_wal(files, settings);
     struct catalog catalog = {0};
-    enum wal_status status = open_log(wal, &catalog, out_recovery);
+    enum wal_status status = steps(wal, &catalog, out_recovery);
     free(catalog.items);
     if (status == WAL_OK) {
         *out_wal = wal;
@@ -416,4 +441,20 @@ enum wal_status wal_open(struct wal **out_wal,
     wal->has_failed = true; // so that wal_close() writes nothing
     wal_close(&wal);
     return status;
+}
+
+enum wal_status wal_open(struct wal **out_wal,
+                         const struct files *files,
+                         const struct wal_settings *settings,
+                         struct wal_recovery *out_recovery)
+{
+    return open_by(open_log, out_wal, files, settings, out_recovery);
+}
+
+enum wal_status wal_inspect(struct wal **out_wal,
+                            const struct files *files,
+                            const struct wal_settings *settings,
+                            struct wal_recovery *out_recovery)
+{
+    return open_by(inspect_log, out_wal, files, settings, out_recovery);
 }

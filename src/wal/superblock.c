@@ -3,8 +3,8 @@
  * endian:
  *
  *    0   8  "CNSSUPER"
- *    8   4  format version: 3 if the log begins behind a snapshot, else 2 if there are
- *           guests or named members, else 1
+ *    8   4  format version: 4 if there is an origin, else 3 if the log begins behind a
+ *           snapshot, else 2 if there are guests or named members, else 1
  *   12   4  zero
  *   16  16  XXH3-128 of bytes 32 .. 4095, seeded by the version. The same in all versions
  *   32   8  sequence: rises with each write
@@ -28,7 +28,8 @@
  * 1624  16  chain(slot)
  * 1640   8  log time of the slot
  * 1648   8  number of the last segment that is no longer needed
- * 1656      zeros up to 4 KiB
+ * 1656  16  origin, if a restore wrote that snapshot (C9); else zero
+ * 1672      zeros up to 4 KiB
  *
  * All versions have this layout. Releases that knew only version 1 left zeros from byte
  * 560 on.
@@ -84,7 +85,7 @@ static struct cs_digest digest_of(const uint8_t *page, uint32_t version)
 /*
  * Version 2 makes earlier releases refuse the directory: they would let a guest vote, and
  * take a named member for the one before it. Version 3 does so because they would miss the
- * deleted segments.
+ * deleted segments, and version 4 because they would form a cluster with empty directories.
  */
 static uint32_t version_of(const struct superblock *superblock)
 {
@@ -92,6 +93,9 @@ static uint32_t version_of(const struct superblock *superblock)
                       superblock->member.low != 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         has_guests = has_guests || superblock->config.named[seat] != 0;
+    }
+    if (!field_same_id(superblock->base.origin, (struct paxos_id){0})) {
+        return SUPERBLOCK_ORIGIN_VERSION;
     }
     if (superblock->base.slot > 0) {
         return SUPERBLOCK_BASE_VERSION;
@@ -132,6 +136,7 @@ static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
     field_put_chain(&at, superblock->base.chain);
     field_put_u64(&at, superblock->base.time_ms);
     field_put_u64(&at, superblock->deleted_segments);
+    field_put_id(&at, superblock->base.origin);
     CHECK(at <= page + SUPERBLOCK_COPY_BYTES);
     struct cs_digest digest = digest_of(page, version);
     at = page + DIGEST_AT_BYTES;
@@ -167,6 +172,7 @@ static bool unpack(const uint8_t *page, struct superblock *out)
     out->base.chain = field_take_chain(&at);
     out->base.time_ms = field_take_u64(&at);
     out->deleted_segments = field_take_u64(&at);
+    out->base.origin = field_take_id(&at);
     // The snapshot may be a peer's (wal_adopt_base()), and reach further than this log.
     return is_sound && out->deleted_segments <= (out->base.slot > 0 ? SEGMENTS_MAX : 0);
 }
@@ -286,12 +292,16 @@ enum superblock_status superblock_read(struct superblock_file *file,
         return file->error == 0 ? SUPERBLOCK_BROKEN : SUPERBLOCK_UNREADABLE;
     }
     if (copies[pair].version < SUPERBLOCK_FORMAT_VERSION ||
-        copies[pair].version > SUPERBLOCK_BASE_VERSION) {
+        copies[pair].version > SUPERBLOCK_ORIGIN_VERSION) {
         return SUPERBLOCK_OTHER;
     }
     file->current_mask = equals_of(copies, pair);
     file->digest = copies[pair].digest;
     bool is_sound = unpack(file->pages + (size_t)pair * SUPERBLOCK_COPY_BYTES, out);
+    if (copies[pair].version == SUPERBLOCK_ORIGIN_VERSION &&
+        version_of(out) != SUPERBLOCK_ORIGIN_VERSION) {
+        return SUPERBLOCK_OTHER; // this release writes the version only with an origin
+    }
     return is_sound ? SUPERBLOCK_SOUND : SUPERBLOCK_BROKEN;
 }
 

@@ -18,6 +18,7 @@ enum {
     SUPERBLOCK_FORMAT_VERSION = 1,
     SUPERBLOCK_MEMBER_VERSION = 2, // with guests or named members; old releases refuse it
     SUPERBLOCK_BASE_VERSION = 3,   // the log begins behind a snapshot; likewise
+    SUPERBLOCK_ORIGIN_VERSION = 4, // a restore wrote that snapshot (C9); likewise
 };
 
 #define SUPERBLOCK_NAME         "superblock"

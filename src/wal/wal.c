@@ -59,6 +59,9 @@ enum wal_status wal_fail(struct wal *wal, const char *action, const char *name, 
 
 const char *wal_advice(const struct wal *wal)
 {
+    if (wal->is_inspected) {
+        return "Nothing was changed.";
+    }
     return wal->settings.is_alone ? WAL_KEEP_DIRECTORY_ALONE : WAL_KEEP_DIRECTORY;
 }
 
@@ -409,26 +412,6 @@ int wal_adopt_base(const struct files *files, const struct wal_base *base)
     return change_superblock(files, adopt_base, base);
 }
 
-int wal_begin_with(const struct files *files,
-                   const struct wal_base *base,
-                   const struct paxos_config *config,
-                   uint32_t seat)
-{
-    struct superblock_file file;
-    struct superblock superblock = {
-        .incarnation = config->incarnation[seat],
-        .config = *config,
-        .decided = base->slot,
-        .length = base->slot,
-        .chain = base->chain,
-        .base = *base,
-    };
-    superblock_init(&file, files);
-    int error = superblock_make(&file, &superblock);
-    superblock_fini(&file);
-    return error;
-}
-
 /* ---- the log's calls --------------------------------------------------------------- */
 
 /* Applies the records to `after`. They come from our own core, so each must fit. */
@@ -538,7 +521,8 @@ void wal_close(struct wal **wal)
         return;
     }
     *wal = NULL;
-    if (!self->has_failed && self->superblock.floor_block < self->block) {
+    if (!self->has_failed && !self->is_inspected &&
+        self->superblock.floor_block < self->block) {
         (void)wal_write_superblock(self);
     }
     (void)close_segment(self);

@@ -110,6 +110,7 @@ struct wal_base {
     cs_slot slot;
     struct paxos_digest chain; // chain(slot)
     uint64_t time_ms;          // log time of the slot
+    struct paxos_id origin;    // a restore wrote the snapshot (C9); none: a node did
 };
 
 struct wal_recovery {
@@ -166,14 +167,13 @@ int wal_mark_stale(const struct files *files, struct paxos_id fresh_incarnation)
 int wal_adopt_base(const struct files *files, const struct wal_base *base);
 
 /*
- * Formats an empty directory for a node of a new cluster that begins with a snapshot, which is
- * durable under its name. `config` has the node's incarnation in its seat, and no START: the
- * nodes must still meet (C8). 0 or an errno.
+ * Reads a directory as wal_open() does, but writes nothing and begins no boot. Afterwards only
+ * wal_damages(), wal_faults(), wal_read(), wal_error() and wal_close() may be called.
  */
-int wal_begin_with(const struct files *files,
-                   const struct wal_base *base,
-                   const struct paxos_config *config,
-                   uint32_t seat);
+enum wal_status wal_inspect(struct wal **out_wal,
+                            const struct files *files,
+                            const struct wal_settings *settings,
+                            struct wal_recovery *out_recovery);
 
 /* The sentence of the last status that was not WAL_OK: file, offset, errno in words. */
 const char *wal_error(const struct wal *wal);

@@ -95,7 +95,8 @@ is "the keys are there" 0 $?
 counter=$(get_until 1 counter)
 is "as of the time of the backup" yes "$([ "$counter" -ge "$before" ] && [ "$counter" -le "$after" ] && echo yes)"
 insist "$(url 2)/next" -i -XPUT -d 1 >"$work/out"
-like "revisions go on" "^Consens-Revision: $((revision + gap + 1))" "$(tr -d '\r' <"$work/out")"
+next=$(tr -d '\r' <"$work/out" | sed -n 's/^Consens-Revision: //p')
+is "revisions go on" yes "$([ "$next" -gt $((revision + gap)) ] && echo yes)"
 
 # ---- another machine
 kill_nine 2

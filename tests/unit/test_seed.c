@@ -1,8 +1,9 @@
 /*
- * Data directories made from a backup: what the nodes of the new cluster agree on.
+ * Data directories made from a backup: their data, and that they have no place in a cluster yet.
  */
 #include "engine/seed.h"
 
+#include "engine/origin.h"
 #include "engine/state_file.h"
 #include "unit/support/backup_file.h"
 #include "unit/support/scratch.h"
@@ -12,6 +13,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
@@ -47,20 +49,24 @@ struct opened {
     struct wal_recovery recovery;
 };
 
-static struct opened open_directory(const char *path, uint32_t seat)
+static enum wal_status try_directory(const char *path, struct opened *opened)
 {
-    struct opened opened;
+    static uint64_t start_count;
     const struct wal_settings settings = {.segment_bytes = 1024 * 1024,
                                           .ready_segments = 1,
                                           .ring_entries = 64,
                                           .ring_bytes = 65536,
                                           .window_entries = 8,
-                                          .seat = seat,
-                                          .fresh_incarnation = {.high = 9, .low = 9}};
+                                          .fresh_incarnation = {++start_count, 9}};
     assert_int_equal(
-        files_open_directory(&opened.files, path, error.text, sizeof error.text), 0);
-    assert_int_equal(wal_open(&opened.wal, &opened.files, &settings, &opened.recovery),
-                     WAL_OK);
+        files_open_directory(&opened->files, path, error.text, sizeof error.text), 0);
+    return wal_open(&opened->wal, &opened->files, &settings, &opened->recovery);
+}
+
+static struct opened open_directory(const char *path)
+{
+    struct opened opened;
+    assert_int_equal(try_directory(path, &opened), WAL_OK);
     return opened;
 }
 
@@ -70,36 +76,90 @@ static void close_directory(struct opened *opened)
     files_close_directory(&opened->files);
 }
 
-static void all_nodes_have_one_config_and_seats_of_their_own(void **state)
+static uint64_t incarnation_of(const char *path)
+{
+    struct opened opened = open_directory(path);
+    assert_int_equal(opened.recovery.staleness, WAL_STALE_NONE);
+    close_directory(&opened);
+    return opened.recovery.incarnation.high;
+}
+
+static void a_restored_directory_has_an_origin_and_no_config(void **state)
 {
     (void)state;
-    static const char *const NODES[] = {"n3", "n1", "n2"};
-    static const char *const PATHS[] = {"a/n1", "a/n2", "a/n3"};
-    struct paxos_config first = {0};
+    const struct paxos_config none = {0};
     backup_file_write(100);
-    for (int i = 0; i < 3; i++) {
-        assert_int_equal(restore(THREE, NODES[i], "a", ""), 0);
-        assert_int_equal(seed.revision, 101 + GAP);
-        assert_int_equal(seed.keys, 100);
+    assert_int_equal(restore(THREE, "n2", "a", ""), 0);
+    assert_int_equal(seed.revision, 101 + GAP);
+    assert_int_equal(seed.keys, 100);
+    struct opened opened = open_directory("a/n2");
+    const struct wal_recovery *recovery = &opened.recovery;
+    assert_memory_equal(&recovery->core.config, &none, sizeof none);
+    assert_true(origin_is_one(seed.origin));
+    assert_memory_equal(&recovery->base.origin, &seed.origin, sizeof seed.origin);
+    assert_int_equal(recovery->base.slot, BACKUP_SLOT);
+    assert_int_equal(recovery->core.decided, BACKUP_SLOT);
+    close_directory(&opened);
+}
+
+/* The files move into a new directory, which has another identity, as that of a copy has. */
+static void move_files(const char *from, const char *to)
+{
+    char snapshot[32];
+    (void)snprintf(snapshot, sizeof snapshot, "snapshot-%010d", BACKUP_SLOT);
+    const char *const names[] = {"superblock", snapshot, "log-0000000001"};
+    assert_int_equal(mkdir(to, 0700), 0);
+    for (size_t i = 0; i < 3; i++) {
+        char paths[2][64];
+        (void)snprintf(paths[0], sizeof paths[0], "%s/%s", from, names[i]);
+        (void)snprintf(paths[1], sizeof paths[1], "%s/%s", to, names[i]);
+        assert_int_equal(rename(paths[0], paths[1]), 0);
     }
-    for (uint32_t seat = 0; seat < 3; seat++) {
-        struct opened opened = open_directory(PATHS[seat], seat);
-        const struct wal_recovery *recovery = &opened.recovery;
-        const struct paxos_config *config = &recovery->core.config;
-        const struct paxos_settings settings = {.seat = seat,
-                                                .member_count = 3,
-                                                .incarnation = recovery->incarnation};
-        first = seat == 0 ? *config : first;
-        assert_memory_equal(config, &first, sizeof first);
-        assert_true(paxos_config_fits(&settings, config));
-        assert_int_equal(config->started, 0); // they must meet before one of them votes
-        assert_int_equal(recovery->staleness, WAL_STALE_NONE);
-        assert_int_equal(recovery->base.slot, BACKUP_SLOT);
-        assert_int_equal(recovery->core.decided, BACKUP_SLOT);
-        close_directory(&opened);
-    }
-    assert_int_not_equal(first.incarnation[0].high, first.incarnation[1].high);
-    assert_memory_equal(&first.cluster_id, &seed.cluster_id, sizeof seed.cluster_id);
+}
+
+static void the_first_start_and_each_copy_draw_an_incarnation(void **state)
+{
+    (void)state;
+    backup_file_write(10);
+    assert_int_equal(restore(THREE, "n1", "j", ""), 0);
+    struct opened opened = open_directory("j/n1");
+    uint64_t first = opened.recovery.incarnation.high;
+    assert_int_equal(opened.recovery.incarnation.low,
+                     9); // the start's, not the restore's
+    close_directory(&opened);
+    assert_int_equal(incarnation_of("j/n1"), first);
+    move_files("j/n1", "j/n2");
+    uint64_t copied = incarnation_of("j/n2");
+    assert_int_not_equal(copied, first);
+    assert_int_equal(incarnation_of("j/n2"), copied);
+}
+
+static void an_unfinished_restore_does_not_start_and_can_be_repeated(void **state)
+{
+    (void)state;
+    char name[64];
+    struct opened opened;
+    backup_file_write(10);
+    assert_int_equal(restore(THREE, "n1", "k", ""), 0);
+    (void)snprintf(name, sizeof name, "k/n1/snapshot-%010d", BACKUP_SLOT);
+    assert_int_equal(rename(name, "k/n1/prepare-snapshot-0000000001"), 0);
+    assert_int_equal(try_directory("k/n1", &opened), WAL_DAMAGED);
+    assert_non_null(strstr(opened.recovery.sentence, "did not finish"));
+    close_directory(&opened);
+    assert_int_equal(restore(THREE, "n1", "k", ""), 0);
+    assert_int_equal(access("k/n1/prepare-snapshot-0000000001", F_OK), -1);
+    (void)incarnation_of("k/n1");
+}
+
+static void the_superblock_of_a_node_is_never_replaced(void **state)
+{
+    (void)state;
+    backup_file_write(10);
+    assert_int_equal(mkdir("l", 0700), 0);
+    assert_int_equal(mkdir("l/n1", 0700), 0);
+    (void)incarnation_of("l/used");
+    assert_int_equal(rename("l/used/superblock", "l/n1/superblock"), 0);
+    assert_int_equal(restore(THREE, "n1", "l", ""), 73);
 }
 
 static void the_state_is_that_of_the_backup_without_its_sessions(void **state)
@@ -107,7 +167,7 @@ static void the_state_is_that_of_the_backup_without_its_sessions(void **state)
     (void)state;
     backup_file_write(100);
     assert_int_equal(restore(THREE, "n1", "b", ""), 0);
-    struct opened opened = open_directory("b/n1", 0);
+    struct opened opened = open_directory("b/n1");
     struct state_file file;
     struct kv *kv = state_file_load(&opened.files, &opened.recovery, &file);
     assert_non_null(kv);
@@ -116,34 +176,23 @@ static void the_state_is_that_of_the_backup_without_its_sessions(void **state)
     assert_int_equal(item.modified_revision, 101);
     assert_int_equal(kv_revision(kv), 101 + GAP);
     assert_int_equal(kv_session_count(kv), 0);
-    struct kv_result result;
-    const struct command open = {.operation = OP_SESSION};
-    kv_apply(kv, &open, 5000, &result);
-    assert_true(result.session > BACKUP_SESSIONS + 1000);
     kv_destroy(&kv);
     close_directory(&opened);
 }
 
-static void other_files_words_and_nodes_make_other_clusters(void **state)
+static void only_the_file_and_the_word_make_the_origin(void **state)
 {
     (void)state;
-    struct paxos_id ids[4];
     backup_file_write(100);
     assert_int_equal(restore(THREE, "n1", "c", ""), 0);
-    ids[0] = seed.cluster_id;
+    const struct paxos_id first = seed.origin;
+    assert_int_equal(restore(THREE, "n2", "c", ""), 0);
+    assert_memory_equal(&seed.origin, &first, sizeof first);
     assert_int_equal(restore(THREE, "n1", "d", "test"), 0);
-    ids[1] = seed.cluster_id;
-    assert_int_equal(restore("", NULL, "e", ""), 0);
-    ids[2] = seed.cluster_id;
+    assert_memory_not_equal(&seed.origin, &first, sizeof first);
     backup_file_write(101);
     assert_int_equal(restore(THREE, "n1", "f", ""), 0);
-    ids[3] = seed.cluster_id;
-    for (int i = 0; i < 4; i++) {
-        assert_int_not_equal(ids[i].high, 1); // of the old cluster
-        for (int k = 0; k < i; k++) {
-            assert_int_not_equal(ids[i].high, ids[k].high);
-        }
-    }
+    assert_memory_not_equal(&seed.origin, &first, sizeof first);
 }
 
 static void a_directory_with_anything_in_it_is_refused(void **state)
@@ -176,9 +225,12 @@ static void a_damaged_backup_changes_nothing(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(all_nodes_have_one_config_and_seats_of_their_own),
+        cmocka_unit_test(a_restored_directory_has_an_origin_and_no_config),
+        cmocka_unit_test(the_first_start_and_each_copy_draw_an_incarnation),
+        cmocka_unit_test(an_unfinished_restore_does_not_start_and_can_be_repeated),
+        cmocka_unit_test(the_superblock_of_a_node_is_never_replaced),
         cmocka_unit_test(the_state_is_that_of_the_backup_without_its_sessions),
-        cmocka_unit_test(other_files_words_and_nodes_make_other_clusters),
+        cmocka_unit_test(only_the_file_and_the_word_make_the_origin),
         cmocka_unit_test(a_directory_with_anything_in_it_is_refused),
         cmocka_unit_test(a_damaged_backup_changes_nothing),
     };

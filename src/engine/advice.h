@@ -1,0 +1,20 @@
+/*
+ * advice.h - error messages for a cluster that cannot go on without an operator: its data
+ * directories do not belong together (C9), or too few of them can vote (M6).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_ENGINE_ADVICE_H
+#define CONSENS_ENGINE_ADVICE_H
+
+#include "config/sentence.h"
+
+struct replica;
+
+/*
+ * Adds what this node waits for, why, and what to do, from the directories that answer at the other
+ * nodes' addresses. The text has no final full stop. False: there is nothing of the kind to say.
+ */
+bool advice_add(const struct replica *replica, struct sentence *out);
+
+#endif

@@ -1,0 +1,104 @@
+#include "wal/restored.h"
+
+#include "wal/internal.h"
+#include "wal/snapshot_files.h"
+
+#include <errno.h>
+#include <string.h>
+
+static bool is_none(struct paxos_id id)
+{
+    return id.high == 0 && id.low == 0;
+}
+
+static bool is_never_started(const struct superblock *superblock)
+{
+    return !is_none(superblock->base.origin) && superblock->boot == 0;
+}
+
+/* Notes any file that an unfinished restore does not leave. */
+static void note_name(void *context, const char *name)
+{
+    static const char *const ALLOWED[] = {".", "..", "lost+found", SUPERBLOCK_NAME,
+                                          SUPERBLOCK_PREPARE_NAME};
+    bool *is_used = context;
+    enum snapshot_kind kind = SNAPSHOT_FINISHED;
+    cs_slot slot = 0;
+    bool is_allowed = snapshot_parse_name(name, &kind, &slot) && kind == SNAPSHOT_PREPARE;
+    for (size_t i = 0; i < sizeof ALLOWED / sizeof ALLOWED[0]; i++) {
+        is_allowed = is_allowed || strcmp(name, ALLOWED[i]) == 0;
+    }
+    *is_used = *is_used || !is_allowed;
+}
+
+static int check_unused(struct superblock_file *file)
+{
+    bool is_used = false;
+    const struct files_listing listing = {.on_name = note_name, .context = &is_used};
+    int error = -file->files->list(file->files->context, &listing);
+    if (error != 0 || is_used) {
+        return error != 0 ? error : ENOTEMPTY;
+    }
+    struct superblock found;
+    enum superblock_status status = superblock_read(file, &found);
+    bool is_unused = status == SUPERBLOCK_ABSENT ||
+                     (status == SUPERBLOCK_SOUND && is_never_started(&found));
+    return is_unused ? 0 : ENOTEMPTY;
+}
+
+int restored_format(const struct files *files,
+                    const struct wal_base *base,
+                    struct paxos_id incarnation)
+{
+    struct superblock_file file;
+    struct superblock superblock = {
+        .incarnation = incarnation,
+        .decided = base->slot,
+        .length = base->slot,
+        .chain = base->chain,
+        .base = *base,
+    };
+    superblock_init(&file, files);
+    int error = check_unused(&file);
+    if (error == 0) {
+        error = snapshot_remove_others(files, 0);
+    }
+    if (error == 0) {
+        error = superblock_make(&file, &superblock);
+    }
+    superblock_fini(&file);
+    return error;
+}
+
+enum wal_status restored_check_finished(struct wal *wal)
+{
+    const struct files *files = &wal->files;
+    char name[FILES_NAME_BYTES];
+    if (!is_never_started(&wal->superblock)) {
+        return WAL_OK;
+    }
+    snapshot_name(name, SNAPSHOT_FINISHED, wal->superblock.base.slot);
+    int handle = files->open_file(files->context, name, false);
+    if (handle >= 0) {
+        (void)files->close_file(files->context, handle);
+    }
+    if (handle != -ENOENT) {
+        return WAL_OK;
+    }
+    return wal_set_error(wal, WAL_DAMAGED,
+                         "the restore of this data directory did not finish: %s is "
+                         "missing. Run consens snapshot restore for this node again.",
+                         name);
+}
+
+void restored_draw_incarnation(struct wal *wal, struct wal_recovery *recovery)
+{
+    bool has_config = !is_none(wal->state.config.cluster_id);
+    if (is_none(wal->superblock.base.origin) || has_config) {
+        return;
+    }
+    if (recovery->is_fresh || recovery->staleness != WAL_STALE_NONE) {
+        wal->superblock.member = wal->settings.fresh_incarnation;
+        recovery->staleness = WAL_STALE_NONE; // a new node has nothing to forget
+    }
+}

@@ -1,0 +1,32 @@
+/*
+ * restored.h - a data directory from its restore until it has a Config (C9).
+ *
+ * A restore writes the superblock first and the snapshot last. So a restore that did not finish
+ * never looks like an empty directory, which would form an empty cluster.
+ *
+ * Thread: the log's owner.
+ */
+#ifndef CONSENS_WAL_RESTORED_H
+#define CONSENS_WAL_RESTORED_H
+
+#include "wal/wal.h"
+
+/*
+ * Formats a directory for a log that begins behind the snapshot `base`, which has an origin and is
+ * written next. The directory is empty, or holds a restore that did not finish. `incarnation` is
+ * random. Returns 0 or an errno; ENOTEMPTY: it holds something else, and nothing was changed.
+ */
+int restored_format(const struct files *files,
+                    const struct wal_base *base,
+                    struct paxos_id incarnation);
+
+/* For wal_open(): refuses a directory whose restore did not finish. */
+enum wal_status restored_check_finished(struct wal *wal);
+
+/*
+ * For wal_open(): gives a restored directory the incarnation under which it meets the others. That
+ * happens at its first start and in each copy, so that no two directories have the same one.
+ */
+void restored_draw_incarnation(struct wal *wal, struct wal_recovery *recovery);
+
+#endif
