@@ -1,8 +1,10 @@
-# One flat file. Sources are found by wildcard: adding a file needs no edit here.
+# One flat file. Sources and tests are found by wildcard: a new file needs an edit here only if
+# libconsens needs it from outside src/client (CLIENT_SOURCES), or TSan is to run it (THREADED).
 #
 #   make VARIANT=debug|release|asan|tsan|cov|fuzz   objects under build/VARIANT/
 #   make CC=clang                              objects under build/clang-VARIANT/
 #   make CFLAGS=... LDFLAGS=...                appended to ours, never replacing them
+#   make CC=aarch64-linux-gnu-gcc              a cross build; ar, ld and objcopy follow CC
 
 # The compiler and flags of the last `make`. `make install` takes them, not those of root.
 ifeq ($(MAKECMDGOALS),install)
@@ -20,6 +22,17 @@ ifeq ($(origin CC),default)
 CC := gcc
 endif
 IS_CLANG := $(findstring clang,$(notdir $(CC)))
+MACHINE  := $(firstword $(subst -, ,$(shell $(CC) $(CFLAGS) -dumpmachine 2>/dev/null)))
+
+# The compiler knows the binutils of its target.
+tool = $(or $(shell $(CC) $(CFLAGS) -print-prog-name=$(1) 2>/dev/null),$(1))
+ifeq ($(origin AR),default)
+AR = $(call tool,ar)
+endif
+ifeq ($(origin LD),default)
+LD = $(call tool,ld)
+endif
+OBJCOPY ?= $(call tool,objcopy)
 
 ifeq ($(filter $(VARIANT),debug release asan tsan cov fuzz),)
 $(error VARIANT=$(VARIANT): known are debug release asan tsan cov fuzz)
@@ -49,9 +62,12 @@ SANITIZE_fuzz := -fsanitize=fuzzer-no-link,address,undefined -fno-sanitize-recov
 SANITIZE_tsan := -fsanitize=thread
 SANITIZE_cov  := --coverage
 
+BRANCHES_x86_64  := -fcf-protection
+BRANCHES_aarch64 := -mbranch-protection=standard
+
 VARIANT_debug   := -O0 -g3
 VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
-    -fstack-clash-protection -fcf-protection
+    -fstack-clash-protection $(BRANCHES_$(MACHINE))
 # Instrumented code hides ranges from the compiler: it then warns of truncation that cannot be.
 VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
@@ -61,12 +77,16 @@ VARIANT_cov     := -O0 -g
 UNIT_asan := -O0
 UNIT_tsan := -O0
 
-# WERROR=1 is what `make check` builds with.
+# `make check-full` builds with WERROR=1.
 BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -fno-common -pthread \
     $(WARNINGS) $(if $(WERROR),-Werror) $(VARIANT_$(VARIANT)) $(SANITIZE_$(VARIANT))
 COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
-LIBS    := -lzmq -lczmq -lmsgpackc -lcivetweb -ljansson -lxxhash -lpthread -lm
+LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm
+# The product uses only the inline functions of msgpack-c. Tests also use its library, whose name
+# changed with version 6.
+MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
+TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS)
 
 # ---- files --------------------------------------------------------------------------------
 
@@ -130,8 +150,11 @@ TRANSCRIPTS  := $(sort $(wildcard tests/scenarios/*.txt))
 SYSTEM_TESTS := $(filter-out tests/system/lib%.sh tests/system/tsan%.sh, \
     $(sort $(wildcard tests/system/*.sh)))
 # The longest ones begin first, so that none runs alone at the end.
-LONG_TESTS   := $(wildcard tests/system/70_* tests/system/96_* tests/system/76_*)
-SYSTEM_TESTS := $(LONG_TESTS) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
+LONG_TESTS   := $(wildcard tests/system/7* tests/system/9[56]_*)
+SYSTEM_TESTS := $(filter $(LONG_TESTS),$(SYSTEM_TESTS)) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
+# A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
+NEEDS := ^\# needs:
+FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS))
 TSAN_SYSTEM_TESTS := $(sort $(wildcard tests/system/tsan*.sh))
 MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/*.sh)))
 
@@ -144,10 +167,12 @@ C_FILES := $(sort $(foreach d,src src/* include/* tests/* tests/*/* loadtest loa
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: FORCE help all program programs deps deps-check deps-bench run demo test scenarios scenarios-rewrite \
-    sim lincheck mutants mutants-quick monitor-mutants monitor-mutants-quick fuzz fuzz-corpus fuzz-mutants fuzz-merge \
-    system mistakes chaos chaos-liars models models-quick models-full load bench asan asan-system tsan tsan-system cov fmt reformat layers purity tidy \
-    lint clang-tidy cppcheck check clean install uninstall
+.PHONY: FORCE help all program programs explorers released deps deps-check deps-check-full deps-soak \
+    deps-bench run demo test check check-full soak unit scenarios scenarios-rewrite sim lincheck \
+    mutants mutants-quick monitor-mutants monitor-mutants-quick fuzz fuzz-corpus fuzz-mutants \
+    fuzz-merge system system-full mistakes chaos chaos-liars models models-quick models-full load \
+    bench asan asan-system tsan tsan-system cov fmt reformat layers purity tidy lint clang-tidy \
+    cppcheck shellcheck pyflakes clean install uninstall
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' Makefile
@@ -155,7 +180,7 @@ help: ## this list
 # The plain release build is what everything else calls build/consens.
 ifeq ($(B),build/release)
 program: $(if $(PROGRAM),build/consens)
-programs load bench system: build/loadtest
+programs load bench system system-full: build/loadtest
 build/consens: $(PROGRAM)
 build/loadtest: $(LOADTEST)
 build/consens build/loadtest:
@@ -176,6 +201,12 @@ all: program $(CLIENT_LIBRARIES) ## build what `make install` installs; the prog
 	    CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
 
 programs: program $(LIBRARY) $(CLIENT_LIBRARIES) $(SUPPORT) $(TESTS) $(SIM) $(SCENARIOS) $(LINCHECK) $(MONITOR) $(CHAOS) $(LOADTEST) $(RAW) $(CLIENT_USER) ## build all there is
+
+explorers: $(B)/explore $(B)/members
+
+RELEASES := $(patsubst tests/released/program-%.tar.xz,%,$(wildcard tests/released/program-*.tar.xz))
+released: ## build the earlier releases that system tests run beside this one
+	@for release in $(RELEASES); do tests/released/build.sh $$release || exit 1; done
 
 # Rewritten only when the command changes, so that other flags rebuild the objects.
 $(B)/flags: FORCE
@@ -220,8 +251,8 @@ $(CLIENT_SHARED): $(CLIENT_OBJECTS)
 $(CLIENT_STATIC): $(CLIENT_OBJECTS)
 	@rm -f $@
 	@$(LD) -r -o $(B)/pic/consens.o $^
-	@objcopy --localize-hidden $(B)/pic/consens.o
-	@ar rcs $@ $(B)/pic/consens.o
+	@$(OBJCOPY) --localize-hidden $(B)/pic/consens.o
+	@$(AR) rcs $@ $(B)/pic/consens.o
 
 $(B)/client-user: $(USER_OBJECTS) $(CLIENT_STATIC)
 	@echo "LINK $@"
@@ -235,7 +266,7 @@ $(JUDGES): $(JUDGE_OBJECTS)
 $(LIBRARY) $(SUPPORT) $(LOAD_PARTS) $(JUDGES):
 	@mkdir -p $(@D)
 	@rm -f $@
-	@ar rcs $@ $^
+	@$(AR) rcs $@ $^
 
 $(B)/consens: $(MAIN_OBJECT) $(LIBRARY)
 $(B)/sim: $(PROBED_OBJECTS) $(SIM_OBJECTS) $(SUPPORT) $(LIBRARY)
@@ -258,7 +289,7 @@ $(B)/chaos-preload.so: $(CHAOS_OBJECTS)
 
 $(TESTS): %: %.o $(LOAD_PARTS) $(SUPPORT) $(LIBRARY)
 	@echo "LINK $@"
-	@$(LINK) -o $@ $^ -lcmocka $(LIBS)
+	@$(LINK) -o $@ $^ $(TEST_LIBS)
 
 # A fuzz target has libFuzzer's main, or, in any other variant, one that replays files.
 FUZZ_SUPPORT := $(B)/libfuzz-support.a
@@ -266,12 +297,12 @@ FUZZ_MAIN    := $(B)/tests/fuzz/replay.o
 $(FUZZ_SUPPORT): $(filter-out %/main.o,$(SCENARIO_OBJECTS)) \
     $(filter-out $(FUZZ_MAIN) $(B)/tests/fuzz/fuzz_%,$(FUZZ_OBJECTS))
 	@rm -f $@
-	@ar rcs $@ $^
+	@$(AR) rcs $@ $^
 $(FUZZ_TARGETS): $(B)/fuzz/%: $(B)/tests/fuzz/fuzz_%.o \
     $(if $(filter fuzz,$(VARIANT)),,$(FUZZ_MAIN)) $(FUZZ_SUPPORT) $(SUPPORT) $(LIBRARY)
 	@mkdir -p $(@D)
 	@echo "LINK $@"
-	@$(LINK) $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer) -o $@ $^ -lcmocka $(LIBS)
+	@$(LINK) $(if $(filter fuzz,$(VARIANT)),-fsanitize=fuzzer) -o $@ $^ $(TEST_LIBS)
 
 -include $(OBJECTS:.o=.d)
 
@@ -296,7 +327,7 @@ $(M)/$(KILLER): $(MUTANT_OBJECTS) $(KILLER_OBJECTS) $(SUPPORT) $(LIBRARY)
 	@$(if $(MUTANT_OBJECTS),,echo "no mutant $(MUTANT) in $(MUTANT_TABLE)" >&2; exit 1)
 	@$(if $(strip $(KILLER_OBJECTS)),,echo "no test is called $(KILLER)" >&2; exit 1)
 	@mkdir -p $(@D)
-	@$(LINK) -Wl,--strip-debug -o $@ $^ -lcmocka $(LIBS)
+	@$(LINK) -Wl,--strip-debug -o $@ $^ $(TEST_LIBS)
 endif
 
 # ---- setting up ---------------------------------------------------------------------------
@@ -304,8 +335,14 @@ endif
 deps: ## install the Debian packages that building and running need
 	@config/deps.sh run
 
-deps-check: ## install also what the tests and checks need
+deps-check: ## install also those of `make test` and `make check`
 	@config/deps.sh run check
+
+deps-check-full: ## install also those of `make check-full`
+	@config/deps.sh run check check-full
+
+deps-soak: ## install also those of `make soak`
+	@config/deps.sh run check check-full soak
 
 deps-bench: ## install also etcd, which `make bench` measures beside us
 	@config/deps.sh run bench
@@ -331,6 +368,8 @@ ZSH    = $(TO)/share/zsh/site-functions
 FISH   = $(TO)/share/fish/vendor_completions.d
 # The loader finds new libraries in its cache, which only root can write.
 LDCONFIG = $(if $(DESTDIR),,-@PATH="$$PATH:/sbin:/usr/sbin" ldconfig 2>/dev/null || :)
+# The program writes its own completions. After a cross build an emulator or a native one can.
+COMPLETER ?= $(PROGRAM)
 
 install: program $(CLIENT_LIBRARIES) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
 	install -d "$(TO)/bin" "$(TO_LIB)/pkgconfig" "$(TO)/include/consens" "$(DOC)" "$(MAN)" \
@@ -342,21 +381,25 @@ install: program $(CLIENT_LIBRARIES) ## what `make` built: to PREFIX (/usr/local
 	install -m 644 include/consens/client.h "$(TO)/include/consens"
 	printf '%s\n' 'prefix=$(PREFIX)' 'libdir=$(subst $(PREFIX)/,$${prefix}/,$(LIBDIR))' | \
 	    cat - config/consens.pc >"$(TO_LIB)/pkgconfig/consens.pc"
-	install -m 644 include/consens/http.md include/consens/recipes.md \
-	    tests/interop/vectors.json "$(DOC)"
+	install -m 644 include/consens/recipes.md tests/interop/vectors.json "$(DOC)"
+	sed -E 's,(\.\./)*config/README\.md,operations.md,g' include/consens/http.md >"$(DOC)/http.md"
+	install -m 644 config/README.md "$(DOC)/operations.md"
 	sed 's,tests/interop/vectors,vectors,' include/consens/protocol.md >"$(DOC)/protocol.md"
 	install -m 644 config/consens.1 "$(MAN)"
-	$(PROGRAM) completion bash >"$(BASH)/consens"
-	$(PROGRAM) completion zsh >"$(ZSH)/_consens"
-	$(PROGRAM) completion fish >"$(FISH)/consens.fish"
+	@if $(COMPLETER) version >/dev/null 2>&1; then \
+	    $(COMPLETER) completion bash >"$(BASH)/consens" && \
+	    $(COMPLETER) completion zsh >"$(ZSH)/_consens" && \
+	    $(COMPLETER) completion fish >"$(FISH)/consens.fish"; \
+	else echo "No completions were installed: $(COMPLETER) does not run on this machine." \
+	    "COMPLETER=PROGRAM names a consens that does." >&2; fi
 	$(LDCONFIG)
 
 uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR and DESTDIR
 	rm -f "$(TO)/bin/consens" "$(TO_LIB)/$(CLIENT_SONAME)" "$(TO_LIB)/libconsens.so" \
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" "$(DOC)/http.md" "$(DOC)/protocol.md" \
-	    "$(DOC)/recipes.md" "$(DOC)/vectors.json" "$(MAN)/consens.1" "$(BASH)/consens" "$(ZSH)/_consens" \
-	    "$(FISH)/consens.fish"
+	    "$(DOC)/recipes.md" "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(MAN)/consens.1" \
+	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish"
 	-@rmdir "$(TO)/include/consens" "$(DOC)" 2>/dev/null || :
 	$(LDCONFIG)
 
@@ -365,7 +408,20 @@ clean: ## remove build/
 
 # ---- testing ------------------------------------------------------------------------------
 
-test: $(TESTS) ## unit and crash tests
+# The four tiers. Their steps are in tests/tools/check.sh; each ends with `N passed, N failed`.
+test: $(TESTS) $(SCENARIOS) $(SIM) ## unit tests, scenarios and 100 seeds: under a minute
+	@tests/tools/check.sh test
+
+check: deps-check ## `make test` and the system tests; needs no root
+	@tests/tools/check.sh check
+
+check-full: deps-check-full ## format, lint, sanitizers, chaos, and tests that need root or other tools
+	@tests/tools/check.sh check-full
+
+soak: deps-soak ## the long searches, before a release: mutants, models, fresh seeds, fuzzing
+	@tests/tools/check.sh soak
+
+unit: $(TESTS) ## unit and crash tests
 	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(TESTS) # they mostly wait
 
 scenarios: $(SCENARIOS) ## replay the transcripts of tests/scenarios
@@ -374,14 +430,14 @@ scenarios: $(SCENARIOS) ## replay the transcripts of tests/scenarios
 scenarios-rewrite: $(SCENARIOS) ## write the transcripts anew; review them as a diff
 	@$(SCENARIOS) --rewrite $(TRANSCRIPTS)
 
-sim: $(SIM) ## simulate: SEEDS=3000 of them, or SEED=17 alone, in full
+sim: $(SIM) ## simulate: SEEDS=3000 of them from FIRST_SEED=1, or SEED=17 alone, in full
 	@$(if $(SIM),,echo "no simulator"; exit 1)
 	@$(if $(SEED),$(SIM) --seed $(SEED),tests/tools/simulate.sh $(SIM) $(SEEDS) $(JOBS))
 
 models: ## Spin models of the rules, walks of who may vote, the real core explored, and their mutants
 	@tests/tools/models.sh check
 
-models-quick: ## a fifth of them, another one for each commit
+models-quick: ## a fifth of them; PART=0 to 4 chooses which
 	@tests/tools/models.sh quick
 
 models-full: ## the larger models, within 8 GB and MODEL_TIMEOUT=600 s each
@@ -393,7 +449,7 @@ lincheck: $(LINCHECK) ## the checker of histories, checked: SEED=1, 1,000 bad an
 mutants: $(SIM) $(SCENARIOS) $(TESTS) ## plant each mistake of tests/mutants: all must be found
 	@tests/tools/mutants.sh
 
-mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## an eighth of them, another one for each commit
+mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## an eighth of them; PART=0 to 7 chooses which
 	@tests/tools/mutants.sh quick
 
 monitor-mutants: $(SIM) ## mistakes that tests/monitor must find, with no other judge
@@ -407,7 +463,7 @@ fuzz: ## libFuzzer, each target of tests/fuzz FUZZ_SECONDS=60 long, or FUZZ=NAME
 	@$(MAKE) --no-print-directory CC=clang VARIANT=fuzz $(FUZZERS)
 	@tests/tools/fuzz.sh $(FUZZERS)
 
-monitor-mutants-quick: $(SIM) ## a quarter of these, another one for each commit
+monitor-mutants-quick: $(SIM) ## a quarter of these; PART=0 to 3 chooses which
 	@tests/tools/mutants.sh monitor-quick
 
 fuzz-corpus: ## replay the corpora of tests/fuzz under ASan and UBSan
@@ -422,8 +478,12 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 	@$(MAKE) --no-print-directory CC=clang VARIANT=fuzz $(FUZZERS)
 	@tests/tools/fuzz.sh --merge $(FUZZERS)
 
-system: program $(MONITOR) $(CLIENT_USER) ## real processes: kill, cut off, restart
-	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(SYSTEM_TESTS)
+system system-full: program $(MONITOR) $(CLIENT_USER) $(LINCHECK) released
+system: ## real processes: kill, pause, restart
+	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
+
+system-full: $(CLIENT_LIBRARIES) $(CHAOS) ## the system tests that need root or other tools
+	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
 TRIES ?= 1
 mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1
@@ -442,12 +502,12 @@ bench: deps-bench program $(LOADTEST) $(RAW) ## measure, beside the raw figures 
 	@loadtest/bench.sh
 
 asan: ## unit tests, scenarios and 200 seeds under ASan and UBSan
-	@$(MAKE) --no-print-directory VARIANT=asan test
+	@$(MAKE) --no-print-directory VARIANT=asan unit
 	@$(MAKE) --no-print-directory VARIANT=asan scenarios
 	@$(MAKE) --no-print-directory VARIANT=asan SEEDS=200 sim
 
 tsan: ## unit tests and tests/system/tsan*.sh under TSan
-	@$(MAKE) --no-print-directory VARIANT=tsan test
+	@$(MAKE) --no-print-directory VARIANT=tsan unit
 	@$(MAKE) --no-print-directory tsan-system
 
 # libzmq is not instrumented: the suppressions name it. Tests of what has threads go with it.
@@ -477,7 +537,7 @@ GCOVR     := gcovr --root . --exclude-unreachable-branches \
 cov: ## line and branch coverage; fails under 98 / 95 % in src/paxos, src/wire or src/wal
 	@$(MAKE) --no-print-directory VARIANT=cov programs $(COV_FUZZ)
 	@find build/cov -name '*.gcda' -delete
-	@$(MAKE) --no-print-directory VARIANT=cov test
+	@$(MAKE) --no-print-directory VARIANT=cov unit
 	@tests/tools/each.sh $(COV_FUZZ)
 	@$(MAKE) --no-print-directory VARIANT=cov scenarios
 	@$(MAKE) --no-print-directory VARIANT=cov SEEDS=$(COV_SEEDS) sim
@@ -491,11 +551,13 @@ cov: ## line and branch coverage; fails under 98 / 95 % in src/paxos, src/wire o
 
 # ---- checks that run nothing ---------------------------------------------------------------
 
-fmt: ## is everything formatted? (clang-format 14)
-	@clang-format-14 --dry-run -Werror $(C_FILES)
+# Version 14 defines the format. Where it is missing, another one may disagree in a few places.
+CLANG_FORMAT ?= $(shell command -v clang-format-14 || echo clang-format)
+fmt: ## is everything formatted?
+	@$(CLANG_FORMAT) --dry-run -Werror $(C_FILES)
 
 reformat: ## format everything in place
-	@clang-format-14 -i $(C_FILES)
+	@$(CLANG_FORMAT) -i $(C_FILES)
 
 layers: ## does each folder include only what src/LAYERS allows?
 	@tests/tools/layers.sh
@@ -509,24 +571,19 @@ tidy: ## sizes, banned calls, tabs, threads named, tests present, known rules, m
 
 LINT_FILES := $(filter src/%.c loadtest/%.c,$(C_FILES))
 LINT_FLAGS := -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I.
-lint: clang-tidy cppcheck ## clang-tidy and cppcheck
+lint: shellcheck pyflakes clang-tidy cppcheck ## all linters; tests/tools/lint.sh takes single files
 
-# The analyzer looks at so many states of a function. Its own default, 225000, takes five times as long,
-# and gets to no more blocks of the code.
-LINT_STATES ?= 30000
-LINT_DEPTH  := -Xclang -analyzer-config -Xclang max-nodes=$(LINT_STATES)
+shellcheck:
+	@tests/tools/lint.sh shell
 
-# One file a process: version 14 mistakes va_lists when it reads several in one.
+pyflakes:
+	@tests/tools/lint.sh python
+
 clang-tidy:
-	@printf '%s\n' $(LINT_FILES) | xargs -P $(JOBS) -n 1 sh -c \
-	    'out=$$(clang-tidy-14 --quiet "$$1" -- -std=c11 $(LINT_DEPTH) $(LINT_FLAGS) 2>&1) || \
-	        { printf "%s\n" "$$out"; exit 1; }' -
+	@JOBS=$(JOBS) tests/tools/lint.sh c
 
 cppcheck:
 	@mkdir -p build/cppcheck
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
 	    --cppcheck-build-dir=build/cppcheck $(LINT_FLAGS) $(LINT_FILES)
-
-check: deps-check ## everything a change must pass; ends with `N passed, N failed`
-	@tests/tools/check.sh

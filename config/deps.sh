@@ -1,15 +1,20 @@
 #!/bin/sh
-# deps.sh run|check|bench...: install the Debian packages that are missing, saying which and why.
-# Does nothing, fast and silently, when all are there. sudo only if not root.
+# deps.sh run|check|check-full|soak|bench...: install the Debian packages that are missing, saying
+# which and why. Does nothing, fast and silently, when all are there. sudo only if not root.
 set -eu
+set -f
 
-run_packages='libc6-dev libzmq3-dev libczmq-dev libmsgpack-dev libcivetweb-dev libjansson-dev
-    libxxhash-dev libbsd-dev curl'
-check_packages='libcmocka-dev clang clang-14 libclang-rt-14-dev clang-format-14 clang-tidy
-    clang-tidy-14 cppcheck gcovr iproute2 nftables python3 git mount e2fsprogs spin
-    tcc python3-zmq python3-msgpack pkg-config g++ mandoc bsdextrautils zsh fish'
+# Of `a|b` one is enough, and apt takes the first that it knows: names differ between Debian 12 and 13.
+run_packages='gcc libc6-dev libzmq3-dev libczmq-dev libmsgpack-c-dev|libmsgpack-dev libcivetweb-dev
+    libjansson-dev libxxhash-dev libbsd-dev curl'
+check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils'
+full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
+    pyflakes3 iproute2 nftables mount e2fsprogs pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish'
+# On arm64 the native compiler has the cross compiler's name.
+[ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
-command -v node >/dev/null && command -v npm >/dev/null || check_packages="$check_packages nodejs npm"
+command -v node >/dev/null && command -v npm >/dev/null || full_packages="$full_packages nodejs npm"
+soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr'
 bench_packages='etcd-server python3' # measured beside us, in the same run
 
 wanted=
@@ -17,20 +22,22 @@ why=
 for purpose in "$@"; do
     case $purpose in
     run) wanted="$wanted $run_packages" why="to build and run consens" ;;
-    check) wanted="$wanted $check_packages" why="to build, test and measure consens" ;;
+    check) wanted="$wanted $check_packages" why="to build and test consens" ;;
+    check-full) wanted="$wanted $full_packages" why="to build, test and lint consens" ;;
+    soak) wanted="$wanted $soak_packages" why="for all tests of consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd" ;;
-    *) echo "usage: deps.sh run|check|bench..." >&2 && exit 2 ;;
+    *) echo "usage: deps.sh run|check|check-full|soak|bench..." >&2 && exit 2 ;;
     esac
 done
 
-installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}\n' 2>/dev/null |
-    sed -n 's/^installed //p') || {
-    echo "This is not a Debian system. Install by hand what these packages hold:$wanted" >&2
-    exit 1
-}
+if ! command -v dpkg-query >/dev/null; then
+    echo "This is not a Debian system, so nothing is installed. These packages are needed:$wanted" >&2
+    exit 0
+fi
+installed=$(dpkg-query -W -f '${db:Status-Status} ${Package}\n' | sed -n 's/^installed //p')
 missing=
 for package in $wanted; do
-    if ! printf '%s\n' "$installed" | grep -qxF "$package"; then
+    if ! printf '%s\n' "$installed" | grep -qxF "$(echo "$package" | tr '|' '\n')"; then
         missing="$missing $package"
     fi
 done
@@ -39,10 +46,11 @@ if [ -z "$missing" ]; then
 fi
 
 echo "Installing$missing: needed $why."
+list=$(echo "${missing# }" | tr ' ' ,)
 sudo=
 if [ "$(id -u)" -ne 0 ]; then
     if ! command -v sudo >/dev/null; then
-        echo "Only root may install packages and there is no sudo. As root: apt-get install$missing" >&2
+        echo "Only root may install packages and there is no sudo. As root: apt-get satisfy '$list'" >&2
         exit 1
     fi
     sudo=sudo
@@ -55,11 +63,9 @@ apt_get() {
     $sudo env DEBIAN_FRONTEND=noninteractive apt-get -y -o DPkg::Lock::Timeout=120 "$@" \
         >>"$log" 2>&1 </dev/null
 }
-# Word splitting is meant: $missing is a list. Without package lists, or with stale ones, the
-# first try fails.
-# shellcheck disable=SC2086
-apt_get install --no-install-recommends $missing ||
-    { apt_get update && apt_get install --no-install-recommends $missing; } ||
+# Without package lists, or with stale ones, the first try fails.
+apt_get satisfy --no-install-recommends "$list" ||
+    { apt_get update && apt_get satisfy --no-install-recommends "$list"; } ||
     {
         cat "$log" >&2
         echo "apt-get could not install$missing (its output is above)." >&2

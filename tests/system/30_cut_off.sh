@@ -1,5 +1,6 @@
 # Three nodes, each in a network namespace of its own, joined by a bridge that this script makes.
 # nft cuts the leader off: the others go on, the cut-off node refuses; healed, it follows again.
+# needs: root
 . "$(dirname "$0")/lib.sh"
 
 tag=cs$$

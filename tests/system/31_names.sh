@@ -1,5 +1,6 @@
 # Three nodes known by names, in a network and with an /etc/hosts of this script's own: a node needs
 # only its own name to start, and finds the others when they come, move or change places.
+# needs: root
 [ -n "${is_inside:-}" ] || exec unshare --mount --net env is_inside=1 bash "$0"
 . "$(dirname "$0")/lib.sh"
 

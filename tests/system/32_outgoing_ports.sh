@@ -1,6 +1,7 @@
 # The peers' ports lie in the range from which the kernel takes the ports of outgoing connections, as
 # 32768 to 60999 do. Here that range is small, so that a node which calls an absent peer soon calls
 # from the very port that it calls: it must not meet itself there, and keep the peer out.
+# needs: root
 [ -n "${is_inside:-}" ] || exec unshare --mount --net env is_inside=1 bash "$0"
 . "$(dirname "$0")/lib.sh"
 

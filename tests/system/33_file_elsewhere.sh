@@ -1,5 +1,6 @@
 # The cluster's own file is started on another machine, from where its nodes can be reached: one node of
 # it, then all. The healthy cluster must not notice.
+# needs: root
 . "$(dirname "$0")/lib.sh"
 
 tag=cs$$

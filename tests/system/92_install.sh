@@ -2,6 +2,7 @@
 # After `make install` README's commands work as shown: the example of client.h is built and run,
 # the man page and the completions are sound. `make install` takes what `make` has built, and
 # `make uninstall` removes it. All this happens to a /usr/local and /etc of this script's own.
+# needs: root
 [ -n "${is_inside:-}" ] || exec unshare --mount env is_inside=1 bash "$0"
 . "$(dirname "$0")/lib.sh"
 unset PREFIX LIBDIR DESTDIR PKG_CONFIG_PATH LD_LIBRARY_PATH
@@ -139,7 +140,7 @@ cat >"$work/tools/cc" <<'SH'
 #!/bin/sh
 # Understands -E, --version and -o. Finds what `make deps` installs, once that has run.
 case " $* " in
-*' --version '*) exit 0 ;;
+*' --version '* | *' -dumpmachine '* | *' -print-'*) exit 0 ;;
 *' -E '*) read -r line && [ -e "$CALLS.deps" ] && [ "${line#*cmocka}" = "$line" ]; exit ;;
 esac
 echo "$*" >>"$CALLS"

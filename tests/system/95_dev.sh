@@ -4,27 +4,13 @@
 cd "$work" || exit 1
 
 # A base whose ports, and those of the next two nodes, are free.
-base=$(python3 - <<'PY'
-import random, socket
-def is_free(port):
-    with socket.socket() as s:
-        try:
-            s.bind(("127.0.0.1", port))
-            return True
-        except OSError:
-            return False
-while True:
-    base = random.randrange(3100, 7000)
-    if all(is_free(base + n * 1000 + step) for n in range(3) for step in (0, 10000, 20000)):
-        print(base)
-        break
-PY
-)
-ports=("$base" $((base + 1000)) $((base + 2000)))
+free_ports 3 1000
+base=${ports[0]}
 
 # dev N OPTIONS...: starts it with output in $out and $err. Jobs of a script ignore SIGINT: not this one.
 out=$work/dev.out err=$work/node-dev.log
 dev() {
+    : >"$out" # now: the job may truncate it only after grep has seen the last one's output
     env --default-signal=INT "$consens" dev "$1" --port "$base" "${@:2}" >"$out" 2>"$err" </dev/null &
     dev_pid=$!
     helpers+=("$dev_pid")

@@ -1,4 +1,5 @@
 # Data directories that earlier commits wrote (tests/released) open with everything in them.
+# needs: root
 . "$(dirname "$0")/../released/lib.sh"
 
 unpack() { # ARCHIVE: into $work; of the zeros that files are prepared with, none is written

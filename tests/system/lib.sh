@@ -84,29 +84,10 @@ until_true() {
     done
 }
 
-# free_ports N: sets ports[] so that port, +10000 .. +30000 are free on loopback.
+# free_ports N [STEP]: sets ports[] so that each port, +10000 and +20000 are free on loopback, and
+# stay this script's own while it runs (ports.py). With STEP they are that far apart.
 free_ports() {
-    mapfile -t ports < <(python3 - "$1" <<'PY'
-import random, socket, sys
-found = []
-while len(found) < int(sys.argv[1]):
-    base = random.randrange(3100, 9900)
-    held = []
-    try:
-        for port in (base, base + 10000, base + 20000, base + 30000):
-            s = socket.socket()
-            held.append(s)
-            s.bind(("127.0.0.1", port))
-        if base not in found:
-            found.append(base)
-    except OSError:
-        pass
-    for s in held:
-        s.close()
-found.sort()
-print("\n".join(map(str, found)))
-PY
-    )
+    mapfile -t ports < <(/usr/bin/python3 -S "$here/ports.py" $$ "$@")
 }
 
 others() { # URLs of all nodes but $1
@@ -158,7 +139,7 @@ get_until() { insist "$(url "$1")/$2"; }              # node, key
 
 code() { curl -sS -m 15 -o /dev/null -w '%{http_code}' "$@" 2>/dev/null; }
 field() { # node, name: a field of /-/status
-    curl -sS -m 5 "$(url "$1")/-/status" 2>/dev/null | python3 -c '
+    curl -sS -m 5 "$(url "$1")/-/status" 2>/dev/null | /usr/bin/python3 -S -c '
 import json, sys
 try:
     print(json.load(sys.stdin)[sys.argv[1]])

@@ -1,24 +1,89 @@
 #!/usr/bin/env bash
-# check.sh: everything a change must pass, cheap first. One line a step; a failing step shows the
-# last 40 lines it printed, and the rest still runs. The last line is `N passed, N failed`, the
-# sum of what the steps counted (a step that counts nothing is one); exit code 1 if any failed.
+# check.sh TIER [STEP...]: runs a tier of the tests (test, check, check-full or soak), or only
+# these steps of it. One line a step; a failing step shows the last 40 lines it printed, and the rest
+# still runs. The last line is `N passed, N failed`, the sum of what the steps counted (a step that
+# counts nothing is one); exit code 1 if any failed.
 #
-# SIM_SEEDS seeds are simulated (3000), ASAN_SEEDS under the sanitizers (200). CHAOS_SEED (1).
-# STEP_TIMEOUT (900 s) ends a step that hangs; those of the lanes have twice that, they may have to
-# wait for all others. `check.sh NAME...` runs only these steps.
+# Steps run one after the other: a compiler or a simulator beside a test with deadlines makes that
+# test fail for nothing. STEP_TIMEOUT (900 s, in soak 4 hours) ends a step that hangs.
 set -u
 tools=$(dirname "$0")
-logs=build/check
-sim_seeds=${SIM_SEEDS:-3000}
-asan_seeds=${ASAN_SEEDS:-200}
-limit_s=${STEP_TIMEOUT:-900}
-export WERROR=1
-unset CC VARIANT CFLAGS LDFLAGS MAKEFLAGS MAKELEVEL CONSENS MUTANT
-
-only=" $* "
-mkdir -p $logs
+tier=${1:-}
+only=" ${*:2} "
+logs=build/$tier
 counts=$logs/counts # a line a step: passed failed
-: >$counts
+limit_s=${STEP_TIMEOUT:-900}
+make=(make --no-print-directory -j"${JOBS:-$(nproc)}")
+# The seed of soak. The other tiers run the same seeds every time.
+seed=${SEED:-$((RANDOM * 32768 + RANDOM))}
+unset MAKEFLAGS MAKELEVEL CONSENS MUTANT SEED SEEDS FIRST_SEED
+[ "$tier" = test ] || unset CC VARIANT # system tests run build/consens
+
+tier_test() {
+    step unit counts "${make[@]}" unit
+    step scenarios counts "${make[@]}" scenarios
+    step sim counts "${make[@]}" SEEDS=100 sim
+}
+
+# No root, no downloads, and any version of the compiler: warnings are errors only with WERROR=1.
+tier_check() {
+    step build plain "${make[@]}" programs
+    step build-released plain "${make[@]}" released
+    tier_test
+    step system counts "${make[@]}" system
+}
+
+# Warnings are errors from here on, so the flags are the project's own.
+be_strict() {
+    export WERROR=1
+    unset CFLAGS LDFLAGS
+}
+
+tier_check_full() {
+    be_strict
+    step fmt plain "${make[@]}" fmt
+    step layers plain "${make[@]}" layers
+    step tidy plain "${make[@]}" tidy
+    step build-gcc plain "${make[@]}" programs explorers released
+    step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
+    step build-arm64 counts "$tools/cross.sh"
+    step purity plain "${make[@]}" purity
+    step lint plain "${make[@]}" -j1 -k lint # each linter takes all processors
+    step lincheck counts "${make[@]}" lincheck
+    step system-full counts "${make[@]}" system-full
+    step mistakes counts "${make[@]}" mistakes
+    step unit-asan counts "${make[@]}" VARIANT=asan unit
+    step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
+    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
+    step system-asan counts "${make[@]}" asan-system
+    step tsan counts "${make[@]}" tsan-system
+    step fuzz-corpus counts "${make[@]}" fuzz-corpus
+    step fuzz-mutants counts "${make[@]}" fuzz-mutants
+    step mutants counts "${make[@]}" mutants-quick
+    step monitor-mutants counts "${make[@]}" monitor-mutants-quick
+    step shrink counts "$tools/shrink.sh" 4 19
+    step hashes counts "$tools/hashes.sh" 40
+    step sim counts "${make[@]}" SEEDS=3000 sim
+    step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
+    step liars counts "${make[@]}" chaos-liars
+}
+
+tier_soak() {
+    be_strict
+    limit_s=${STEP_TIMEOUT:-14400}
+    echo "the same seeds again: make soak SEED=$seed"
+    step build plain "${make[@]}" programs explorers
+    step models counts "${make[@]}" models
+    step mutants counts "${make[@]}" mutants
+    step monitor-mutants counts "${make[@]}" monitor-mutants
+    step sim counts "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
+    step lincheck counts "${make[@]}" SEED="$seed" lincheck
+    step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
+    step fuzz counts "${make[@]}" fuzz
+    step tsan counts "${make[@]}" VARIANT=tsan unit
+    step mistakes counts "${make[@]}" TRIES=10 mistakes
+    step chaos counts "${make[@]}" MINUTES=10 SEED="$seed" chaos
+}
 
 # step NAME counts|plain COMMAND...: `counts` must close with `N passed, N failed`, N > 0.
 step() {
@@ -27,7 +92,8 @@ step() {
     if [ "$only" != '  ' ] && [[ $only != *" $name "* ]]; then
         return
     fi
-    timeout -k 10 "$limit_s" "$@" </dev/null >"$log" 2>&1
+    timeout -k 10 "$limit_s" "$@" </dev/null >"$log" 2>&1 &
+    wait $!
     code=$?
     passed=$((code == 0)) failed=$((code != 0))
     if [ "$kind" = counts ]; then
@@ -43,59 +109,27 @@ step() {
         echo "ok   $name ($((SECONDS - started)) s, $passed passed)"
     else
         echo "FAIL $name ($((SECONDS - started)) s, $failed failed)"
-        tail -n 40 "$log" | sed 's/^/     /'
+        grep -v '^ok ' "$log" | tail -n 40 | sed 's/^/     /'
     fi
-    echo "$passed $failed" >>$counts
+    echo "$passed $failed" >>"$counts"
 }
 
-# The same, on one processor and behind everything else: for the lanes that run while the steps
-# that mostly wait go on.
-step_beside() {
-    JOBS=1 step "$1" "$2" nice -n 19 "${@:3}"
-}
+case $tier in
+test | check | check-full | soak) ;;
+*) echo "usage: check.sh test|check|check-full|soak [STEP...]" >&2 && exit 2 ;;
+esac
+mkdir -p "$logs"
+: >"$counts"
+# A step has a process group of its own, which does not hear Ctrl-C.
+trap 'kill $! 2>/dev/null; wait; exit 130' INT TERM
+case $tier in
+test) tier_test ;;
+check) tier_check ;;
+check-full) tier_check_full ;;
+soak) tier_soak ;;
+esac
 
-make=(make --no-print-directory -j"$(nproc)")
-
-step fmt plain "${make[@]}" fmt
-step layers plain "${make[@]}" layers
-step tidy plain "${make[@]}" tidy
-step build-gcc plain "${make[@]}" programs
-step build-clang plain "${make[@]}" CC=clang VARIANT=debug program # `hashes` needs it, too
-step purity plain "${make[@]}" purity
-{
-    limit_s=$((2 * limit_s))
-    step lint plain nice -n 19 make --no-print-directory lint # all processors: it is the longest
-} &
-step unit counts "${make[@]}" test
-step scenarios counts "${make[@]}" scenarios
-step lincheck counts "${make[@]}" lincheck
-step unit-asan counts "${make[@]}" VARIANT=asan test
-step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
-step build-asan plain "${make[@]}" VARIANT=asan program build/asan/sim # two lanes need them
-step fuzz-corpus counts "${make[@]}" fuzz-corpus
-step fuzz-mutants counts "${make[@]}" fuzz-mutants
-step mutants counts "${make[@]}" mutants-quick
-step shrink counts "$tools/shrink.sh" 4 19
-{
-    limit_s=$((2 * limit_s))
-    step sim counts nice -n 19 "${make[@]}" SEEDS="$sim_seeds" sim
-    step sim-asan counts nice -n 19 "${make[@]}" VARIANT=asan SEEDS="$asan_seeds" sim
-} &
-{
-    limit_s=$((2 * limit_s))
-    step_beside models counts make --no-print-directory models-quick
-    step_beside hashes counts "$tools/hashes.sh" 40
-    step_beside monitor-mutants counts make --no-print-directory monitor-mutants-quick
-} &
-step system counts "${make[@]}" system
-step mistakes counts env PATIENCE=4 "${make[@]}" mistakes
-step asan-system counts "${make[@]}" asan-system
-step chaos counts "${make[@]}" MINUTES=1 SEED="${CHAOS_SEED:-1}" chaos
-step liars counts "${make[@]}" chaos-liars
-step tsan counts "${make[@]}" tsan-system
-wait
-
-read -r total_passed total_failed < <(awk '{p += $1; f += $2} END {print p + 0, f + 0}' $counts)
-echo "make check took $((SECONDS / 60)) min $((SECONDS % 60)) s; full logs in $logs"
-echo "$total_passed passed, $total_failed failed"
-[ $total_failed -eq 0 ] && [ $total_passed -gt 0 ]
+read -r passed failed < <(awk '{p += $1; f += $2} END {print p + 0, f + 0}' "$counts")
+echo "make $tier took $((SECONDS / 60)) min $((SECONDS % 60)) s; full logs in $logs"
+echo "$passed passed, $failed failed"
+[ "$failed" -eq 0 ] && [ "$passed" -gt 0 ]

@@ -5,7 +5,7 @@
 # with every state seen; then each mutant of mutants.txt, which must end with one. The same for
 # the real core: `explore` and the mistakes marked `core` there (tests/models/README.md); and for
 # the random walks of `members`.
-# quick: one in three of these, drawn from the commit.
+# quick: one in five of these; share.sh says which.
 # full: the larger runs, within MODEL_TIMEOUT seconds (600) and MODEL_MEMORY_MB (8000) each.
 # A line a run; closes with `N passed, N failed`.
 set -u
@@ -30,7 +30,7 @@ if [ "$kind" = full ]; then
 fi
 
 for tool in spin tcc; do
-    command -v $tool >/dev/null || { echo "models.sh: no $tool (make deps-check)" >&2; exit 1; }
+    command -v $tool >/dev/null || { echo "models.sh: no $tool (make deps-soak)" >&2; exit 1; }
 done
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT

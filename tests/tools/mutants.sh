@@ -7,7 +7,7 @@
 # Half of what it kills must die within 500 seeds, kind by kind. A test program, or `scenarios`, must
 # pass without the mistake too.
 #
-# quick    one in SHARE; which, is drawn from the commit
+# quick    one in SHARE; share.sh says which
 # monitor  those that the monitor must find alone: another judge or a crash does not count;
 #          monitor-quick: one in MONITOR_SHARE of them
 # fuzz     those that the replay of a corpus of tests/fuzz must find
@@ -218,7 +218,7 @@ failed=0
 if ! awk -f tests/tools/plant.awk $MUTANT_TABLE; then
     failed=1
 fi
-# A quick run comes after `make test`.
+# A quick run comes after `make check`.
 for killer in $(printf '%s\n' "${rows[@]}" | awk '{print $5}' | sort -u | grep -vE '^(sim|fuzz):'); do
     if [ -z "$is_quick" ] && ! passes_without "$killer"; then
         echo "FAIL $killer fails without any mistake"

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# simulate.sh SIMULATOR SEEDS JOBS: seeds 1..SEEDS, shared out among JOBS processes.
+# simulate.sh SIMULATOR SEEDS JOBS: SEEDS seeds from FIRST_SEED (1), shared out among JOBS processes.
 # Each runs `SIMULATOR --first SEED --seeds COUNT --tally`, which goes on past a failing seed,
 # prints the line that replays it, what it came through (`tally ...`), and closes with
 # `N passed, N failed`. So does this. From COVERAGE_SEEDS seeds on (2000) it is a failure too if
@@ -18,9 +18,10 @@ logs=$(mktemp -d)
 pids=()
 trap 'rm -rf "$logs"' EXIT
 trap 'kill "${pids[@]}" 2>/dev/null; exit 130' INT TERM
-first=1
+first=${FIRST_SEED:-1}
+end=$((first + seeds))
 for ((job = 0; job < jobs; job++)); do
-    count=$(((seeds - first + 1) / (jobs - job)))
+    count=$(((end - first) / (jobs - job)))
     "$simulator" --first "$first" --seeds "$count" --tally >"$logs/$job" 2>&1 &
     pids+=($!)
     first=$((first + count))
