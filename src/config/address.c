@@ -153,8 +153,8 @@ bool address_look_up(struct address *address, struct sentence *out_error)
     if (code != 0) {
         return sentence_set(
             out_error,
-            "its host name %.64s cannot be looked up (%s); check the name "
-            "or write the IPv4 address",
+            "its host name %.64s cannot be looked up (%s); try again if the name "
+            "server is away, else check the name or write the IPv4 address",
             address->name, gai_strerror(code));
     }
     struct sockaddr_in ipv4 = {0};

@@ -23,8 +23,10 @@ static bool own_node(const struct settings_source *source,
                      struct sentence *out_error);
 static bool
 add_members(const char *cluster, struct settings *settings, struct sentence *out_error);
-static bool
-url_parse(const char *url, struct address *out_address, struct sentence *out_error);
+static bool url_parse(const char *url,
+                      struct address *out_address,
+                      struct settings *settings,
+                      struct sentence *out_error);
 static bool add_member(const char *label,
                        const struct address *address,
                        struct settings *settings,
@@ -130,6 +132,17 @@ bool members_from_file(const struct settings_source *source,
     return look_up_own_name(source, settings, out_error);
 }
 
+void members_client_endpoint(const struct settings_node *node,
+                             char out_text[SETTINGS_TEXT_BYTES])
+{
+    struct address client = known_address("tcp://", node->client);
+    struct address host =
+        address_is_any(&client) ? known_address("tcp://", node->peer_advertise) : client;
+    host.ip = address_is_any(&host) ? INADDR_LOOPBACK : host.ip;
+    host.port = client.port;
+    address_format("tcp://", &host, out_text, SETTINGS_TEXT_BYTES);
+}
+
 static bool own_node(const struct settings_source *source,
                      struct settings *settings,
                      struct sentence *out_error)
@@ -163,7 +176,7 @@ add_members(const char *cluster, struct settings *settings, struct sentence *out
         at = *at == ',' ? at + 1 : NULL;
 
         struct address address = {0};
-        if (!url_parse(url, &address, out_error) ||
+        if (!url_parse(url, &address, settings, out_error) ||
             !add_member("CLUSTER", &address, settings, out_error)) {
             return false;
         }
@@ -171,8 +184,10 @@ add_members(const char *cluster, struct settings *settings, struct sentence *out
     return true;
 }
 
-static bool
-url_parse(const char *url, struct address *out_address, struct sentence *out_error)
+static bool url_parse(const char *url,
+                      struct address *out_address,
+                      struct settings *settings,
+                      struct sentence *out_error)
 {
     char text[URL_BYTES] = "";
     (void)snprintf(text, sizeof text, "%s", url);
@@ -182,6 +197,7 @@ url_parse(const char *url, struct address *out_address, struct sentence *out_err
     }
     struct sentence why = {0};
     if (!address_parse(URL_PREFIX, text, out_address, &why)) {
+        settings->is_name_unknown = out_address->name[0] != '\0';
         return sentence_set(
             out_error,
             "CLUSTER: \"%.128s\" is not usable: %.400s; give the other nodes "
@@ -414,8 +430,8 @@ static bool look_up_own_name(const struct settings_source *source,
     char label[URL_BYTES] = "";
     struct settings_node *own = &settings->nodes[settings->node_index];
     label_node(source, own, label, sizeof label);
-    return look_up_node(label, own, out_error) &&
-           check_node(label, settings, own, out_error);
+    settings->is_name_unknown = !look_up_node(label, own, out_error);
+    return !settings->is_name_unknown && check_node(label, settings, own, out_error);
 }
 
 /*

@@ -29,4 +29,11 @@ bool members_from_file(const struct settings_source *source,
                        struct settings *settings,
                        struct sentence *out_error);
 
+/*
+ * Where a client reaches the node. A client port that listens on 0.0.0.0 is reached at the host
+ * that the other nodes use, or at 127.0.0.1 if there is none.
+ */
+void members_client_endpoint(const struct settings_node *node,
+                             char out_text[SETTINGS_TEXT_BYTES]);
+
 #endif

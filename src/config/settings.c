@@ -11,6 +11,7 @@
 
 enum {
     EXIT_CONFIGURATION = 2,
+    EXIT_UNAVAILABLE = 69,
     FILES_PER_NODE = 16,    // connections both ways, reconnecting, the sockets' eventfds
     HTTP_RESERVE_PART = 10, // one more HTTP thread for /-/ for each so many
     FILES_BESIDES = 256,    // log segments, listeners, standard streams, libraries
@@ -67,7 +68,7 @@ int settings_load(const struct settings_source *source,
     struct sentence error = {0};
     if (!load(source, &settings, &error)) {
         (void)snprintf(out_error, error_bytes, "%s", error.text);
-        return EXIT_CONFIGURATION;
+        return settings.is_name_unknown ? EXIT_UNAVAILABLE : EXIT_CONFIGURATION;
     }
     memcpy(out_settings, &settings, sizeof settings);
     return 0;

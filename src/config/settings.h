@@ -47,6 +47,7 @@ struct settings {
     struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
     bool is_file_cluster;                           // the nodes come from the file
     bool is_file_blank;        // there is a file, but nothing is in it
+    bool is_name_unknown;      // only while they are loaded: a host name was not found
     bool is_join;              // the other nodes fill an empty directory
     bool is_adopt;             // the directory counts as it is, even if it is a copy
     char data[1024];           // server/data, or its default
@@ -89,7 +90,10 @@ struct settings_environment { // the values that a struct settings_source points
 void settings_source_from_environment(struct settings_environment *environment,
                                       struct settings_source *out_source);
 
-/* 0, or exit code 2 with a sentence in out_error. */
+/*
+ * 0, or an exit code with a sentence in out_error: 69 if a host name cannot be looked up, else 2.
+ * While a machine boots, a name server also calls names unknown that it knows a moment later.
+ */
 int settings_load(const struct settings_source *source,
                   struct settings *out_settings,
                   char *out_error,

@@ -252,7 +252,7 @@ static void take_settings(struct input *input, bool has_file)
         check_settings(&settings);
         check_printed(&settings, &source);
     } else {
-        CHECK(code == 2);
+        CHECK(code == 2 || code == 69);
         CHECK(is_one_line(error));
     }
     if (has_file) {

@@ -328,10 +328,29 @@ static void a_node_needs_only_its_own_name_to_start(void **state)
     assert_string_equal(settings.nodes[1].peer_advertise, "tcp://b.invalid:13000");
 
     atomic_store(&moving_host_ip, NULL);
-    assert_int_equal(load(&source), 2);
+    assert_int_equal(load(&source), 69);
     assert_non_null(strstr(error, "names.cfg:4: node a: \"" MOVING_HOST
                                   ":3000\" is not usable: its "
                                   "host name " MOVING_HOST " cannot be looked up ("));
+    source = (struct settings_source){.cluster = "http://" MOVING_HOST ":4000"};
+    assert_int_equal(load(&source), 69);
+}
+
+static void clients_reach_a_port_on_all_addresses_at_the_advertised_host(void **state)
+{
+    (void)state;
+    char text[SETTINGS_TEXT_BYTES];
+    struct settings_node node = {.client = "tcp://0.0.0.0:23000",
+                                 .peer_advertise = "tcp://a.invalid:13000"};
+    members_client_endpoint(&node, text);
+    assert_string_equal(text, "tcp://a.invalid:23000");
+    (void)snprintf(node.peer_advertise, sizeof node.peer_advertise,
+                   "tcp://0.0.0.0:13000");
+    members_client_endpoint(&node, text);
+    assert_string_equal(text, "tcp://127.0.0.1:23000");
+    (void)snprintf(node.client, sizeof node.client, "tcp://10.0.0.7:23000");
+    members_client_endpoint(&node, text);
+    assert_string_equal(text, "tcp://10.0.0.7:23000");
 }
 
 static void names_of_nodes_that_are_not_started_may_be_unknown(void **state)
@@ -417,6 +436,7 @@ int main(void)
         cmocka_unit_test(a_name_without_nodes_is_refused),
         cmocka_unit_test(listeners_that_others_reach_need_insecure),
         cmocka_unit_test(a_node_needs_only_its_own_name_to_start),
+        cmocka_unit_test(clients_reach_a_port_on_all_addresses_at_the_advertised_host),
         cmocka_unit_test(names_of_nodes_that_are_not_started_may_be_unknown),
         cmocka_unit_test(insecure_holds_wherever_it_stands_in_the_file),
         cmocka_unit_test(an_address_that_nobody_can_connect_to_is_not_advertised),
