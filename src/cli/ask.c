@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/json.h"
 #include "config/environment.h"
+#include "config/members.h"
 #include "config/settings.h"
 
 #include <stdio.h>
@@ -12,7 +13,7 @@
 #include <string.h>
 
 enum {
-    ENDPOINTS_BYTES = SETTINGS_NODES_MAX * (SETTINGS_TEXT_BYTES + 1),
+    ENDPOINTS_BYTES = CONSENS_ENDPOINTS_MAX * ENDPOINT_BYTES + 1,
     SHOWN_BYTES = 1024,
     PATH_BYTES_MAX = 128, // of a key that is explained: its sentence has it four times
 };
@@ -37,8 +38,10 @@ static bool read_config(const struct ask *ask, const char *file, char *out, size
         return false;
     }
     for (uint32_t i = 0; i < settings.node_count && used < bytes; i++) {
-        int count = snprintf(out + used, bytes - used, "%s%s", i > 0 ? "," : "",
-                             settings.nodes[i].client);
+        char endpoint[SETTINGS_TEXT_BYTES];
+        members_client_endpoint(&settings.nodes[i], endpoint);
+        int count =
+            snprintf(out + used, bytes - used, "%s%s", i > 0 ? "," : "", endpoint);
         used += count > 0 ? (size_t)count : 0;
     }
     return true;
@@ -60,11 +63,11 @@ void ask_hand_down(const struct ask *ask)
     }
 }
 
-consens_client_t *ask_open(const struct ask *ask)
+bool ask_find_endpoints(const struct ask *ask, struct endpoints *out_endpoints)
 {
     char variables[2][ENVIRONMENT_TEXT_BYTES];
     char from_file[ENDPOINTS_BYTES] = "";
-    char error[SENTENCE_BYTES] = "";
+    struct sentence error = {0};
     bool is_given = ask->endpoints != NULL || ask->config != NULL;
     const char *endpoints =
         is_given ? ask->endpoints : environment_read("CONSENS_ENDPOINTS", variables[0]);
@@ -72,20 +75,47 @@ consens_client_t *ask_open(const struct ask *ask)
         is_given ? ask->config : environment_read("CONSENS_CONFIG", variables[1]);
     if (endpoints == NULL && file != NULL) {
         if (!read_config(ask, file, from_file, sizeof from_file)) {
-            return NULL;
+            return false;
         }
         endpoints = from_file;
     }
-    consens_client_t *client = consens_client_new(endpoints, error, sizeof error);
-    if (client == NULL) {
-        bool is_other = endpoints != NULL && endpoints[0] != '\0' &&
-                        strncmp(endpoints, "tcp://", 6) != 0;
-        log_sentence("consens %s: %s%s", ask->command, error,
+    endpoints = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
+    if (!endpoints_parse(endpoints, out_endpoints, &error)) {
+        bool is_other = endpoints[0] != '\0' && strncmp(endpoints, "tcp://", 6) != 0;
+        log_sentence("consens %s: %s%s", ask->command, error.text,
                      is_other ? "; give the client port, by default HTTP's + 20000: "
                                 "tcp://localhost:23000"
                               : "");
+        return false;
+    }
+    return true;
+}
+
+consens_client_t *
+ask_open_some(const struct ask *ask, const struct endpoints *endpoints, uint32_t mask)
+{
+    char list[ENDPOINTS_BYTES] = "";
+    char error[SENTENCE_BYTES] = "";
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        size_t used = strlen(list);
+        if ((mask >> i & 1u) != 0) {
+            (void)snprintf(list + used, sizeof list - used, "%s,",
+                           endpoints->items[i].name);
+        }
+    }
+    consens_client_t *client = consens_client_new(list, error, sizeof error);
+    if (client == NULL) {
+        log_sentence("consens %s: %s", ask->command, error);
     }
     return client;
+}
+
+consens_client_t *ask_open(const struct ask *ask)
+{
+    struct endpoints endpoints;
+    return ask_find_endpoints(ask, &endpoints)
+               ? ask_open_some(ask, &endpoints, UINT32_MAX)
+               : NULL;
 }
 
 /* ---- sending ----------------------------------------------------------------------- */

@@ -8,6 +8,7 @@
 #define CONSENS_CLI_ASK_H
 
 #include "cli/options.h"
+#include "client/endpoints.h"
 #include "config/environment.h"
 #include "wire/ops.h"
 
@@ -78,6 +79,10 @@ void ask_hand_down(const struct ask *ask);
 /* A client of the cluster. Flags take precedence over the environment, endpoints over a file.
  * NULL: stderr says why. */
 consens_client_t *ask_open(const struct ask *ask);
+/* The same in two steps. `mask` has a bit for each endpoint that the client may use. */
+bool ask_find_endpoints(const struct ask *ask, struct endpoints *out_endpoints);
+consens_client_t *
+ask_open_some(const struct ask *ask, const struct endpoints *endpoints, uint32_t mask);
 int ask_exit_code(const struct consens_answer *answer);
 /* The same. An error is printed to stderr, unless the answer will be printed as JSON. */
 int ask_judge(const struct ask *ask, const struct consens_answer *answer);

@@ -51,7 +51,8 @@ static const struct cli_command COMMANDS[] = {
             "  --join              the other nodes fill an empty data directory (or\n"
             "                      JOIN=true); without it an empty one is refused\n"
             "  --adopt             take the data directory as it is: for all nodes at\n"
-            "                      once, when most directories are copies\n"
+            "                      once, when most directories are copies. It acts\n"
+            "                      once, and again only after a start without it\n"
             "\n"
             "Without a file the environment may name the cluster:\n"
             "  PORT       of HTTP, 3000 by default; data is then in ./consens-data-PORT\n"
@@ -357,14 +358,18 @@ static const struct cli_command COMMANDS[] = {
         .about = "back up all keys to a file, check it, begin a cluster with it",
         .usage =
             "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
+            "                                  [--local] [--timeout TIME]\n"
             "       consens snapshot verify FILE [--json]\n"
             "       consens snapshot restore FILE [--config FILE] [--node NAME]\n"
             "                                     [--data DIR] [--word WORD]\n"
             "\n"
             "save writes all keys of one revision to FILE, while the nodes serve.\n"
-            "The first endpoint that answers gives them, with all that it has\n"
-            "answered before. FILE gets its name once it is whole and checked, and\n"
-            "replaces an older one. As - it is written to stdout, unchecked.\n"
+            "It has every write that was acknowledged before; nodes that hang or lack\n"
+            "a quorum are passed over. An older FILE is replaced only by a whole and\n"
+            "checked one. FILE may be a symbolic link, a pipe, or - for stdout.\n"
+            "  --local             without a quorum: the state of the node with the\n"
+            "                      highest revision, which may lack acknowledged writes\n"
+            "  --timeout TIME      how long a node may be silent (5s)\n"
             "\n"
             "verify says what is in FILE, and whether damage can be repaired.\n"
             "\n"
@@ -378,7 +383,7 @@ static const struct cli_command COMMANDS[] = {
             "damaged, 73 the data directory is not empty or unusable, 74 a file\n"
             "cannot be written.\n",
         .words = "save verify restore --endpoints= --config= --node= --data= --word= "
-                 "--json --help",
+                 "--local --timeout= --json --help",
         .run = cli_run_snapshot,
     },
     {

@@ -1,216 +1,354 @@
 /*
- * The file is written as FILE.part, checked and renamed: so FILE is always a whole backup.
+ * A linearizable read chooses the node, and gives the revision that the snapshot must have (R5).
+ * Nodes of release d24b885 do not make that read by themselves. If the node then fails, the backup
+ * begins again with the others. Nodes that were only slow get a second, more patient round.
  */
 #include "cli/save.h"
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "cli/ask.h"
 #include "cli/commands.h"
+#include "cli/output.h"
 #include "client/request.h"
 #include "kv/record.h"
 #include "snapshot/file.h"
 
-#include <errno.h>
-#include <fcntl.h>
-#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 enum {
     MAKE_MS_MAX = 600 * 1000, // for making the snapshot
-    PART_NAME_BYTES = 4096,
-    FILE_MODE = 0600,
+    SKIP_MS = 1000,           // libconsens waits so long before it turns to the next node
     MIB = 1024 * 1024,
 };
 
 struct save {
-    const struct ask *ask;
-    const char *path;
-    char part[PART_NAME_BYTES]; // where the bytes go; "": to stdout
-    FILE *out;
-    consens_client_t *client; // of one node, as others have other files
+    struct ask ask;
+    struct endpoints endpoints;
+    struct output output;
+    uint64_t timeout_ms; // for a node to answer
+    uint64_t part_ms;    // for one part of the file
+    uint32_t slow_mask;  // endpoints that deserve a second round
+    bool has_progress;   // is shown on stderr
+    // Of the present try:
+    uint32_t index;           // of its endpoint
+    uint64_t revision;        // that the snapshot must have
+    bool says_local;          // its requests have the option `consistency`
+    consens_client_t *client; // of that node only, as others have other files
     struct snapshot_head head;
-    uint64_t offset;
-    bool has_progress; // is shown on stderr
 };
 
-/* ---- the node ---- */
-
-/* Finds the node to ask, and its revision: all that it has answered so far is in the backup. */
-static int choose_node(struct save *save, uint64_t *out_revision)
+static const char *endpoint_of(const struct save *save)
 {
-    consens_client_t *client = ask_open(save->ask);
+    return save->endpoints.items[save->index].name;
+}
+
+/* Takes the request. */
+static consens_future_t *
+send_request(consens_client_t *client, consens_request_t *request, uint64_t timeout_ms)
+{
+    timeout_ms =
+        timeout_ms < CONSENS_TIMEOUT_MAX_MS ? timeout_ms : CONSENS_TIMEOUT_MAX_MS;
+    consens_request_set_timeout(request, (uint32_t)timeout_ms);
+    consens_future_t *future = consens_send(client, request);
+    consens_request_destroy(&request);
+    return future;
+}
+
+/* ---- choosing the node ---- */
+
+/* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
+static int choose_confirmed(struct save *save, uint32_t mask)
+{
+    consens_client_t *client = ask_open_some(&save->ask, &save->endpoints, mask);
     if (client == NULL) {
         return CLI_USAGE;
     }
-    consens_request_t *request = consens_request_status();
-    consens_future_t *future = consens_send(client, request);
+    uint64_t skips = (uint64_t)__builtin_popcount(mask) - 1;
+    consens_future_t *future = send_request(client, consens_request_head("-", 1),
+                                            save->timeout_ms + skips * SKIP_MS);
     const struct consens_answer *answer = consens_future_get(future);
-    int code = ask_judge(save->ask, answer);
-    if (code == CLI_OK) {
-        char error[256] = "";
-        *out_revision = answer->revision;
-        save->client = consens_client_new(answer->endpoint, error, sizeof error);
-        if (save->client == NULL) {
-            log_sentence("consens snapshot: %s", error);
-            code = CLI_NOT_APPLIED;
+    int code = answer->code == CONSENS_NOT_FOUND ? CLI_OK : ask_judge(&save->ask, answer);
+    save->revision = answer->revision;
+    for (uint32_t i = 0; i < save->endpoints.count && code == CLI_OK; i++) {
+        if ((mask >> i & 1u) != 0 &&
+            strcmp(save->endpoints.items[i].name, answer->endpoint) == 0) {
+            save->index = i;
         }
     }
+    if (code != CLI_OK && answer->code != CONSENS_UNREACHABLE) {
+        log_sentence("consens snapshot: no node could confirm that it has every "
+                     "acknowledged write. If the quorum is lost for good, --local saves "
+                     "the state of one node; give that file a name of its own");
+    }
     consens_future_destroy(&future);
-    consens_request_destroy(&request);
     consens_client_destroy(&client);
     return code;
 }
 
-/* The part at save->offset. Without a slot: of a snapshot that has this revision. */
-static consens_future_t *ask_part(const struct save *save, uint64_t revision)
+/* 0: the node is empty, or does not answer. */
+static uint64_t ask_revision(const struct save *save, uint32_t index)
 {
-    struct consens_request *request = request_of(OP_SNAPSHOT, NULL, 0, NULL, 0);
-    request->min_revision = revision;
-    request->snapshot_slot = save->head.slot;
-    request->offset = save->offset;
-    consens_request_set_timeout(request, CONSENS_TIMEOUT_MAX_MS);
-    consens_future_t *future = consens_send(save->client, request);
-    consens_request_destroy(&request);
-    return future;
+    consens_client_t *client = ask_open_some(&save->ask, &save->endpoints, 1u << index);
+    if (client == NULL) {
+        return 0;
+    }
+    consens_future_t *future =
+        send_request(client, consens_request_status(), save->timeout_ms);
+    const struct consens_answer *answer = consens_future_get(future);
+    uint64_t revision = ask_judge(&save->ask, answer) == CLI_OK ? answer->revision : 0;
+    consens_future_destroy(&future);
+    consens_client_destroy(&client);
+    return revision;
 }
 
-static consens_future_t *await_snapshot(const struct save *save, uint64_t revision)
+/* Chooses the endpoint of the mask with the highest revision. */
+static int choose_newest(struct save *save, uint32_t mask)
+{
+    save->revision = 0;
+    for (uint32_t i = 0; i < save->endpoints.count; i++) {
+        uint64_t revision = (mask >> i & 1u) != 0 ? ask_revision(save, i) : 0;
+        if (revision > save->revision) {
+            save->revision = revision;
+            save->index = i;
+        }
+    }
+    if (save->revision == 0) {
+        log_sentence("consens snapshot: no node that answers has any writes");
+        return CLI_NOT_APPLIED;
+    }
+    return CLI_OK;
+}
+
+/* ---- downloading ---- */
+
+static consens_future_t *ask_first_part(const struct save *save)
+{
+    struct consens_request *request = request_of(OP_SNAPSHOT, NULL, 0, NULL, 0);
+    request->min_revision = save->revision;
+    request->consistency = save->says_local ? CONSENS_LOCAL : CONSENS_LINEARIZABLE;
+    return send_request(save->client, request, save->part_ms);
+}
+
+static consens_future_t *ask_next_part(const struct save *save)
+{
+    struct consens_request *request = request_of(OP_SNAPSHOT, NULL, 0, NULL, 0);
+    request->snapshot_slot = save->head.slot;
+    request->offset = save->output.bytes;
+    return send_request(save->client, request, save->part_ms);
+}
+
+static consens_future_t *await_snapshot(struct save *save)
 {
     uint64_t deadline_ms = clock_now_ms() + MAKE_MS_MAX;
-    consens_future_t *future = ask_part(save, revision);
+    save->says_local = save->ask.is_local;
+    consens_future_t *future = ask_first_part(save);
+    if (save->says_local && consens_future_get(future)->code == CONSENS_MALFORMED) {
+        save->says_local = false; // release d24b885 lacks the option, and is always local
+        consens_future_destroy(&future);
+        future = ask_first_part(save);
+    }
     while (consens_future_get(future)->code == CONSENS_TIMED_OUT &&
            clock_now_ms() < deadline_ms) {
         consens_future_destroy(&future);
-        future = ask_part(save, revision);
+        future = ask_first_part(save);
     }
     return future;
 }
 
-/* ---- the file ---- */
-
-static int fail_write(const struct save *save, int error)
+static int fail_output(const struct sentence *error)
 {
-    log_sentence("consens snapshot: %s cannot be written: %s",
-                 save->part[0] != '\0' ? save->part : "stdout",
-                 files_strerror(error).text);
+    log_sentence("consens snapshot: %s", error->text);
     return CLI_IO_ERROR;
 }
 
-static int open_part(struct save *save)
+static int fail_damaged(const struct save *save)
 {
-    if (strcmp(save->path, "-") == 0) {
-        save->out = stdout;
-        return CLI_OK;
-    }
-    int length = snprintf(save->part, sizeof save->part, "%s.part", save->path);
-    if (length >= (int)sizeof save->part) {
-        return fail_write(save, ENAMETOOLONG);
-    }
-    // Like the data directory, a backup is only for its owner.
-    int handle = open(save->part, O_WRONLY | O_CREAT | O_TRUNC | O_CLOEXEC, FILE_MODE);
-    save->out = handle >= 0 ? fdopen(handle, "wb") : NULL;
-    return save->out != NULL ? CLI_OK : fail_write(save, errno);
+    log_sentence("consens snapshot: the snapshot of %s is damaged, or of a later release",
+                 endpoint_of(save));
+    return CLI_DAMAGED;
 }
 
-static void show_progress(const struct save *save)
+static int judge_part(struct save *save, const struct consens_answer *answer)
 {
-    if (save->has_progress) {
-        (void)fprintf(stderr, "\r%llu of %llu MiB ",
-                      (unsigned long long)(save->offset + MIB - 1) / MIB,
-                      (unsigned long long)(save->head.file_bytes + MIB - 1) / MIB);
+    if (answer->code == CONSENS_UNREACHABLE ||
+        answer->code == CONSENS_PRECONDITION_FAILED) {
+        save->slow_mask |= 1u << save->index;
     }
+    int code = ask_judge(&save->ask, answer);
+    return code == CLI_OK && answer->value_bytes == 0 ? fail_damaged(save) : code;
 }
 
 static int write_part(struct save *save, const struct consens_answer *answer)
 {
-    if (fwrite(answer->value, 1, answer->value_bytes, save->out) != answer->value_bytes) {
-        return fail_write(save, errno);
+    struct sentence error;
+    if (!output_write(&save->output, answer->value, answer->value_bytes, &error)) {
+        return fail_output(&error);
     }
-    save->offset += answer->value_bytes;
-    show_progress(save);
+    if (save->has_progress) {
+        (void)fprintf(stderr, "%llu of %llu MiB%c",
+                      (unsigned long long)(save->output.bytes + MIB - 1) / MIB,
+                      (unsigned long long)(save->head.file_bytes + MIB - 1) / MIB,
+                      save->output.bytes < save->head.file_bytes ? '\r' : '\n');
+    }
     return CLI_OK;
 }
 
 /* The first part begins with the head, which says how large the file is. */
 static int begin_file(struct save *save, const struct consens_answer *answer)
 {
+    struct sentence error;
     if (answer->value_bytes < SNAPSHOT_HEAD_BYTES ||
-        snapshot_unpack_head(answer->value, &save->head) != WAL_OK) {
-        log_sentence(
-            "consens snapshot: the snapshot of %s is damaged at its beginning, or "
-            "of another release. Ask another node",
-            answer->endpoint);
-        return CLI_DAMAGED;
+        snapshot_unpack_head(answer->value, &save->head) != WAL_OK ||
+        save->head.revision < save->revision) {
+        return fail_damaged(save);
     }
-    int code = open_part(save);
-    return code == CLI_OK ? write_part(save, answer) : code;
+    return output_begin(&save->output, save->head.file_bytes, &error)
+               ? write_part(save, answer)
+               : fail_output(&error);
 }
 
-static int download(struct save *save, uint64_t revision)
+static int download(struct save *save)
 {
-    consens_future_t *future = await_snapshot(save, revision);
+    consens_future_t *future = await_snapshot(save);
     const struct consens_answer *answer = consens_future_get(future);
-    int code = ask_judge(save->ask, answer);
-    if (code == CLI_OK) {
-        code = begin_file(save, answer);
-    }
-    while (code == CLI_OK && save->offset < save->head.file_bytes) {
+    int code = judge_part(save, answer);
+    code = code == CLI_OK ? begin_file(save, answer) : code;
+    while (code == CLI_OK && save->output.bytes < save->head.file_bytes) {
         consens_future_destroy(&future);
-        future = ask_part(save, 0);
+        future = ask_next_part(save);
         answer = consens_future_get(future);
-        code = ask_judge(save->ask, answer);
+        code = judge_part(save, answer);
         code = code == CLI_OK ? write_part(save, answer) : code;
     }
     consens_future_destroy(&future);
     return code;
 }
 
-/* Makes the bytes durable, checks them and gives them their name. */
-static int finish_file(struct save *save)
+static int verify(const struct save *save)
 {
     struct snapshot_file file;
     struct snapshot_report report;
-    bool is_written = fflush(save->out) == 0;
-    bool is_file = save->part[0] != '\0';
-    is_written = is_written && (!is_file || fsync(fileno(save->out)) == 0);
-    if (!is_written || !is_file) {
-        return is_written ? CLI_OK : fail_write(save, errno);
+    if (save->output.staged[0] == '\0') {
+        log_sentence("consens snapshot: the backup is not checked: $TMPDIR (or /var/tmp) "
+                     "cannot hold a copy. Check it with \"consens snapshot verify\"");
+        return CLI_OK;
     }
-    snapshot_file_init(&file, save->part);
-    if (snapshot_file_verify(&file, KV_RECORD_NEWEST, &report) != WAL_OK) {
-        log_sentence("consens snapshot: %s. Ask another node", report.error);
-        return CLI_DAMAGED;
-    }
-    if (rename(save->part, save->path) != 0) {
-        return fail_write(save, errno);
-    }
-    int error = files_sync_parent(save->path);
-    return error == 0 ? CLI_OK : fail_write(save, error);
+    snapshot_file_init(&file, save->output.staged);
+    bool is_whole = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report) == WAL_OK;
+    return is_whole ? CLI_OK : fail_damaged(save);
 }
 
-int cli_save(const struct ask *ask, const char *path)
+/* ---- the command ---- */
+
+static int try_node(struct save *save)
 {
-    struct save save = {.ask = ask, .path = path, .has_progress = isatty(STDERR_FILENO)};
-    uint64_t revision = 0;
-    int code = choose_node(&save, &revision);
-    code = code == CLI_OK ? download(&save, revision) : code;
-    if (save.has_progress && save.offset > 0) {
-        (void)fprintf(stderr, "\n");
+    save->client = ask_open_some(&save->ask, &save->endpoints, 1u << save->index);
+    int code = save->client != NULL ? download(save) : CLI_NOT_APPLIED;
+    consens_client_destroy(&save->client);
+    return code == CLI_OK ? verify(save) : code;
+}
+
+static bool is_final(const struct save *save, int code)
+{
+    return code == CLI_OK || code == CLI_IO_ERROR || !output_can_begin(&save->output);
+}
+
+/* Tries each endpoint of the mask at most once. */
+static int try_nodes(struct save *save, uint32_t mask)
+{
+    int code = CLI_NOT_APPLIED;
+    for (uint32_t left = save->endpoints.count; left > 0 && mask != 0; left--) {
+        code =
+            save->ask.is_local ? choose_newest(save, mask) : choose_confirmed(save, mask);
+        if (code != CLI_OK) {
+            break;
+        }
+        code = try_node(save);
+        if (is_final(save, code)) {
+            break;
+        }
+        log_sentence("consens snapshot: %s is passed over", endpoint_of(save));
+        mask &= ~(1u << save->index);
     }
-    code = code == CLI_OK ? finish_file(&save) : code;
-    if (save.out != NULL && save.out != stdout) {
-        (void)fclose(save.out);
+    return code;
+}
+
+static void report(const struct save *save)
+{
+    (void)fprintf(output_messages(&save->output), "revision %llu, %llu bytes%s%s\n",
+                  (unsigned long long)save->head.revision,
+                  (unsigned long long)save->head.file_bytes,
+                  save->ask.is_local ? ", local state of " : "",
+                  save->ask.is_local ? endpoint_of(save) : "");
+    if (save->ask.is_local) {
+        log_sentence("consens snapshot: no quorum has confirmed this state of one node: "
+                     "acknowledged writes may be missing");
     }
-    if (code != CLI_OK && save.part[0] != '\0') {
-        (void)remove(save.part);
+}
+
+static int save_to(struct save *save, const char *path)
+{
+    struct sentence error;
+    if (!output_open(&save->output, path, &error)) {
+        return fail_output(&error);
     }
-    consens_client_destroy(&save.client);
-    if (code == CLI_OK) {
-        (void)fprintf(save.part[0] == '\0' ? stderr : stdout,
-                      "revision %llu, %llu bytes\n",
-                      (unsigned long long)save.head.revision,
-                      (unsigned long long)save.head.file_bytes);
+    save->part_ms = save->timeout_ms;
+    int code = try_nodes(save, (1u << save->endpoints.count) - 1);
+    if (!is_final(save, code) && save->slow_mask != 0) {
+        save->part_ms = CONSENS_TIMEOUT_MAX_MS;
+        code = try_nodes(save, save->slow_mask);
     }
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (!output_commit(&save->output, &error)) {
+        return fail_output(&error);
+    }
+    report(save);
+    return CLI_OK;
+}
+
+static bool has_one_file(const struct cli_arguments *arguments)
+{
+    if (arguments->count == 0) {
+        log_sentence(
+            "consens snapshot save: the file is missing: consens snapshot save FILE");
+    } else if (arguments->count > 1) {
+        log_sentence(
+            "consens snapshot save: unexpected argument \"%s\"; it takes one file",
+            arguments->values[1]);
+    }
+    return arguments->count == 1;
+}
+
+int cli_save_run(int argc, char **argv)
+{
+    struct save save = {.ask = {.command = argv[0]},
+                        .timeout_ms = CONSENS_TIMEOUT_MS,
+                        .has_progress = isatty(STDERR_FILENO)};
+    struct ask *ask = &save.ask;
+    const struct cli_option options[] = {{"endpoints", &ask->endpoints},
+                                         {"config", &ask->config},
+                                         {"timeout", &ask->timeout}};
+    const struct cli_flag flags[] = {{"local", &ask->is_local}};
+    const struct cli_syntax syntax = {.options = options,
+                                      .option_count = sizeof options / sizeof options[0],
+                                      .flags = flags,
+                                      .flag_count = sizeof flags / sizeof flags[0]};
+    int code = cli_parse(argc, argv, &syntax, &ask->arguments);
+    if (code != CLI_GO_ON) {
+        return code;
+    }
+    if (!has_one_file(&ask->arguments) ||
+        (ask->timeout != NULL &&
+         !ask_read_time(ask, "timeout", ask->timeout, 1, CONSENS_TIMEOUT_MAX_MS,
+                        &save.timeout_ms)) ||
+        !ask_find_endpoints(ask, &save.endpoints)) {
+        return CLI_USAGE;
+    }
+    code = save_to(&save, ask->arguments.values[0]);
+    output_close(&save.output);
     return code;
 }

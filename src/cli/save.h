@@ -1,14 +1,13 @@
 /*
- * save.h - `consens snapshot save`: downloads a snapshot from one node.
+ * save.h - `consens snapshot save`: downloads a backup from a node that has every acknowledged
+ * write, and passes over the nodes that cannot give one.
  *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_SAVE_H
 #define CONSENS_CLI_SAVE_H
 
-#include "cli/ask.h"
-
-/* `path`: "-" is stdout. Returns the exit code. */
-int cli_save(const struct ask *ask, const char *path);
+/* argv[0] is "snapshot"; the word "save" is taken out. Returns the exit code. */
+int cli_save_run(int argc, char **argv);
 
 #endif

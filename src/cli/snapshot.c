@@ -41,21 +41,6 @@ static bool has_file(const char *word, const struct cli_arguments *arguments)
     return false;
 }
 
-/* ---- save ---- */
-
-static int save(int argc, char **argv)
-{
-    struct ask ask = {.command = argv[0]};
-    const struct cli_option options[] = {{"endpoints", &ask.endpoints},
-                                         {"config", &ask.config}};
-    int code = cli_parse_options(argc, argv, options, 2, &ask.arguments);
-    if (code != CLI_GO_ON) {
-        return code;
-    }
-    return has_file("save", &ask.arguments) ? cli_save(&ask, ask.arguments.values[0])
-                                            : CLI_USAGE;
-}
-
 /* ---- verify ---- */
 
 /* The number of keys, from the first record. False: it cannot be read. */
@@ -228,7 +213,7 @@ static int restore(int argc, char **argv)
 static const struct {
     const char *word;
     int (*run)(int argc, char **argv);
-} PARTS[] = {{"save", save}, {"verify", verify}, {"restore", restore}};
+} PARTS[] = {{"save", cli_save_run}, {"verify", verify}, {"restore", restore}};
 
 enum { PART_COUNT = sizeof PARTS / sizeof PARTS[0] };
 

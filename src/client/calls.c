@@ -142,6 +142,10 @@ static uint64_t patience_of(const struct agent *agent,
     if (future == agent->opener && agent->opener_patience_ms != 0) {
         return agent->opener_patience_ms;
     }
+    // No other node has the parts of a snapshot, and each try would send a part once more.
+    if (future->request->operation == OP_SNAPSHOT) {
+        return future->request->timeout_ms;
+    }
     uint64_t share_ms = future->request->timeout_ms / PATIENCE_SHARE;
     return share_ms < PATIENCE_MIN_MS   ? PATIENCE_MIN_MS
            : share_ms > PATIENCE_MAX_MS ? PATIENCE_MAX_MS

@@ -1,15 +1,18 @@
 /*
  * backups.c - snapshots for clients, in parts (include/consens/protocol.md, "Backup").
  *
- * The first request of a backup waits until a snapshot has the revision that the client knows, or
- * that this node had when the request came. If nothing was written since the last snapshot, that
- * one will do; else saves.c makes one. Further requests name the snapshot, so the node need not
- * remember its readers. The keeper reads one part at a time.
+ * A backup begins as a linearizable read (queries.c), unless it is local. It then waits for a
+ * snapshot of the slot that the read was given, or of a later one (R5). Slots count, not revisions:
+ * a renewal of a TTL has no revision. If no slot was decided since the last snapshot, that one will
+ * do; else saves.c makes one. Further requests name the snapshot, so the node need not remember
+ * its readers. The snapshot worker reads one part at a time.
  */
 #include "engine/parts.h"
 
 #define BACKUPS_COOKIE                                                                   \
     ((uint64_t)1 << 32) // added to a waiter's id; peers' reads are lower
+
+enum { REPEAT_MS = 2000 }; // a client repeats a request that timed out within this time
 
 /* ---- requests ---- */
 
@@ -33,26 +36,89 @@ static void refuse_one_more(struct replica *replica, struct waiter *waiter)
     answers_finish_text(replica, waiter, CS_OVERLOADED, sentence.text);
 }
 
-void backups_add(struct replica *replica, uint64_t client, const struct request *request)
+/* The backup that this client has begun and not got yet, or NULL. */
+static struct backup_start *find_start(struct replica *replica, uint64_t connection)
+{
+    for (uint32_t i = 0; i < LIMIT_BACKUPS; i++) {
+        struct backup_start *start = &replica->backups.starts[i];
+        if (start->connection == connection && replica->now_ms < start->until_ms) {
+            return start;
+        }
+    }
+    return NULL;
+}
+
+static void forget_start(struct replica *replica, uint64_t connection)
+{
+    struct backup_start *start = find_start(replica, connection);
+    if (start != NULL) {
+        start->until_ms = 0;
+    }
+}
+
+/*
+ * A snapshot can take longer than a request may wait. If the repeated request had to begin anew,
+ * every snapshot of a busy store would be too old for it by the time it is finished.
+ */
+static void
+remember_start(struct replica *replica, const struct waiter *waiter, bool is_local)
+{
+    forget_start(replica, waiter->connection);
+    struct backup_start *oldest = &replica->backups.starts[0];
+    for (uint32_t i = 1; i < LIMIT_BACKUPS; i++) {
+        struct backup_start *start = &replica->backups.starts[i];
+        oldest = start->until_ms < oldest->until_ms ? start : oldest;
+    }
+    *oldest = (struct backup_start){
+        .connection = waiter->connection,
+        .slot = waiter->min_slot,
+        .until_ms = replica->now_ms + waiter->timeout_ms + REPEAT_MS,
+        .is_local = is_local,
+    };
+}
+
+static void enqueue(struct replica *replica, struct waiter *waiter, bool is_local)
 {
     struct backups *backups = &replica->backups;
-    struct waiter *waiter = answers_await(replica, client, request);
-    if (waiter == NULL) {
-        return;
-    }
     waiter->state = WAITER_BACKUP;
-    waiter->slot = request->snapshot_slot;
-    waiter->offset = request->offset;
-    if (request->min_revision == 0) {
-        waiter->min_revision = kv_revision(replica->kv);
-    }
     if (waiter->slot != 0) {
         waiter_list_push(&backups->reading, waiter);
     } else if (count_waiters(&backups->new) >= LIMIT_BACKUPS) {
         refuse_one_more(replica, waiter);
     } else {
+        remember_start(replica, waiter, is_local);
         waiter_list_push(&backups->new, waiter);
     }
+}
+
+void backups_confirm(struct replica *replica, struct waiter *waiter)
+{
+    waiter_list_remove(waiter);
+    waiter->min_slot = waiter->slot;
+    waiter->slot = 0;
+    enqueue(replica, waiter, false);
+}
+
+void backups_add(struct replica *replica, uint64_t client, const struct request *request)
+{
+    bool is_local = request->consistency == REQUEST_LOCAL;
+    const struct backup_start *start = find_start(replica, request->connection);
+    bool is_first = request->snapshot_slot == 0;
+    bool is_repeated =
+        start != NULL && request->min_revision != 0 && start->is_local == is_local;
+    if (is_first && !is_repeated && !is_local) {
+        forget_start(replica, request->connection);
+        queries_add(replica, client, request);
+        return;
+    }
+    struct waiter *waiter = answers_await(replica, client, request);
+    if (waiter == NULL) {
+        return;
+    }
+    waiter->min_slot = is_repeated ? start->slot : replica->applied;
+    waiter->slot = request->snapshot_slot;
+    waiter->offset = request->offset;
+    enqueue(replica, waiter, is_local);
 }
 
 /* ---- end of a turn ---- */
@@ -65,18 +131,43 @@ static void refuse_for_lack(struct replica *replica, struct waiter *waiter)
     answers_finish_text(replica, waiter, CS_DISK_FULL, sentence.text);
 }
 
+static bool is_new_enough(const struct waiter *waiter, cs_slot slot, uint64_t revision)
+{
+    return slot > 0 && slot >= waiter->min_slot && revision >= waiter->min_revision;
+}
+
+/* The slot of a snapshot that can be read. 0: there is none yet, and one is asked for. */
+static cs_slot find_snapshot(struct replica *replica, const struct waiter *waiter)
+{
+    const struct saving *saving = &replica->saving;
+    bool is_begun = saving->stage != SAVE_NONE &&
+                    is_new_enough(waiter, saving->head.slot, saving->head.revision);
+    if (is_begun && (saving->stage == SAVE_DURABLE || saving->stage == SAVE_CUTTING)) {
+        return saving->head.slot;
+    }
+    if (is_new_enough(waiter, saving->base.slot, saving->base_revision)) {
+        return saving->base.slot;
+    }
+    if (!is_begun && kv_revision(replica->kv) >= waiter->min_revision) {
+        saves_want(replica);
+    }
+    return 0;
+}
+
 static void find_snapshots(struct replica *replica)
 {
     struct backups *backups = &replica->backups;
     struct waiter *waiter = backups->new.first;
     while (waiter != NULL) {
         struct waiter *next = waiter->list_next;
-        waiter->slot = saves_find(replica, waiter->min_revision);
+        waiter->slot = find_snapshot(replica, waiter);
         waiter->offset = 0;
         if (waiter->slot != 0) {
+            forget_start(replica, waiter->connection);
             waiter_list_remove(waiter);
             waiter_list_push(&backups->reading, waiter);
         } else if (replica->now_ms < replica->saving.retry_at_ms) {
+            forget_start(replica, waiter->connection);
             refuse_for_lack(replica, waiter);
         } else if (replica->applied == 0 && answers_lack_quorum(replica)) {
             // Nothing was ever written, and only a quorum can decide the slot that is needed.

@@ -1,6 +1,6 @@
 /*
- * queries.c - GET and HEAD. All linearizable reads of a turn share one question to the core; local
- * ones are answered at once, unless they wait for a minimum revision.
+ * queries.c - GET, HEAD and the start of a backup. All linearizable reads of a turn share one
+ * question to the core; local ones are answered at once, unless they wait for a minimum revision.
  */
 #include "base/marks.h"
 #include "engine/parts.h"
@@ -89,6 +89,10 @@ void queries_confirm(struct replica *replica, uint64_t read_id, cs_slot slot)
 
 static void finish_or_await(struct replica *replica, struct waiter *waiter)
 {
+    if (waiter->operation == OP_SNAPSHOT) {
+        backups_confirm(replica, waiter);
+        return;
+    }
     if (kv_revision(replica->kv) >= waiter->min_revision) {
         if (!waits_hold_read(replica, waiter)) {
             answers_finish_item(replica, waiter);

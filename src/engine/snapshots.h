@@ -16,7 +16,15 @@ struct replica;
 
 /* ---- backups.c: snapshots for clients ---- */
 
+struct backup_start { // lets a repeated request go on with the backup that it began
+    uint64_t connection;
+    cs_slot slot; // that its snapshot must have
+    uint64_t until_ms;
+    bool is_local;
+};
+
 struct backups {
+    struct backup_start starts[LIMIT_BACKUPS];
     struct waiter_list new;     // they wait for a snapshot
     struct waiter_list reading; // they wait for a part of one
     uint64_t read_id;           // the waiter whose part the keeper reads; 0: none
@@ -24,6 +32,8 @@ struct backups {
 };
 
 void backups_add(struct replica *replica, uint64_t client, const struct request *request);
+/* The read with which this backup began is confirmed, and its slot is applied. */
+void backups_confirm(struct replica *replica, struct waiter *waiter);
 /* End of a turn: asks for snapshots and parts of them. */
 void backups_flush(struct replica *replica);
 /* False: the notice is about no backup. */

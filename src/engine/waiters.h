@@ -52,6 +52,8 @@ struct waiter {
     uint64_t read_id;           // ASKED
     cs_slot slot;               // CONFIRMED: answered once this slot is applied
                                 // BACKUP: of the snapshot; 0: it is not there yet
+    uint64_t connection;        // backups: as in the request
+    cs_slot min_slot;           // BACKUP: the snapshot is of this slot or a later one
     uint64_t offset;            // BACKUP: of the part
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that it was handed to
     struct write_item *item;    // writes; PENDING: in the queue, else kept aside

@@ -13,9 +13,7 @@ enum {
 };
 
 static bool count_backup(struct exchange *exchange);
-static bool find_revision(struct exchange *exchange, uint64_t *out_revision);
-static bool
-await_snapshot(struct exchange *exchange, uint64_t revision, struct client_reply *out);
+static bool await_snapshot(struct exchange *exchange, struct client_reply *out);
 static bool
 read_part(struct exchange *exchange, uint64_t offset, struct client_reply *out_reply);
 
@@ -24,20 +22,19 @@ bool backup_begin(struct exchange *exchange)
     struct answer *answer = &exchange->answer;
     struct backup *backup = &exchange->backup;
     struct client_reply reply;
-    uint64_t revision = 0;
-    if (!count_backup(exchange) || !find_revision(exchange, &revision) ||
-        !await_snapshot(exchange, revision, &reply)) {
+    if (!count_backup(exchange) || !await_snapshot(exchange, &reply)) {
         return false;
     }
     serve_label(exchange, &reply);
-    answer->consistency = ANSWER_UNLABELLED;
     if (reply.status != CS_OK) {
+        answer->consistency = ANSWER_UNLABELLED;
         exchange->refusal.status = reply.status;
         refusal_take_detail(&exchange->refusal, reply.detail);
         return false;
     }
-    (void)snprintf(backup->file_name, sizeof backup->file_name, "consens-%llu.snapshot",
-                   (unsigned long long)reply.revision);
+    (void)snprintf(backup->file_name, sizeof backup->file_name, "consens-%llu%s.snapshot",
+                   (unsigned long long)reply.revision,
+                   answer->consistency == ANSWER_LOCAL ? "-local" : "");
     backup->slot = reply.snapshot_slot;
     answer->http_status = status_http(CS_OK);
     answer->body_kind = ANSWER_VALUE;
@@ -86,25 +83,11 @@ static bool count_backup(struct exchange *exchange)
                   exchange->answer.node, (int)LIMIT_BACKUPS);
 }
 
-/* The revision that the node has now, so that all its earlier answers are in the backup. */
-static bool find_revision(struct exchange *exchange, uint64_t *out_revision)
-{
-    uint64_t timeout_ms = exchange->options.timeout_ms;
-    struct request request = {.command = {.operation = OP_READY}};
-    struct client_reply reply;
-    exchange->options.timeout_ms = timeout_ms < PART_MS ? timeout_ms : PART_MS;
-    bool is_answered = serve_call(exchange, &request, &reply);
-    exchange->options.timeout_ms = timeout_ms;
-    *out_revision = is_answered ? reply.revision : 0;
-    return is_answered;
-}
-
 /* False: the engine does not answer. */
-static bool
-await_snapshot(struct exchange *exchange, uint64_t revision, struct client_reply *out)
+static bool await_snapshot(struct exchange *exchange, struct client_reply *out)
 {
     struct request request = {.command = {.operation = OP_SNAPSHOT},
-                              .min_revision = revision};
+                              .consistency = exchange->options.consistency};
     uint64_t now_ms = clock_now_ms();
     uint64_t deadline_ms = now_ms + exchange->options.timeout_ms;
     do {
@@ -113,6 +96,8 @@ await_snapshot(struct exchange *exchange, uint64_t revision, struct client_reply
         if (!serve_call(exchange, &request, out)) {
             return false;
         }
+        // With a minimum revision the next request goes on with the same backup.
+        request.min_revision = out->revision > 0 ? 1 : 0;
         now_ms = clock_now_ms();
     } while (out->status == CS_TIMED_OUT && now_ms < deadline_ms);
     return true;

@@ -295,6 +295,12 @@ bool options_read(const struct route *route,
     if (texts.values[OPTION_TO].data != NULL) {
         return refuse(refusal, CS_MALFORMED, "only /-/leader has the option to");
     }
+    if (route->kind == ROUTE_SNAPSHOT) {
+        struct cs_view consistency = texts.values[OPTION_CONSISTENCY];
+        texts.values[OPTION_CONSISTENCY] = (struct cs_view){0};
+        return read_consistency(consistency, route, out_options, refusal) &&
+               refuse_without_effect(&texts, route, refusal);
+    }
     if (!route_is_data(route)) {
         return refuse_without_effect(&texts, route, refusal);
     }

@@ -3,6 +3,7 @@
  */
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/digest.h"
 #include "port/parts.h"
 
 #include <stdio.h>
@@ -97,6 +98,14 @@ static uint64_t name_of(const struct port *port, const struct call *call)
     return (uint64_t)port->settings.number << NAME_BITS | calls_name(call);
 }
 
+/* Clients behind a proxy share a connection, but their envelopes differ. */
+static uint64_t connection_of(const struct port *port, const struct call *call)
+{
+    const struct client *client = call->client;
+    uint64_t name = digest_64(client->name, client->name_bytes, port->settings.number);
+    return digest_64(call->envelope.data, call->envelope.bytes, name);
+}
+
 static void hand_over(struct port *port,
                       struct call *call,
                       uint32_t place,
@@ -139,6 +148,9 @@ static void hand_over(struct port *port,
     }
     if (is_watch) { // LIMIT_WATCHES bounds them
         replies_release_share(port, call, part);
+    }
+    if (command->operation == OP_SNAPSHOT) {
+        request->connection = connection_of(port, call);
     }
     request->ticket = place;
     taker->take(taker->context, name_of(port, call), request);

@@ -230,7 +230,7 @@ static const struct option options[] = {
     {"owner", TAKES_OWNER, take_owner, "owner is a key"},
     {"keep", TAKES_VALUE | TAKES_FLAGS, take_keep, "keep is true"},
     {"prev", TAKES_FLAGS, take_prev, "prev is true"},
-    {"consistency", TAKES_READING, take_consistency,
+    {"consistency", TAKES_REVISION, take_consistency,
      "consistency is \"linearizable\" or \"local\""},
     {"min_revision", TAKES_REVISION, take_min_revision,
      "min_revision is an unsigned integer"},

@@ -29,8 +29,8 @@ enum op_takes { // beside the options that every request may have
     TAKES_VALUE = 2,
     TAKES_CONDITION = 4, // if_absent, if_exists, if_revision
     TAKES_SESSION = 8,   // a number in a session
-    TAKES_READING = 16,  // consistency, unless_revision
-    TAKES_REVISION = 32, // min_revision
+    TAKES_READING = 16,  // unless_revision; reads a key
+    TAKES_REVISION = 32, // min_revision, consistency
     TAKES_PART = 64,     // slot, offset: a part of a file
     TAKES_TTL = 128,     // life time
     TAKES_OWNER = 256,

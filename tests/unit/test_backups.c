@@ -30,6 +30,21 @@ ask_node(struct nodes *nodes, uint32_t seat, cs_slot slot, uint64_t offset)
     return request.ticket;
 }
 
+/* The first request of a backup, or with a minimum revision its repetition. */
+static uint64_t
+ask_first(struct nodes *nodes, uint32_t seat, uint32_t consistency, uint64_t min_revision)
+{
+    const struct request request = {
+        .ticket = ++nodes->last_ticket,
+        .command = {.operation = OP_SNAPSHOT},
+        .consistency = consistency,
+        .min_revision = min_revision,
+        .timeout_ms = 500,
+    };
+    nodes_request(nodes, seat, &request);
+    return request.ticket;
+}
+
 /* A part of the snapshot of this slot; 0: the beginning of a new one. */
 static uint64_t ask_part(struct nodes *nodes, cs_slot slot, uint64_t offset)
 {
@@ -114,6 +129,78 @@ static void a_snapshot_that_was_begun_before_a_write_is_too_old(void **state)
     nodes_free(&nodes);
 }
 
+static void a_write_without_a_revision_is_in_the_backup(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    put(nodes, "1");
+    struct snapshot_head head = await_head(nodes, ask_part(nodes, 0, 0));
+    const struct request session = {.ticket = ++nodes->last_ticket,
+                                    .command = {.operation = OP_SESSION},
+                                    .timeout_ms = 500};
+    nodes_request(nodes, 0, &session);
+    assert_int_equal(nodes_await(nodes, session.ticket, 1000)->reply.revision, 1);
+    assert_true(await_head(nodes, ask_part(nodes, 0, 0)).slot > head.slot);
+    nodes_free(&nodes);
+}
+
+static void a_repeated_request_goes_on_with_its_snapshot(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    put(nodes, "1");
+    nodes->node[0].keeper->is_held = true;
+    uint64_t ticket = ask_first(nodes, 0, REQUEST_LINEARIZABLE, 1);
+    nodes_run(nodes, 501);
+    assert_refused(nodes, ticket, CS_TIMED_OUT, "still being made");
+    put(nodes, "2");
+    ticket = ask_first(nodes, 0, REQUEST_LINEARIZABLE, 1);
+    nodes_run(nodes, 10);
+    nodes->node[0].keeper->is_held = false;
+    assert_int_equal(await_head(nodes, ticket).revision, 1);
+    // That backup is over: the same request now begins another one.
+    ticket = ask_first(nodes, 0, REQUEST_LINEARIZABLE, 1);
+    assert_int_equal(await_head(nodes, ticket).revision, 2);
+    nodes_free(&nodes);
+}
+
+static void another_connection_begins_its_own_backup(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    put(nodes, "1");
+    nodes->node[0].keeper->is_held = true;
+    (void)ask_first(nodes, 0, REQUEST_LINEARIZABLE, 1);
+    nodes_run(nodes, 501);
+    put(nodes, "2");
+    const struct request request = {.ticket = ++nodes->last_ticket,
+                                    .command = {.operation = OP_SNAPSHOT},
+                                    .connection = 7,
+                                    .min_revision = 1,
+                                    .timeout_ms = 500};
+    nodes_request(nodes, 0, &request);
+    nodes_run(nodes, 10);
+    nodes->node[0].keeper->is_held = false;
+    assert_int_equal(await_head(nodes, request.ticket).revision, 2);
+    nodes_free(&nodes);
+}
+
+static void a_local_backup_is_not_continued_as_a_linearizable_one(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    put(nodes, "1");
+    nodes->node[0].keeper->is_held = true;
+    (void)ask_first(nodes, 0, REQUEST_LOCAL, 1);
+    nodes_run(nodes, 501);
+    put(nodes, "2");
+    uint64_t ticket = ask_first(nodes, 0, REQUEST_LINEARIZABLE, 1);
+    nodes_run(nodes, 10);
+    nodes->node[0].keeper->is_held = false;
+    assert_int_equal(await_head(nodes, ticket).revision, 2);
+    nodes_free(&nodes);
+}
+
 static void a_store_without_a_single_slot_has_a_backup(void **state)
 {
     (void)state;
@@ -136,8 +223,12 @@ static void a_follower_asks_its_leader_for_the_first_slot(void **state)
     nodes_kill(nodes, leader);
     nodes_kill(nodes, (leader + 2) % 3);
     nodes_run(nodes, 3000);
-    // What is there can be saved without a quorum, too.
-    assert_int_equal(await_head(nodes, ask_node(nodes, follower, 0, 0)).slot, 1);
+    // Without a quorum the state is given only on request.
+    uint64_t ticket = ask_node(nodes, follower, 0, 0);
+    nodes_run(nodes, 10);
+    assert_refused(nodes, ticket, CS_NO_QUORUM, "cannot be reached");
+    assert_int_equal(await_head(nodes, ask_first(nodes, follower, REQUEST_LOCAL, 0)).slot,
+                     1);
     nodes_free(&nodes);
 }
 
@@ -164,7 +255,9 @@ static void only_some_backups_wait_at_a_time(void **state)
     for (int i = 0; i < LIMIT_BACKUPS; i++) {
         assert_null(nodes_answer_to(nodes, ask_part(nodes, 0, 0)));
     }
-    assert_refused(nodes, ask_part(nodes, 0, 0), CS_OVERLOADED, "3 backups wait");
+    (void)ask_part(nodes, 0, 0);
+    nodes_run(nodes, 10);
+    assert_refused(nodes, nodes->last_ticket, CS_OVERLOADED, "3 backups wait");
     nodes_run(nodes, 5001);
     assert_refused(nodes, nodes->last_ticket - 1, CS_TIMED_OUT, "still being made");
     assert_null(nodes_answer_to(nodes, ask_part(nodes, 0, 0)));
@@ -283,6 +376,10 @@ int main(void)
         cmocka_unit_test(a_backup_has_all_that_was_acknowledged),
         cmocka_unit_test(the_last_snapshot_will_do_if_nothing_was_written_since),
         cmocka_unit_test(a_snapshot_that_was_begun_before_a_write_is_too_old),
+        cmocka_unit_test(a_write_without_a_revision_is_in_the_backup),
+        cmocka_unit_test(a_repeated_request_goes_on_with_its_snapshot),
+        cmocka_unit_test(another_connection_begins_its_own_backup),
+        cmocka_unit_test(a_local_backup_is_not_continued_as_a_linearizable_one),
         cmocka_unit_test(a_store_without_a_single_slot_has_a_backup),
         cmocka_unit_test(a_follower_asks_its_leader_for_the_first_slot),
         cmocka_unit_test(an_empty_store_needs_a_quorum_for_its_first_slot),
