@@ -1,13 +1,19 @@
 /*
  * A process with few files or threads left gets an error in words: libzmq would end it.
  */
+#define _GNU_SOURCE 1 // RTLD_NEXT
 #include "unit/support/client_world.h"
 
+#include <dlfcn.h>
+#include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
+#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -19,7 +25,6 @@ enum {
     ENOUGH = 24, // files, and threads with those of a sanitizer
     WITHIN_MS = 200,
     TRIES_MAX = 50,
-    LONELY_USER = 61000, // nobody else has processes under this number
 };
 
 static const char NOBODY[] = "tcp://127.0.0.1:1";
@@ -58,14 +63,31 @@ static void leave_files(int count)
     }
 }
 
-static void leave_threads(int count)
+/*
+ * RLIMIT_NPROC does not hold for root, and counts all processes of any other user. So this stands
+ * before the C library's function, also for libzmq, and limits the threads of one process.
+ */
+static int threads_max = INT_MAX;
+
+int pthread_create(pthread_t *thread,
+                   const pthread_attr_t *attributes,
+                   void *(*run)(void *),
+                   void *context)
 {
-    const struct rlimit limit = {(rlim_t)count, (rlim_t)count};
-    // The limit does not hold for root.
-    if (setgid(LONELY_USER) != 0 || setuid(LONELY_USER) != 0 ||
-        setrlimit(RLIMIT_NPROC, &limit) != 0) {
+    int (*create)(pthread_t *, const pthread_attr_t *, void *(*)(void *), void *) = NULL;
+    void *next = dlsym(RTLD_NEXT, "pthread_create");
+    memcpy(&create, &next, sizeof create);
+    struct stat tasks; // it has two links, and one for each thread
+    if (stat("/proc/self/task", &tasks) != 0) {
         _exit(3);
     }
+    bool is_full = (int)tasks.st_nlink - 2 >= threads_max;
+    return is_full ? EAGAIN : create(thread, attributes, run, context);
+}
+
+static void leave_threads(int count)
+{
+    threads_max = count;
 }
 
 /* In a child with `count` left. Any other end than the child's own fails the test. */

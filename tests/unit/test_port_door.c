@@ -6,10 +6,9 @@
 #include "base/clock.h"
 
 #include <arpa/inet.h>
-#include <asm/socket.h>
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/filter.h>
+#include <netinet/in.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <signal.h>
@@ -138,20 +137,13 @@ static void connections_leave_descriptors_to_others(void **state)
     assert_false(ends(world, 1, QUIET_MS));
 }
 
-/* The connection's machine drops all packets that bring something, so it confirms none. */
+/* The connection's machine drops all packets, so it confirms none. Unlike a socket filter, a least
+ * time to live that no packet has needs no privilege. */
 static void go_dead(int connection)
 {
-    enum { HEAD_BYTES_MAX = 60 };
-    struct sock_filter drop_data[] = {
-        {.code = BPF_LD | BPF_W | BPF_LEN},
-        {.code = BPF_JMP | BPF_JGT | BPF_K, .jt = 1, .k = HEAD_BYTES_MAX},
-        {.code = BPF_RET | BPF_K, .k = UINT32_MAX},
-        {.code = BPF_RET | BPF_K, .k = 0},
-    };
-    struct sock_fprog program = {.len = 4, .filter = drop_data};
+    int ttl_min = 255;
     assert_int_equal(
-        setsockopt(connection, SOL_SOCKET, SO_ATTACH_FILTER, &program, sizeof program),
-        0);
+        setsockopt(connection, IPPROTO_IP, IP_MINTTL, &ttl_min, sizeof ttl_min), 0);
 }
 
 static void a_client_that_died_with_something_unread_is_dropped(void **state)
