@@ -9,6 +9,7 @@
 #include "wal/files.h"
 
 #include "wal/file_system.h"
+#include "wal/owner.h"
 
 #include "base/check.h"
 
@@ -83,6 +84,9 @@ static int open_file(void *context, const char *name, bool is_new)
     do {
         handle = openat(disk->directory, name, flags, FILE_MODE);
     } while (handle < 0 && errno == EINTR);
+    if (handle >= 0 && is_new) {
+        owner_pass_on(disk->directory, handle);
+    }
     return handle < 0 ? -errno : handle;
 }
 
@@ -411,6 +415,10 @@ static int probe(struct real_disk *disk, const struct complaint *complaint)
 
 static int open_directory(struct real_disk *disk, const struct complaint *complaint)
 {
+    char advice[OWNER_ADVICE_BYTES];
+    if (owner_find_foreign(complaint->path, advice)) {
+        return complain(complaint, EACCES, "%s", advice);
+    }
     int result = make_directory(complaint);
     if (result != 0) {
         return result;
