@@ -98,6 +98,7 @@ int cli_run_server(int argc, char **argv)
     if (settings.node_count > 1) {
         log_set_name(settings.nodes[settings.node_index].name);
     }
+    settings.adopts_once = true;
     return cli_serve(&settings);
 }
 
@@ -123,7 +124,7 @@ int cli_serve(const struct settings *settings)
         struct settings present = *settings;
         do { // again, as a guest, if the data directory is not this node's newest (M1)
             code = serve_with(context, &present);
-            present.is_adopt = false; // --adopt would accept the same directory again
+            present.is_restart = true;
         } while (code == CLI_AGAIN);
         (void)zmq_ctx_term(context);
     } else {

@@ -205,10 +205,10 @@ static void choose_directory(const struct settings_source *source,
     bool is_given = data[0] != '\0';
     bool is_numbered = source->port != NULL || source->cluster != NULL;
     if (!is_given) {
-        (void)snprintf(data, data_bytes, "./consens-data");
+        (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT);
     }
     if (!is_given && is_numbered) {
-        (void)snprintf(data, data_bytes, "./consens-data-%s",
+        (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT "-%s",
                        strrchr(own->http, ':') + 1);
     }
     (void)snprintf(settings->data_directory, sizeof settings->data_directory, "%s%s%s",

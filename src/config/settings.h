@@ -25,6 +25,8 @@ enum {
     SETTINGS_HOSTS_BYTES = 1024,
 };
 
+#define SETTINGS_DATA_DEFAULT "./consens-data"
+
 struct fault_switch;
 
 enum settings_durability { SETTINGS_SYNC = 0, SETTINGS_INTERVAL, SETTINGS_NONE };
@@ -50,6 +52,8 @@ struct settings {
     bool is_name_unknown;      // only while they are loaded: a host name was not found
     bool is_join;              // the other nodes fill an empty directory
     bool is_adopt;             // the directory counts as it is, even if it is a copy
+    bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
+    bool is_restart;           // the node starts again within its process
     char data[1024];           // server/data, or its default
     char data_directory[4096]; // this node's own
     uint32_t http_threads;

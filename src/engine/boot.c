@@ -12,10 +12,12 @@
 #include "engine/restore.h"
 #include "kv/record.h"
 #include "wal/halted.h"
+#include "wal/owner.h"
 #include "wire/client_request.h"
 
 #include <errno.h>
 #include <sys/stat.h>
+#include <unistd.h>
 
 enum {
     READY_SEGMENTS = 2, // of the log, made ahead of use
@@ -55,6 +57,19 @@ static enum engine_exit exit_code_of(enum wal_status status)
     return ENGINE_EXIT_DIRECTORY;
 }
 
+/* A restore or a --join by hand is lost on a service that names another directory. */
+static void warn_of_default(const struct settings *settings)
+{
+    char here[sizeof settings->data_directory];
+    log_line(
+        LOG_LEVEL_WARN,
+        "event=data_in_working_directory directory=%s/%s meaning=\"neither the file nor "
+        "--data names the data directory. A service that runs elsewhere, or with "
+        "--data, does not find this one: set data under server in the file\"",
+        getcwd(here, sizeof here) != NULL ? here : ".",
+        settings->data_directory + strlen("./"));
+}
+
 enum engine_exit boot_make_parent(const struct settings *settings,
                                   struct sentence *out_error)
 {
@@ -62,7 +77,14 @@ enum engine_exit boot_make_parent(const struct settings *settings,
     bool is_parent = bytes > 0 &&
                      strncmp(settings->data, settings->data_directory, bytes) == 0 &&
                      settings->data_directory[bytes] == '/';
+    bool is_default = strcmp(settings->data, SETTINGS_DATA_DEFAULT) == 0;
+    if (is_parent && is_default && access(settings->data_directory, F_OK) != 0) {
+        warn_of_default(settings);
+    }
     bool is_there = is_parent && (mkdir(settings->data, 0700) == 0 || errno == EEXIST);
+    if (is_there) {
+        owner_make_directory(settings->data, settings->data_directory);
+    }
     int error = is_there ? files_sync_parent(settings->data) : 0;
     if (error != 0) {
         (void)sentence_set(out_error, "the data directory %s cannot be made durable: %s",
@@ -116,6 +138,27 @@ static void log_damage(const struct engine *engine)
     }
 }
 
+static void log_adoption(const struct engine *engine)
+{
+    const struct settings *settings = engine->settings;
+    if (!settings->is_adopt || settings->is_restart || settings->node_count == 1) {
+        return;
+    }
+    if (engine->recovery.is_adopted) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=adopting meaning=\"--adopt: this node votes once all %u nodes are "
+            "there. Remove the flag when the cluster serves\"",
+            settings->node_count);
+    } else {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=adopt_ignored meaning=\"--adopt has no effect: this data directory "
+            "is new, or the flag has acted on it before. Remove the flag. To adopt "
+            "again, start all nodes once without it, then with it\"");
+    }
+}
+
 /* True if the directory ran with another list of nodes, or as another node of it. */
 static bool is_misplaced(const struct engine *engine)
 {
@@ -143,6 +186,8 @@ static void fill_wal_settings(struct engine *engine)
         .fresh_incarnation = draw_id(),
         .seat = engine->settings->node_index,
         .adopts = engine->settings->is_adopt,
+        .adopts_once = engine->settings->adopts_once,
+        .is_restart = engine->settings->is_restart,
         .progress = engine->progress,
     };
 }
@@ -166,6 +211,7 @@ enum engine_exit boot_open_log(struct engine *engine, struct sentence *out_error
         explain_alone(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
     }
+    log_adoption(engine);
     explain_start(engine);
     log_line(
         LOG_LEVEL_INFO,
@@ -246,7 +292,7 @@ static void fill_core_settings(const struct engine *engine,
         .message_entries = LIMIT_MESSAGE_ENTRIES,
         .message_bytes = LIMIT_MESSAGE_BYTES,
         .joins = settings->is_join,
-        .adopts = settings->is_adopt,
+        .adopts = engine->recovery.is_adopted,
     };
     log_line(LOG_LEVEL_INFO, "event=seed value=%llu",
              (unsigned long long)out_settings->seed);

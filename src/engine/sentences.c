@@ -115,6 +115,11 @@ static void add_starting(const struct replica *replica, struct sentence *out)
             "%s is waiting for the cluster to form: at its first start all %u nodes "
             "must meet once",
             own_name(replica), member_count);
+    } else if (replica->settings.core.adopts) {
+        sentence_add(out,
+                     "%s was started with --adopt and must first hear from all other "
+                     "nodes. If its data directory is no copy, start it without --adopt",
+                     own_name(replica));
     } else {
         sentence_add(out, "%s has just started and must first hear from %u other nodes",
                      own_name(replica), paxos_quorum_promise(member_count) - 1);

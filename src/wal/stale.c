@@ -138,15 +138,58 @@ void stale_check_ready(const struct wal *wal,
     }
 }
 
+/* ---- membership -------------------------------------------------------------------- */
+
+/*
+ * True if the node has followed a leader, or got a new incarnation, since --adopt took effect. A
+ * longer log alone does not show that during a phase 1, which also fetches entries.
+ */
+static bool has_gone_on(const struct wal *wal)
+{
+    const struct adoption *adoption = &wal->superblock.adoption;
+    const struct log_state *state = &wal->state;
+    bool is_following = paxos_ballot_compare(state->promised, state->accepted) == 0;
+    bool has_new_leader = paxos_ballot_compare(state->accepted, adoption->accepted) != 0;
+    bool is_renamed = state->config.node[wal->settings.seat] != adoption->node;
+    return has_new_leader || is_renamed ||
+           (is_following && state->length > adoption->length);
+}
+
+/* Whether --adopt takes effect at this start (M6). The start's superblock records it. */
+static bool decide_adoption(struct wal *wal, enum wal_staleness staleness)
+{
+    const struct wal_settings *settings = &wal->settings;
+    const struct log_state *state = &wal->state;
+    struct adoption *adoption = &wal->superblock.adoption;
+    bool has_past =
+        state->config.started != 0 && settings->seat < state->config.member_count;
+    if (!settings->adopts || !settings->adopts_once) {
+        *adoption = (struct adoption){0};
+        return settings->adopts && has_past && !settings->is_restart;
+    }
+    if (adoption->stage == ADOPTION_NONE && has_past) {
+        *adoption = (struct adoption){.stage = ADOPTION_BEGUN,
+                                      .node = state->config.node[settings->seat],
+                                      .accepted = state->accepted,
+                                      .length = state->length};
+    } else if (!has_past || staleness != WAL_STALE_NONE || has_gone_on(wal)) {
+        adoption->stage = ADOPTION_OVER;
+    }
+    // A peer has just shown that the directory is stale: adopting it again would never end.
+    bool is_refuted = settings->is_restart && state->config.is_guest != 0;
+    return adoption->stage == ADOPTION_BEGUN && !is_refuted;
+}
+
 /*
  * A single node stays a member: it has no others to learn from. So does a node that never
  * voted: it cannot have forgotten anything.
  */
-enum wal_status stale_set_membership(struct wal *wal, const struct wal_recovery *out)
+enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
 {
     const struct wal_settings *settings = &wal->settings;
     struct paxos_config *config = &wal->state.config;
-    if (settings->adopts && settings->seat < config->member_count) {
+    out->is_adopted = decide_adoption(wal, out->staleness);
+    if (out->is_adopted) {
         struct paxos_id member = config->incarnation[settings->seat];
         config->is_guest = 0;
         wal->superblock.member = member;

@@ -28,9 +28,9 @@ void stale_check_agreement(struct wal *wal,
                            struct wal_recovery *out);
 
 /*
- * Makes the node of a stale directory a guest, durably. With --adopt the node becomes the
- * member again that it was.
+ * Makes the node of a stale directory a guest, durably. If --adopt takes effect (M6), the
+ * node becomes the member again that it was.
  */
-enum wal_status stale_set_membership(struct wal *wal, const struct wal_recovery *out);
+enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out);
 
 #endif

@@ -29,7 +29,8 @@
  * 1640   8  log time of the slot
  * 1648   8  number of the last segment that is no longer needed
  * 1656  16  origin, if a restore wrote that snapshot (C9); else zero
- * 1672      zeros up to 4 KiB
+ * 1672  28  --adopt (M6): stage, node number, accepted, length. Release d24b885 ignores it
+ * 1700      zeros up to 4 KiB
  *
  * All versions have this layout. Releases that knew only version 1 left zeros from byte
  * 560 on.
@@ -137,6 +138,10 @@ static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
     field_put_u64(&at, superblock->base.time_ms);
     field_put_u64(&at, superblock->deleted_segments);
     field_put_id(&at, superblock->base.origin);
+    field_put_u32(&at, superblock->adoption.stage);
+    field_put_u32(&at, superblock->adoption.node);
+    field_put_ballot(&at, superblock->adoption.accepted);
+    field_put_u64(&at, superblock->adoption.length);
     CHECK(at <= page + SUPERBLOCK_COPY_BYTES);
     struct cs_digest digest = digest_of(page, version);
     at = page + DIGEST_AT_BYTES;
@@ -173,6 +178,10 @@ static bool unpack(const uint8_t *page, struct superblock *out)
     out->base.time_ms = field_take_u64(&at);
     out->deleted_segments = field_take_u64(&at);
     out->base.origin = field_take_id(&at);
+    out->adoption.stage = field_take_u32(&at);
+    out->adoption.node = field_take_u32(&at);
+    out->adoption.accepted = field_take_ballot(&at);
+    out->adoption.length = field_take_u64(&at);
     // The snapshot may be a peer's (wal_adopt_base()), and reach further than this log.
     return is_sound && out->deleted_segments <= (out->base.slot > 0 ? SEGMENTS_MAX : 0);
 }

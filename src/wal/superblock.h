@@ -24,6 +24,20 @@ enum {
 #define SUPERBLOCK_NAME         "superblock"
 #define SUPERBLOCK_PREPARE_NAME "prepare-superblock" // while a new file is written
 
+enum adoption_stage {
+    ADOPTION_NONE = 0, // the last start had no --adopt
+    ADOPTION_BEGUN,    // it had, and the flag took effect
+    ADOPTION_OVER,     // it had, and the flag was left on
+};
+
+struct adoption {   // lets --adopt act only once (M6)
+    uint32_t stage; // enum adoption_stage
+    // When the flag first took effect:
+    uint32_t node; // number of this seat's member
+    struct paxos_ballot accepted;
+    cs_slot length;
+};
+
 struct superblock {
     uint64_t sequence;           // rises with each write
     struct cs_digest parent;     // digest of the value before
@@ -45,6 +59,7 @@ struct superblock {
     struct paxos_life lives[PAXOS_LIVES_MAX]; // earlier boots, the newest last
     struct wal_base base;
     uint64_t deleted_segments; // log-1 .. log-N: no longer needed, perhaps still there
+    struct adoption adoption;
 };
 
 enum superblock_status {

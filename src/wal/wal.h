@@ -50,7 +50,9 @@ struct wal_settings {
     bool is_alone; // a cluster of one node: no peer could show that its log lost its end
     struct paxos_id fresh_incarnation; // for a new directory or a stale one
     uint32_t seat;                     // this node's; read only if `adopts`
-    bool adopts; // an operator said --adopt: the directory counts as the newest
+    bool adopts;      // an operator said --adopt: the directory counts as the newest
+    bool adopts_once; // the flag may have been left in a unit: it acts only once (M6)
+    bool is_restart;  // this process has had the directory open before
     struct progress *progress; // or NULL
 };
 
@@ -115,6 +117,7 @@ struct wal_base {
 
 struct wal_recovery {
     bool is_fresh;               // the node was never started on this directory before
+    bool is_adopted;             // --adopt takes effect: the core needs all promises (M1)
     uint32_t staleness;          // enum wal_staleness; `sentence` says what was found
     struct paxos_id incarnation; // the node votes under this one
     uint64_t boot;               // number of this start, already durable

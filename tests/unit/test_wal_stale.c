@@ -276,6 +276,76 @@ static void the_first_directory_of_a_seat_may_be_taken_as_it_is(void **state)
     assert_int_equal(fixture->recovery.incarnation.low, first.low);
 }
 
+/* ---- --adopt in a unit (M6) ---- */
+
+static void adopt_a_copy(struct log_fixture *fixture)
+{
+    stale_disk_write(fixture);
+    stale_disk_copy(fixture);
+    fixture->settings.fresh_incarnation.low = FRESH;
+    fixture->settings.adopts = fixture->settings.adopts_once = true;
+    fixture->settings.seat = 1;
+    log_fixture_open(fixture);
+    assert_true(fixture->recovery.is_adopted);
+}
+
+static void an_adoption_lasts_until_the_node_has_followed_a_leader(void **state)
+{
+    struct log_fixture *fixture = *state;
+    adopt_a_copy(fixture);
+    log_fixture_promise(fixture);
+    log_fixture_restart(fixture);
+    assert_true(fixture->recovery.is_adopted);
+    twin_sync(fixture->twin, fixture->twin->length + 1, 0, 0, &fixture->records);
+    log_fixture_commit(fixture);
+    log_fixture_restart(fixture);
+    assert_false(fixture->recovery.is_adopted);
+    assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+}
+
+static void a_later_copy_is_not_adopted_until_the_flag_is_given_anew(void **state)
+{
+    struct log_fixture *fixture = *state;
+    adopt_a_copy(fixture);
+    wal_close(&fixture->wal);
+    stale_disk_copy(fixture);
+    log_fixture_open(fixture);
+    assert_is_guest(fixture, FRESH);
+    fixture->settings.adopts = false;
+    log_fixture_restart(fixture);
+    fixture->settings.adopts = true;
+    log_fixture_restart(fixture);
+    assert_true(fixture->recovery.is_adopted);
+    assert_int_equal(fixture->recovery.core.config.is_guest, 0);
+}
+
+static void a_refuted_directory_is_not_adopted_again_by_its_process(void **state)
+{
+    struct log_fixture *fixture = *state;
+    adopt_a_copy(fixture);
+    wal_close(&fixture->wal);
+    assert_int_equal(wal_mark_stale(&fixture->files, (struct paxos_id){.low = FRESH}), 0);
+    fixture->settings.is_restart = true;
+    log_fixture_open(fixture);
+    assert_is_guest(fixture, FRESH);
+    // Nor by a later one, once a leader has named the learner: it may be half filled.
+    fixture->twin->config = fixture->recovery.core.config;
+    fixture->twin->config.node[1] += 100;
+    log_fixture_promise(fixture);
+    fixture->settings.is_restart = false;
+    log_fixture_restart(fixture);
+    assert_false(fixture->recovery.is_adopted);
+}
+
+static void the_flag_has_no_effect_on_a_directory_that_was_made_with_it(void **state)
+{
+    struct log_fixture *fixture = *state;
+    fixture->settings.adopts = fixture->settings.adopts_once = true;
+    stale_disk_write(fixture);
+    log_fixture_open(fixture);
+    assert_false(fixture->recovery.is_adopted);
+}
+
 static void a_disowned_directory_is_a_guests(void **state)
 {
     struct log_fixture *fixture = *state;
@@ -365,6 +435,10 @@ int main(void)
         TEST(whoever_was_backed_up_by_hard_links_starts),
         TEST(a_person_may_take_a_copy_as_it_is),
         TEST(the_first_directory_of_a_seat_may_be_taken_as_it_is),
+        TEST(an_adoption_lasts_until_the_node_has_followed_a_leader),
+        TEST(a_later_copy_is_not_adopted_until_the_flag_is_given_anew),
+        TEST(a_refuted_directory_is_not_adopted_again_by_its_process),
+        TEST(the_flag_has_no_effect_on_a_directory_that_was_made_with_it),
         TEST(a_disowned_directory_is_a_guests),
         TEST(what_cannot_be_disowned_is_said),
         TEST(a_guest_that_synced_is_a_member_under_its_new_name),
