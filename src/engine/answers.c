@@ -45,7 +45,7 @@ void answers_refuse(struct replica *replica,
     struct sentence sentence = {0};
     sentences_set_status(replica, status, NULL, &sentence);
     struct reply reply = {.ticket = ticket,
-                          .status = status,
+                          .status = growth_status(replica, status),
                           .value = view_of_text(sentence.text)};
     replica->stats.requests_refused++;
     answers_send(replica, client, &reply);
@@ -92,7 +92,7 @@ void answers_finish_error(struct replica *replica,
 {
     struct sentence sentence = {0};
     sentences_set_status(replica, status, waiter, &sentence);
-    answers_finish_text(replica, waiter, status, sentence.text);
+    answers_finish_text(replica, waiter, growth_status(replica, status), sentence.text);
 }
 
 static enum cs_status status_at_deadline(const struct replica *replica,
@@ -171,8 +171,12 @@ bool answers_lack_quorum(const struct replica *replica)
 
 bool answers_lack_room(const struct replica *replica, const struct command *command)
 {
-    // Only a value makes the state grow. Deletes and the sessions that libconsens opens for them
-    // fit into the log's spare segments: the state machine keeps a bounded number of sessions.
+    // Without a snapshot the last segment is the only space for deletes, and for the sessions
+    // that libconsens opens for them (W6).
+    if (is_candidate(replica) && room_is_for_deletes(replica) &&
+        op_row_of(command->operation)->kind == OP_IS_WRITE) {
+        return command->operation != OP_SESSION && !kv_deletes(replica->kv, command);
+    }
     return !replica->has_room && kv_stores(replica->kv, command);
 }
 

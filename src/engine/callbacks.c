@@ -34,10 +34,11 @@ static void order_snapshot(void *context, const struct keeper_order *order)
     poll_set_ask(&engine->input.set, engine->input.keeper);
 }
 
-static void keep_free(void *context, uint64_t bytes)
+static void limit_log(void *context, const struct wal_limit *limit)
 {
     struct engine *engine = context;
-    wal_thread_keep_free(engine->wal_thread, bytes);
+    wal_thread_set_limit(engine->wal_thread, limit);
+    poll_set_ask(&engine->input.set, engine->input.log);
 }
 
 static void set_base(void *context, const struct wal_base *base)
@@ -115,7 +116,7 @@ struct replica_callbacks callbacks_of(struct engine *engine)
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = order_snapshot,
-        .keep_free = keep_free,
+        .limit_log = limit_log,
         .set_base = set_base,
         .answer = answer,
         .tell = tell,

@@ -2,6 +2,7 @@
 
 #include "base/digest.h"
 #include "base/log.h"
+#include "config/sentence.h"
 #include "engine/advice.h"
 
 #include <stdio.h>
@@ -103,6 +104,16 @@ static void tell_lack(struct changes *told, const struct replica *replica)
     }
 }
 
+static void tell_volume(struct changes *told, const struct replica *replica)
+{
+    struct sentence warning;
+    bool is_small = replica_warn_volume(replica, &warning);
+    if (is_small && !told->is_volume_small) {
+        log_line(LOG_LEVEL_WARN, "event=disk_too_small text=\"%s\"", warning.text);
+    }
+    told->is_volume_small = is_small;
+}
+
 static void tell_differing(struct changes *told,
                            const struct replica *replica,
                            const struct settings *settings)
@@ -150,5 +161,6 @@ void changes_tell(struct changes *told,
     tell_release(told, replica);
     tell_snapshots(told, replica, now_ms);
     tell_lack(told, replica);
+    tell_volume(told, replica);
     tell_differing(told, replica, settings);
 }

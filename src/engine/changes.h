@@ -17,6 +17,7 @@ struct changes {                 // as last logged
     uint64_t snapshots;
     uint64_t snapshots_next_ms; // not before: a busy node makes several a second
     bool lacks_snapshot;
+    bool is_volume_small;
     uint32_t differing; // replica_differing()
     uint64_t advice_next_ms;
     uint64_t advice_seen; // digest of advice_add() at the last look; 0: there was none

@@ -7,7 +7,10 @@
  */
 #include "engine/parts.h"
 
-enum { STORING_BYTES_MIN = 7 }; // of an operation in a txn that stores a value
+enum {
+    STORING_BYTES_MIN = 7, // of an operation in a txn that stores a value
+    EXPIRE_MS = 1000,      // between slots that let stored answers expire
+};
 
 /*
  * Two counts, so that one can be dropped whenever all of its slots are applied: they hold what
@@ -32,13 +35,37 @@ void growth_note_proposed(struct replica *replica, uint32_t count, uint64_t byte
     replica->growth.newer_bytes += kv_growth_max(count, bytes);
 }
 
-bool growth_is_too_much(struct replica *replica, const struct command *command)
+/*
+ * Each write with an idempotency key stores its answer, and so makes a snapshot larger (S10).
+ * `bytes`: of the state, with the writes under way.
+ */
+static bool has_too_many_answers(const struct replica *replica,
+                                 const struct command *command,
+                                 uint64_t bytes,
+                                 uint64_t bytes_max)
+{
+    uint64_t allowed = BUDGET_ANSWERS_BYTES;
+    allowed *= kv_deletes(replica->kv, command) ? 2 : 1;
+    uint64_t under_way = bytes - kv_bytes(replica->kv);
+    return bytes > bytes_max + allowed &&
+           kv_answer_bytes(replica->kv) + under_way > allowed;
+}
+
+/* Stored answers expire only with a slot, and there is none while all writes are refused. */
+static void let_answers_expire(struct replica *replica)
+{
+    if (kv_answer_bytes(replica->kv) > 0 &&
+        replica->now_ms >= replica->growth.expire_at_ms) {
+        replica->growth.expire_at_ms = replica->now_ms + EXPIRE_MS;
+        replica->settling.slot_seats |= 1u << replica->settings.core.seat;
+    }
+}
+
+static bool passes_limit(struct replica *replica, const struct command *command)
 {
     uint32_t seat = 0;
-    if (!is_candidate(replica)) {
-        return false;
-    }
-    uint64_t bytes_max = reports_smallest(replica, &seat).bytes_max;
+    struct state_limit limit = reports_smallest(replica, &seat);
+    uint64_t bytes_max = limit.bytes_max;
     if (bytes_max == UINT64_MAX) {
         return false;
     }
@@ -53,6 +80,27 @@ bool growth_is_too_much(struct replica *replica, const struct command *command)
     if (bytes + kv_growth_max(keys, told) <= bytes_max) {
         return false; // without a search for the keys
     }
+    if (limit.is_for_disk && command->once.bytes > 0 &&
+        has_too_many_answers(replica, command, bytes, bytes_max)) {
+        return true;
+    }
     uint64_t more = kv_growth(replica->kv, command);
     return more > 0 && bytes + more > bytes_max;
+}
+
+bool growth_is_too_much(struct replica *replica, const struct command *command)
+{
+    bool is_too_much = is_candidate(replica) && passes_limit(replica, command);
+    if (is_too_much) {
+        let_answers_expire(replica);
+    }
+    return is_too_much;
+}
+
+enum cs_status growth_status(const struct replica *replica, enum cs_status status)
+{
+    uint32_t seat = 0;
+    bool is_disk =
+        status == CS_MEMORY_FULL && reports_smallest(replica, &seat).is_for_disk;
+    return is_disk ? CS_DISK_FULL : status;
 }

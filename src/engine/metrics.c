@@ -15,6 +15,17 @@ static void write_state(const struct replica *replica, struct cs_buffer *out)
     metric_write_gauge(out, "consens_state_bytes",
                        "Memory of all keys and values, bookkeeping included.",
                        kv_bytes(replica->kv));
+    uint32_t seat = 0;
+    uint64_t bytes_max = reports_smallest(replica, &seat).bytes_max;
+    if (bytes_max != UINT64_MAX) {
+        metric_write_gauge(out, "consens_state_bytes_max",
+                           "Limit of consens_state_bytes, by the memory and the disks of "
+                           "all nodes that are heard.",
+                           bytes_max);
+    }
+    metric_write_gauge(out, "consens_disk_has_room",
+                       "0 while this node refuses new values for want of disk space.",
+                       replica->has_room);
     metric_write_gauge(out, "consens_log_slots",
                        "Length of the log in slots. Each holds a batch of writes.",
                        replica->view.length);

@@ -275,6 +275,7 @@ struct growth { // at most so much do proposed writes add that are not applied y
     uint64_t older_bytes; // in slots up to older_last
     cs_slot older_last;
     uint64_t newer_bytes;
+    uint64_t expire_at_ms; // a refusal asks for a slot again
 };
 
 /*
@@ -282,6 +283,8 @@ struct growth { // at most so much do proposed writes add that are not applied y
  * then be refused before it is queued.
  */
 bool growth_is_too_much(struct replica *replica, const struct command *command);
+/* Nodes refuse growth with MEMORY_FULL. Clients get DISK_FULL if a disk sets the limit. */
+enum cs_status growth_status(const struct replica *replica, enum cs_status status);
 /* `count` writes of `bytes` are in the log now. */
 void growth_note_proposed(struct replica *replica, uint32_t count, uint64_t bytes);
 

@@ -26,6 +26,7 @@
 
 struct replica;
 struct port_traffic;
+struct sentence;
 
 /* The replica calls these from within replica_*(). Bytes are valid during the call only. */
 struct replica_callbacks {
@@ -54,8 +55,8 @@ struct replica_callbacks {
                      uint64_t cookie);
     // Answered by replica_on_snapshot(), in order. NULL: no snapshots are made.
     void (*order_snapshot)(void *context, const struct keeper_order *order);
-    // The log leaves so much of the disk free, for the next snapshot (S4). NULL: it takes all.
-    void (*keep_free)(void *context, uint64_t bytes);
+    // The log may take so much of the disk (S10). NULL: it takes all.
+    void (*limit_log)(void *context, const struct wal_limit *limit);
     // The log may begin behind this snapshot now. Answered by replica_on_cut().
     void (*set_base)(void *context, const struct wal_base *base);
     void (*answer)(void *context, uint64_t client, const struct reply *reply);
@@ -89,6 +90,7 @@ struct replica_settings {
     // of the state's, or more than these slots. 0: no limit.
     uint64_t snapshot_log_bytes;
     uint64_t snapshot_slots;
+    uint64_t segment_bytes; // of a file of the log, for the budget of the volume (S10)
     uint64_t snapshot_part_bytes; // for a peer, in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // of kv_bytes(), for want of memory (S9); 0: no limit
     uint32_t checkpoint_slots; // nodes compare their states so often; 0: CHECKPOINT_SLOTS
@@ -225,6 +227,8 @@ uint32_t replica_differing(const struct replica *replica);
     "all others are healthy. Never remove files of a data directory"
 /* Why the last try to write a snapshot failed, as a clause; NULL: none has since the last one. */
 const char *replica_snapshot_lack(const struct replica *replica);
+/* True if the volume is too small (S10); `out` then has the warning. */
+bool replica_warn_volume(const struct replica *replica, struct sentence *out);
 /* True if requests that need a quorum are refused now. */
 bool replica_lacks_quorum(const struct replica *replica);
 uint32_t replica_halt(const struct replica *replica); // enum paxos_halt

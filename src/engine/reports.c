@@ -5,7 +5,7 @@
 #include "engine/parts.h"
 
 enum {
-    CHANGES_MS = 1000,     // a new limit is told so often at most
+    CHANGES_MS = 100,      // a new limit is told so often at most
     REPEAT_MS = 10 * 1000, // without news, as frames may be lost and nodes start
 };
 

@@ -17,11 +17,11 @@ enum {
     ORDER_BYTES = 1024 * 1024,             // of one order
     UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024, // the walk waits for the disk
     RETRY_MS = 10 * 1000,                  // after a full disk
-    RETRY_SOON_MS = 1000,                  // ... if a peer cannot go on without it
-    HOLD_MS = 30 * 1000,                   // after a range was read
-    BACKUPS_MS_MAX = 3600 * 1000,          // for backups that read the same snapshot
-    SEAT_SHARES = 8,                       // seat k waits k/8 longer than seat 0
-    REST_MS = 1000,                        // without a write the node is at rest
+    RETRY_SOON_MS = 1000,         // ... if a peer or the log cannot go on without it
+    HOLD_MS = 30 * 1000,          // after a range was read
+    BACKUPS_MS_MAX = 3600 * 1000, // for backups that read the same snapshot
+    SEAT_SHARES = 8,              // seat k waits k/8 longer than seat 0
+    REST_MS = 1000,               // without a write the node is at rest
     REST_SHARE = 8, // ... and makes a snapshot when the log has this part of its limit
 };
 
@@ -50,10 +50,7 @@ static void note_applied(struct replica *replica)
     }
 }
 
-/*
- * Seats wait for different lengths, so that not all disks work at once (S1). If the disk is nearly
- * full, only a snapshot makes room on it.
- */
+/* Seats wait for different lengths, so that not all disks work at once (S1). */
 static bool has_log_grown(const struct replica *replica)
 {
     const struct replica_settings *settings = &replica->settings;
@@ -65,9 +62,6 @@ static bool has_log_grown(const struct replica *replica)
     uint64_t limit = settings->snapshot_log_bytes + kv_bytes(replica->kv) / 2;
     limit += limit / SEAT_SHARES * settings->core.seat;
     limit /= is_at_rest(replica) ? REST_SHARE : 1;
-    if (replica->room.is_tight && limit > settings->snapshot_log_bytes) {
-        limit = settings->snapshot_log_bytes;
-    }
     return settings->snapshot_log_bytes > 0 && saving->log_bytes > limit;
 }
 
@@ -77,7 +71,8 @@ static bool is_time(const struct replica *replica)
            !is_pulling(replica) && !is_behind(replica) &&
            replica->applied > replica->saving.base.slot &&
            replica->now_ms >= replica->saving.retry_at_ms &&
-           (replica->saving.is_wanted || has_log_grown(replica));
+           (replica->saving.is_wanted || replica->room.budget.wants_snapshot ||
+            has_log_grown(replica));
 }
 
 /* ---- the walk ---- */
@@ -259,6 +254,10 @@ cs_slot saves_find(struct replica *replica, uint64_t revision)
 static void cut_log(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
+    if (room_ends_holds(replica)) { // writes come before readers of the last one (S10)
+        saving->held_until_ms = 0;
+        saving->backup_until_ms = 0;
+    }
     if (replica->now_ms < saving->backup_until_ms) {
         return; // a backup reads the last one
     }
@@ -282,6 +281,7 @@ void saves_note_cut(struct replica *replica)
     saving->base_ms = replica->now_ms;
     saving->log_bytes -= saving->log_bytes_at_begin;
     replica->stats.snapshots++;
+    room_note_cut(replica);
 }
 
 static bool is_writing(const struct saving *saving)
@@ -319,8 +319,10 @@ void saves_take_notice(struct replica *replica, const struct keeper_notice *noti
         saving->head = notice->head;
         saving->stage = SAVE_DURABLE;
     } else if (notice->kind == KEEPER_GIVEN_UP) {
+        const struct budget *budget = &replica->room.budget;
+        bool is_urgent = budget->wants_snapshot && !budget->is_crowded;
         stop(replica);
-        saving->retry_at_ms = replica->now_ms + RETRY_MS;
+        saving->retry_at_ms = replica->now_ms + (is_urgent ? RETRY_SOON_MS : RETRY_MS);
     }
 }
 

@@ -211,7 +211,8 @@ static void add_disk_full(const struct replica *replica,
         sentence_add(out, "%s takes no new values: %s", own_name(replica), replica->lack);
     }
     sentence_add(out, ". Reads go on, and so do deletes while the present files of the "
-                      "log have room: the next snapshot is smaller then");
+                      "log have room; the last file takes only deletes. Free space on "
+                      "that disk, or delete keys: the next snapshot is smaller then");
     if (!is_of_leader && replica->settings.core.member_count > 1) {
         sentence_add(out, ". Another node may have room");
     }
@@ -231,9 +232,14 @@ static void add_memory_full(const struct replica *replica, struct sentence *out)
         sentence_add(
             out,
             "keys and values take %llu bytes, and the disk of %s has room for a "
-            "snapshot of at most %llu: this write needs more, and was not applied. "
-            "Make room on that disk, or delete keys",
+            "state of at most %llu, as it must hold two snapshots and the log: this write "
+            "needs more, and was not applied. Delete keys, or enlarge that disk",
             bytes, name, bytes_max);
+        if (kv_answer_bytes(replica->kv) > BUDGET_ANSWERS_BYTES) {
+            sentence_add(out,
+                         ". Answers to idempotency keys count for five minutes, so a "
+                         "write with such a key needs room, too");
+        }
     } else {
         sentence_add(
             out,

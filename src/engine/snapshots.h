@@ -7,6 +7,7 @@
 #ifndef CONSENS_ENGINE_SNAPSHOTS_H
 #define CONSENS_ENGINE_SNAPSHOTS_H
 
+#include "engine/budget.h"
 #include "engine/waiters.h"
 #include "snapshot/keeper.h"
 #include "wal/wal.h"
@@ -107,18 +108,28 @@ void saves_note_cut(struct replica *replica);
 /* Takes the notices whose cookie is not 0. */
 void saves_take_notice(struct replica *replica, const struct keeper_notice *notice);
 
-/* ---- room.c: room on the disk for the next snapshot ---- */
+/* ---- room.c: the budget of the volume ---- */
 
 struct room {
     uint64_t ask_at_ms;
     bool is_asking;
-    bool is_tight; // snapshots are made early, to shorten the log
-    bool is_short; // the next one would not fit
+    bool has_fitted;           // the next snapshot, at some time since the start
+    struct keeper_usage usage; // as measured last
+    uint64_t measured_bytes;   // ... in all, with the free space
+    uint64_t capacity_bytes;   // the larger of the last two such sums; 0: not known
+    struct budget budget;
+    struct wal_limit told; // to the log
 };
 
-/* End of a turn: asks from time to time how much is free. */
+/* End of a turn: has the volume measured from time to time, and gives the log its limit. */
 void room_flush(struct replica *replica);
 void room_take_notice(struct replica *replica, const struct keeper_notice *notice);
+/* The log was compacted: the last measurement is out of date. */
+void room_note_cut(struct replica *replica);
+/* True if the log is out of space, so that no reader may keep the last snapshot any longer. */
+bool room_ends_holds(const struct replica *replica);
+/* True if the log cannot be compacted and has begun its last segment. */
+bool room_is_for_deletes(const struct replica *replica);
 
 /* ---- shares.c: the last snapshot for peers ---- */
 

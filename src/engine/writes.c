@@ -131,15 +131,18 @@ uint64_t writes_next_expiry_ms(const struct replica *replica)
 }
 
 /* Asks for a slot without commands where only that can settle writes (settle.c), or where a
- * snapshot is wanted of a log that has no slot yet. */
+ * snapshot is wanted of a log that has no slot to save. */
 static void ask_for_slot(struct replica *replica)
 {
     struct settling *settling = &replica->settling;
     bool is_needed = settle_needs_slot(settling, &replica->waiters, replica->view.leader,
                                        replica->now_ms);
     cs_slot begin = has_restored_base(replica) ? replica->saving.base.slot : 0;
-    bool is_empty = replica->applied == begin && replica->saving.is_wanted &&
-                    replica->now_ms >= settling->ask_at_ms;
+    // Elections and starts fill the log without a slot, and only a later snapshot compacts it.
+    bool is_empty = (replica->applied == begin && replica->saving.is_wanted) ||
+                    (replica->applied == replica->saving.base.slot &&
+                     replica->room.budget.wants_snapshot);
+    is_empty = is_empty && replica->now_ms >= settling->ask_at_ms;
     if (!is_needed && !is_empty) {
         return;
     }

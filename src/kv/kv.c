@@ -357,6 +357,23 @@ uint64_t kv_bytes(const struct kv *kv)
     return kv->items.bytes + kv->items.lives.bytes + kv->once.bytes;
 }
 
+uint64_t kv_answer_bytes(const struct kv *kv)
+{
+    return kv->once.bytes;
+}
+
+uint64_t kv_deletion_bytes(const struct kv *kv)
+{
+    return kv->deletions.bytes;
+}
+
+bool kv_deletes(const struct kv *kv, const struct command *command)
+{
+    const struct operation operation = operation_of(command);
+    return command->operation == OP_TXN ? requests_delete(kv, command->cases)
+                                        : operation_deletes(kv, &operation);
+}
+
 bool kv_stores(const struct kv *kv, const struct command *command)
 {
     const struct operation operation = operation_of(command);

@@ -172,6 +172,10 @@ uint64_t kv_revision(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
 uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // memory of all items, bookkeeping included
+uint64_t kv_answer_bytes(const struct kv *kv);   // the part of it for idempotency keys
+uint64_t kv_deletion_bytes(const struct kv *kv); // of remembered deletions; no part of it
+/* True if the write may delete a prefix or a key that exists, and does nothing but delete. */
+bool kv_deletes(const struct kv *kv, const struct command *command);
 /* True if the write may store a new value, so that it needs room. */
 bool kv_stores(const struct kv *kv, const struct command *command);
 /* By how much the write would make kv_bytes() grow; 0: not at all. */

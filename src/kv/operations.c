@@ -56,6 +56,13 @@ bool operation_stores(const struct operation *operation)
            op_takes(operation->number, TAKES_AMOUNT);
 }
 
+bool operation_deletes(const struct kv *kv, const struct operation *operation)
+{
+    return operation->number == OP_CLEAR ||
+           (operation->number == OP_DELETE &&
+            items_find(&kv->items, operation->key) != NULL);
+}
+
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation)
 {
     bool is_number = op_takes(operation->number, TAKES_AMOUNT);

@@ -11,6 +11,8 @@
 #include "kv/state.h"
 #include "wire/cases.h"
 
+/* True if it deletes a key that exists, or a prefix. */
+bool operation_deletes(const struct kv *kv, const struct operation *operation);
 /* True if it may store a new value, so that it needs room. */
 bool operation_stores(const struct operation *operation);
 /* By how much it would make kv_bytes() grow; 0: not at all. */

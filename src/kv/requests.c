@@ -330,6 +330,26 @@ bool requests_store(const struct kv *kv, struct cs_view bytes)
     return stores;
 }
 
+bool requests_delete(const struct kv *kv, struct cs_view bytes)
+{
+    struct cases cases;
+    const char *reason = NULL;
+    bool deletes = false;
+    if (!cases_unpack(bytes, &kv->requests->room, &cases, &reason)) {
+        return false;
+    }
+    const struct operation *operation = cases.operations;
+    for (uint32_t i = 0; i < cases.count; i++) {
+        for (uint32_t k = 0; k < cases.sizes[i].operation_count; k++, operation++) {
+            if (operation->number != OP_DELETE && operation->number != OP_CLEAR) {
+                return false;
+            }
+            deletes = deletes || operation_deletes(kv, operation);
+        }
+    }
+    return deletes;
+}
+
 uint64_t requests_growth(const struct kv *kv, struct cs_view bytes)
 {
     struct cases cases;

@@ -31,6 +31,8 @@ void requests_tell_failure(struct kv *kv,
                            struct cs_view bytes,
                            struct kv_result *out_result);
 
+/* As kv_deletes(), for cases. */
+bool requests_delete(const struct kv *kv, struct cs_view bytes);
 /* As kv_stores() and kv_growth(), for cases: if any of them may, and the most that one does. */
 bool requests_store(const struct kv *kv, struct cs_view bytes);
 uint64_t requests_growth(const struct kv *kv, struct cs_view bytes);

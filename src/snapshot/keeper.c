@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 
+#include <errno.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -211,14 +212,56 @@ static void read(const struct keeper *keeper,
 
 /* ---- room on the disk -------------------------------------------------------------- */
 
+struct survey {
+    const struct files *files;
+    struct keeper_usage *usage;
+    bool has_failed;
+};
+
+/* 0 if the log has removed or renamed the file meanwhile. */
+static uint64_t size_by_name(struct survey *survey, const char *name)
+{
+    const struct files *files = survey->files;
+    int handle = files->open_file(files->context, name, false);
+    int64_t bytes = handle < 0 ? handle : files->size_of(files->context, handle);
+    if (handle >= 0) {
+        (void)files->close_file(files->context, handle);
+    }
+    survey->has_failed = survey->has_failed || (bytes < 0 && bytes != -ENOENT);
+    return bytes < 0 ? 0 : (uint64_t)bytes;
+}
+
+static void count_file(void *context, const char *name)
+{
+    struct survey *survey = context;
+    enum segment_kind segment = SEGMENT_LOG;
+    enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
+    uint64_t number = 0;
+    if (snapshot_parse_name(name, &snapshot, &number)) {
+        survey->usage->snapshot_bytes += size_by_name(survey, name);
+    } else if (!segment_parse_name(name, &segment, &number)) {
+        return;
+    } else if (segment == SEGMENT_LOG) {
+        survey->usage->log_bytes += size_by_name(survey, name);
+        survey->usage->log_count++;
+    } else {
+        survey->usage->ready_bytes += size_by_name(survey, name);
+    }
+}
+
+/* Asks for the free space twice, so that a file that grows or goes is not counted in both. */
 static void measure(const struct keeper *keeper, struct keeper_notice *notice)
 {
     const struct files *files = keeper->files;
+    struct survey survey = {.files = files, .usage = &notice->usage};
+    const struct files_listing listing = {.on_name = count_file, .context = &survey};
+    uint64_t before = files->free_bytes(files->context);
     notice->kind = KEEPER_ROOM;
-    notice->bytes = files->free_bytes(files->context);
-    if (keeper->is_writing) {
-        bool is_copy = keeper->copied_bytes > 0;
-        notice->offset = is_copy ? keeper->copied_bytes : keeper->writer.offset;
+    notice->bytes = UINT64_MAX;
+    if (before != UINT64_MAX && files->list(files->context, &listing) == 0 &&
+        !survey.has_failed) {
+        uint64_t after = files->free_bytes(files->context);
+        notice->bytes = after < before ? after : before;
     }
 }
 

@@ -30,7 +30,7 @@ enum keeper_order_kind {
     KEEPER_CHECK,   // the copy is whole: check it and give it its name
     KEEPER_ABANDON, // remove what is being written, if anything
     KEEPER_READ,    // up to `bytes` of the snapshot of `slot`, from `offset` on
-    KEEPER_MEASURE, // how large the next snapshot may be
+    KEEPER_MEASURE, // the free space, and the files of the data directory
 };
 
 struct keeper_order {
@@ -50,8 +50,14 @@ enum keeper_notice_kind {
     KEEPER_FAILED,   // a write or sync failed, which is final (W5): `sentence`
     KEEPER_BYTES,    // `data` of `slot` from `offset` on, and the file's size in `bytes`.
                      // No data: the file cannot be read, or ends before `offset`
-    KEEPER_ROOM, // `bytes`: free on the disk; UINT64_MAX: not known. `offset`: already
-                 // in the file that is being written
+    KEEPER_ROOM, // `bytes`: free on the disk, and `usage`. UINT64_MAX: neither is known
+};
+
+struct keeper_usage {   // sizes of the files in the data directory
+    uint64_t log_bytes; // segments in use
+    uint32_t log_count;
+    uint64_t ready_bytes;    // segments that are prepared, or being prepared
+    uint64_t snapshot_bytes; // finished or not
 };
 
 struct keeper_notice {
@@ -61,6 +67,7 @@ struct keeper_notice {
     uint64_t bytes;
     uint64_t cookie;
     struct snapshot_head head;
+    struct keeper_usage usage;
     struct cs_view data; // valid until the keeper's next call
     char sentence[SNAPSHOT_SENTENCE_BYTES];
 };

@@ -113,6 +113,30 @@ struct wal_base frame_unpack_base(struct cs_view body)
     return base;
 }
 
+/* ---- the log's share of the disk --------------------------------------------------- */
+
+enum { LIMIT_BYTES = 3 * 8 };
+
+void frame_send_limit(void *socket, const struct wal_limit *limit)
+{
+    zmq_msg_t message;
+    uint8_t *at = begin(&message, FRAME_LIMIT, LIMIT_BYTES);
+    field_put_u64(&at, limit->bytes);
+    field_put_u64(&at, limit->waiting_bytes);
+    field_put_u64(&at, limit->snapshot_bytes);
+    finish(socket, &message);
+}
+
+struct wal_limit frame_unpack_limit(struct cs_view body)
+{
+    CHECK(body.bytes == LIMIT_BYTES);
+    const uint8_t *at = body.data;
+    struct wal_limit limit = {.bytes = field_take_u64(&at)};
+    limit.waiting_bytes = field_take_u64(&at);
+    limit.snapshot_bytes = field_take_u64(&at);
+    return limit;
+}
+
 /* ---- the helper's answer ----------------------------------------------------------- */
 
 void frame_send_prepared(void *socket, const struct frame_prepared *prepared)

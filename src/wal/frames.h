@@ -7,6 +7,7 @@
  *   to the log thread    RECORDS     packed records (record.c)
  *                        READ        struct frame_read
  *                        BASE        struct wal_base
+ *                        LIMIT       struct wal_limit
  *                        STOP
  *   to the helper        PREPARE     segment number
  *                        STOP
@@ -24,6 +25,7 @@ enum frame_kind {
     FRAME_RECORDS = 1,
     FRAME_READ,
     FRAME_BASE,
+    FRAME_LIMIT,
     FRAME_PREPARE,
     FRAME_PREPARED,
     FRAME_STOP,
@@ -56,6 +58,9 @@ struct frame_read frame_unpack_read(struct cs_view body);
 
 void frame_send_base(void *socket, const struct wal_base *base);
 struct wal_base frame_unpack_base(struct cs_view body);
+
+void frame_send_limit(void *socket, const struct wal_limit *limit);
+struct wal_limit frame_unpack_limit(struct cs_view body);
 
 void frame_send_prepared(void *socket, const struct frame_prepared *prepared);
 struct frame_prepared frame_unpack_prepared(struct cs_view body);

@@ -12,7 +12,7 @@
 #include <stdio.h>
 #include <zmq.h>
 
-enum { DRAIN_MAX = 4096 };
+enum { DRAIN_MAX = 4096, MEBIBYTE = 1024 * 1024 };
 
 /* ---- completions for the engine ---------------------------------------------------- */
 
@@ -28,10 +28,19 @@ static void tell_failed(struct log_thread *log, const char *sentence)
     frame_send_completion(log->engine, &completion);
 }
 
+/* Why the log has no room, unless the last attempt to make or begin a segment says so. */
+static const char *find_limit_lack(const struct log_thread *log)
+{
+    if (log->shortage[0] == '\0' && log->is_overdue) {
+        return "the log has used its share of the disk, and waits for a snapshot to free it";
+    }
+    return log->shortage;
+}
+
 static void tell_room(struct log_thread *log)
 {
-    bool has_room = wal_has_room(log->wal);
-    const char *lack = has_room ? "" : wal_lack(log->wal);
+    const char *lack = wal_has_room(log->wal) ? find_limit_lack(log) : wal_lack(log->wal);
+    bool has_room = wal_has_room(log->wal) && lack[0] == '\0';
     if (has_room == log->has_told_room && strcmp(lack, log->told_lack) == 0) {
         return;
     }
@@ -136,6 +145,7 @@ static void plan_after_commit(struct log_thread *log)
 static void wait_for_segment(struct log_thread *log)
 {
     log->is_waiting = true;
+    log->has_waited = true;
     if (log->retry_at_ms > 0) {
         wal_set_full(log->wal, true); // the helper could not make one
     }
@@ -162,6 +172,7 @@ static void commit(struct log_thread *log)
         return;
     }
     log->durable = done;
+    log->has_waited = false;
     tell_durable(log, sync_us);
     log->durable.bytes = 0; // counted once
     drop_pending(log, records.bytes);
@@ -205,6 +216,9 @@ static void sync_written(struct log_thread *log)
 
 static void set_base(struct log_thread *log, const struct wal_base *base)
 {
+    // Old files are removed faster than new ones are used: only the prepared ones add to them.
+    log->is_cut_needed =
+        !wal_fits_segments(log->wal, log->settings.ready_segments, log->limit.bytes);
     begin_sync(log);
     enum wal_status status = wal_set_base(log->wal, base);
     uint64_t sync_us = end_sync(log);
@@ -212,10 +226,20 @@ static void set_base(struct log_thread *log, const struct wal_base *base)
         tell_failed(log, wal_error(log->wal));
         return;
     }
-    struct wal_completion completion = {.kind = WAL_COMPLETION_CUT};
-    wal_find_cut(log->wal, &completion.cut, &completion.cut_chain);
-    frame_send_completion(log->engine, &completion);
+    log->is_cutting = true;
     tell_end_of_slow(log, sync_us);
+}
+
+/* The engine hears of the cut when the files are gone: its next snapshot needs their space. */
+static void remove_old_file(struct log_thread *log)
+{
+    wal_remove_old_file(log->wal);
+    if (log->is_cutting && !wal_has_old_files(log->wal)) {
+        struct wal_completion completion = {.kind = WAL_COMPLETION_CUT};
+        log->is_cutting = false;
+        wal_find_cut(log->wal, &completion.cut, &completion.cut_chain);
+        frame_send_completion(log->engine, &completion);
+    }
 }
 
 /* ---- files that somebody removed --------------------------------------------------- */
@@ -276,10 +300,57 @@ static void stop_waiting(struct log_thread *log)
     log->resume_at_ms = 0;
 }
 
+static void take_limit(struct log_thread *log, const struct wal_limit *limit)
+{
+    if (limit->snapshot_bytes == 0) {
+        log->shortage[0] = '\0';
+    } else if (log->shortage[0] == '\0') { // once: each new text is logged
+        (void)snprintf(log->shortage, sizeof log->shortage,
+                       "each file of the log needs %llu MiB of free disk space, and the "
+                       "next snapshot %llu MiB",
+                       (unsigned long long)log->settings.segment_bytes / MEBIBYTE,
+                       (unsigned long long)limit->snapshot_bytes / MEBIBYTE + 1);
+    }
+    log->limit = *limit;
+    tell_room(log);
+}
+
+/* The limit allows no segment, so it does not matter that the last one could not be made. */
+static void stay_at_limit(struct log_thread *log)
+{
+    uint64_t now_ms = clock_now_ms();
+    log->retry_at_ms = 0;
+    wal_set_full(log->wal, false);
+    if (log->is_waiting && !log->is_overdue && log->overdue_at_ms == 0) {
+        log->overdue_at_ms = now_ms + WAL_LIMIT_PATIENCE_MS;
+    } else if (log->overdue_at_ms > 0 && now_ms >= log->overdue_at_ms) {
+        log->overdue_at_ms = 0;
+        log->is_overdue = true;
+    }
+    tell_room(log);
+}
+
+/* True if the limit allows another segment. Removes prepared ones that exceed it (S10). */
+static bool keep_limit(struct log_thread *log)
+{
+    const struct wal_limit *limit = &log->limit;
+    while (!log->has_waited && wal_trim_ready(log->wal, limit->bytes)) {
+        // One file at a time.
+    }
+    uint64_t bytes_max = log->is_waiting ? limit->waiting_bytes : limit->bytes;
+    if (!wal_fits_segments(log->wal, 1, bytes_max)) {
+        stay_at_limit(log);
+        return false;
+    }
+    log->overdue_at_ms = 0;
+    return !(log->is_cutting && log->is_cut_needed); // old files still take their space
+}
+
 static void ask_for_segment(struct log_thread *log)
 {
     uint64_t number = 0;
-    if (log->is_preparing || log->has_failed || !wal_wants_segment(log->wal, &number) ||
+    if (log->is_preparing || log->has_failed || !keep_limit(log) ||
+        !wal_wants_segment(log->wal, &number) ||
         (log->retry_at_ms > 0 && clock_now_ms() < log->retry_at_ms)) {
         return;
     }
@@ -295,6 +366,7 @@ static void take_segment(struct log_thread *log, const struct frame_prepared *pr
     if (prepared->status == WAL_OK) {
         wal_adopt_segment(log->wal, prepared->number);
         log->retry_at_ms = 0;
+        log->is_overdue = false;
         stop_waiting(log);
     } else if (prepared->status == WAL_FULL || prepared->status == WAL_UNUSABLE) {
         if (prepared->status == WAL_UNUSABLE && log->retry_at_ms == 0) {
@@ -319,6 +391,7 @@ static void take_request(struct log_thread *log, const struct frame *frame)
 {
     struct frame_read read = {0};
     struct wal_base base = {0};
+    struct wal_limit limit = {0};
     switch ((enum frame_kind)frame->kind) {
     case FRAME_RECORDS:
         buffer_append(&log->pending, frame->body.data, frame->body.bytes);
@@ -330,6 +403,10 @@ static void take_request(struct log_thread *log, const struct frame *frame)
     case FRAME_BASE:
         base = frame_unpack_base(frame->body);
         set_base(log, &base);
+        break;
+    case FRAME_LIMIT:
+        limit = frame_unpack_limit(frame->body);
+        take_limit(log, &limit);
         break;
     case FRAME_STOP:
         log->is_stopping = true;
@@ -405,7 +482,7 @@ static bool do_next(struct log_thread *log)
     }
     bool has_old_files = wal_has_old_files(log->wal);
     if (has_old_files) {
-        wal_remove_old_file(log->wal); // one at a time: this may take long
+        remove_old_file(log); // one at a time: this may take long
     }
     bool can_commit = pending_bytes(log) > 0 && !log->is_waiting;
     bool must_seal = !can_commit && wal_wants_seal(log->wal) && is_due(log->seal_at_ms);
@@ -428,6 +505,7 @@ static uint64_t idle_ms(const struct log_thread *log)
         log->sync_at_ms,
         log->resume_at_ms,
         log->look_at_ms,
+        log->overdue_at_ms,
         wal_wants_seal(log->wal) ? log->seal_at_ms : 0,
         log->is_preparing ? 0 : log->retry_at_ms,
     };

@@ -25,6 +25,9 @@ struct log_thread {
     uint32_t interval_ms;              // of durability interval
     _Atomic uint64_t *sync_started_us; // the engine reads it; 0: no sync is in flight
 
+    struct wal_limit limit;
+    char shortage[160]; // why the limit says that the disk is too small; "": it does not
+
     struct cs_buffer pending; // records to commit, from pending_at on
     size_t pending_at;
     struct frame_read reads[LOG_THREAD_READS_MAX]; // a ring
@@ -38,15 +41,20 @@ struct log_thread {
     char vanished[FILES_NAME_BYTES]; // name of a missing file, or ""
 
     // When something is due. 0: never.
-    uint64_t seal_at_ms;   // counts only while wal_wants_seal()
-    uint64_t renew_at_ms;  // the first seal after this time also renews the superblock
-    uint64_t sync_at_ms;   // durability interval: the written blocks
-    uint64_t retry_at_ms;  // asking the helper again, after it could not make a segment
-    uint64_t resume_at_ms; // the commit that waits for a segment
-    uint64_t look_at_ms;   // looking for missing files
+    uint64_t seal_at_ms;    // counts only while wal_wants_seal()
+    uint64_t renew_at_ms;   // the first seal after this time also renews the superblock
+    uint64_t sync_at_ms;    // durability interval: the written blocks
+    uint64_t retry_at_ms;   // asking the helper again, after it could not make a segment
+    uint64_t resume_at_ms;  // the commit that waits for a segment
+    uint64_t overdue_at_ms; // the report that the limit keeps a commit waiting
+    uint64_t look_at_ms;    // looking for missing files
 
-    bool is_preparing; // the helper is at work
-    bool is_waiting;   // a commit waits for a segment
+    bool is_preparing;  // the helper is at work
+    bool is_waiting;    // a commit waits for a segment
+    bool is_overdue;    // ... for too long, because of the limit
+    bool has_waited;    // the next commit: a segment beyond the limit stays for it
+    bool is_cutting;    // the engine waits until the old files are removed
+    bool is_cut_needed; // ... and so does the next segment
     bool has_failed;
     bool is_stopping;
 };

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 
+#include <errno.h>
 #include <stdio.h>
 
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
@@ -23,6 +24,31 @@ void wal_adopt_segment(struct wal *wal, uint64_t number)
     CHECK(number == wal->segment.number + wal->ready_count + 1);
     wal->ready_count++;
     wal->is_full = false;
+}
+
+static uint64_t all_bytes(const struct wal *wal)
+{
+    return wal->log_file_bytes + wal->ready_count * wal->settings.segment_bytes;
+}
+
+bool wal_fits_segments(const struct wal *wal, uint32_t count, uint64_t bytes_max)
+{
+    return all_bytes(wal) + count * wal->settings.segment_bytes <= bytes_max;
+}
+
+bool wal_trim_ready(struct wal *wal, uint64_t bytes_max)
+{
+    if (wal->ready_count == 0 || all_bytes(wal) <= bytes_max) {
+        return false;
+    }
+    char name[FILES_NAME_BYTES];
+    segment_name(name, SEGMENT_READY, wal->segment.number + wal->ready_count);
+    int removed = wal->files.remove_file(wal->files.context, name);
+    if (removed != 0 && removed != -ENOENT) {
+        return false;
+    }
+    wal->ready_count--;
+    return true;
 }
 
 void wal_use_helper(struct wal *wal)

@@ -22,17 +22,16 @@
 #include <stdlib.h>
 #include <zmq.h>
 
-enum { NO_TIME_MS = -1, FREED_BYTES = 1024 * 1024, MEBIBYTE = 1024 * 1024 };
+enum { NO_TIME_MS = -1, FREED_BYTES = 1024 * 1024 };
 
 struct helper {
     pthread_t thread;
     void *socket;
     struct files files;
     struct wal_settings settings;
-    struct frame_prepared last;  // the last answer
-    uint64_t resume_at_ms;       // it is repeated until then ...
-    uint64_t free_bytes;         // ... unless more than this has become free
-    _Atomic uint64_t kept_bytes; // wal_thread_keep_free(); the engine sets it
+    struct frame_prepared last; // the last answer
+    uint64_t resume_at_ms;      // it is repeated until then ...
+    uint64_t free_bytes;        // ... unless more than this has become free
 };
 
 struct wal_thread {
@@ -86,6 +85,7 @@ struct wal_thread *wal_thread_start(void *zmq_context,
         .settings = *settings,
         .interval_ms = interval_ms,
         .sync_started_us = &thread->sync_started_us,
+        .limit = {.bytes = UINT64_MAX, .waiting_bytes = UINT64_MAX},
         .has_told_room = true,
     };
     if (!is_open || !start_threads(thread)) {
@@ -132,9 +132,9 @@ void wal_thread_set_base(struct wal_thread *thread, const struct wal_base *base)
     frame_send_base(thread->socket, base);
 }
 
-void wal_thread_keep_free(struct wal_thread *thread, uint64_t bytes)
+void wal_thread_set_limit(struct wal_thread *thread, const struct wal_limit *limit)
 {
-    atomic_store(&thread->helper.kept_bytes, bytes);
+    frame_send_limit(thread->socket, limit);
 }
 
 /*
@@ -200,23 +200,6 @@ enum wal_status wal_thread_stop(struct wal_thread **thread)
 
 /* ---- the helper -------------------------------------------------------------------- */
 
-/* True if the next file would take what is kept free. */
-static bool lacks_kept_room(struct helper *helper, uint64_t free_bytes)
-{
-    uint64_t bytes = helper->settings.segment_bytes;
-    uint64_t kept_bytes = atomic_load(&helper->kept_bytes);
-    if (kept_bytes == 0 || free_bytes >= bytes + kept_bytes) {
-        return false;
-    }
-    helper->last.status = WAL_FULL;
-    (void)snprintf(helper->last.sentence, sizeof helper->last.sentence,
-                   "the next file of the log needs %llu MiB of free disk space, and the "
-                   "next snapshot %llu MiB",
-                   (unsigned long long)bytes / MEBIBYTE,
-                   (unsigned long long)kept_bytes / MEBIBYTE + 1);
-    return true;
-}
-
 /*
  * A quota shows only when a part of the segment has been written. To write that again
  * each second would wear the disk, so then the helper waits for more free space, at most
@@ -229,10 +212,6 @@ static void prepare(struct helper *helper, uint64_t number)
     uint64_t free_bytes = files->free_bytes(files->context);
     struct frame_prepared *last = &helper->last;
     last->number = number;
-    if (lacks_kept_room(helper, free_bytes)) {
-        frame_send_prepared(helper->socket, last);
-        return;
-    }
     if (clock_now_ms() >= helper->resume_at_ms ||
         free_bytes > helper->free_bytes + FREED_BYTES) {
         last->status =

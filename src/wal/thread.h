@@ -22,7 +22,8 @@ enum {
     WAL_ROOM_RETRY_MS = 1000,       // between attempts to make a segment
     WAL_QUOTA_RETRY_MS = 60 * 1000, // ... when it did not fit although the disk had room
     WAL_RENEW_AFTER_MS = 3600 * 1000, // wal_renew_superblock(): daily backups then show
-    WAL_FILES_CHECK_MS = 1000,        // between searches for files that were removed
+    WAL_LIMIT_PATIENCE_MS = 2000, // a commit waits so long for a snapshot to free space
+    WAL_FILES_CHECK_MS = 1000,    // between searches for files that were removed
 };
 
 enum wal_completion_kind {
@@ -78,11 +79,14 @@ void wal_thread_read(struct wal_thread *thread,
                      uint64_t cookie);
 /*
  * Lets the log begin behind a snapshot (wal_set_base()). Its slot must be durable here.
- * Then removes old files in between commits.
+ * Then removes old files in between commits, and reports when their space is free.
  */
 void wal_thread_set_base(struct wal_thread *thread, const struct wal_base *base);
-/* The log makes no file that would leave less of the disk free. */
-void wal_thread_keep_free(struct wal_thread *thread, uint64_t bytes);
+/*
+ * Keeps the log within its share of the disk; until the first call it has no limit. At the limit
+ * commits wait. That is reported as a lack of room only after WAL_LIMIT_PATIENCE_MS.
+ */
+void wal_thread_set_limit(struct wal_thread *thread, const struct wal_limit *limit);
 /*
  * True if wal_thread_receive() would report a slow sync. The socket does not become ready
  * for it, because the log thread is waiting for the disk: ask at every turn.

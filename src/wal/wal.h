@@ -264,6 +264,19 @@ enum wal_status wal_prepare_segment(const struct files *files,
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number);
 void wal_adopt_segment(struct wal *wal, uint64_t number);
 
+/* The log's share of the disk (S10). */
+struct wal_limit {
+    uint64_t bytes;         // of all segments, prepared ones included
+    uint64_t waiting_bytes; // the same while a commit waits for a segment
+    // The size of the next snapshot, if the disk is too small for it and the log; else 0.
+    uint64_t snapshot_bytes;
+};
+
+/* True if `count` more segments would leave all of them within so many bytes. */
+bool wal_fits_segments(const struct wal *wal, uint32_t count, uint64_t bytes_max);
+/* Removes the last prepared segment if all of them have more bytes. False: none was removed. */
+bool wal_trim_ready(struct wal *wal, uint64_t bytes_max);
+
 /*
  * From now on a helper prepares the segments: a commit that finds none ready returns
  * WAL_FULL instead of making one itself.

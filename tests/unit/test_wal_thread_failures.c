@@ -3,6 +3,7 @@
  * and what goes on.
  */
 #define _GNU_SOURCE 1 // pthread_getattr_default_np
+#include "base/clock.h"
 #include "unit/support/wal_rig.h"
 
 #include <errno.h>
@@ -175,14 +176,38 @@ static void a_quota_is_not_written_up_to_each_second(void **state)
 static void the_log_leaves_free_what_a_snapshot_needs(void **state)
 {
     struct wal_rig *rig = *state;
-    atomic_store(&said_bytes, LOG_FIXTURE_DISK_BYTES);
-    rig->disk.inner.free_bytes = say_free_bytes;
+    struct wal_limit limit = {.bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES,
+                              .waiting_bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES};
     wal_rig_start(rig);
-    wal_thread_keep_free(rig->thread, LOG_FIXTURE_DISK_BYTES);
-    (void)append_until_no_room(rig);
-    assert_non_null(strstr(rig->completion.sentence, ", and the next snapshot "));
-    wal_thread_keep_free(rig->thread, 1);
+    wal_thread_set_limit(rig->thread, &limit);
+    uint64_t began_ms = clock_now_ms();
+    assert_true(append_until_no_room(rig) < rig->log->twin->token);
+    assert_true(clock_now_ms() - began_ms >= WAL_LIMIT_PATIENCE_MS);
+    assert_non_null(strstr(rig->completion.sentence, "its share of the disk"));
+    limit.waiting_bytes = UINT64_MAX;
+    wal_thread_set_limit(rig->thread, &limit);
     assert_resumes(rig);
+}
+
+static void count_ready(void *context, const char *name)
+{
+    *(uint32_t *)context += strncmp(name, "ready-", 6) == 0;
+}
+
+static void prepared_segments_beyond_the_limit_are_removed(void **state)
+{
+    struct wal_rig *rig = *state;
+    const struct wal_limit limit = {.bytes = 2 * LOG_FIXTURE_SEGMENT_BYTES,
+                                    .snapshot_bytes = 1};
+    uint32_t count = 0;
+    const struct files_listing listing = {.on_name = count_ready, .context = &count};
+    wal_rig_start(rig);
+    wal_thread_set_limit(rig->thread, &limit);
+    assert_non_null(strstr(wal_rig_receive_kind(rig, WAL_COMPLETION_ROOM)->sentence,
+                           ", and the next snapshot 1 MiB"));
+    assert_int_equal(wal_thread_stop(&rig->thread), WAL_OK);
+    assert_int_equal(rig->disk.inner.list(rig->disk.inner.context, &listing), 0);
+    assert_int_equal(count, 1);
 }
 
 static void a_helper_without_descriptors_is_asked_again(void **state)
@@ -337,6 +362,7 @@ int main(void)
         TEST(a_full_disk_is_told_and_commits_wait_for_room),
         TEST(a_quota_is_not_written_up_to_each_second),
         TEST(the_log_leaves_free_what_a_snapshot_needs),
+        TEST(prepared_segments_beyond_the_limit_are_removed),
         TEST(a_helper_without_descriptors_is_asked_again),
         TEST(a_log_without_descriptors_waits_for_one),
         TEST(stopping_a_thread_that_waits_for_room_drops_what_was_never_durable),

@@ -1,0 +1,157 @@
+/* The arithmetic of S10: two snapshots and the log always fit on a node's own volume. */
+#include "base/limits.h"
+#include "engine/budget.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define MIB ((uint64_t)1 << 20)
+
+static const uint64_t SEGMENTS[] = {40 * MIB, 64 * MIB, 1024 * MIB};
+
+/* A node after its first start. */
+static struct budget_facts empty_node(uint64_t capacity_bytes, uint64_t segment_bytes)
+{
+    return (struct budget_facts){.capacity_bytes = capacity_bytes,
+                                 .segment_bytes = segment_bytes,
+                                 .log_bytes = segment_bytes,
+                                 .log_count = 1,
+                                 .ready_bytes = segment_bytes};
+}
+
+/* Clients have added all that the limit allows, and all that no limit refuses. */
+static void assert_worst_case_fits(uint64_t capacity_bytes, uint64_t segment_bytes)
+{
+    struct budget_facts facts = empty_node(capacity_bytes, segment_bytes);
+    const struct budget first = budget_of(&facts);
+    assert_false(first.is_short);
+    assert_true(first.state_bytes_max >= 4 * MIB);
+    assert_true(first.log_bytes_max >= 2 * segment_bytes);
+    facts.state_bytes = first.state_bytes_max + 2 * (uint64_t)BUDGET_ANSWERS_BYTES;
+    facts.session_count = LIMIT_SESSIONS;
+    facts.deletion_bytes = LIMIT_DELETIONS_BYTES;
+    facts.base_bytes = budget_of(&facts).snapshot_bytes;
+    facts.log_count = (uint32_t)(first.log_bytes_max / segment_bytes);
+    facts.log_bytes = facts.log_count * segment_bytes;
+    facts.ready_bytes = 0;
+    const struct budget last = budget_of(&facts);
+    assert_false(last.is_short || last.is_crowded);
+    assert_true(last.wants_snapshot);
+    assert_int_equal(last.state_bytes_max, first.state_bytes_max);
+    assert_true(first.log_bytes_max + segment_bytes + 2 * last.snapshot_bytes <=
+                capacity_bytes);
+}
+
+static void a_state_at_its_limit_leaves_space_for_two_snapshots_and_the_log(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < sizeof SEGMENTS / sizeof SEGMENTS[0]; i++) {
+        uint64_t least = budget_capacity_min(SEGMENTS[i]);
+        for (uint64_t more = 0; more < 100 * MIB * MIB; more += more / 50 + 300000) {
+            assert_worst_case_fits(least + more, SEGMENTS[i]);
+        }
+    }
+}
+
+static void the_sizes_in_the_manual_are_enough(void **state)
+{
+    (void)state;
+    assert_true(budget_capacity_min(64 * MIB) <= 260 * MIB);
+    assert_true(budget_capacity_min(40 * MIB) <= 190 * MIB);
+    for (uint64_t bytes = 0; bytes < MIB * MIB; bytes += bytes / 10 + 100000) {
+        const struct budget_facts facts = empty_node(3 * bytes + 350000000, 64 * MIB);
+        assert_true(budget_of(&facts).state_bytes_max >= bytes);
+    }
+}
+
+static void a_small_volume_takes_a_small_state_and_a_tiny_one_none(void **state)
+{
+    (void)state;
+    struct budget_facts facts = empty_node(210 * MIB, 64 * MIB);
+    assert_int_equal(budget_of(&facts).state_bytes_max, 4 * MIB);
+    facts.capacity_bytes = 190 * MIB;
+    assert_true(budget_of(&facts).is_short);
+    assert_true(budget_of(&facts).needed_bytes > facts.capacity_bytes);
+}
+
+/* A node at its limit on 300 MiB, with one segment in use and three prepared. */
+static struct budget_facts crowded_node(void)
+{
+    struct budget_facts facts = empty_node(300 * MIB, 40 * MIB);
+    facts.state_bytes = 68 * MIB;
+    facts.base_bytes = 69 * MIB;
+    facts.ready_bytes = 120 * MIB;
+    return facts;
+}
+
+static void a_node_that_others_crowd_keeps_its_segments_and_sets_no_limit(void **state)
+{
+    (void)state;
+    const struct budget_facts facts = crowded_node();
+    const struct budget budget = budget_of(&facts);
+    assert_true(budget.is_crowded && budget.is_short && budget.is_stuck);
+    assert_int_equal(budget.log_bytes_max, 160 * MIB);
+    assert_true(budget.state_bytes_max == UINT64_MAX);
+}
+
+static void a_start_gives_up_the_segments_that_crowd_the_snapshot(void **state)
+{
+    (void)state;
+    struct budget_facts facts = crowded_node();
+    facts.is_starting = true;
+    const struct budget budget = budget_of(&facts);
+    assert_false(budget.is_short);
+    assert_in_range(budget.log_bytes_max, 80 * MIB, 120 * MIB - 1);
+}
+
+static void deletes_make_space_on_a_volume_without_a_free_byte(void **state)
+{
+    (void)state;
+    struct budget_facts facts = crowded_node();
+    facts.capacity_bytes = facts.log_bytes + facts.ready_bytes + facts.base_bytes;
+    facts.state_bytes = MIB;
+    const struct budget budget = budget_of(&facts);
+    assert_true(budget.wants_snapshot);
+    assert_false(budget.is_stuck);
+    assert_true(budget.log_bytes_max + facts.base_bytes + budget.snapshot_bytes <=
+                facts.capacity_bytes);
+}
+
+static void the_state_grows_only_as_far_as_fits_beside_a_larger_snapshot(void **state)
+{
+    (void)state;
+    struct budget_facts facts = empty_node(1000 * MIB, 40 * MIB);
+    facts.base_bytes = 700 * MIB;
+    assert_true(budget_of(&facts).state_bytes_max < 180 * MIB);
+}
+
+static void a_roomy_volume_asks_for_no_snapshot(void **state)
+{
+    (void)state;
+    struct budget_facts facts = empty_node(100000 * MIB, 64 * MIB);
+    facts.state_bytes = 1000 * MIB;
+    facts.base_bytes = 1000 * MIB;
+    facts.log_count = 20;
+    facts.log_bytes = 20 * facts.segment_bytes;
+    assert_false(budget_of(&facts).wants_snapshot);
+    facts.state_bytes = 400 * MIB; // unless most keys were deleted
+    assert_true(budget_of(&facts).wants_snapshot);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_state_at_its_limit_leaves_space_for_two_snapshots_and_the_log),
+        cmocka_unit_test(the_sizes_in_the_manual_are_enough),
+        cmocka_unit_test(a_small_volume_takes_a_small_state_and_a_tiny_one_none),
+        cmocka_unit_test(a_node_that_others_crowd_keeps_its_segments_and_sets_no_limit),
+        cmocka_unit_test(a_start_gives_up_the_segments_that_crowd_the_snapshot),
+        cmocka_unit_test(deletes_make_space_on_a_volume_without_a_free_byte),
+        cmocka_unit_test(the_state_grows_only_as_far_as_fits_beside_a_larger_snapshot),
+        cmocka_unit_test(a_roomy_volume_asks_for_no_snapshot),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
