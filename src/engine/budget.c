@@ -119,5 +119,5 @@ struct budget budget_of(const struct budget_facts *facts)
 uint64_t budget_capacity_min(uint64_t segment_bytes)
 {
     return LOG_SEGMENTS * segment_bytes +
-           2 * file_bytes_of(UNREFUSED_BYTES + SMALL_STATE_BYTES) + SMALL_STATE_BYTES;
+           2 * file_bytes_of(UNREFUSED_BYTES + SMALL_STATE_BYTES) + SMALL_STATE_BYTES / 2;
 }

@@ -335,6 +335,14 @@ static void warn_room(const struct replica *replica, struct json *json)
     }
 }
 
+static void warn_volume(const struct replica *replica, struct json *json)
+{
+    struct sentence warning = {0};
+    if (replica_warn_volume(replica, &warning)) {
+        json_text(json, NULL, warning.text);
+    }
+}
+
 static void warn_snapshot(const struct replica *replica, struct json *json)
 {
     struct sentence warning = {0};
@@ -394,6 +402,7 @@ static void write_warnings(const struct replica *replica, struct json *json)
             "I/O, so a failed write may go unnoticed");
     }
     warn_room(replica, json);
+    warn_volume(replica, json);
     warn_snapshot(replica, json);
     warn_growth(replica, json);
     if (replica->is_stopping) {

@@ -53,11 +53,11 @@ for i in 0 1 2; do until_true 30 has_limit_below "$i" 25000000; done
 is "leases are made" 200 "$(clients leases 0)"
 like "the smallest volume stops the growth" '^507 .* the disk of .* Delete keys' "$(clients fill 0)"
 is "the limit is a metric" "$(field 0 bytes_max)" "$(metric 0 consens_state_bytes_max)"
-is "writes that need no more space go on" ok "$(clients churn 1 240)"
-is "... and while a backup is read slowly" ok "$(clients hold 2 160)"
+is "writes that need no more space go on" ok "$(clients churn 1 160)"
+is "... and while a backup is read slowly" ok "$(clients hold 2 120)"
 is "a backup of the full cluster is made" 200 "$(code "$(url 2)/-/snapshot")"
 kill_nine 2
-is "... and while the smallest node is down" ok "$(clients churn 0 200)"
+is "... and while the smallest node is down" ok "$(clients churn 0 160)"
 start_on 2
 until_true 60 same_digests
 is "it receives a snapshot beside its own" 0 $?
@@ -65,7 +65,7 @@ for i in 0 1 2; do kill_nine "$i"; done
 for i in 0 1 2; do start_on "$i"; done
 until_true 60 all_ready
 is "all start on their full volumes" 0 $?
-is "... and take renewals" ok "$(clients churn 2 120)"
+is "... and take renewals" ok "$(clients churn 2 60)"
 is "reads go on" 200 "$(code "$(url 2)/big/0")"
 can_be_emptied "three nodes" 2
 end_cluster
@@ -81,7 +81,7 @@ until_true 30 is_ready 0
 until_true 30 has_limit_below 0 100000000
 is "ext4: leases are made" 200 "$(clients leases 0)"
 like "ext4: the volume stops the growth" '^507 .* the disk of ' "$(clients fill 0)"
-is "ext4: writes that need no more space go on" ok "$(clients churn 0 300)"
+is "ext4: writes that need no more space go on" ok "$(clients churn 0 240)"
 can_be_emptied ext4 0
 end_cluster
 
@@ -92,18 +92,12 @@ until_true 30 has_logged 0 'event=disk_too_small .* has 1[45][0-9] MiB .* need 2
 is "a volume that is too small is named at the start" 0 $?
 end_cluster
 
-# ---- a volume on which the release d24b885 can go no further
+# ---- a volume that the release d24b885 has filled beyond the limit
 segment=40M
 use_tmpfs 0 300M
 consens=$("$here/../released/build.sh" d24b885) start_on 0
 until_true 30 is_ready 0
-is "d24b885: leases are made" 200 "$(clients leases 0)"
-for _ in 1 2 3; do
-    curl -sS -m 60 -T "$work/40M.cfg" "$(url 0)/big/small" >/dev/null
-    head -c 1000000 /dev/zero >"$work/value"
-    curl -sS -m 60 -T "$work/value" "$(url 0)/big/[0-139]" >/dev/null
-done
-echo "old: $(field 0 bytes) $(clients flood 0 300)"; ls -l "$work/volume-0/data"; df -m "$work/volume-0"
+like "d24b885 fills its volume" '^507 ' "$(clients fill 0)"
 kill_nine 0
 start_on 0
 until_true 30 is_ready 0

@@ -4,7 +4,6 @@
     volumes.py fill PORT          writes large values until that is refused: the last answer
     volumes.py churn PORT COUNT   so many MB of writes that do not grow the state: "ok", or the
                                   first answer that is wrong
-    volumes.py flood PORT COUNT   so many MB of renewals, until one fails: how many were taken
     volumes.py hold PORT COUNT    churn, while a backup is begun and read slowly
 """
 import concurrent.futures
@@ -78,13 +77,6 @@ def churn(port, count):
     return wrong[0] if wrong else "ok"
 
 
-def flood(port, count):
-    for taken in range(count):
-        if ask(port, "POST", "/-/txn?timeout=3s", RENEWAL, {})[0] != 200:
-            return taken
-    return count
-
-
 def hold(port, count):
     is_over = threading.Event()
     with socket.create_connection(("127.0.0.1", port), PATIENCE_S) as reader:
@@ -107,5 +99,5 @@ def hold(port, count):
 
 
 if __name__ == "__main__":
-    COMMANDS = {command.__name__: command for command in (leases, fill, churn, flood, hold)}
+    COMMANDS = {command.__name__: command for command in (leases, fill, churn, hold)}
     print(COMMANDS[sys.argv[1]](*map(int, sys.argv[2:])))

@@ -60,7 +60,7 @@ static void the_sizes_in_the_manual_are_enough(void **state)
 {
     (void)state;
     assert_true(budget_capacity_min(64 * MIB) <= 260 * MIB);
-    assert_true(budget_capacity_min(40 * MIB) <= 190 * MIB);
+    assert_true(budget_capacity_min(40 * MIB) <= 188 * MIB);
     for (uint64_t bytes = 0; bytes < MIB * MIB; bytes += bytes / 10 + 100000) {
         const struct budget_facts facts = empty_node(3 * bytes + 350000000, 64 * MIB);
         assert_true(budget_of(&facts).state_bytes_max >= bytes);
