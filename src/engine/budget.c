@@ -118,6 +118,8 @@ struct budget budget_of(const struct budget_facts *facts)
 
 uint64_t budget_capacity_min(uint64_t segment_bytes)
 {
-    return LOG_SEGMENTS * segment_bytes +
-           2 * file_bytes_of(UNREFUSED_BYTES + SMALL_STATE_BYTES) + SMALL_STATE_BYTES / 2;
+    // The inverse of find_snapshot_max().
+    uint64_t snapshot = file_bytes_of(UNREFUSED_BYTES + SMALL_STATE_BYTES);
+    uint64_t shared = (5 * snapshot - file_bytes_of(UNREFUSED_BYTES)) / 2 + STEP_BYTES;
+    return LOG_SEGMENTS * segment_bytes + shared;
 }

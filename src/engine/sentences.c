@@ -232,8 +232,8 @@ static void add_memory_full(const struct replica *replica, struct sentence *out)
         sentence_add(
             out,
             "keys and values take %llu bytes, and the disk of %s has room for a "
-            "state of at most %llu, as it must hold two snapshots and the log: this write "
-            "needs more, and was not applied. Delete keys, or enlarge that disk",
+            "state of at most %llu, as it must hold two snapshots and the log: this "
+            "write needs more, and was not applied. Delete keys, or enlarge that disk",
             bytes, name, bytes_max);
         if (kv_answer_bytes(replica->kv) > BUDGET_ANSWERS_BYTES) {
             sentence_add(out,
