@@ -373,11 +373,11 @@ static const struct cli_command COMMANDS[] = {
             "\n"
             "verify says what is in FILE, and whether damage can be repaired.\n"
             "\n"
-            "restore makes the data directory of a node of a new cluster. Run it\n"
-            "once for each node, with the same FILE, before they start. Revisions go\n"
-            "on far above the old ones, sessions have ended. Options as of server, and:\n"
-            "  --word WORD         the same for all nodes: tells apart two clusters\n"
-            "                      that begin with one file\n"
+            "restore prepares the data directory of a node of a new cluster. Run it\n"
+            "for each node, with the same FILE. The cluster forms once all have met;\n"
+            "a restored node never joins a cluster that exists. Revisions go on far\n"
+            "above the old ones, sessions have ended. Options as of server, and:\n"
+            "  --word WORD         only nodes with the same word form a cluster\n"
             "\n"
             "Exit codes: 0 done, 2 usage, 4 no node could answer, 65 FILE is\n"
             "damaged, 73 the data directory is not empty or unusable, 74 a file\n"
@@ -385,6 +385,26 @@ static const struct cli_command COMMANDS[] = {
         .words = "save verify restore --endpoints= --config= --node= --data= --word= "
                  "--local --timeout= --json --help",
         .run = cli_run_snapshot,
+    },
+    {
+        .name = "recover",
+        .about = "make a backup from a stopped node, when most disks are lost",
+        .usage =
+            "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
+            "                            [--partial] [--json]\n"
+            "\n"
+            "Reads the data directory of a stopped node without changing it, and\n"
+            "writes a backup of its whole log to FILE (- is stdout). Says what may be\n"
+            "lost, how to choose among several nodes, and how to restore the backup.\n"
+            "\n"
+            "  --config, --node, --data   as for server\n"
+            "  --partial           if the log is damaged, write the state before that\n"
+            "  --json              the report as one JSON object\n"
+            "\n"
+            "Exit codes: 0 done, 2 usage, 65 the directory is damaged, 73 it is\n"
+            "missing, empty or in use, 74 FILE cannot be written.\n",
+        .words = "--config= --node= --data= --partial --json --help",
+        .run = cli_run_recover,
     },
     {
         .name = "config",

@@ -50,6 +50,7 @@ int cli_run_leader(int argc, char **argv);
 int cli_run_list(int argc, char **argv);
 int cli_run_lock(int argc, char **argv);
 int cli_run_member(int argc, char **argv);
+int cli_run_recover(int argc, char **argv);
 int cli_run_server(int argc, char **argv);
 int cli_run_snapshot(int argc, char **argv);
 int cli_run_status(int argc, char **argv);

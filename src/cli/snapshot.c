@@ -43,6 +43,21 @@ static bool has_file(const char *word, const struct cli_arguments *arguments)
 
 /* ---- verify ---- */
 
+/* False: `path` is stdin or a pipe, and stderr says so. */
+static bool is_seekable(const char *word, const char *path)
+{
+    struct stat status;
+    bool is_there = stat(path, &status) == 0;
+    if (is_there ? !S_ISFIFO(status.st_mode) : strcmp(path, "-") != 0) {
+        return true;
+    }
+    log_sentence(
+        "consens snapshot %s: %s is a stream, and a backup is not read in order: "
+        "save the stream to a file first",
+        word, path);
+    return false;
+}
+
 /* The number of keys, from the first record. False: it cannot be read. */
 static bool count_keys(struct snapshot_file *file, uint64_t *out_keys)
 {
@@ -153,8 +168,9 @@ static int verify(int argc, char **argv)
     if (code != CLI_GO_ON) {
         return code;
     }
-    return has_file("verify", &arguments) ? verify_file(arguments.values[0], is_json)
-                                          : CLI_USAGE;
+    return has_file("verify", &arguments) && is_seekable("verify", arguments.values[0])
+               ? verify_file(arguments.values[0], is_json)
+               : CLI_USAGE;
 }
 
 /* ---- restore ---- */
@@ -203,7 +219,7 @@ static int restore(int argc, char **argv)
     if (code != CLI_GO_ON) {
         return code;
     }
-    return has_file("restore", &arguments)
+    return has_file("restore", &arguments) && is_seekable("restore", arguments.values[0])
                ? restore_file(&source, arguments.values[0], word)
                : CLI_USAGE;
 }

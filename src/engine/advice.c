@@ -19,7 +19,7 @@ enum kind { // of the directory at a seat's address
 };
 
 struct survey {
-    uint32_t seats[KINDS]; // masks; this node is in none of them
+    uint32_t seats[KINDS]; // masks; this node is in one only as a learner
     bool is_guest;
     bool has_config;
     bool is_restored;
@@ -85,41 +85,49 @@ static struct survey take_survey(const struct replica *replica)
             survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
         }
     }
+    if (survey.is_guest) {
+        survey.seats[survey.has_config ? COPY : EMPTY] |= 1u
+                                                          << replica->settings.core.seat;
+    }
     return survey;
 }
 
-/* Adds ". BEFORE n1, n2 AFTER" if there are such seats. */
-static void add_clause(const struct replica *replica,
-                       const char *before,
-                       uint32_t seats,
-                       const char *after,
-                       struct sentence *out)
+/* Adds BEFORE, the names and AFTER, if there are such seats. */
+static void add_seats(const struct replica *replica,
+                      const char *before,
+                      uint32_t seats,
+                      const char *after,
+                      struct sentence *out)
 {
     if (seats != 0) {
-        sentence_add(out, ". %s", before);
+        sentence_add(out, "%s", before);
         (void)sentences_add_names(replica, seats, out);
         sentence_add(out, "%s", after);
     }
 }
 
-/* Says what is at the addresses of the other nodes, unless it belongs there. */
+/* Lists the directories that are missing or do not fit: " (n1: empty directory; n2: ...)". */
 static void add_findings(const struct replica *replica,
                          const struct survey *survey,
                          struct sentence *out)
 {
     static const char *const FINDINGS[KINDS] = {
-        [COPY] = " is a copy or out of date",
-        [EMPTY] = " is empty",
-        [RESTORED] = " was restored from a backup",
-        [OTHER_FILE] = " was restored from another file",
-        [OTHER_WORD] = " was restored with another --word",
-        [OTHER_CLUSTER] = " belongs to another cluster",
+        [COPY] = ": a copy or out of date",
+        [EMPTY] = ": empty directory",
+        [RESTORED] = ": restored from a backup",
+        [OTHER_FILE] = ": another file",
+        [OTHER_WORD] = ": another --word",
+        [OTHER_CLUSTER] = ": data of another cluster",
     };
+    bool has_some = false;
     for (enum kind kind = COPY; kind < KINDS; kind++) {
-        add_clause(replica, "The data directory of ", survey->seats[kind], FINDINGS[kind],
-                   out);
+        add_seats(replica, has_some ? "; " : " (", survey->seats[kind], FINDINGS[kind],
+                  out);
+        has_some = has_some || survey->seats[kind] != 0;
     }
-    add_clause(replica, "There is no answer from ", survey->seats[SILENT], "", out);
+    add_seats(replica, has_some ? "; no answer from " : " (no answer from ",
+              survey->seats[SILENT], "", out);
+    sentence_add(out, "%s", has_some || survey->seats[SILENT] != 0 ? ")" : "");
 }
 
 static uint32_t find_strangers(const struct survey *survey)
@@ -132,33 +140,30 @@ static uint32_t find_strangers(const struct survey *survey)
 
 static void add_way_to_form(const struct replica *replica,
                             const struct survey *survey,
+                            uint32_t misfits,
                             struct sentence *out)
 {
-    uint32_t misfits = find_strangers(survey) | survey->seats[EMPTY];
-    if (survey->has_config && misfits != 0) {
+    uint32_t own = 1u << replica->settings.core.seat;
+    if (survey->has_config && survey->seats[SILENT] != 0) {
+        // The cluster may have started there, and have writes.
+        add_seats(replica, ". Start ", survey->seats[SILENT], " first", out);
+        return;
+    }
+    if (survey->has_config) {
         sentence_add(
             out,
-            ". The cluster had begun to form with other directories, and cannot "
-            "finish. To begin again, stop all nodes, move their data directories "
-            "away, and %s",
-            survey->is_restored ? "restore each of them" : "start them");
-    } else if (survey->is_restored) {
-        add_clause(replica, "To go on with this restore, stop ", misfits,
-                   ", move the data directory away, and restore the same file with the "
-                   "same --word there",
-                   out);
-    } else if (survey->seats[RESTORED] != 0) {
-        sentence_add(out,
-                     ". To go on with that restore, stop %s, move its data directory "
-                     "away, and restore the same file there",
-                     own_name(replica));
+            ". It began to form with other directories. To begin again, stop all "
+            "nodes, move their data away, and %s them",
+            survey->is_restored ? "restore" : "start");
+        return;
+    }
+    if (survey->is_restored || survey->seats[RESTORED] != 0) {
+        add_seats(replica, ". To go on, stop ", survey->is_restored ? misfits : own,
+                  ", move the data away and restore there", out);
     }
     if (survey->is_restored && survey->seats[OTHER_CLUSTER] != 0) {
-        sentence_add(
-            out,
-            ". A restored directory never joins a cluster that exists: to return "
-            "%s to that cluster, start it with --join on an empty directory",
-            own_name(replica));
+        add_seats(replica, ". To return to that cluster, start ", own,
+                  " with --join on an empty directory", out);
     }
 }
 
@@ -166,22 +171,18 @@ static bool add_forming(const struct replica *replica,
                         const struct survey *survey,
                         struct sentence *out)
 {
-    uint32_t count = replica->settings.core.member_count;
-    if (survey->is_restored) {
-        sentence_add(out,
-                     "%s begins with a backup and waits for the cluster to form: all %u "
-                     "nodes must be restored from the same file, and meet once",
-                     own_name(replica), count);
-    } else if ((find_strangers(survey) | survey->seats[EMPTY]) != 0) {
-        sentence_add(out,
-                     "%s has an empty data directory and waits for the cluster to form: "
-                     "all %u nodes must meet once with empty directories",
-                     own_name(replica), count);
-    } else {
+    uint32_t misfits = find_strangers(survey) | survey->seats[EMPTY];
+    if (!survey->is_restored && misfits == 0) {
         return false;
     }
+    sentence_add(
+        out, "%s waits for the cluster to form: all %u nodes must %s, and meet once",
+        own_name(replica), replica->settings.core.member_count,
+        survey->is_restored ? "be restored from the same file" : "be empty as it is");
     add_findings(replica, survey, out);
-    add_way_to_form(replica, survey, out);
+    if (misfits != 0) {
+        add_way_to_form(replica, survey, misfits, out);
+    }
     return true;
 }
 
@@ -191,29 +192,26 @@ static void add_way_out(const struct replica *replica,
                         const struct survey *survey,
                         struct sentence *out)
 {
-    uint32_t own = survey->has_config ? 1u << replica->settings.core.seat : 0;
-    uint32_t copies = survey->seats[COPY] | (survey->is_guest ? own : 0);
+    uint32_t own = survey->is_guest ? 0 : 1u << replica->settings.core.seat;
     uint32_t survivors = survey->seats[FELLOW] | survey->seats[COPY] | own;
     uint32_t count = replica->settings.core.member_count;
     bool have_data = count_seats(survivors | survey->seats[SILENT]) == count;
-    if (have_data && count - count_seats(copies) < paxos_quorum_promise(count)) {
+    bool are_most_copies =
+        count - count_seats(survey->seats[COPY]) < paxos_quorum_promise(count);
+    if (have_data && are_most_copies) {
         sentence_add(out,
-                     ". If the originals of the copies are gone and every node has data, "
-                     "start all nodes with --adopt: the newest directory then goes on, "
-                     "and writes that only the originals had are lost. If a node has no "
-                     "data, use consens recover instead");
+                     ". If the originals are gone, start all nodes with --adopt: the "
+                     "newest directory goes on, and later writes are lost. If a node "
+                     "has no data, use consens recover instead");
         return;
     }
-    sentence_add(out, ". Start the nodes with their own data directories, if these still "
-                      "exist. If they are lost for good, stop all nodes and run `consens "
-                      "recover FILE --config CONFIG --node NAME` on each node that still "
-                      "has its data");
-    if (survivors != 0) {
-        sentence_add(out, " (");
-        (void)sentences_add_names(replica, survivors, out);
-        sentence_add(out, ")");
+    if (survey->seats[RESTORED] != 0) {
+        sentence_add(out, ". To finish a restore, restore the other nodes, too");
     }
-    sentence_add(out, ": it writes a backup, and says how to restore it");
+    sentence_add(out, ". If the missing data is lost for good, stop all nodes and run "
+                      "`consens recover FILE --config CONFIG --node NAME`");
+    add_seats(replica, " on ", survivors, "", out);
+    sentence_add(out, ": it writes a backup to restore");
 }
 
 static bool add_formed(const struct replica *replica,
@@ -221,36 +219,25 @@ static bool add_formed(const struct replica *replica,
                        struct sentence *out)
 {
     uint32_t count = replica->settings.core.member_count;
-    uint32_t quorum = paxos_quorum_promise(count);
     uint32_t voters = count_seats(survey->seats[FELLOW]) + (survey->is_guest ? 0 : 1);
     uint32_t strangers = find_strangers(survey);
-    // Nodes that are only silent have their own error message. A leader proves a quorum.
-    bool are_few = voters < quorum &&
-                   voters + count_seats(survey->seats[SILENT]) < count &&
-                   replica->view.leader_seat == NO_SEAT;
-    if (are_few) {
-        sentence_add(out,
-                     "too few voters are left: %s knows of %u, and %u of %u are needed",
-                     own_name(replica), voters, quorum, count);
-        add_clause(replica, "The data directory of ",
-                   survey->is_guest ? 1u << replica->settings.core.seat : 0,
-                   survey->has_config ? " is a copy or out of date" : " is empty", out);
-    } else if (strangers != 0) {
-        sentence_add(out, "not all nodes belong to the cluster of %s", own_name(replica));
-    } else {
+    // Nodes that are only silent have their own error message. A happy node knows of a quorum.
+    bool has_learners = voters + count_seats(survey->seats[SILENT]) < count;
+    if (has_learners && voters < paxos_quorum_promise(count) && !replica->view.happy) {
+        sentence_add(out, "too few voters are left: %u of %u", voters, count);
+        add_findings(replica, survey, out);
+        add_way_out(replica, survey, out);
+        return true;
+    }
+    if (strangers == 0) {
         return false;
     }
+    sentence_add(out, "not all nodes belong to the cluster of %s", own_name(replica));
     add_findings(replica, survey, out);
+    add_seats(replica, ". To go on with this cluster, start ", strangers,
+              " with --join on an empty directory", out);
     if (survey->seats[RESTORED] != 0) {
-        sentence_add(out,
-                     ". A restored directory never joins a cluster that exists: a new "
-                     "cluster forms once all nodes are restored from the same file");
-    }
-    if (are_few) {
-        add_way_out(replica, survey, out);
-    } else {
-        add_clause(replica, "To go on with this cluster, start ", strangers,
-                   " with --join on an empty directory", out);
+        sentence_add(out, ". To begin a new one, restore the other nodes, too");
     }
     return true;
 }

@@ -1,6 +1,6 @@
 /*
  * advice.h - error messages for a cluster that cannot go on without an operator: its data
- * directories do not belong together (C9), or too few of them can vote (M6).
+ * directories do not belong together (C9), or too few of them can vote (M7).
  *
  * Thread: engine only.
  */
@@ -13,7 +13,8 @@ struct replica;
 
 /*
  * Adds what this node waits for, why, and what to do, from the directories that answer at the other
- * nodes' addresses. The text has no final full stop. False: there is nothing of the kind to say.
+ * nodes' addresses. The text has no final full stop, and is short: HTTP errors keep 320
+ * bytes. False: there is nothing of the kind to say.
  */
 bool advice_add(const struct replica *replica, struct sentence *out);
 

@@ -34,6 +34,7 @@ static const char PROBE_NAME[] = "prepare-probe";
 struct real_disk {
     int directory; // holds the lock
     bool is_direct;
+    bool is_read_only; // files_inspect_directory()
     struct file_system file_system;
     const struct fault_switch *faults; // or NULL
 };
@@ -78,7 +79,11 @@ static void delay_sync(const struct real_disk *disk)
 static int open_file(void *context, const char *name, bool is_new)
 {
     const struct real_disk *disk = disk_of(context);
-    int flags = O_RDWR | O_CLOEXEC | (disk->is_direct ? O_DIRECT : 0);
+    if (disk->is_read_only && is_new) {
+        return -EROFS;
+    }
+    int flags = O_CLOEXEC | (disk->is_direct ? O_DIRECT : 0);
+    flags |= disk->is_read_only ? O_RDONLY : O_RDWR;
     flags |= is_new ? O_CREAT | O_EXCL : 0;
     int handle = -1;
     do {
@@ -192,11 +197,17 @@ static int identify(void *context, int handle, struct files_identity *out_identi
 static int rename_file(void *context, const char *from, const char *to)
 {
     int directory = disk_of(context)->directory;
+    if (disk_of(context)->is_read_only) {
+        return -EROFS;
+    }
     return renameat(directory, from, directory, to) == 0 ? 0 : -errno;
 }
 
 static int remove_file(void *context, const char *name)
 {
+    if (disk_of(context)->is_read_only) {
+        return -EROFS;
+    }
     return unlinkat(disk_of(context)->directory, name, 0) == 0 ? 0 : -errno;
 }
 
@@ -438,10 +449,30 @@ static int open_directory(struct real_disk *disk, const struct complaint *compla
     return result == 0 ? probe(disk, complaint) : result;
 }
 
-int files_open_directory(struct files *out_files,
-                         const char *path,
-                         char *out_error,
-                         size_t error_bytes)
+static int inspect_directory(struct real_disk *disk, const struct complaint *complaint)
+{
+    disk->is_read_only = true;
+    disk->directory = open(complaint->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (disk->directory < 0) {
+        int error = errno;
+        return complain(complaint, error,
+                        "cannot be opened: %s. Check --data, --node and the permissions "
+                        "of this user.",
+                        files_strerror(error).text);
+    }
+    // Other errors come from file systems without locks, where no node runs.
+    if (flock(disk->directory, LOCK_SH | LOCK_NB) != 0 && errno == EWOULDBLOCK) {
+        return complain(complaint, EWOULDBLOCK,
+                        "is in use by a running node. Stop that node first.");
+    }
+    return 0;
+}
+
+static int open_by(int (*steps)(struct real_disk *, const struct complaint *),
+                   struct files *out_files,
+                   const char *path,
+                   char *out_error,
+                   size_t error_bytes)
 {
     *out_files = (struct files){0};
     out_error[0] = '\0';
@@ -451,7 +482,7 @@ int files_open_directory(struct files *out_files,
     const struct complaint complaint = {.text = out_error,
                                         .bytes = error_bytes,
                                         .path = path};
-    int result = open_directory(disk, &complaint);
+    int result = steps(disk, &complaint);
     if (result != 0) {
         if (disk->directory >= 0) {
             (void)close(disk->directory);
@@ -477,6 +508,22 @@ int files_open_directory(struct files *out_files,
         .is_direct = is_direct,
     };
     return 0;
+}
+
+int files_open_directory(struct files *out_files,
+                         const char *path,
+                         char *out_error,
+                         size_t error_bytes)
+{
+    return open_by(open_directory, out_files, path, out_error, error_bytes);
+}
+
+int files_inspect_directory(struct files *out_files,
+                            const char *path,
+                            char *out_error,
+                            size_t error_bytes)
+{
+    return open_by(inspect_directory, out_files, path, out_error, error_bytes);
 }
 
 const char *files_warning(const struct files *files)

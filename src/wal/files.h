@@ -97,6 +97,14 @@ int files_open_directory(struct files *out_files,
                          const char *path,
                          char *out_error,
                          size_t error_bytes);
+/*
+ * The same for a directory that is only read: each call that would change it fails. No node can
+ * start on it meanwhile.
+ */
+int files_inspect_directory(struct files *out_files,
+                            const char *path,
+                            char *out_error,
+                            size_t error_bytes);
 /* Syncs the parent of `path`, so that a new directory survives a crash. 0 or an errno. */
 int files_sync_parent(const char *path);
 /*

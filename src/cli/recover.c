@@ -1,0 +1,374 @@
+/*
+ * recover.c - `consens recover`: a backup from the data directory of a stopped node, for a cluster
+ * that has lost most of its disks (M7).
+ */
+#include "base/log.h"
+#include "cli/ask.h"
+#include "cli/commands.h"
+#include "cli/json.h"
+#include "cli/output.h"
+#include "config/settings.h"
+#include "engine/state_file.h"
+#include "engine/survivor.h"
+#include "kv/record.h"
+#include "snapshot/file.h"
+
+#include <errno.h>
+#include <libgen.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+struct recovery {
+    struct settings_source source;
+    struct settings settings;
+    bool is_partial;
+    bool is_json;
+    struct output output;
+    int write_error; // errno of the staging file
+    struct survivor survivor;
+};
+
+/* ---- the staging file, as the directory that a snapshot is written to ---- */
+
+static int open_staging(void *context, const char *name, bool is_new)
+{
+    const struct recovery *recovery = context;
+    (void)name;
+    (void)is_new;
+    return recovery->output.staging;
+}
+
+static int64_t
+write_staging(void *context, int handle, const void *data, size_t bytes, uint64_t offset)
+{
+    struct recovery *recovery = context;
+    ssize_t written = pwrite(handle, data, bytes, (off_t)offset);
+    int64_t result = written < 0 ? -errno : written;
+    recovery->write_error = files_write_error(result, bytes);
+    return result;
+}
+
+// output_commit() syncs the file and gives it its name, and output_close() removes it.
+static int skip_handle(void *context, int handle)
+{
+    (void)context;
+    (void)handle;
+    return 0;
+}
+
+static int skip_remove(void *context, const char *name)
+{
+    (void)name;
+    return skip_handle(context, 0);
+}
+
+static int skip_rename(void *context, const char *from, const char *to)
+{
+    (void)to;
+    return skip_remove(context, from);
+}
+
+static int skip_sync(void *context)
+{
+    return skip_handle(context, 0);
+}
+
+static uint64_t unknown_space(void *context)
+{
+    (void)context;
+    return UINT64_MAX;
+}
+
+static bool write_backup(struct recovery *recovery, struct sentence *out_error)
+{
+    struct output *output = &recovery->output;
+    const struct files files = {.context = recovery,
+                                .open_file = open_staging,
+                                .close_file = skip_handle,
+                                .write_at = write_staging,
+                                .sync_file = skip_handle,
+                                .rename_file = skip_rename,
+                                .remove_file = skip_remove,
+                                .sync_directory = skip_sync,
+                                .free_bytes = unknown_space};
+    struct sentence why = {0};
+    struct snapshot_file file;
+    struct snapshot_report report;
+    if (!state_file_write(&files, recovery->survivor.kv, &recovery->survivor.head,
+                          &why)) {
+        int error = recovery->write_error;
+        return sentence_set(out_error, "%s cannot be written: %s", output->path,
+                            error != 0 ? files_strerror(error).text : why.text);
+    }
+    snapshot_file_init(&file, output->staged);
+    if (snapshot_file_verify(&file, KV_RECORD_NEWEST, &report) != WAL_OK) {
+        return sentence_set(out_error, "%s does not read back as it was written: %s",
+                            output->path, report.error);
+    }
+    return output_commit(output, out_error);
+}
+
+/* ---- the report ---- */
+
+/* Adds a space and one word of a shell command. */
+static void add_word(struct sentence *out, const char *word)
+{
+    static const char PLAIN[] =
+        "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ0123456789_-+./:=@,";
+    if (word[strspn(word, PLAIN)] == '\0') {
+        sentence_add(out, " %s", word);
+        return;
+    }
+    sentence_add(out, " '");
+    for (; *word != '\0'; word++) {
+        sentence_add(out, "%s%c", *word == '\'' ? "'\\'" : "", *word);
+    }
+    sentence_add(out, "'");
+}
+
+static void add_option(struct sentence *out, const char *name, const char *value)
+{
+    if (value != NULL) {
+        add_word(out, name);
+        add_word(out, value);
+    }
+}
+
+static struct sentence restore_command(const struct recovery *recovery, uint32_t seat)
+{
+    const struct settings *settings = &recovery->settings;
+    struct sentence command = {0};
+    sentence_add(&command, "consens snapshot restore");
+    add_word(&command, recovery->output.stream >= 0 ? "FILE" : recovery->output.path);
+    add_option(&command, "--config", recovery->source.file);
+    add_option(&command, "--node",
+               settings->is_file_cluster ? settings->nodes[seat].name : NULL);
+    add_option(&command, "--data", recovery->source.data);
+    return command;
+}
+
+static struct sentence describe_loss(const struct recovery *recovery)
+{
+    const struct settings *settings = &recovery->settings;
+    const struct survivor *survivor = &recovery->survivor;
+    struct sentence loss = {0};
+    sentence_add(&loss, "Writes after revision %llu are lost, if there were any",
+                 (unsigned long long)survivor->head.revision);
+    if (settings->node_count > 1) {
+        sentence_add(&loss, ": the other nodes may have acknowledged some without %s",
+                     settings->nodes[settings->node_index].name);
+    }
+    sentence_add(&loss, ".");
+    if (survivor->head.revision > survivor->decided_revision) {
+        sentence_add(&loss,
+                     " The writes after revision %llu were not known to be decided. They "
+                     "are included, because they may have been acknowledged; they may "
+                     "also have failed.",
+                     (unsigned long long)survivor->decided_revision);
+    }
+    if (survivor->damage.text[0] != '\0') {
+        sentence_add(&loss,
+                     " The log is damaged, and the backup ends before the damage: %s.",
+                     survivor->damage.text);
+    }
+    if (survivor->is_learner) {
+        sentence_add(&loss, " The node was a learner, so its log may be far behind.");
+    }
+    if (survivor->is_torn) {
+        sentence_add(&loss,
+                     " The last block of the log was torn by a crash, and is left out.");
+    }
+    if (survivor->halted[0] != '\0') {
+        sentence_add(&loss, " The node had halted: %s", survivor->halted);
+    }
+    return loss;
+}
+
+static void format_ballot(struct paxos_ballot ballot, struct sentence *out)
+{
+    (void)sentence_set(out, "%u.%u.%u", ballot.epoch, ballot.round, ballot.node);
+}
+
+// A learner can fetch decided slots of a later ballot than the one it has accepted (A8).
+static const char CHOICE[] =
+    "If several nodes still have their data, run consens recover on each. Take the file "
+    "with the highest accepted ballot (compare its numbers from the left), and among "
+    "those the greatest length. But a file whose decided slot is above that length is "
+    "newer: take that one.";
+
+static bool print_json(const struct recovery *recovery)
+{
+    const struct survivor *survivor = &recovery->survivor;
+    const struct settings *settings = &recovery->settings;
+    struct sentence ballot = {0};
+    struct json json = {0};
+    format_ballot(survivor->accepted, &ballot);
+    json_begin(&json);
+    json_text(&json, "node", settings->nodes[settings->node_index].name);
+    json_number(&json, "revision", survivor->head.revision);
+    json_number(&json, "keys", kv_item_count(survivor->kv));
+    json_text(&json, "accepted", ballot.text);
+    json_number(&json, "length", survivor->head.slot);
+    json_number(&json, "decided", survivor->decided);
+    json_number(&json, "decided_revision", survivor->decided_revision);
+    json_bool(&json, "partial", survivor->damage.text[0] != '\0');
+    json_text(&json, "loss", describe_loss(recovery).text);
+    json_text(&json, "choice", CHOICE);
+    json_text(&json, "next", restore_command(recovery, settings->node_index).text);
+    bool is_written = json_end(&json);
+    buffer_fini(&json.out);
+    return is_written;
+}
+
+static bool print_text(const struct recovery *recovery)
+{
+    const struct survivor *survivor = &recovery->survivor;
+    const struct settings *settings = &recovery->settings;
+    FILE *stream = output_messages(&recovery->output);
+    struct sentence ballot = {0};
+    format_ballot(survivor->accepted, &ballot);
+    (void)fprintf(stream,
+                  "%s: revision %llu, %llu keys, written to %s\n"
+                  "accepted ballot: %s\nlength: %llu\ndecided: %llu\n\n%s\n\n%s\n\n",
+                  settings->nodes[settings->node_index].name,
+                  (unsigned long long)survivor->head.revision,
+                  (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
+                  ballot.text, (unsigned long long)survivor->head.slot,
+                  (unsigned long long)survivor->decided, describe_loss(recovery).text,
+                  CHOICE);
+    (void)fprintf(stream,
+                  "Next, stop all nodes and move their data directories away; keep them. "
+                  "Restore the chosen file for each node, on its machine%s, then start "
+                  "all nodes:\n",
+                  settings->is_file_cluster ? "" : " and with its PORT and CLUSTER");
+    for (uint32_t seat = 0; seat < (settings->is_file_cluster ? settings->node_count : 1);
+         seat++) {
+        (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
+    }
+    return fflush(stream) == 0 && ferror(stream) == 0;
+}
+
+/* ---- the command ---- */
+
+static bool is_in_directory(const struct output *output, const char *directory)
+{
+    char target[OUTPUT_PATH_BYTES];
+    struct stat parent;
+    struct stat data;
+    memcpy(target, output->target, sizeof target);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+    return output->stream < 0 && stat(dirname(target), &parent) == 0 &&
+           stat(directory, &data) == 0 && parent.st_dev == data.st_dev &&
+           parent.st_ino == data.st_ino;
+}
+
+static int
+open_output(struct recovery *recovery, const char *path, struct sentence *out_error)
+{
+    struct output *output = &recovery->output;
+    if (!output_open(output, path, out_error)) {
+        return CLI_IO_ERROR;
+    }
+    if (is_in_directory(output, recovery->settings.data_directory)) {
+        (void)sentence_set(out_error,
+                           "%s lies in the data directory, which must not change. Name a "
+                           "file elsewhere",
+                           path);
+        return CLI_USAGE;
+    }
+    if (recovery->is_json && output->stream >= 0) {
+        (void)sentence_set(out_error, "--json needs a regular FILE, and %s is none",
+                           path);
+        return CLI_USAGE;
+    }
+    if (output->staging < 0) {
+        (void)sentence_set(out_error,
+                           "%s needs a temporary file: set TMPDIR to a directory that "
+                           "can be written, or name a regular file",
+                           path);
+        return CLI_IO_ERROR;
+    }
+    return CLI_OK;
+}
+
+static int check_damage(const struct recovery *recovery, struct sentence *out_error)
+{
+    const struct survivor *survivor = &recovery->survivor;
+    bool has_slots = survivor->head.slot > 0;
+    if (survivor->damage.text[0] == '\0' || (recovery->is_partial && has_slots)) {
+        return CLI_OK;
+    }
+    (void)sentence_set(out_error,
+                       "the log in %s is not whole: %s. No file was written. Use the "
+                       "directory of another node, or restore a backup",
+                       recovery->settings.data_directory, survivor->damage.text);
+    if (has_slots) {
+        sentence_add(out_error,
+                     ". With --partial the state before the damage is written: revision "
+                     "%llu, without the later writes",
+                     (unsigned long long)survivor->head.revision);
+    }
+    return CLI_DAMAGED;
+}
+
+static int
+recover(struct recovery *recovery, const char *path, struct sentence *out_error)
+{
+    int code = open_output(recovery, path, out_error);
+    if (code == CLI_OK) {
+        code = survivor_read(recovery->settings.data_directory, &recovery->survivor,
+                             out_error);
+    }
+    if (code == CLI_OK) {
+        code = check_damage(recovery, out_error);
+    }
+    if (code == CLI_OK && !write_backup(recovery, out_error)) {
+        code = CLI_IO_ERROR;
+    }
+    if (code == CLI_OK &&
+        !(recovery->is_json ? print_json(recovery) : print_text(recovery))) {
+        (void)sentence_set(out_error,
+                           "%s is written, but the report could not be printed", path);
+        code = CLI_IO_ERROR;
+    }
+    kv_destroy(&recovery->survivor.kv);
+    output_close(&recovery->output);
+    return code;
+}
+
+int cli_run_recover(int argc, char **argv)
+{
+    struct settings_environment environment = {0};
+    struct recovery recovery = {0};
+    struct settings_source *source = &recovery.source;
+    settings_source_from_environment(&environment, source);
+    const struct cli_option options[] = {{"config", &source->file},
+                                         {"node", &source->node},
+                                         {"data", &source->data}};
+    const struct cli_flag flags[] = {{"partial", &recovery.is_partial},
+                                     {"json", &recovery.is_json}};
+    const struct cli_syntax syntax = {.options = options,
+                                      .option_count = 3,
+                                      .flags = flags,
+                                      .flag_count = 2};
+    struct cli_arguments arguments = {0};
+    struct sentence error = {0};
+    int code = cli_parse(argc, argv, &syntax, &arguments);
+    if (code != CLI_GO_ON) {
+        return code;
+    }
+    if (arguments.count != 1) {
+        log_sentence("consens recover: name one file to write: consens recover FILE "
+                     "--config CONFIG --node NAME");
+        return CLI_USAGE;
+    }
+    code = settings_load(source, &recovery.settings, error.text, sizeof error.text);
+    if (code == CLI_OK) {
+        code = recover(&recovery, arguments.values[0], &error);
+    }
+    if (code != CLI_OK) {
+        log_sentence("consens recover: %s", error.text);
+    }
+    return code;
+}
