@@ -63,9 +63,9 @@ static void warn_of_default(const struct settings *settings)
     char here[sizeof settings->data_directory];
     log_line(
         LOG_LEVEL_WARN,
-        "event=data_in_working_directory directory=%s/%s meaning=\"neither the file nor "
-        "--data names the data directory. A service that runs elsewhere, or with "
-        "--data, does not find this one: set data under server in the file\"",
+        "event=data_in_working_directory directory=%s/%s meaning=\"a service that runs "
+        "elsewhere, or with --data, does not find this new data directory: for a "
+        "service, set data in the file to an absolute path\"",
         getcwd(here, sizeof here) != NULL ? here : ".",
         settings->data_directory + strlen("./"));
 }

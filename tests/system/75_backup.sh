@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# The commands of config/README.md, "Back up and restore", as they stand there: a backup of a cluster that
+# The commands of config/README.md, "Back up" and "Restore", as they stand there: a backup of a cluster that
 # is written to, and a new cluster that begins with it.
 . "$(dirname "$0")/lib.sh"
 page=$here/../../config/README.md
@@ -14,9 +14,10 @@ free_ports 3
 # command PATTERN [NODE]: the line of the page, for this cluster.
 command() {
     local line
-    line=$(grep -E "^([0-9*]+ ){0,5}consens $1" "$page" | sed -E 's/^([0-9*]+ ){5}//; s/\\%/%/g')
+    line=$(sed -E 's/^([0-9*]+ ){5}consens \/usr\/local\/bin\///; s/^runuser -u consens -- //; s/\\%/%/g' "$page" |
+        grep -E "^consens $1")
     line=${line//\/etc\/consens.cfg/c.cfg}
-    line=${line//\/var\/backups/.}
+    line=${line//\/var\/backups\/consens/.}
     line=${line//--node n1/--node ${2:-n1}}
     echo "${line/#consens/exec $consens}"
 }
@@ -58,9 +59,9 @@ curl -sS -m 20 -o "$work/curl.snapshot" -D "$work/head" "$(url 1)/-/snapshot"
 is "curl gets a backup from a node that serves" 0 $?
 like "which has a name" '^Content-Disposition: attachment; filename="consens-[0-9]+.snapshot"' "$(cat "$work/head")"
 like "and is whole" '^damaged places that cannot: 0$' "$("$consens" snapshot verify "$work/curl.snapshot" 2>&1)"
-like "the command of the page makes one, too" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save keys')"
-like "and that of the crontab" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save /var')"
-is "one for each day" yes "$([ -s "$work/consens-$(date +%a).snapshot" ] && echo yes)"
+like "the command of the page makes one, too" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*/keys')"
+like "and that of the crontab" '^revision [0-9]+, [0-9]+ bytes$' "$(run 'snapshot save .*date')"
+is "one for each day" yes "$([ -s "$work/$(date +%a).snapshot" ] && echo yes)"
 touch "$work/enough"
 wait $writer
 after=$(tail -n 1 "$work/written")

@@ -1,0 +1,232 @@
+#!/usr/bin/env bash
+# Runs config/README.md as it is written: its file, its unit and every command, on three machines that are namespaces.
+# systemctl.py stands in for systemd. A block or command of the page that is not run here is a failure.
+# needs: root
+# shellcheck disable=SC2016 # the machines' shells expand these
+
+# Everything that is started or mounted here ends with these namespaces.
+[ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/lib.sh"
+page=$here/../../config/README.md
+cd "$work" || exit 1
+
+# ---- the page
+mkdir blocks used
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "$page"
+block() { # PATTERN: prints the one block that matches
+    local found
+    mapfile -t found < <(grep -lzP -- "$1" "$work"/blocks/*)
+    [ ${#found[@]} = 1 ] || { echo "echo '${#found[@]} blocks match'; false" && return; }
+    touch "$work/used/${found[0]##*/}"
+    cat "${found[0]}"
+}
+
+# ---- the machines: 1 to 3 share /etc and /usr/local/bin, and have their own network, /var and /run
+declare -a machines=()
+on() { nsenter -t "${machines[$1]}" -m -n bash -ec "cd /root; $2"; } # MACHINE COMMANDS
+follow() {                                                           # MACHINE PATTERN
+    local commands
+    commands=$(block "$2")
+    on "$1" "${commands//n1/n$1}" >>"node-$1.log" 2>&1
+}
+follow_on_all() { # WHAT PATTERN
+    local i codes=
+    for i in 1 2 3; do
+        follow $i "$2"
+        codes+=$?
+    done
+    is "$1" 000 "$codes"
+}
+is_apart() { [ "$(readlink "/proc/${machines[$1]}/ns/net")" != "$(readlink /proc/self/ns/net)" ]; }
+
+cp -a /etc etc
+cp "$consens" program
+mount --bind etc /etc || exit 1
+rm -f /etc/resolv.conf /etc/hosts
+echo 'nameserver 127.0.0.1' >/etc/resolv.conf # nobody listens there
+echo 'hosts: files dns' >/etc/nsswitch.conf
+echo '127.0.0.1 localhost' >/etc/hosts
+chmod 644 /etc/hosts /etc/resolv.conf
+sed -i '/^consens:/d' /etc/{passwd,group,shadow,gshadow}
+mount -t tmpfs -o mode=755 none /usr/local/bin || exit 1
+install program /usr/local/bin/consens
+install "$here/systemctl.py" /usr/local/bin/systemctl
+block '^cluster\n' | install -m 644 /dev/stdin /etc/consens.cfg
+export PATH=/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin
+unset TMPDIR http_proxy all_proxy ALL_PROXY
+
+ip link set lo up
+ip link add switch up type bridge
+ip addr add 10.78.0.254/24 dev switch
+for i in 1 2 3; do
+    unshare -mn sleep 1200 &
+    machines[i]=$!
+    helpers+=($!)
+    until_true 10 is_apart $i || exit 1
+    ip link add "port$i" up master switch type veth peer name eth netns "${machines[$i]}"
+    mkdir -p "m$i"/{root,run/unit,var/{lib,backups,tmp}}
+    chmod 755 "m$i"/var "m$i"/var/{lib,backups}
+    chmod 700 "m$i/root"
+    block '\[Service\]' | sed "s/n1/n$i/" >"m$i/run/unit/consens.service"
+    : >>"node-$i.log"
+    ln "node-$i.log" "m$i/run/unit/log"
+    # /var comes last, as $work may lie in it.
+    on $i "ip link set lo up; ip link set eth up; ip addr add 10.78.0.$i/24 dev eth
+        cd $work/m$i; for to in root run var; do mount -nc --bind \$to /\$to; done" || exit 1
+done
+
+url() { echo "http://10.78.0.$1:3000"; }
+all_ready() { is_ready 1 && is_ready 2 && is_ready 3; }
+serves() { # WHAT VALUE: of the key `order`, through all nodes
+    until_true 60 all_ready
+    is "$1" "$2 $2 $2" "$(get_until 1 order) $(get_until 2 order) $(get_until 3 order)"
+}
+has_ended_with() { [ "$(tail -n 1 "m$1/run/unit/exits" 2>/dev/null)" = "$2" ]; }
+is_stopped() { flock -n "m$1/run/unit/lock" true; }
+is_by_hand() { is_stopped "$1" && is_ready "$1"; }
+press_ctrl_c() { # MACHINE: ends the process at its HTTP port. Jobs of a script ignore SIGINT.
+    kill "$(on "$1" 'ss -Hltnp sport = :3000' | sed -E 's/.*pid=([0-9]+).*/\1/')"
+}
+revision_in() { consens snapshot verify "$1" | sed -n 's/^revision: //p'; }
+spread() { # FILE: from the backups of machine 1 to keys.snapshot on all
+    cp "m1/var/backups/consens/$1" spread
+    for i in 1 2 3; do install -o consens -m 600 spread "m$i/var/backups/consens/keys.snapshot"; done
+}
+MOVE_ASIDE='\nmv /var/lib'
+START='\Asystemctl start consens\n\z'
+
+# ---- Start a cluster
+try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
+    local line port jobs=()
+    while read -r line; do
+        (exec bash -c "exec env $line") >>node-0.log 2>&1 &
+        jobs+=($!)
+    done <<<"$2"
+    for port in "${@:3}"; do
+        until_true 60 curl -sfo /dev/null -m 5 "localhost:$port/-/ready"
+        is "$1: port $port serves" 0 $?
+    done
+    kill "${jobs[@]}"
+    wait "${jobs[@]}"
+    rm -rf consens-data*
+}
+cp "$here/../../config/three-nodes.cfg" .
+try_out "three-nodes.cfg" "$(for i in 1 2 3; do block 'three-nodes.cfg' | sed "s/n1/n$i/"; done)" 3000 4000 5000
+like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
+try_out "the environment" "$(block '\APORT=')" 3000 4000 5000
+try_out "a node alone" 'consens server' 3000
+
+# ---- Under systemd, while the name server is away
+for i in 1 2 3; do
+    sed -i '/^consens:/d' /etc/{passwd,group,shadow,gshadow} # each machine gets the same user
+    follow $i '\Auseradd'
+    is "machine $i is prepared" 0 $?
+done
+follow_on_all "the units start" "$START"
+until_true 60 has_ended_with 1 69
+is "without its own name a node ends with 69" 0 $?
+echo '10.78.0.1 kv1.example.org' >>/etc/hosts
+until_true 60 curl -sfo /dev/null -m 5 "$(url 1)/-/live"
+is "the unit starts it again, and it waits for the names of the others" 0 $?
+printf '10.78.0.%d kv%d.example.org\n' 2 2 3 3 >>/etc/hosts
+until_true 60 all_ready
+put_until 1 order paid >out
+serves "the cluster forms" paid
+
+# ---- Stop and upgrade; What to watch
+follow 2 '\Asystemctl restart'
+serves "a node is restarted" paid
+follow 3 '\Aconsens leader'
+is "leadership is handed over" "0 leader" "$? $(field 3 role)"
+like "the members are listed" 'n3 .*leader' "$(on 2 'consens member ls')"
+like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
+scrape=$(block '\Ascrape_configs')
+targets=0
+while read -r target; do
+    curl -sf -m 5 "$target$(sed -n 's/.*metrics_path: //p' <<<"$scrape")" | grep -q '^consens_ready 1' &&
+        targets=$((targets + 1))
+done < <(grep -oP "(?<=')[\w.]+:\d+" <<<"$scrape")
+is "Prometheus finds three nodes that are ready" 3 $targets
+
+# ---- Back up
+backups=m1/var/backups/consens
+follow 1 'save \S+/keys.snapshot'
+is "a backup is saved" "0 1" "$? $(revision_in $backups/keys.snapshot)"
+follow 1 '\Aconsens snapshot verify'
+is "and verified" 0 $?
+read -r _ _ _ _ _ user line < <(block '\A\d+ \d+ \*')
+echo "${line//\\%/%}" >m1/run/cron
+on 1 "cd /; runuser -u $user -- env -i PATH=/usr/bin:/bin sh -s </run/cron" >>node-1.log 2>&1
+is "cron saves one" "0 1" "$? $(revision_in "$(echo $backups/???.snapshot)")"
+follow 1 '\Acurl'
+is "and so does curl" "0 1" "$? $(revision_in m1/root/keys.snapshot)"
+put_until 1 order shipped >out
+on 2 'systemctl stop consens'
+on 3 'systemctl stop consens'
+follow 1 '\Acurl'
+is "without a quorum curl fails, and leaves the older file" "22 1" "$? $(revision_in m1/root/keys.snapshot)"
+follow 1 ' --local '
+is "--local saves the state of the last node" "0 2" "$? $(revision_in $backups/local.snapshot)"
+
+# ---- Restore
+spread keys.snapshot
+follow_on_all "the old cluster is moved aside" "$MOVE_ASIDE"
+follow_on_all "the backup is restored" 'snapshot restore'
+serves "the units serve the backup" paid
+rm -rf m?/var/lib/consens/*.old-*
+
+# ---- Replace a machine or a disk
+put_until 1 order replaced >out
+follow 3 "$MOVE_ASIDE"
+follow 3 "$START"
+until_true 60 is_stopped 3
+is "an empty node without --join ends, and is not started again" 65 "$(tail -n 1 m3/run/unit/exits)"
+follow 3 ' --join\n' &
+by_hand=$!
+until_true 60 is_by_hand 3
+press_ctrl_c 3
+wait $by_hand
+is "with --join it is filled" 0 $?
+serves "and its unit goes on" replaced
+rm -rf m?/var/lib/consens/*.old-*
+
+# ---- Adopt copies
+for i in 1 2 3; do
+    on $i "systemctl stop consens; cd /var/lib/consens; mv n$i original; cp -a original n$i; rm -r original"
+done
+declare -a adopting=()
+for i in 1 2 3; do
+    follow $i ' --adopt\n' &
+    adopting[i]=$!
+done
+serves "copies are adopted" replaced
+for i in 1 2 3; do
+    press_ctrl_c $i
+    wait "${adopting[$i]}"
+    serves "and the unit of n$i goes on" replaced
+done
+
+# ---- runuser is left out
+follow_on_all "the cluster is moved aside again" "$MOVE_ASIDE"
+rm -rf m?/var/lib/consens/*.old-*
+for i in 1 2 3; do
+    on $i "$(block 'snapshot restore' | sed "s/^runuser -u consens -- //; s/n1/n$i/")" >>"node-$i.log" 2>&1
+done
+serves "the units serve what root has restored" paid
+on 1 'chown root /var/lib/consens/n1/superblock; systemctl restart consens'
+until_true 60 has_ended_with 1 73
+is "a file of root is not taken for damage" 0 $?
+on 1 "$(grep -o 'chown -R .*' node-1.log | tail -n 1)"
+serves "the command in the message repairs it" paid
+on 1 'umask 077; consens snapshot save /var/backups/consens/keys.snapshot --config /etc/consens.cfg' >out
+is "a backup that root replaces keeps its owner" consens "$(stat -c %U $backups/keys.snapshot)"
+on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/backup'
+on 1 'consens snapshot save small/backup --config /etc/consens.cfg' 2>out
+is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1 'cd small; cat $(ls -A)')"
+for i in 1 2 3; do on $i 'systemctl stop consens'; done
+
+# ---- nothing is left out
+is "every block of the page was run" "" "$(for name in blocks/*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
+is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
+    grep -vxE 'consens (server|config check FILE|config show|member ls|recover|snapshot (save|restore))')"
