@@ -298,6 +298,7 @@ struct state_limit {
 struct reports {
     struct checkpoints checkpoints;
     struct state_limit limits[PAXOS_MEMBERS_MAX]; // as told last; one's own, too
+    uint64_t heard_ms[PAXOS_MEMBERS_MAX];         // when each node was last heard
     // What was told last, when, and to which seats.
     cs_slot told_slot;
     struct state_limit told_limit;

@@ -5,8 +5,9 @@
 #include "engine/parts.h"
 
 enum {
-    CHANGES_MS = 100,      // a new limit is told so often at most
-    REPEAT_MS = 10 * 1000, // without news, as frames may be lost and nodes start
+    CHANGES_MS = 100,       // a new limit is told so often at most
+    REPEAT_MS = 10 * 1000,  // without news, as frames may be lost and nodes start
+    RESTART_MS = 60 * 1000, // the disk limit of a node that is not heard still counts
 };
 
 /* The limit that the memory sets. */
@@ -108,6 +109,11 @@ void reports_flush(struct replica *replica)
     uint32_t own = replica->settings.core.seat;
     struct wire_report report = {.from = own, .cluster_id = config->cluster_id};
     report.slot = checkpoints_last(&reports->checkpoints, &report.state);
+    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+        if ((replica->view.heard_mask >> seat & 1u) != 0) {
+            reports->heard_ms[seat] = replica->now_ms;
+        }
+    }
     reports->told_mask &= others_mask(replica); // who comes back is told again
     bool is_member = config->is_guest == 0 && replica->view.role >= PAXOS_FOLLOWER;
     if (!is_member || !has_news(replica, report.slot)) {
@@ -139,6 +145,10 @@ struct state_limit reports_smallest(const struct replica *replica, uint32_t *out
     uint32_t smallest = replica->settings.core.seat;
     for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
         bool is_heard = (replica->view.heard_mask >> seat & 1u) != 0;
+        // Else the state could outgrow a volume while its node restarts (S10).
+        is_heard =
+            is_heard || (limits[seat].is_for_disk &&
+                         replica->now_ms < replica->reports.heard_ms[seat] + RESTART_MS);
         if (is_heard && limits[seat].bytes_max < limits[smallest].bytes_max) {
             smallest = seat;
         }

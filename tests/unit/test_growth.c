@@ -127,6 +127,24 @@ static void a_node_that_is_not_heard_sets_no_limit(void **state)
     nodes_free(&nodes);
 }
 
+static void the_limit_of_a_disk_outlasts_a_restart_of_its_node(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    uint32_t small = 0;
+    struct nodes *nodes = begin(&leader, &small);
+    reports_set_disk(nodes->node[small].replica, LIMIT_BYTES - 1);
+    nodes_run(nodes, 1000);
+    assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
+    assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
+    nodes_kill(nodes, small);
+    nodes_run(nodes, 59 * 1000);
+    assert_int_equal(put(nodes, 3 - leader - small, "c", 299), CS_DISK_FULL);
+    nodes_run(nodes, 3 * 1000);
+    assert_int_equal(put(nodes, leader, "c", 299), CS_CREATED);
+    nodes_free(&nodes);
+}
+
 static void an_earlier_release_is_told_that_the_disk_is_full(void **state)
 {
     (void)state;
@@ -186,6 +204,7 @@ int main(void)
         cmocka_unit_test(only_writes_that_need_more_room_are_refused),
         cmocka_unit_test(a_queue_of_small_writes_does_not_pass_the_limit),
         cmocka_unit_test(a_node_that_is_not_heard_sets_no_limit),
+        cmocka_unit_test(the_limit_of_a_disk_outlasts_a_restart_of_its_node),
         cmocka_unit_test(an_earlier_release_is_told_that_the_disk_is_full),
         cmocka_unit_test(a_txn_needs_room_for_its_values),
     };
