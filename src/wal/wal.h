@@ -66,8 +66,8 @@ struct wal_settings {
     "empty directory: the other nodes fill it as long as they are a majority."
 #define WAL_KEEP_DIRECTORY_ALONE                                                         \
     "Nothing was changed. Keep this directory: the rest of its data is in it. To go on " \
-    "without it, restore a backup into another directory (consens snapshot restore); "   \
-    "what was written after the backup is not in it."
+    "without it, move it aside and restore a backup (consens snapshot restore); what "   \
+    "was written after the backup is not in it."
 
 struct wal;
 

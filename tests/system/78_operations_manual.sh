@@ -170,8 +170,10 @@ follow 1 ' --local '
 is "--local saves the state of the last node" "0 2" "$? $(revision_in $backups/local.snapshot)"
 
 # ---- Restore
-spread keys.snapshot
 follow_on_all "the old cluster is moved aside" "$MOVE_ASIDE"
+follow 2 'snapshot restore'
+is "a restore without its file fails, and starts no empty node" "2 stopped" "$? $(is_stopped 2 && echo stopped)"
+spread keys.snapshot
 follow_on_all "the backup is restored" 'snapshot restore'
 serves "the units serve the backup" paid
 rm -rf m?/var/lib/consens/*.old-*
@@ -207,18 +209,23 @@ for i in 1 2 3; do
     serves "and the unit of n$i goes on" replaced
 done
 
-# ---- runuser is left out
+# ---- Recover, with a restore for which runuser is left out
+put_until 1 order recovered >out
+for i in 2 3; do on $i 'systemctl stop consens'; done
+follow 1 'consens recover'
+is "the last directory is recovered" 0 $?
+spread recovered.snapshot
 follow_on_all "the cluster is moved aside again" "$MOVE_ASIDE"
 rm -rf m?/var/lib/consens/*.old-*
 for i in 1 2 3; do
     on $i "$(block 'snapshot restore' | sed "s/^runuser -u consens -- //; s/n1/n$i/")" >>"node-$i.log" 2>&1
 done
-serves "the units serve what root has restored" paid
+serves "the units serve what root has restored" recovered
 on 1 'chown root /var/lib/consens/n1/superblock; systemctl restart consens'
 until_true 60 has_ended_with 1 73
 is "a file of root is not taken for damage" 0 $?
 on 1 "$(grep -o 'chown -R .*' node-1.log | tail -n 1)"
-serves "the command in the message repairs it" paid
+serves "the command in the message repairs it" recovered
 on 1 'umask 077; consens snapshot save /var/backups/consens/keys.snapshot --config /etc/consens.cfg' >out
 is "a backup that root replaces keeps its owner" consens "$(stat -c %U $backups/keys.snapshot)"
 on 1 'mkdir small; mount -nt tmpfs -o size=8k none small; echo older >small/backup'
