@@ -15,7 +15,7 @@
 enum {
     CLIENT_FILES_MIN = 64, // for connections of ZeroMQ clients
     FILES_PER_STREAM = 2,  // the connection, and the eventfd of its ZeroMQ socket
-    SOCKETS_PER_NODE = 4,  // dealer, its monitor's two ends
+    SOCKETS_PER_NODE = 4,  // two dealers, a monitor's two ends
     SOCKETS_BESIDES = 64,  // ports, log thread, peers' router
     SOCKETS_PRESET = 1023, // libzmq's own
     // Engine, log (2), snapshots, log lines, HTTP's streams, civetweb's, ZeroMQ's (2).

@@ -4,7 +4,7 @@
 
 enum {
     UNACKED_MS = 1500,   // a connection ends when TCP acknowledges nothing for this long
-    HANDSHAKE_MS = 1000, // ... or if the other end accepts it and then is silent
+    HANDSHAKE_MS = 2000, // ... or if the other end accepts it and then is silent
 };
 
 void options_set_common(void *socket, uint32_t frame_bytes_max)

@@ -26,9 +26,10 @@ enum {
 struct peer {
     const char *name;
     void *dealer;
-    void *monitor;          // a PAIR socket with events of the dealer's connections
-    struct errand *lookup;  // NULL: the address is numeric
-    struct address address; // port 0: not known yet
+    void *express;         // a second dealer, for frames that must not wait behind others
+    void *monitor;         // a PAIR socket with events of the dealer's connections
+    struct errand *lookup; // NULL: the address is numeric
+    struct address address;        // port 0: not known yet
     char text[ADDRESS_TEXT_BYTES]; // the address, for log lines
     char dialled[ENDPOINT_BYTES];  // the argument of the last zmq_connect(); "": none
     char stranger[NAME_BYTES];     // a wrong node that answered last; "": none
@@ -87,6 +88,9 @@ void peer_close(struct peer **peer_slot)
         (void)zmq_socket_monitor(peer->dealer, NULL, 0);
         (void)zmq_close(peer->dealer);
     }
+    if (peer->express != NULL) {
+        (void)zmq_close(peer->express);
+    }
     if (peer->monitor != NULL) {
         (void)zmq_close(peer->monitor);
     }
@@ -107,6 +111,13 @@ const struct address *peer_address(const struct peer *peer)
 void peer_send(struct peer *peer, struct cs_view frame)
 {
     (void)zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
+}
+
+void peer_send_urgent(struct peer *peer, struct cs_view frame)
+{
+    if (zmq_send(peer->express, frame.data, frame.bytes, ZMQ_DONTWAIT) < 0) {
+        peer_send(peer, frame);
+    }
 }
 
 /* An event has two parts: number and value, then the address. */
@@ -165,13 +176,31 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     }
 }
 
+/* NULL: there are no more sockets. */
+static void *open_dealer(void *zmq_context, const struct peer_settings *settings)
+{
+    void *dealer = zmq_socket(zmq_context, ZMQ_DEALER);
+    if (dealer == NULL) {
+        return NULL;
+    }
+    options_set_common(dealer, settings->frame_bytes_max);
+    socket_set(dealer, ZMQ_IMMEDIATE, 1);
+    socket_set(dealer, ZMQ_RECONNECT_IVL, RECONNECT_MS);
+    socket_set(dealer, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
+    socket_set(dealer, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
+    socket_set(dealer, ZMQ_SNDHWM, (int)settings->queue_messages_max);
+    socket_set(dealer, ZMQ_RCVHWM, 1); // names alone come back
+    return dealer;
+}
+
 static bool
 open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *settings)
 {
     char endpoint[ENDPOINT_BYTES];
     (void)snprintf(endpoint, sizeof endpoint, "inproc://consens-peer-%p", (void *)peer);
-    peer->dealer = zmq_socket(zmq_context, ZMQ_DEALER);
-    if (peer->dealer == NULL ||
+    peer->dealer = open_dealer(zmq_context, settings);
+    peer->express = open_dealer(zmq_context, settings);
+    if (peer->dealer == NULL || peer->express == NULL ||
         zmq_socket_monitor(peer->dealer, endpoint, ZMQ_EVENT_DISCONNECTED) != 0) {
         return false;
     }
@@ -180,13 +209,6 @@ open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *s
         return false;
     }
     socket_set(peer->monitor, ZMQ_LINGER, 0);
-    options_set_common(peer->dealer, settings->frame_bytes_max);
-    socket_set(peer->dealer, ZMQ_IMMEDIATE, 1);
-    socket_set(peer->dealer, ZMQ_RECONNECT_IVL, RECONNECT_MS);
-    socket_set(peer->dealer, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
-    socket_set(peer->dealer, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
-    socket_set(peer->dealer, ZMQ_SNDHWM, (int)settings->queue_messages_max);
-    socket_set(peer->dealer, ZMQ_RCVHWM, 1); // names alone come back
     return true;
 }
 
@@ -201,6 +223,7 @@ static void dial(struct peer *peer)
     const struct address *address = &peer->address;
     if (peer->dialled[0] != '\0') {
         (void)zmq_disconnect(peer->dealer, peer->dialled);
+        (void)zmq_disconnect(peer->express, peer->dialled);
     }
     address_format("", address, peer->text, sizeof peer->text);
     const char *source = "";
@@ -209,6 +232,7 @@ static void dial(struct peer *peer)
     }
     (void)snprintf(peer->dialled, sizeof peer->dialled, "tcp://%s%s", source, peer->text);
     CHECK(zmq_connect(peer->dealer, peer->dialled) == 0);
+    CHECK(zmq_connect(peer->express, peer->dialled) == 0);
 }
 
 /* True if a connection to the address would come from the same address. Sends nothing. */

@@ -1,5 +1,5 @@
 /*
- * peer.h - the connection to one other node: a DEALER socket.
+ * peer.h - the connections to one other node: a DEALER socket, and one more for heartbeats.
  *
  * An empty frame asks which node listens at the address, and that node answers with its name.
  * Until the right one has answered, every 2 s the host name is looked up again and a missing
@@ -33,6 +33,8 @@ void *peer_monitor(const struct peer *peer);
 
 /* Drops the frame if there is no connection, or if its queue is full. */
 void peer_send(struct peer *peer, struct cs_view frame);
+/* The same on the second connection, so that the frame overtakes others; without it, on the first. */
+void peer_send_urgent(struct peer *peer, struct cs_view frame);
 
 /* Reads the monitor. True: a connection has closed. */
 bool peer_receive_lost(struct peer *peer);

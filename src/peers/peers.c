@@ -91,13 +91,25 @@ uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX]
     return count;
 }
 
-void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
+static bool may_send(const struct peers *peers, uint32_t seat, struct cs_view frame)
 {
     CHECK(seat < peers->settings.seat_count);
     CHECK(seat != peers->settings.seat);
     CHECK(frame.bytes > 0 && frame.bytes <= peers->settings.frame_bytes_max);
-    if (!is_cut(peers)) {
+    return !is_cut(peers);
+}
+
+void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
+{
+    if (may_send(peers, seat, frame)) {
         peer_send(peers->others[seat], frame);
+    }
+}
+
+void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
+{
+    if (may_send(peers, seat, frame)) {
+        peer_send_urgent(peers->others[seat], frame);
     }
 }
 

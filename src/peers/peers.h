@@ -1,6 +1,6 @@
 /*
- * peers.h - frames between nodes: one ROUTER socket receives them, one DEALER socket for each
- * other node sends them.
+ * peers.h - frames between nodes: one ROUTER socket receives them, two DEALER sockets for each
+ * other node send them.
  *
  * Sending never waits: a frame to a peer that is away or slow is dropped, and the protocol repeats
  * it. README.md lists the sockets' options and their reasons.
@@ -44,6 +44,8 @@ void peers_close(struct peers **peers);
 uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX]);
 
 void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame);
+/* For a small frame that must not wait behind large ones: it takes a connection of its own. */
+void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);
 /* False: there is none. The frame is valid until the next call. */
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
 /* False: no connection has closed. Else one to `out_seat` has, and may be back already. */
