@@ -294,9 +294,10 @@ struct paxos_view {
     cs_slot decided;
     cs_slot sync_length; // leader: S_b
     bool can_propose;    // leader, phase 1 done, window open, not handing over
-    bool quorum_heard;   // in the last two heartbeat rounds, itself counted; or its
-                         // leader hears one
+    bool quorum_heard; // of voters, in the last two heartbeat rounds, itself counted; or
+                       // its leader hears one
     uint32_t heard_mask; // seats heard in those rounds, self included
+    uint32_t voter_mask; // those of them that vote: no guests, not gated, no lost slots
     bool happy;
     cs_slot lost_first; // the first run of lost slots (P5); 0: none
     cs_slot lost_last;
@@ -369,6 +370,15 @@ void paxos_stamp(const struct paxos_core *core,
                  uint32_t type,
                  uint32_t to,
                  struct paxos_message *out_message);
+
+/* True for a message that should overtake the others on its link (E9): a heartbeat or its answer. */
+bool paxos_is_urgent(const struct paxos_message *message);
+
+/*
+ * False while messages that the seat has sent before `since_ms` may still be on their way. A
+ * heartbeat with PAXOS_ROUND_MARKER, sent after that time, finds it out (A11).
+ */
+bool paxos_is_drained(const struct paxos_core *core, uint32_t seat, uint64_t since_ms);
 
 /* chain(slot) from chain(slot-1). Pure. */
 struct paxos_digest paxos_chain_next(struct paxos_digest previous,

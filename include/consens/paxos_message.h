@@ -231,6 +231,10 @@ struct paxos_fetch {
 // This release and later ones count from here: they read commands in the form of cases.
 #define PAXOS_ROUND_CASES ((uint64_t)1 << 41)
 
+// A heartbeat with this bit is a marker (A11): it begins no round, and the other bits are the
+// time at which it was sent. All releases repeat the number in their answer.
+#define PAXOS_ROUND_MARKER ((uint64_t)1 << 62)
+
 struct paxos_offer {
     cs_slot slot; // the sender's log begins after this decided slot; it has a snapshot of
                   // this slot or a later one

@@ -8,6 +8,12 @@ static void send_peer(void *context, uint32_t seat, struct cs_view frame)
     peers_send(engine->peers, seat, frame);
 }
 
+static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
+{
+    struct engine *engine = context;
+    peers_send_urgent(engine->peers, seat, frame);
+}
+
 static void append_log(void *context, struct cs_view records)
 {
     struct engine *engine = context;
@@ -113,6 +119,7 @@ struct replica_callbacks callbacks_of(struct engine *engine)
     struct replica_callbacks callbacks = {
         .context = engine,
         .send_peer = send_peer,
+        .send_urgent = send_urgent,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = order_snapshot,

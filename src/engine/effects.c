@@ -29,6 +29,9 @@ void effects_step(struct replica *replica,
     if (answers_hear_quorum(replica)) {
         replica->quorum_ms = replica->now_ms;
     }
+    if (decided_before == length_before || replica->view.decided > decided_before) {
+        replica->progress_ms = replica->now_ms;
+    }
     if (replica->callbacks.stepped != NULL) {
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,
                                    effects, &replica->view);

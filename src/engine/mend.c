@@ -248,7 +248,8 @@ void mend_tick(struct replica *replica)
         set_halt(replica, PAXOS_HALT_LOST, replica->settings.core.seat);
     }
     if (is_searching(replica) && replica->halt == PAXOS_HALT_NONE &&
-        replica->now_ms >= mend->search.asked_ms + replica->settings.core.resend_ms) {
+        output_is_overdue(replica, mend->search.seat,
+                          mend->search.asked_ms + replica->settings.core.resend_ms)) {
         // Also a node that has lacked the slots: it may have got a copy by now, and a silent
         // one may never answer.
         ask_next(replica, 0);

@@ -80,8 +80,29 @@ static void pack(struct replica *replica, const struct paxos_message *message)
 
 void output_send(struct replica *replica, const struct paxos_message *message)
 {
+    const struct replica_callbacks *callbacks = &replica->callbacks;
     pack(replica, message);
-    send_frame(replica, message->to);
+    if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
+        callbacks->send_urgent(callbacks->context, message->to,
+                               view_of_buffer(&replica->output.frame));
+    } else {
+        send_frame(replica, message->to);
+    }
+}
+
+bool output_is_overdue(struct replica *replica, uint32_t seat, uint64_t due_ms)
+{
+    if (replica->now_ms < due_ms) {
+        return false;
+    }
+    if (paxos_is_drained(replica->core, seat, due_ms)) {
+        return true;
+    }
+    struct paxos_message marker = {0};
+    paxos_stamp(replica->core, PAXOS_HEARTBEAT, seat, &marker);
+    marker.heartbeat.round = PAXOS_ROUND_MARKER | replica->now_ms;
+    output_send(replica, &marker);
+    return false;
 }
 
 void output_send_slots(struct replica *replica,

@@ -87,6 +87,18 @@ void status_answer(struct replica *replica,
                    uint64_t client,
                    const struct request *request);
 
+/* ---- health.c: readiness, and warnings about the cluster ---- */
+
+/* CS_OK if a write and a linearizable read would be served now (H1); the same in words. */
+enum cs_status health_find_readiness(const struct replica *replica, struct sentence *out);
+/* How many more voters may fail. */
+uint32_t health_count_tolerated(const struct replica *replica);
+/* False: there is nothing to warn of, and nothing was added. */
+bool health_add_absent(const struct replica *replica, struct sentence *out);
+bool health_add_learners(const struct replica *replica, struct sentence *out);
+bool health_add_delay(const struct replica *replica, struct sentence *out);
+bool health_add_far(const struct replica *replica, struct sentence *out);
+
 /* ---- metrics.c: what the engine counts, for /-/metrics ---- */
 
 void metrics_write(const struct replica *replica, struct cs_buffer *out);
@@ -127,7 +139,7 @@ void effects_step(struct replica *replica,
 
 /* ---- serve.c: log slots for peers ---- */
 
-enum { LOG_READS_MAX = 4 }; // at a time; more are dropped, and the peers ask again
+enum { LOG_READS_MAX = 12 }; // at a time; more are dropped, and the peers ask again
 
 struct log_read {    // a Fetch that is answered from disk
     uint64_t cookie; // 0: free
@@ -266,6 +278,8 @@ uint32_t
 sentences_add_names(const struct replica *replica, uint32_t seats, struct sentence *out);
 /* The names of the other nodes that are not heard. Returns how many. */
 uint32_t sentences_add_unheard(const struct replica *replica, struct sentence *out);
+/* The nodes that are heard but do not vote. False: there are none, and nothing was added. */
+bool sentences_add_learners(const struct replica *replica, struct sentence *out);
 /* Why this node does not vote or serve yet. False: it does, and nothing was added. */
 bool sentences_add_repair(const struct replica *replica, struct sentence *out);
 
@@ -357,6 +371,11 @@ void output_send_slots(struct replica *replica,
                        const struct paxos_message *message,
                        const struct paxos_entry *entries,
                        const struct cs_view *payloads);
+/*
+ * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way. Sends
+ * a marker to find that out (A11): call it once a tick.
+ */
+bool output_is_overdue(struct replica *replica, uint32_t seat, uint64_t due_ms);
 void output_send_forward(struct replica *replica, const struct wire_forward *forward);
 void output_send_refused(struct replica *replica, const struct wire_refused *refused);
 void output_send_ask(struct replica *replica, const struct wire_snapshot_ask *ask);
@@ -390,6 +409,7 @@ struct replica {
     struct timings syncs; // of the log
     uint64_t now_ms;      // of the call being served
     uint64_t quorum_ms;   // when a quorum was heard last; the start counts, too
+    uint64_t progress_ms; // when a slot was decided last, or none waited for that
     bool has_ticked;
     bool awaits_cluster; // the state is restored, and there is no Config yet (C10)
     bool is_stopping;

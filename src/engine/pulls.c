@@ -3,8 +3,9 @@
  * lacks, or because its own snapshot is lost (S7). The engine then starts again with it.
  *
  * Ranges of the file are asked for one by one and go to the keeper. The other nodes are asked in
- * turn until one has a snapshot; the leader last, as it has other work. If a source falls silent,
- * the next one is asked. What was copied stays until another file begins.
+ * turn until one has a snapshot; the leader last, as it has other work. A question is repeated only
+ * when its answer is known to be lost (A11). If a source falls silent, the next one is asked. What
+ * was copied stays until another file begins.
  */
 #include "base/check.h"
 #include "engine/parts.h"
@@ -12,10 +13,11 @@
 #include "wal/fields.h"
 
 enum {
-    REPEAT_MS = 500, // a question without an answer is repeated
-    REPEATS_MAX = 4, // ... so often, before another node is asked
-    TRIES_MAX = 1,   // ... and so often if it has sent nothing yet
-    PAUSE_MS = 1000, // after all nodes were asked
+    REPEAT_MS = 500,   // a question without an answer is repeated
+    REPEATS_MAX = 4,   // ... so often, before another node is asked
+    TRIES_MAX = 1,     // ... and so often if it has sent nothing yet
+    DOUBLINGS_MAX = 5, // of the time for which a silent source is waited for
+    PAUSE_MS = 1000,   // after all nodes were asked
 };
 
 /* The needed snapshot is of this slot or a later one; 0: none is needed. */
@@ -56,10 +58,11 @@ static uint32_t choose_seat(const struct replica *replica)
     uint32_t chosen = NO_SEAT;
     for (uint32_t i = 1; i <= count; i++) {
         uint32_t seat = (pulling->seat + i) % count;
+        const struct paxos_member member = paxos_member_of(replica->core, seat);
         bool is_out = seat == replica->settings.core.seat ||
                       (pulling->asked_seats >> seat & 1u) != 0 ||
                       (replica->view.heard_mask >> seat & 1u) == 0 ||
-                      !paxos_member_of(replica->core, seat).has_snapshots;
+                      !member.is_answering || !member.has_snapshots;
         if (!is_out && (chosen == NO_SEAT || chosen == replica->view.leader_seat)) {
             chosen = seat;
         }
@@ -195,8 +198,33 @@ static void give_up(struct replica *replica)
 void pulls_note_lost(struct replica *replica, uint32_t seat)
 {
     if (replica->pulling.stage == PULL_ASKING && replica->pulling.seat == seat) {
-        replica->pulling.repeats = REPEATS_MAX; // the next tick asks another node
-        replica->pulling.asked_ms = 0;
+        ask_next(replica);
+    }
+}
+
+/*
+ * Heartbeats of release 0.1.0 wait behind a part, so on a slow link such a source seems silent.
+ * Each source that is left for its silence therefore doubles the patience with the next one.
+ */
+static void repeat_or_leave(struct replica *replica)
+{
+    struct pulling *pulling = &replica->pulling;
+    bool has_begun = pulling->slot > 0 && pulling->seat == pulling->slot_seat;
+    uint32_t repeats_max = has_begun ? REPEATS_MAX : TRIES_MAX;
+    if (!paxos_member_of(replica->core, pulling->seat).is_answering) {
+        uint64_t patience_ms = (uint64_t)REPEAT_MS * (repeats_max + 1)
+                               << pulling->doublings;
+        if (replica->now_ms >= pulling->asked_ms + patience_ms) {
+            pulling->doublings += pulling->doublings < DOUBLINGS_MAX;
+            ask_next(replica);
+        }
+    } else if (output_is_overdue(replica, pulling->seat, pulling->asked_ms + REPEAT_MS)) {
+        pulling->repeats++;
+        if (pulling->repeats > repeats_max) {
+            ask_next(replica);
+        } else {
+            ask(replica);
+        }
     }
 }
 
@@ -216,14 +244,8 @@ void pulls_tick(struct replica *replica)
     if (pulling->stage == PULL_NONE ||
         (pulling->stage == PULL_PAUSE && silent_ms >= PAUSE_MS)) {
         ask_next(replica);
-    } else if (pulling->stage == PULL_ASKING && silent_ms >= REPEAT_MS) {
-        bool has_begun = pulling->slot > 0 && pulling->seat == pulling->slot_seat;
-        pulling->repeats++;
-        if (pulling->repeats > (has_begun ? REPEATS_MAX : TRIES_MAX)) {
-            ask_next(replica);
-        } else {
-            ask(replica);
-        }
+    } else if (pulling->stage == PULL_ASKING) {
+        repeat_or_leave(replica);
     }
 }
 

@@ -163,6 +163,9 @@ static void step(struct replica *replica, struct paxos_event event, uint64_t now
 void replica_on_tick(struct replica *replica, uint64_t now_ms)
 {
     replica->now_ms = now_ms;
+    if (!replica->has_ticked) {
+        replica->quorum_ms = now_ms; // the node has not listened while it read its log
+    }
     if (!replica->has_ticked || now_ms >= replica->view.next_tick_ms) {
         replica->has_ticked = true;
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_TICK}, now_ms);
@@ -171,20 +174,6 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         output_note_watermarks(replica);
     }
     answers_expire(replica);
-}
-
-static void receive_core(struct replica *replica)
-{
-    struct paxos_message *message = &replica->frame.core;
-    struct paxos_event event = {
-        .type = PAXOS_EVENT_MESSAGE,
-        .now_ms = replica->now_ms,
-        .message = message,
-    };
-    effects_step(replica, &event, replica->frame.payloads);
-    if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
-        mend_receive(replica, message, replica->frame.payloads);
-    }
 }
 
 static bool is_for_us(const struct replica *replica,
@@ -197,6 +186,24 @@ static bool is_for_us(const struct replica *replica,
     return has_past && field_same_id(cluster_id, own) &&
            to == replica->settings.core.seat && from != to &&
            from < replica->settings.core.member_count;
+}
+
+static void receive_core(struct replica *replica)
+{
+    struct paxos_message *message = &replica->frame.core;
+    struct paxos_event event = {
+        .type = PAXOS_EVENT_MESSAGE,
+        .now_ms = replica->now_ms,
+        .message = message,
+    };
+    if (message->type == PAXOS_FETCH && message->fetch.first <= replica->view.base &&
+        is_for_us(replica, message->from, message->to, message->cluster_id)) {
+        saves_hold_for_fetch(replica, message->from);
+    }
+    effects_step(replica, &event, replica->frame.payloads);
+    if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
+        mend_receive(replica, message, replica->frame.payloads);
+    }
 }
 
 void replica_on_frame(struct replica *replica, struct cs_view bytes, uint64_t now_ms)

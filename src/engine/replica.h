@@ -44,6 +44,8 @@ struct replica_callbacks {
                     const struct paxos_view *view);
     // The frame may be lost.
     void (*send_peer)(void *context, uint32_t seat, struct cs_view frame);
+    // The same for a heartbeat, which should overtake other frames (E9). NULL: as send_peer.
+    void (*send_urgent)(void *context, uint32_t seat, struct cs_view frame);
     // Answered by replica_on_durable() once the record is on disk.
     void (*append_log)(void *context, struct cs_view record);
     // Answered by replica_on_slice() with the same cookie.
@@ -231,6 +233,8 @@ const char *replica_snapshot_lack(const struct replica *replica);
 bool replica_warn_volume(const struct replica *replica, struct sentence *out);
 /* True if requests that need a quorum are refused now. */
 bool replica_lacks_quorum(const struct replica *replica);
+/* True if /-/ready would answer 200 (H1). */
+bool replica_is_ready(const struct replica *replica);
 uint32_t replica_halt(const struct replica *replica); // enum paxos_halt
 uint32_t replica_halt_peer(const struct replica *replica);
 /* The slots that are lost on disk and being repaired, or that led to PAXOS_HALT_LOST; 0: none. */

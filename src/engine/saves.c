@@ -20,9 +20,10 @@ enum {
     RETRY_SOON_MS = 1000,         // ... if a peer or the log cannot go on without it
     HOLD_MS = 30 * 1000,          // after a range was read
     BACKUPS_MS_MAX = 3600 * 1000, // for backups that read the same snapshot
-    SEAT_SHARES = 8,              // seat k waits k/8 longer than seat 0
-    REST_MS = 1000,               // without a write the node is at rest
-    REST_SHARE = 8, // ... and makes a snapshot when the log has this part of its limit
+    HELD_LOGS = 5,   // times the usual log may wait for a peer that catches up
+    SEAT_SHARES = 8, // seat k waits k/8 longer than seat 0
+    REST_MS = 1000,  // without a write the node is at rest
+    REST_SHARE = 8,  // ... and makes a snapshot when the log has this part of its limit
 };
 
 /* The number tells notices of this file from late ones of a file that was given up. */
@@ -205,6 +206,7 @@ void saves_hurry(struct replica *replica)
     struct saving *saving = &replica->saving;
     uint64_t soon_ms = replica->now_ms + RETRY_SOON_MS;
     saving->is_wanted = true;
+    saving->is_hurried = true;
     saving->held_until_ms = 0;
     saving->backup_until_ms = 0;
     saving->retry_at_ms = saving->retry_at_ms < soon_ms ? saving->retry_at_ms : soon_ms;
@@ -213,6 +215,11 @@ void saves_hurry(struct replica *replica)
 void saves_hold(struct replica *replica)
 {
     replica->saving.held_until_ms = replica->now_ms + HOLD_MS;
+}
+
+void saves_hold_for_fetch(struct replica *replica, uint32_t seat)
+{
+    replica->saving.fetching_until_ms[seat] = replica->now_ms + HOLD_MS;
 }
 
 void saves_hold_for_backup(struct replica *replica)
@@ -250,6 +257,28 @@ cs_slot saves_find(struct replica *replica, uint64_t revision)
     return 0;
 }
 
+/*
+ * True if a peer that catches up still needs slots that the new snapshot would replace (S11). Its
+ * link may be too thin for it ever to arrive, so the log may grow only to a bound.
+ */
+static bool is_awaited(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    uint64_t usual_bytes = replica->settings.snapshot_log_bytes;
+    uint64_t most_bytes = HELD_LOGS * (usual_bytes + kv_bytes(replica->kv) / 2);
+    if (saving->is_hurried || room_ends_holds(replica) ||
+        (usual_bytes > 0 && saving->log_bytes > most_bytes)) {
+        return false;
+    }
+    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+        if (replica->now_ms < saving->fetching_until_ms[seat] &&
+            paxos_member_of(replica->core, seat).decided < saving->head.slot) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* The slot may be decided by the others, and not yet be durable here. */
 static void cut_log(struct replica *replica)
 {
@@ -260,6 +289,9 @@ static void cut_log(struct replica *replica)
     }
     if (replica->now_ms < saving->backup_until_ms) {
         return; // a backup reads the last one
+    }
+    if (is_awaited(replica)) {
+        return;
     }
     if (replica->view.durable < saving->head.slot ||
         replica->now_ms < saving->held_until_ms) {
@@ -275,6 +307,7 @@ void saves_note_cut(struct replica *replica)
     struct saving *saving = &replica->saving;
     CHECK(saving->stage == SAVE_CUTTING);
     saving->stage = SAVE_NONE;
+    saving->is_hurried = false;
     saving->base = snapshot_base_of(&saving->head);
     saving->base_revision = saving->head.revision;
     saving->base_bytes = saving->head.file_bytes;

@@ -22,18 +22,36 @@ uint32_t sentences_add_unheard(const struct replica *replica, struct sentence *o
     return sentences_add_names(replica, ~heard, out);
 }
 
+bool sentences_add_learners(const struct replica *replica, struct sentence *out)
+{
+    uint32_t learners = replica->view.heard_mask & ~replica->view.voter_mask;
+    uint32_t count = sentences_add_names(replica, learners, out);
+    if (count > 0) {
+        sentence_add(out, " %s not vote now: /-/status there says why",
+                     count == 1 ? "does" : "do");
+    }
+    return count > 0;
+}
+
 void sentences_add_no_quorum(const struct replica *replica, struct sentence *out)
 {
     struct sentence names = {0};
     uint32_t unheard = sentences_add_unheard(replica, &names);
     uint32_t member_count = replica->settings.core.member_count;
+    uint32_t quorum = paxos_quorum_accept(member_count);
+    if (unheard > 0) {
+        sentence_add(out,
+                     "%u of %u nodes cannot be reached from %s (no answer from %s); ",
+                     unheard, member_count, own_name(replica), names.text);
+    }
+    if (member_count - unheard >= quorum && sentences_add_learners(replica, out)) {
+        sentence_add(out, "; ");
+    }
     sentence_add(
-        out,
-        "%u of %u nodes cannot be reached from %s (no answer from %s); writes and "
-        "linearizable reads need %u. Start or reconnect them; local reads "
-        "(consistency=local) work. If their disks are lost for good, see consens recover",
-        unheard, member_count, own_name(replica), names.text,
-        paxos_quorum_accept(member_count));
+        out, "writes and linearizable reads need %u. %s", quorum,
+        unheard > 0
+            ? "Start or reconnect them; local reads (consistency=local) work. If their disks are lost for good, see consens recover"
+            : "Local reads (consistency=local) work");
 }
 
 static void add_guest(const struct replica *replica, struct sentence *out)
@@ -259,7 +277,7 @@ void sentences_set_status(const struct replica *replica,
     out->text[0] = '\0';
     bool is_stuck =
         status == CS_NO_QUORUM || status == CS_NO_LEADER || status == CS_STARTING;
-    if (is_stuck && replica->view.leader_seat == NO_SEAT && advice_add(replica, out)) {
+    if (is_stuck && !replica->view.happy && advice_add(replica, out)) {
         sentence_add(out, ". Nothing was applied");
     } else if (status == CS_NO_QUORUM) {
         sentences_add_no_quorum(replica, out);

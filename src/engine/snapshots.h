@@ -65,6 +65,8 @@ struct saving {
     bool is_wanted;              // somebody needs a new one
     uint64_t
         held_until_ms; // somebody reads the last one: it stays, and the log behind it
+    uint64_t fetching_until_ms[PAXOS_MEMBERS_MAX]; // the seat reads the log from disk
+    bool is_hurried;          // a peer needs the next one, more than the log
     uint64_t backup_from_ms;  // the same for backups, since
     uint64_t backup_until_ms; // ... and until
     struct wal_base base;     // the last one, from which a start goes on; slot 0: none
@@ -89,6 +91,8 @@ void saves_want(struct replica *replica);
 void saves_hurry(struct replica *replica);
 /* Somebody reads the last snapshot: it stays for a while, and so does the log behind it. */
 void saves_hold(struct replica *replica);
+/* This seat is far behind: the log stays for a while, as far as the seat still needs it (S11). */
+void saves_hold_for_fetch(struct replica *replica, uint32_t seat);
 /* A peer's snapshot comes first: the keeper writes one file at a time. */
 void saves_abandon(struct replica *replica);
 /* The same for backups. They may be slow, but not for ever, as the log grows meanwhile. */
@@ -153,6 +157,7 @@ struct pulling {
     uint32_t seat;        // asked last
     uint32_t asked_seats; // mask: in this round
     uint32_t repeats;     // of the question
+    uint32_t doublings;   // of the patience with a silent source
     uint64_t asked_ms;
     cs_slot least; // later snapshots only: that of the slot before was damaged; 0: any
     // The file that is being copied.

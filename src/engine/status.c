@@ -4,6 +4,7 @@
  */
 #include "base/check.h"
 #include "base/utf8.h"
+#include "engine/advice.h"
 #include "engine/parts.h"
 
 #include <stdio.h>
@@ -231,17 +232,6 @@ static bool is_heard(const struct replica *replica, uint32_t seat)
            (replica->view.heard_mask & (1u << seat)) != 0;
 }
 
-static uint32_t count_tolerated(const struct replica *replica)
-{
-    uint32_t member_count = replica->settings.core.member_count;
-    uint32_t quorum = paxos_quorum_accept(member_count);
-    uint32_t heard_count = 0;
-    for (uint32_t seat = 0; seat < member_count; seat++) {
-        heard_count += is_heard(replica, seat) ? 1u : 0u;
-    }
-    return heard_count > quorum ? heard_count - quorum : 0;
-}
-
 static void write_members(const struct replica *replica, struct json *json)
 {
     const struct replica_settings *settings = &replica->settings;
@@ -254,26 +244,22 @@ static void write_members(const struct replica *replica, struct json *json)
     }
     json_close(json, "]");
     json_number(json, "quorum", paxos_quorum_accept(settings->core.member_count));
-    json_number(json, "failures_tolerated", count_tolerated(replica));
+    json_number(json, "failures_tolerated", health_count_tolerated(replica));
 }
 
-static void warn_unheard(const struct replica *replica, struct json *json)
-{
-    struct sentence warning = {0};
-    if (answers_lack_quorum(replica)) {
-        sentences_add_no_quorum(replica, &warning);
-        json_text(json, NULL, warning.text);
-    } else if (sentences_add_unheard(replica, &warning) > 0) {
-        sentence_add(&warning, " cannot be reached from %s", own_name(replica));
-        json_text(json, NULL, warning.text);
-    }
-}
+/* Warnings that other files word. Each adds a sentence and returns true, or adds nothing. */
+static bool (*const WORDED[])(const struct replica *, struct sentence *) = {
+    health_add_absent, health_add_learners,  health_add_delay,
+    health_add_far,    sentences_add_repair, advice_add,
+};
 
-static void warn_repair(const struct replica *replica, struct json *json)
+static void warn_worded(const struct replica *replica, struct json *json)
 {
-    struct sentence warning = {0};
-    if (sentences_add_repair(replica, &warning)) {
-        json_text(json, NULL, warning.text);
+    for (size_t i = 0; i < sizeof WORDED / sizeof WORDED[0]; i++) {
+        struct sentence warning = {0};
+        if (WORDED[i](replica, &warning)) {
+            json_text(json, NULL, warning.text);
+        }
     }
 }
 
@@ -378,8 +364,7 @@ static void warn_growth(const struct replica *replica, struct json *json)
 static void write_warnings(const struct replica *replica, struct json *json)
 {
     json_open(json, "warnings", "[");
-    warn_unheard(replica, json);
-    warn_repair(replica, json);
+    warn_worded(replica, json);
     warn_vanished(replica, json);
     warn_other_release(replica, json);
     warn_differing(replica, json);
@@ -470,6 +455,7 @@ static void write_member(const struct replica *replica, uint32_t seat, struct js
                         member.behind);
     json_number_or_null(json, "unheard_ms", is_silent,
                         now_ms > member.heard_ms ? now_ms - member.heard_ms : 0);
+    json_number_or_null(json, "round_trip_ms", member.is_answering, member.round_trip_ms);
     json_close(json, "}");
 }
 
@@ -491,29 +477,11 @@ answer_members(struct replica *replica, struct reply *reply, struct cs_buffer *t
 
 /* ---- /-/ready ---- */
 
-static enum cs_status find_readiness(const struct replica *replica)
-{
-    uint32_t role = replica->view.role;
-    if (replica->is_stopping) {
-        return CS_STOPPING;
-    }
-    if (answers_lack_quorum(replica)) {
-        return CS_NO_QUORUM;
-    }
-    if (paxos_config_of(replica->core)->is_guest != 0 || role == PAXOS_FORMING ||
-        role == PAXOS_GATED || is_behind(replica) || is_pulling(replica) ||
-        replica->view.lost_first != 0) {
-        return CS_STARTING;
-    }
-    return replica->view.leader_seat == NO_SEAT ? CS_NO_LEADER : CS_OK;
-}
-
 static void
 answer_ready(struct replica *replica, struct reply *reply, struct cs_buffer *text)
 {
     struct sentence sentence = {0};
-    reply->status = find_readiness(replica);
-    sentences_set_status(replica, reply->status, NULL, &sentence);
+    reply->status = health_find_readiness(replica, &sentence);
     buffer_append(text, sentence.text, strlen(sentence.text));
 }
 
@@ -533,13 +501,13 @@ answer_metrics(struct replica *replica, struct reply *reply, struct cs_buffer *t
 {
     metric_write_gauge(text, "consens_ready",
                        "1 if this node serves writes and linearizable reads.",
-                       find_readiness(replica) == CS_OK);
+                       replica_is_ready(replica));
     metric_write_gauge(text, "consens_warnings",
                        "Number of warnings in /-/status, which has them in words.",
                        count_warnings(replica));
     metric_write_gauge(text, "consens_failures_tolerated",
-                       "How many more nodes may fail before writes stop.",
-                       count_tolerated(replica));
+                       "How many more voters may fail before writes stop.",
+                       health_count_tolerated(replica));
     metrics_write(replica, text);
     reply->status = CS_OK;
 }

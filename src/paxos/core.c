@@ -106,7 +106,7 @@ struct paxos_core *paxos_init(void *memory,
     core->next_resend_ms = settings->now_ms;
     core->next_hello_ms = settings->now_ms;
     // All seats count as heard until this node has listened for a while.
-    core->election.heard_last = core->election.heard_before = UINT32_MAX;
+    core->election.heard_last = core->election.heard_before = (1u << HEARD_VOTERS) - 1u;
     core->election.round_end_ms = settings->now_ms;
     return core;
 }

@@ -163,6 +163,19 @@ bool members_admit_prepare(struct paxos_core *core, const struct paxos_message *
 /* Takes the Config of a Prepare. It becomes durable with the promise (M3). */
 void members_adopt(struct paxos_core *core, const struct paxos_config *config);
 
+/* ---- links.c ---- */
+/* A heartbeat was sent to the seat; it has answered one; its connection has closed. */
+void links_begin_round(struct paxos_core *core, uint32_t seat);
+void links_note_reply(struct paxos_core *core, uint32_t seat, uint64_t round);
+void links_note_closed(struct paxos_core *core, uint32_t seat);
+/* The longest round trip to these seats (E9). */
+uint32_t links_longest_ms(const struct paxos_core *core, uint32_t seats);
+/*
+ * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way. Sends
+ * a marker to find that out (A11).
+ */
+bool links_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due_ms);
+
 /* ---- election.c ---- */
 void election_tick(struct paxos_core *core);
 /* Ends long idle rounds: something happens. */
@@ -170,6 +183,8 @@ void election_note_activity(struct paxos_core *core);
 void election_receive_heartbeat(struct paxos_core *core,
                                 const struct paxos_message *message);
 void election_receive_reply(struct paxos_core *core, const struct paxos_message *message);
+/* heard_now of this period and the two before it. */
+uint32_t election_heard(const struct paxos_core *core);
 /* Begins a new period of heard_now if this one is at least period_ms old. */
 void election_count_heard(struct paxos_core *core, uint32_t period_ms);
 void election_peer_lost(struct paxos_core *core, uint32_t seat);

@@ -3,7 +3,7 @@
 #include <string.h>
 
 /*
- * Ballot leader election (E0-E8): heartbeat rounds, and what follows from the answers. It decides
+ * Ballot leader election (E0-E9): heartbeat rounds, and what follows from the answers. It decides
  * which node tries to lead. Safety never depends on it.
  */
 
@@ -168,6 +168,12 @@ void election_note_activity(struct paxos_core *core)
     }
 }
 
+uint32_t election_heard(const struct paxos_core *core)
+{
+    const struct election *election = &core->election;
+    return election->heard_now | election->heard_last | election->heard_before;
+}
+
 void election_count_heard(struct paxos_core *core, uint32_t period_ms)
 {
     struct election *election = &core->election;
@@ -207,6 +213,7 @@ static void start_round(struct paxos_core *core)
     election->quiet_rounds += election->quiet_rounds < IDLE_ROUNDS;
     election->round++;
     election->round_began_ms = core->now_ms;
+    election->is_overtime = false;
     // Up to a tenth longer, so that two nodes do not take over in step again and again.
     election->round_end_ms =
         core->now_ms + length_ms + core_draw(core, length_ms / 10 + 1);
@@ -215,14 +222,34 @@ static void start_round(struct paxos_core *core)
         core->peers[seat].has_replied = false;
         if (seat != core->settings.seat) {
             core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round = election->round;
+            links_begin_round(core, seat);
         }
     }
     note_own_lead(core); // alone it needs no answer
 }
 
+/* Until when this round waits for nodes that are heard, and whose answers take long (E9). */
+static uint64_t find_patience_ms(const struct paxos_core *core)
+{
+    uint32_t missing = election_heard(core);
+    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+        missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
+    }
+    uint32_t wait_ms = PATIENCE_TRIPS * links_longest_ms(core, missing);
+    return core->election.round_began_ms +
+           (wait_ms < PATIENCE_MAX_MS ? wait_ms : PATIENCE_MAX_MS);
+}
+
 void election_tick(struct paxos_core *core)
 {
     struct election *election = &core->election;
+    uint64_t patience_ms = find_patience_ms(core);
+    if (core->now_ms < patience_ms) {
+        uint64_t tick_ms = core->now_ms + core->settings.heartbeat_ms; // for other timers
+        election->round_end_ms = patience_ms < tick_ms ? patience_ms : tick_ms;
+        election->is_overtime = true;
+        return;
+    }
     if (election->round > PAXOS_ROUND_CASES) { // not the first one
         follow_largest(core);
         return_to_promised(core);
@@ -289,13 +316,18 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
                                     .promised = reply->promised};
     gate_note(core, message->from, shown);
     compare_decided(core, message);
+    links_note_reply(core, message->from, reply->round);
+    election->heard_now |= 1u << message->from;
+    election->heard_now |= (uint32_t)!reply->gated << (HEARD_VOTERS + message->from);
     if (reply->round != election->round) {
         return; // an answer to an older round does not count for this one
     }
     struct peer *peer = &core->peers[message->from];
     peer->reply = *reply;
     peer->has_replied = true;
-    election->heard_now |= 1u << message->from;
+    if (election->is_overtime) {
+        election->round_end_ms = core->now_ms; // perhaps it was the last one missing
+    }
     if (message->from == core_seat_of(core, election->leader)) {
         note_told(core, reply->decided);
     }
@@ -305,6 +337,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
 void election_peer_lost(struct paxos_core *core, uint32_t seat)
 {
     struct election *election = &core->election;
+    links_note_closed(core, seat);
     if (core->role < PAXOS_FOLLOWER || seat != core_seat_of(core, election->leader) ||
         seat == core->settings.seat || election->fast_rounds > 0) {
         return;

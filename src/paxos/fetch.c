@@ -2,22 +2,62 @@
 
 /* Fetching decided entries from other nodes (A8), and answering their requests. */
 
-static void send_fetch(struct paxos_core *core)
+static void send_fetch(struct paxos_core *core, cs_slot after, cs_slot last)
 {
     struct fetch *fetch = &core->fetch;
     struct paxos_message *message = core_send_now(core, PAXOS_FETCH, fetch->seat);
-    message->fetch.first = core->log.decided + 1;
-    message->fetch.last = fetch->goal;
+    message->fetch.first = after + 1;
+    message->fetch.last = last;
     fetch->sent_ms = core->now_ms;
-    fetch->is_waiting = false;
+}
+
+/*
+ * One answer for each round trip is less than a leader decides meanwhile, if the round trip is
+ * long. So several pieces are asked for at a time, as far as memory has room for them (A8).
+ */
+static void ask_ahead(struct paxos_core *core)
+{
+    struct fetch *fetch = &core->fetch;
+    cs_slot ahead = (cs_slot)FETCH_PIECES * fetch->piece_entries;
+    cs_slot room = core->settings.ring_entries / 2;
+    cs_slot end = core->log.decided + (ahead < room ? ahead : room);
+    fetch->asked = fetch->asked > core->log.decided ? fetch->asked : core->log.decided;
+    fetch->sent_ms = core->now_ms; // the next answer is due from now on
+    while (fetch->asked < fetch->goal) {
+        cs_slot last = fetch->asked + fetch->piece_entries;
+        last = last < fetch->goal ? last : fetch->goal;
+        if (last > end && fetch->asked > core->log.decided) {
+            return;
+        }
+        send_fetch(core, fetch->asked, last);
+        fetch->asked = last;
+    }
+}
+
+/* Sizes the next pieces by this answer: they fit a message even if entries double in size. */
+static void size_pieces(struct paxos_core *core, const struct paxos_message *message)
+{
+    uint64_t bytes = 1;
+    for (uint32_t i = 0; i < message->entry_count; i++) {
+        bytes += message->entries[i].payload_bytes;
+    }
+    uint64_t most = core->settings.message_entries;
+    uint64_t count = core->settings.message_bytes / 2 * message->entry_count / bytes;
+    bool is_far = links_longest_ms(core, 1u << message->from) >= FAR_MS;
+    count = count < 1 ? 1 : count < most ? count : most;
+    if (is_far || core->fetch.piece_entries != 0) {
+        core->fetch.piece_entries = (uint32_t)count;
+    }
 }
 
 /* Asks for the next piece, unless the disk is too far behind. */
 static void fetch_more(struct paxos_core *core)
 {
     core->fetch.is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
-    if (!core->fetch.is_waiting) {
-        send_fetch(core);
+    if (!core->fetch.is_waiting && core->fetch.piece_entries == 0) {
+        send_fetch(core, core->log.decided, core->fetch.goal);
+    } else if (!core->fetch.is_waiting) {
+        ask_ahead(core);
     }
 }
 
@@ -36,16 +76,19 @@ void fetch_persisted(struct paxos_core *core)
 void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal)
 {
     struct fetch *fetch = &core->fetch;
-    bool is_due =
-        !fetch->is_active || core->now_ms >= fetch->sent_ms + core->settings.resend_ms;
     if (core->role == PAXOS_PREPARING || core->role == PAXOS_LEADER ||
         core->repair.is_active || // repair.c fetches then
-        goal <= core->log.decided || goal > SLOT_MAX || !is_due) {
+        goal <= core->log.decided || goal > SLOT_MAX) {
         return;
     }
-    fetch->is_active = true;
-    fetch->seat = seat;
-    fetch->goal = goal;
+    uint64_t due_ms = fetch->sent_ms + core->settings.resend_ms;
+    if (fetch->is_active && !links_is_overdue(core, fetch->seat, due_ms)) {
+        return;
+    }
+    *fetch = (struct fetch){.is_active = true,
+                            .seat = seat,
+                            .goal = goal,
+                            .sent_ms = fetch->sent_ms};
     fetch_more(core);
 }
 
@@ -83,6 +126,10 @@ void fetch_receive(struct paxos_core *core, const struct paxos_message *message)
     bool has_ballot = !ballot_is_none(message->ballot);
     if (has_ballot && !ballot_equal(message->ballot, core->promised)) {
         return;
+    }
+    if (has_ballot) {
+        core->peers[message->from].progress_ms =
+            core->now_ms; // it takes over the log (A2)
     }
     cs_slot limit = serve_limit(core, message);
     cs_slot last = message->fetch.last < limit ? message->fetch.last : limit;
@@ -198,6 +245,7 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
     cs_slot last = message->log.from + message->entry_count;
     cs_slot upto = message->log.decided < last ? message->log.decided : last;
     if (fetch_install(core, message, upto)) {
+        size_pieces(core, message);
         fetch_go_on(core, message->from, message->log.decided);
     }
 }
@@ -216,7 +264,10 @@ static uint32_t furthest_peer(const struct paxos_core *core)
     return best;
 }
 
-/* At each round's end: fetches decided entries if two rounds brought none of them. */
+/*
+ * At each round's end: fetches decided entries if two rounds brought none of them, and they are not
+ * on their way from the leader (A11).
+ */
 void fetch_tick(struct paxos_core *core)
 {
     struct election *election = &core->election;
@@ -224,7 +275,14 @@ void fetch_tick(struct paxos_core *core)
     bool is_behind = best != NO_SEAT && core->log.decided == election->lag_decided;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;
     election->lag_decided = core->log.decided;
-    if (election->lag_rounds >= 2) {
+    if (election->lag_rounds == 1) {
+        election->lag_since_ms = core->now_ms;
+    }
+    uint32_t leader = core_seat_of(core, core->promised);
+    bool may_come = election->lag_rounds > 0 && leader != NO_SEAT &&
+                    core->peers[leader].has_replied &&
+                    !links_is_overdue(core, leader, election->lag_since_ms);
+    if (election->lag_rounds >= 2 && !may_come) {
         election->lag_rounds = 0;
         fetch_start(core, best, core->peers[best].reply.decided);
     }

@@ -127,6 +127,7 @@ void leader_start_stream(struct paxos_core *core, uint32_t seat)
     }
     // If its log ends below this node's memory, it sees a gap and fetches first (A1).
     peer->sent = common >= log->base ? common : log->decided;
+    peer->must_fetch = common < log->base;
     peer->stream = ++core->proposer.stream_counter;
     peer->sequence = 0;
     peer->acked = 0;
@@ -170,14 +171,15 @@ static uint32_t count_fitting(const struct paxos_core *core, cs_slot from)
 
 /*
  * Sends AcceptSync with as many entries as one message holds. The follower fetches the others up to
- * S_b itself. Accepts bring what comes after S_b.
+ * S_b itself. Accepts bring what comes after S_b. A follower that must fetch first gets no entries
+ * until it acknowledges: it would drop them, and its link may have no room for both (A1).
  */
 static void send_sync(struct paxos_core *core, uint32_t seat)
 {
     struct peer *peer = &core->peers[seat];
     const struct slot_log *log = &core->log;
     const struct proposer *proposer = &core->proposer;
-    uint32_t count = count_fitting(core, peer->sent);
+    uint32_t count = peer->must_fetch ? 0 : count_fitting(core, peer->sent);
     cs_slot end = peer->sent + count;
     cs_slot sync = proposer->sync_length;
     struct paxos_message *message = core_send_now(core, PAXOS_ACCEPT_SYNC, seat);
@@ -193,7 +195,7 @@ static void send_sync(struct paxos_core *core, uint32_t seat)
     message->accept_sync.more = end < sync;
     peer->sent = end < sync ? sync : end;
     peer->has_begun = true;
-    peer->is_syncing = end < sync;
+    peer->is_syncing = end < sync || peer->must_fetch;
     peer->decided_told = log->decided;
     peer->sent_ms = core->now_ms;
 }
@@ -381,7 +383,7 @@ void leader_receive_accepted(struct paxos_core *core, const struct paxos_message
 
 /*
  * Repeats the last message to a peer that does not acknowledge. After RESENDS_MAX times asks it for
- * a new promise, with which a new stream begins.
+ * a new promise, with which a new stream begins, unless the entries are still on their way (A11).
  */
 static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
 {
@@ -389,7 +391,8 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     bool is_behind = !peer->has_acked || peer->acked < peer->sent;
     uint64_t resend_ms = core->settings.resend_ms;
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
-    if (is_behind && core->now_ms >= peer->progress_ms + RESENDS_MAX * resend_ms) {
+    if (is_behind &&
+        links_is_overdue(core, seat, peer->progress_ms + RESENDS_MAX * resend_ms)) {
         restart_stream(core, seat);
     } else if (is_behind && is_due) {
         leader_probe(core, seat);

@@ -16,10 +16,12 @@ struct paxos_member {
     bool abstains;      // for lost slots (P5) or as a guest (M1)
     bool has_snapshots; // its release knows them (S6)
     bool reads_cases;   // its release reads commands in the form of cases
-    cs_slot durable;    // length of its log on disk
-    cs_slot decided;    // as far as it knew
-    bool has_behind;    // a leader has told what is decided
-    cs_slot behind;     // how many decided slots it lacked then
+    bool is_answering;  // it has answered a heartbeat within the stall time
+    uint32_t round_trip_ms; // of heartbeats (E9)
+    cs_slot durable;        // length of its log on disk
+    cs_slot decided;        // as far as it knew
+    bool has_behind;        // a leader has told what is decided
+    cs_slot behind;         // how many decided slots it lacked then
 };
 
 /* The own seat has an answer, too. */

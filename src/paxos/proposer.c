@@ -417,10 +417,11 @@ void proposer_tick(struct paxos_core *core)
             proposer_send_prepare(core, seat, false); // until it promises (A9)
         }
     }
-    bool is_due = core->now_ms >= proposer->fetch_sent_ms + core->settings.resend_ms &&
-                  core_disk_keeps_up(core, core->settings.message_bytes);
-    if (core->role == PAXOS_PREPARING && proposer->phase == PHASE_FETCH && is_due &&
-        core->staging.is_active && staging_end(&core->staging) < proposer->sync_length) {
+    if (core->role == PAXOS_PREPARING && proposer->phase == PHASE_FETCH &&
+        core->staging.is_active && staging_end(&core->staging) < proposer->sync_length &&
+        core_disk_keeps_up(core, core->settings.message_bytes) &&
+        links_is_overdue(core, proposer->best_seat,
+                         proposer->fetch_sent_ms + core->settings.resend_ms)) {
         send_fetch(core);
     }
     finish_if_complete(core);

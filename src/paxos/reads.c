@@ -173,9 +173,12 @@ static void pump_follower(struct paxos_core *core)
         leader == core->settings.seat) {
         return;
     }
-    bool is_stale = reads->is_asking &&
-                    (core->now_ms >= reads->asked_ms + core->settings.read_retry_ms ||
-                     !ballot_equal(reads->asked_ballot, core->election.leader));
+    // A new question voids the answer to this one. The leader may need two rounds for that answer.
+    uint64_t due_ms = reads->asked_ms + core->settings.read_retry_ms +
+                      2 * (uint64_t)links_longest_ms(core, election_heard(core));
+    bool is_stale =
+        reads->is_asking && (!ballot_equal(reads->asked_ballot, core->election.leader) ||
+                             links_is_overdue(core, leader, due_ms));
     if (reads->is_asking && !is_stale) {
         return;
     }

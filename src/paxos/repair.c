@@ -143,7 +143,8 @@ void repair_tick(struct paxos_core *core)
     struct repair *repair = &core->repair;
     maybe_halt(core);
     if (!repair->is_active ||
-        core->now_ms < repair->search.asked_ms + core->settings.resend_ms) {
+        !links_is_overdue(core, repair->search.seat,
+                          repair->search.asked_ms + core->settings.resend_ms)) {
         return;
     }
     if (!repair->is_traced) {

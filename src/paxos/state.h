@@ -33,6 +33,11 @@ enum {
     COOL_DOWN_MS = 1000,            // E5: after resigning
     HANDOVER_PAUSE_MS = 1000,     // E8: after a failed handover; twice as long each time
     HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
+    PATIENCE_TRIPS = 4,           // E9: round trips for which a round waits for an answer
+    PATIENCE_MAX_MS = 2000,       // E9: ... at most
+    FAR_MS = 20,                  // A8: from this round trip on, a Fetch asks ahead
+    FETCH_PIECES = 8,             // A8: ... for so many messages
+    HEARD_VOTERS = 8,             // heard_now has a second mask from this bit on
     ASK_AGAIN_MS = 50,            // least time between two requests for Prepare
 };
 
@@ -91,8 +96,18 @@ struct unsynced { // a record that is not durable yet, and the node's state afte
     struct paxos_ballot accepted;
 };
 
+struct peer_link {             // links.c
+    uint32_t round_trip_ms;    // of heartbeats; 0: short, or not known
+    uint64_t timed_round;      // whose answer gives the next sample; 0: none
+    uint64_t timed_ms;         // when that round began
+    uint64_t answers_until_ms; // the peer counts as answering heartbeats until then
+    uint64_t marked_ms;        // when the last marker was sent
+    uint64_t drained_ms;       // when the last marker was sent that has come back
+};
+
 /* What this node knows of another seat. */
 struct peer {
+    struct peer_link link;
     // identity and gate
     struct paxos_watermark seen;
     struct paxos_id nonce_incarnation; // G4: the directory of these processes
@@ -127,6 +142,7 @@ struct peer {
     uint64_t stream;
     uint64_t sequence;
     cs_slot sent;    // the last slot sent
+    bool must_fetch; // its log ended below this node's memory when the stream began
     bool has_begun;  // AcceptSync has been sent in this stream
     bool is_syncing; // it is still fetching entries up to S_b
     cs_slot acked;
@@ -198,6 +214,8 @@ struct fetch {
     bool is_waiting; // until the disk has caught up, then more is fetched
     uint32_t seat;
     cs_slot goal;
+    uint32_t piece_entries; // of each Fetch to a far node; 0: one Fetch at a time
+    cs_slot asked;          // such pieces reach up to here
     uint64_t sent_ms;
 };
 
@@ -242,9 +260,10 @@ struct election {
     uint64_t round;
     uint64_t round_began_ms;
     uint64_t round_end_ms;
+    bool is_overtime;        // the round goes on only for answers from far nodes (E9)
     uint64_t heard_since_ms; // when heard_now began
     uint32_t heard_now;      // masks of seats: heard in this period and the last two
-    uint32_t heard_last;
+    uint32_t heard_last;     // ... and from bit HEARD_VOTERS on: heard to vote
     uint32_t heard_before;
     bool is_told; // a leader has named its decided slot since the start
     uint64_t told_ms;
@@ -256,6 +275,7 @@ struct election {
     uint64_t handover_again_ms; // no handover because of the disk before this time (E8)
     cs_slot lag_decided;        // log.decided at the last round end (fetch_tick)
     uint32_t lag_rounds;
+    uint64_t lag_since_ms; // the end of the first of them
 };
 
 struct disk {

@@ -24,6 +24,7 @@ enter_stream(struct paxos_core *core, struct paxos_ballot ballot, uint64_t strea
     core->stream.id = stream;
     core->stream.expected = 1;
     core->stream.wants_ack = true;
+    core->fetch.is_active = false; // the stream brings the rest
     leader_end_handover(core);
     core_trace(core, PAXOS_TRACE_SYNCED, core_seat_of(core, ballot), ballot,
                core->log.length);
@@ -206,7 +207,8 @@ void sync_tick(struct paxos_core *core)
     const struct staging *staging = &core->staging;
     if (core->role == PAXOS_FOLLOWER && staging->is_active &&
         !ballot_is_none(staging->ballot) &&
-        core->now_ms >= staging->fetch_sent_ms + core->settings.resend_ms) {
+        links_is_overdue(core, core_seat_of(core, staging->ballot),
+                         staging->fetch_sent_ms + core->settings.resend_ms)) {
         fetch_rest(core);
     }
 }

@@ -4,19 +4,27 @@
 
 /* Functions by which callers look into a core. */
 
+/* Mask of the seats that have lately said that they vote. */
+static uint32_t find_voters(const struct paxos_core *core)
+{
+    bool votes = core->role >= PAXOS_FOLLOWER && !members_abstains(core);
+    return election_heard(core) >> HEARD_VOTERS | (uint32_t)votes << core->settings.seat;
+}
+
 static bool is_quorum_heard(const struct paxos_core *core)
 {
     if (core->role == PAXOS_FORMING || members_is_unnamed(core)) {
         return true; // requests wait until the cluster has formed, or this node is named
     }
-    const struct election *election = &core->election;
-    if (election->is_happy) {
+    if (core->election.is_happy) {
         return true; // its leader hears one: in a star of links every node can serve
     }
-    uint32_t heard = election->heard_now | election->heard_last | election->heard_before;
+    // A gated node is about to vote if it hears enough voters.
+    uint32_t voters = find_voters(core);
+    voters |= (uint32_t)!members_abstains(core) << core->settings.seat;
     uint32_t count = 0;
     for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        count += seat == core->settings.seat || (heard >> seat & 1u) != 0;
+        count += voters >> seat & 1u;
     }
     return count >= paxos_quorum_accept(core->settings.member_count);
 }
@@ -36,6 +44,13 @@ static uint64_t next_tick_ms(const struct paxos_core *core)
     return core->election.round_end_ms < next ? core->election.round_end_ms : next;
 }
 
+/* A former leader is happy, too, if it follows a node that this one does not hear (E3). */
+static bool is_led(const struct paxos_core *core, uint32_t leader)
+{
+    return core->election.is_happy && leader != NO_SEAT &&
+           !ballot_less(core->election.leader, core->peers[leader].reply.leader);
+}
+
 struct paxos_view paxos_view_of(const struct paxos_core *core)
 {
     const struct election *election = &core->election;
@@ -52,7 +67,8 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
         .quorum_heard = is_quorum_heard(core),
-        .heard_mask = election->heard_now | election->heard_last | election->heard_before,
+        .heard_mask = election_heard(core),
+        .voter_mask = find_voters(core),
         .happy = election->is_happy,
         .held = core->log.length,
         .next_tick_ms = next_tick_ms(core),
@@ -68,7 +84,7 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
     view.heard_mask &= (1u << core->settings.member_count) - 1u;
     // Without a living leader there is none to forward requests to.
     bool is_self = view.leader_seat == core->settings.seat;
-    bool is_there = is_self ? core->role == PAXOS_LEADER : election->is_happy;
+    bool is_there = is_self ? core->role == PAXOS_LEADER : is_led(core, view.leader_seat);
     view.leader_seat = is_there ? view.leader_seat : NO_SEAT;
     return view;
 }
@@ -110,6 +126,8 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
         .abstains = peer->reply.abstains != 0,
         .has_snapshots = is_self || peer->reads_offers,
         .reads_cases = is_self || peer->reads_cases,
+        .round_trip_ms = peer->link.round_trip_ms,
+        .is_answering = core->now_ms < peer->link.answers_until_ms,
         .durable = peer->reply.durable,
         .decided = peer->reply.decided,
         .has_behind = leads || election->is_told,

@@ -456,8 +456,9 @@ void spec_claims_judge_sent(struct monitor *monitor)
         sent.message = &effects->messages_now[i];
         sent.name = paxos_message_name(sent.message->type);
         // The round that ended was before the one that begins. To name a guest comes last.
-        sent.is_before = sent.is_before && (sent.message->type != PAXOS_HEARTBEAT ||
-                                            spec_members_names(monitor));
+        bool begins_round =
+            sent.message->type == PAXOS_HEARTBEAT && paxos_is_urgent(sent.message);
+        sent.is_before = sent.is_before && (!begins_round || spec_members_names(monitor));
         monitor->tally.sent[sent.message->type]++;
         judge_one(monitor, &sent);
     }

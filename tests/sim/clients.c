@@ -399,6 +399,7 @@ void clients_answer(struct world *world,
     report_hash(world, reply->revision << 32 ^ reply->item_revision);
     sessions_judge_answer(world, node, operation, reply);
     history_judge_answer(world, node, operation, reply->value);
+    readiness_judge_answer(world, node, operation);
     if (operation->status == CS_UNKNOWN) {
         options_note_lost(world, operation);
     }

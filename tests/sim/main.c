@@ -65,6 +65,7 @@ static const char usage[] =
     "  --long           seeds of 120 s and 1,000 operations\n"
     "  --damage         what lies on disks rots in every seed\n"
     "  --snapshots      nodes make snapshots in every seed\n"
+    "  --distant        links are long or thin in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -131,6 +132,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.is_long = true;
     } else if (strcmp(name, "--damage") == 0) {
         options->swarm.has_damage = true;
+    } else if (strcmp(name, "--distant") == 0) {
+        options->swarm.is_distant = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {

@@ -5,6 +5,7 @@
 #include <stdlib.h>
 
 #define NO_FRAME UINT32_MAX
+#define QUEUE_US (30 * MS) // an urgent frame waits so long at most on a busy link
 
 /* How long frames take on this link; `far` is the seat of the far node. */
 static void draw_delay(struct world *world, struct link *link, bool is_far)
@@ -17,9 +18,12 @@ static void draw_delay(struct world *world, struct link *link, bool is_far)
         link->latency_us = (uint32_t)random_skewed(random, 20, 10000);
         link->jitter_us = (uint32_t)random_skewed(random, 1, 10000);
     } else if (swarm->delay == DELAY_FAR_NODE && is_far) {
-        // There and back within a heartbeat round, or no leader could stay one.
         link->latency_us += 10000;
         link->jitter_us = (uint32_t)random_skewed(random, 1, 10000);
+    }
+    if (is_far || swarm->are_all_distant) {
+        link->latency_us += swarm->distance_us;
+        link->bytes_per_s = swarm->link_bytes_per_s;
     }
 }
 
@@ -105,12 +109,27 @@ void network_trace_troubles(const struct world *world)
     }
 }
 
-/* When a frame sent now arrives. */
-static uint64_t draw_arrival(struct world *world, struct link *link, bool is_late)
+/* When the link has carried a frame sent now. Urgent ones share it, on a connection of their own. */
+static uint64_t
+occupy(struct world *world, struct link *link, size_t bytes, bool is_urgent)
+{
+    if (link->bytes_per_s == 0) {
+        return world->now_us;
+    }
+    uint64_t begin =
+        link->busy_until_us > world->now_us ? link->busy_until_us : world->now_us;
+    link->busy_until_us = begin + bytes * SECOND / link->bytes_per_s;
+    bool overtakes = is_urgent && link->busy_until_us > world->now_us + QUEUE_US;
+    return overtakes ? world->now_us + QUEUE_US : link->busy_until_us;
+}
+
+/* When a frame arrives that has left at `left_us`. */
+static uint64_t
+draw_arrival(struct world *world, struct link *link, uint64_t left_us, bool is_late)
 {
     const struct swarm *swarm = &world->swarm;
     struct random *random = &world->net_random;
-    uint64_t arrival = world->now_us + link->latency_us;
+    uint64_t arrival = left_us + link->latency_us;
     if (link->jitter_us > 0) {
         arrival += random_skewed(random, 1, link->jitter_us);
     }
@@ -120,10 +139,6 @@ static uint64_t draw_arrival(struct world *world, struct link *link, bool is_lat
     arrival += is_late ? random_below(random, SECOND / 10) : 0;
     if (arrival < link->clogged_until_us) {
         arrival = link->clogged_until_us;
-    }
-    if (swarm->is_ordered) {
-        arrival = arrival < link->last_arrival_us ? link->last_arrival_us : arrival;
-        link->last_arrival_us = arrival;
     }
     return arrival;
 }
@@ -180,12 +195,14 @@ static enum trouble draw_trouble(struct world *world, uint32_t type)
     return trouble;
 }
 
-void network_send(struct world *world,
-                  uint32_t from,
-                  uint32_t to,
-                  uint32_t type,
-                  struct cs_view bytes)
+static void
+send(const struct port_context *port, uint32_t to, bool is_urgent, struct cs_view bytes)
 {
+    struct world *world = port->world;
+    uint32_t from = port->node->seat;
+    CHECK(to < world->swarm.node_count);
+    CHECK(to != from);
+    uint32_t type = claims_judge(world, port->node, to, bytes);
     struct network *network = &world->network;
     struct link *link = &network->links[from][to];
     world->stats->frames_sent++;
@@ -211,8 +228,24 @@ void network_send(struct world *world,
     frame->bytes.bytes = 0;
     buffer_append(&frame->bytes, bytes.data, bytes.bytes);
     maybe_corrupt(world, frame);
-    plan_arrival(world, index, draw_arrival(world, link, trouble == TROUBLE_LATE));
+    uint64_t left_us = occupy(world, link, bytes.bytes, is_urgent);
+    uint64_t arrival = draw_arrival(world, link, left_us, trouble == TROUBLE_LATE);
+    if (world->swarm.is_ordered) {
+        uint64_t *last_us = &link->last_arrival_us[is_urgent];
+        arrival = *last_us = arrival < *last_us ? *last_us : arrival;
+    }
+    plan_arrival(world, index, arrival);
     maybe_double(world, index, trouble == TROUBLE_DOUBLED);
+}
+
+void network_send(void *context, uint32_t to, struct cs_view bytes)
+{
+    send(context, to, false, bytes);
+}
+
+void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)
+{
+    send(context, to, true, bytes);
 }
 
 /*

@@ -5,7 +5,6 @@
 
 #include <stdlib.h>
 
-static void send_peer(void *context, uint32_t seat, struct cs_view frame);
 static void append_log(void *context, struct cs_view records);
 static void read_log(void *context,
                      cs_slot first,
@@ -62,6 +61,7 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     node->inbox_count = 0;
     node->turn_at_us = NEVER;
     node->held = 0;
+    node->readiness = (struct readiness){0};
     node->promise_sent = (struct paxos_ballot){0};
     random_init(&node->disk_random, seed, 100 + node->index);
     random_init(&node->clock_random, seed, 200 + node->index);
@@ -174,7 +174,8 @@ void node_start(struct world *world, struct node *node)
     make_settings(world, node, &recovery, &settings);
     const struct replica_callbacks callbacks = {
         .context = &contexts[node->index],
-        .send_peer = send_peer,
+        .send_peer = network_send,
+        .send_urgent = network_send_urgent,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = order_snapshot,
@@ -498,6 +499,7 @@ void node_turn(struct world *world, struct node *node)
     judge_turn(world, node);
     judge_notes(world, node);
     liveness_note(world);
+    readiness_note_turn(world, node);
     if (replica_halt(node->replica) != PAXOS_HALT_NONE) {
         end_halted(world, node);
         return;
@@ -521,15 +523,6 @@ void node_turn(struct world *world, struct node *node)
 }
 
 /* ---- callbacks ---- */
-
-static void send_peer(void *context, uint32_t seat, struct cs_view frame)
-{
-    const struct port_context *port = context;
-    CHECK(seat < port->world->swarm.node_count);
-    CHECK(seat != port->node->seat);
-    uint32_t type = claims_judge(port->world, port->node, seat, frame);
-    network_send(port->world, port->node->seat, seat, type, frame);
-}
 
 static void append_log(void *context, struct cs_view records)
 {

@@ -10,7 +10,7 @@
 
 enum { FAR_MESSAGE_ENTRIES = 4, FAR_MESSAGE_BYTES = 2048 };
 enum { BEYOND_PERMILLE = 50, DAMAGE_PERMILLE = 200, TROUBLE_PERMILLE = 250 };
-enum { TIGHT_PERMILLE = 250 };
+enum { TIGHT_PERMILLE = 250, DISTANT_PERMILLE = 125 };
 enum { SNAPSHOT_PERMILLE = 333, SNAPSHOT_SLOTS = 20, SNAPSHOT_SLOTS_MAX = 300 };
 
 static void draw_size(struct swarm *swarm, struct random *random);
@@ -27,6 +27,9 @@ static void draw_faults(struct swarm *swarm,
                         struct random *random,
                         const struct swarm_options *options);
 
+static void
+draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *options);
+
 void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
 {
     struct random random;
@@ -42,6 +45,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
     draw_options(swarm, seed);
     draw_snapshots(swarm, seed, options);
     draw_faults(swarm, &random, options);
+    draw_distance(swarm, seed, options);
     if (options->is_long) {
         swarm->safety_us = 114 * SECOND;
         swarm->operations_min = 1000;
@@ -167,6 +171,39 @@ static void draw_tight(struct swarm *swarm, uint64_t seed)
     core->read_retry_ms = asks_soon ? 30 : core->read_retry_ms;
     swarm->block_bytes_max = writes_singly ? 1 : swarm->block_bytes_max;
     swarm->seal_after_us = seals_at_once ? 0 : seals_late ? 10 * SECOND : 20 * MS;
+}
+
+/*
+ * Round trips of up to a quarter of a second, links that carry about twice what the clients cause,
+ * or both. Windows and messages are then large enough for the writes of one round trip.
+ */
+static void
+draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
+{
+    struct paxos_settings *core = &swarm->core;
+    struct random random;
+    random_init(&random, seed, 20);
+    swarm->slowness = 1;
+    if (!random_permille(&random, DISTANT_PERMILLE) && !options->is_distant) {
+        return;
+    }
+    uint64_t kind = random_below(&random, 3);
+    uint32_t distance_us = (uint32_t)random_between(&random, 25 * MS, 110 * MS);
+    swarm->are_all_distant = random_permille(&random, 500);
+    swarm->distance_us = kind != 0 ? distance_us : 0;
+    swarm->link_bytes_per_s = kind != 1 ? 50000 + 30 * swarm->value_bytes_max : 0;
+    swarm->slowness = 2;
+    swarm->operations_min = 100;
+    swarm->link_frames_max = at_least(swarm->link_frames_max, 256);
+    swarm->slots_in_flight_max = 0;
+    swarm->requests_waiting_max = at_least(swarm->requests_waiting_max, 16);
+    core->window_entries = at_least(core->window_entries, 16);
+    core->window_bytes = at_least((uint32_t)core->window_bytes, 32 * 1024);
+    core->ring_entries = at_least(core->ring_entries, 64);
+    core->ring_bytes = at_least((uint32_t)core->ring_bytes, 64 * 1024);
+    core->message_entries = at_least(core->message_entries, 8);
+    core->message_bytes = at_least((uint32_t)core->message_bytes, 16 * 1024);
+    core->resend_ms = 100;
 }
 
 /* In half of the seeds; in some of them they expire, in some there is hardly room. */

@@ -78,6 +78,7 @@ enum trouble {
 struct swarm_options {
     bool is_long;       // 120 s and 1,000 operations
     bool has_damage;    // disks rot in every seed, not in a fifth
+    bool is_distant;    // links are long or thin in every seed, not in an eighth
     bool has_snapshots; // they are made in every seed, not in a third
 };
 
@@ -100,7 +101,11 @@ struct swarm {
     uint32_t latency_us; // at least
     uint32_t jitter_us;  // on top, skewed
     enum delay_kind delay;
-    uint32_t spike_permille; // of frames late by up to a second
+    uint32_t distance_us;      // more, one way, on the links of one node
+    uint32_t link_bytes_per_s; // of these links; 0: no limit
+    bool are_all_distant;      // both hold for all links
+    uint32_t slowness;         // the liveness phase takes so many times as long
+    uint32_t spike_permille;   // of frames late by up to a second
     uint32_t loss_permille;
     uint32_t duplicate_permille;
     uint32_t replay_permille; // again after seconds

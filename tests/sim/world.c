@@ -297,18 +297,21 @@ static void enter_phase(struct world *world, enum phase phase)
         // Clients waited long for nodes that were down: they get their operations in yet,
         // and a quiet second follows.
         world->liveness.was_thin = is_thin;
-        events_plan(&world->events, now + SETTLED_US, SIM_PHASE, 0, PHASE_END);
+        events_plan(&world->events, now + SETTLED_US * world->swarm.slowness, SIM_PHASE,
+                    0, PHASE_END);
         return;
     }
     world->phase = world->liveness.begins_again ? PHASE_LIVENESS : phase;
     if (world->phase == PHASE_LIVENESS) {
         liveness_begin(world);
-        events_plan(&world->events, now + world->liveness.bound_us, SIM_PHASE, 0,
+        events_plan(&world->events,
+                    now + world->liveness.bound_us * world->swarm.slowness, SIM_PHASE, 0,
                     PHASE_SETTLED);
     } else if (phase == PHASE_SETTLED) {
         liveness_judge(world);
         world->liveness.was_thin = is_thin; // clients go on: a quiet second must follow
-        events_plan(&world->events, now + SETTLED_US, SIM_PHASE, 0, PHASE_END);
+        events_plan(&world->events, now + SETTLED_US * world->swarm.slowness, SIM_PHASE,
+                    0, PHASE_END);
     } else {
         uint32_t count = world->history.count;
         liveness_end(world);

@@ -18,7 +18,7 @@
  *   judge.c     invariants of the logs; claims.c of what is said in messages; recovery.c of
  *               what starts find
  *   monitoring.c the monitor of each step (tests/monitor)
- *   liveness.c  the second phase
+ *   liveness.c  the second phase; readiness.c what a node says of itself
  *   report.c    transcript, trace hash, counters; workload.c which operations met
  *   variant.c   a seed's world made smaller
  *
@@ -126,6 +126,14 @@ struct image { // of a disk, as sim_disk_keep_image() has it
     struct beginning beginning;
 };
 
+struct readiness {       // readiness.c
+    uint64_t life;       // of the node, in which
+    uint64_t since_us;   // it has said "ready" since then
+    uint64_t losses;     // of frames, as counted then
+    uint32_t failures;   // of its requests, in a row
+    uint64_t failing_us; // the first of them
+};
+
 enum crash_plan {
     CRASH_NOT = 0,
     CRASH_IN_COMMIT,
@@ -175,6 +183,7 @@ struct node {
     uint64_t pulled_life;      // ... in this life
     uint64_t stop_until_ms;    // by its clock, while it stops; then it ends
     struct sim_clock clock;
+    struct readiness readiness;
     struct shadow shadow;
     struct paxos_id incarnation;
     struct log_read reads[LOG_READS_MAX_SIM];
@@ -215,7 +224,9 @@ struct link {
     uint32_t latency_us;
     uint32_t jitter_us;
     uint64_t clogged_until_us;
-    uint64_t last_arrival_us;
+    uint64_t last_arrival_us[2]; // of other frames, of urgent ones
+    uint32_t bytes_per_s;        // 0: no limit
+    uint64_t busy_until_us;      // with the frames that were sent so far
     uint32_t in_flight;
 };
 
@@ -384,12 +395,9 @@ void network_reset(struct world *world);
 void network_fini(struct network *network);
 const char *network_type_name(uint32_t type); // of frames
 void network_trace_troubles(const struct world *world);
-/* `type` as claims_judge() answers it. */
-void network_send(struct world *world,
-                  uint32_t from,
-                  uint32_t to,
-                  uint32_t type,
-                  struct cs_view bytes);
+/* A replica's callbacks. */
+void network_send(void *context, uint32_t to, struct cs_view bytes);
+void network_send_urgent(void *context, uint32_t to, struct cs_view bytes);
 void network_arrive(struct world *world, uint32_t frame_index);
 void network_release(struct network *network, uint32_t frame_index);
 
@@ -470,6 +478,12 @@ void monitoring_stepped(void *context,
                         const struct paxos_event *event,
                         const struct paxos_effects *effects,
                         const struct paxos_view *view);
+
+/* ---- readiness.c ---- */
+void readiness_note_turn(struct world *world, struct node *node);
+void readiness_judge_answer(struct world *world,
+                            struct node *node,
+                            const struct operation *operation);
 
 /* ---- liveness.c ---- */
 const char *liveness_name(uint32_t shape); // NULL: there are no more

@@ -35,7 +35,7 @@ static struct answer leading(uint32_t seat)
 static uint64_t round_asked(const struct paxos_rig *rig)
 {
     const struct paxos_message *asked = paxos_rig_sent_now(rig, PAXOS_HEARTBEAT, 1);
-    return asked == NULL ? 0 : asked->heartbeat.round;
+    return asked == NULL || !paxos_is_urgent(asked) ? 0 : asked->heartbeat.round;
 }
 
 static void

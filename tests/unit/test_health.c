@@ -1,0 +1,160 @@
+/* /-/ready, failures_tolerated and warnings say what a request would meet (H1). */
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+static void expect(struct nodes *nodes,
+                   uint32_t seat,
+                   uint32_t operation,
+                   enum cs_status status,
+                   const char *text)
+{
+    uint64_t ticket = nodes_ask(nodes, seat, operation);
+    const struct nodes_answer *answer = nodes_await(nodes, ticket, 1);
+    if (answer->reply.status != status ||
+        strstr((const char *)answer->value.data, text) == NULL) {
+        fail_msg("\"%s\" is not in %s", text, (const char *)answer->value.data);
+    }
+}
+
+static struct nodes *make_ready(uint32_t *out_leader)
+{
+    struct nodes *nodes = nodes_new(3);
+    *out_leader = nodes_run_until_led(nodes);
+    (void)nodes_await(nodes, nodes_put(nodes, *out_leader, "k", "v"), 1000);
+    nodes_run(nodes, 200);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(nodes, seat, OP_READY, CS_OK, "");
+        expect(nodes, seat, OP_STATUS, CS_OK, "\"failures_tolerated\":1,\"warnings\":[]");
+    }
+    return nodes;
+}
+
+struct tamper {
+    struct nodes *nodes;
+    uint32_t seats; // mask
+};
+
+static struct wire_frame contents;
+
+/* The heartbeats of these seats say that they are learners, and they acknowledge nothing. */
+static bool make_learners(void *context, const struct nodes_frame *frame)
+{
+    const struct tamper *tamper = context;
+    struct paxos_message *message = &contents.core;
+    if ((tamper->seats >> frame->from & 1u) == 0 || frame->kind != WIRE_CORE) {
+        return true;
+    }
+    assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &contents), WIRE_OK);
+    if (message->type == PAXOS_HEARTBEAT_REPLY) {
+        struct cs_buffer bytes = {0};
+        message->heartbeat_reply.gated = message->heartbeat_reply.abstains = 1;
+        message->heartbeat_reply.happy = 0;
+        wire_pack_core(&bytes, message, NULL, NULL);
+        nodes_deliver(tamper->nodes, frame->to, view_of_buffer(&bytes));
+        buffer_fini(&bytes);
+    }
+    return message->type <= PAXOS_HEARTBEAT;
+}
+
+static void a_learner_is_no_reserve(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    struct tamper tamper = {.nodes = nodes, .seats = 1u << (leader + 1) % 3};
+    nodes->filter = make_learners;
+    nodes->context = &tamper;
+    nodes_run(nodes, 300);
+    for (uint32_t i = 0; i < 3; i += 2) {
+        uint32_t seat = (leader + i) % 3;
+        expect(nodes, seat, OP_READY, CS_OK, "");
+        expect(nodes, seat, OP_STATUS, CS_OK, "\"failures_tolerated\":0");
+        expect(nodes, seat, OP_STATUS, CS_OK, "does not vote");
+    }
+    nodes_free(&nodes);
+}
+
+static void a_leader_among_learners_is_not_ready_and_refuses_for_certain(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    struct tamper tamper = {.nodes = nodes, .seats = 7u & ~(1u << leader)};
+    nodes->filter = make_learners;
+    nodes->context = &tamper;
+    nodes_run(nodes, 150);
+    assert_false(replica_is_ready(nodes->node[leader].replica));
+    nodes_run(nodes, 1500);
+    expect(nodes, leader, OP_READY, CS_NO_QUORUM, "do not vote");
+    uint64_t write = nodes_put(nodes, leader, "k", "w");
+    assert_int_equal(nodes_await(nodes, write, 10)->reply.status, CS_NO_QUORUM);
+    nodes_free(&nodes);
+}
+
+static void no_node_is_ready_while_most_disks_hang(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    nodes->node[(leader + 1) % 3].is_disk_held = true;
+    nodes->node[(leader + 2) % 3].is_disk_held = true;
+    (void)nodes_put(nodes, leader, "k", "w");
+    nodes_run(nodes, 1010);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(nodes, seat, OP_READY, CS_NO_QUORUM, "Check their disks");
+        expect(nodes, seat, OP_STATUS, CS_OK, "Check their disks");
+    }
+    nodes->node[(leader + 1) % 3].is_disk_held = false;
+    nodes->node[(leader + 2) % 3].is_disk_held = false;
+    nodes_run(nodes, 1500);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(nodes, seat, OP_READY, CS_OK, "");
+    }
+    nodes_free(&nodes);
+}
+
+/* These seats get heartbeats, but no entries. */
+static bool hold_entries(void *context, const struct nodes_frame *frame)
+{
+    const struct tamper *tamper = context;
+    if ((tamper->seats >> frame->to & 1u) == 0 || frame->kind != WIRE_CORE) {
+        return true;
+    }
+    assert_int_equal(wire_unpack(view_of_buffer(&frame->bytes), &contents), WIRE_OK);
+    return contents.core.entry_count == 0;
+}
+
+static void a_follower_that_lags_is_not_ready(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    uint32_t late = (leader + 1) % 3;
+    struct tamper tamper = {.nodes = nodes, .seats = 1u << late};
+    nodes->filter = hold_entries;
+    nodes->context = &tamper;
+    (void)nodes_put(nodes, leader, "k", "w");
+    nodes_run(nodes, 1010);
+    expect(nodes, late, OP_READY, CS_STARTING, "is catching up");
+    expect(nodes, leader, OP_READY, CS_OK, "");
+    nodes->filter = NULL;
+    nodes_run(nodes, 500);
+    expect(nodes, late, OP_READY, CS_OK, "");
+    nodes_free(&nodes);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_learner_is_no_reserve),
+        cmocka_unit_test(a_leader_among_learners_is_not_ready_and_refuses_for_certain),
+        cmocka_unit_test(no_node_is_ready_while_most_disks_hang),
+        cmocka_unit_test(a_follower_that_lags_is_not_ready),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

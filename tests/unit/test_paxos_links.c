@@ -1,0 +1,259 @@
+/* Rounds follow the round trip (E9), and requests wait for answers that are on their way (A11). */
+#include "paxos/member.h"
+#include "unit/support/paxos_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+enum { LEADER = 1, TRIP_MS = 200, QUEUE_MAX = 256 };
+
+/* Seat 0 follows seat 1, which answers each heartbeat after `trip_ms`. Seat 2 is away. */
+struct world {
+    struct paxos_rig rig;
+    struct paxos_ballot ballot;
+    struct paxos_ballot followed; // by seat 1
+    cs_slot decided;              // there
+    uint64_t trip_ms;
+    bool is_silent;
+    bool is_clogged; // markers do not come back
+    uint64_t rounds[QUEUE_MAX];
+    uint64_t due_ms[QUEUE_MAX];
+    uint32_t first;
+    uint32_t end;
+    uint32_t sent[PAXOS_MESSAGE_TYPES]; // to seat 1
+    uint32_t round_count;
+    struct paxos_fetch fetch; // the last one
+};
+
+static void watch(void *context, const struct paxos_event *event)
+{
+    struct world *world = context;
+    const struct paxos_effects *effects = &world->rig.effects;
+    for (uint32_t i = 0; event != NULL && i < effects->now_count; i++) {
+        const struct paxos_message *message = &effects->messages_now[i];
+        if (message->to != LEADER) {
+            continue;
+        }
+        world->sent[message->type]++;
+        world->round_count += paxos_is_urgent(message) ? 1 : 0;
+        if (message->type == PAXOS_FETCH) {
+            world->fetch = message->fetch;
+        }
+        if (message->type == PAXOS_HEARTBEAT && !world->is_silent &&
+            (paxos_is_urgent(message) || !world->is_clogged)) {
+            world->rounds[world->end % QUEUE_MAX] = message->heartbeat.round;
+            world->due_ms[world->end++ % QUEUE_MAX] = world->rig.now_ms + world->trip_ms;
+        }
+    }
+}
+
+static void run(struct world *world, uint64_t ms)
+{
+    struct paxos_rig *rig = &world->rig;
+    for (uint64_t i = 0; i < ms; i++) {
+        paxos_rig_wait(rig, 1);
+        while (world->first < world->end &&
+               world->due_ms[world->first % QUEUE_MAX] <= rig->now_ms) {
+            struct paxos_message reply =
+                paxos_rig_message(PAXOS_HEARTBEAT_REPLY, LEADER, rig);
+            reply.heartbeat_reply = (struct paxos_heartbeat_reply){
+                .round = world->rounds[world->first++ % QUEUE_MAX],
+                .my_ballot = world->ballot,
+                .leader = world->followed,
+                .happy = 1,
+                .decided = world->decided,
+                .decided_chain = paxos_rig_chain(world->decided, 1),
+            };
+            paxos_rig_receive(rig, &reply);
+        }
+    }
+}
+
+static void begin(struct world *world, uint64_t trip_ms)
+{
+    *world = (struct world){.trip_ms = trip_ms};
+    world->ballot = world->followed = paxos_rig_make_follower(&world->rig, 0);
+    world->rig.watch = watch;
+    world->rig.watch_context = world;
+    run(world, 2000);
+}
+
+static uint64_t run_until_leaderless(struct world *world)
+{
+    uint64_t ms = 0;
+    for (; world->rig.view.leader_seat == LEADER && ms < 10000; ms++) {
+        run(world, 1);
+    }
+    return ms;
+}
+
+static void a_far_leader_is_kept_and_its_round_trip_is_known(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, TRIP_MS);
+    assert_int_equal(run_until_leaderless(&world), 10000);
+    assert_int_equal(paxos_member_of(world.rig.core, LEADER).round_trip_ms, TRIP_MS);
+    world.round_count = 0;
+    run(&world, 2000);
+    assert_int_equal(world.round_count, 2000 / TRIP_MS); // none waits for the absent seat
+    paxos_rig_fini(&world.rig);
+}
+
+static void a_silent_leader_is_missed_after_four_round_trips_or_one_round(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, TRIP_MS);
+    world.is_silent = true;
+    assert_in_range(run_until_leaderless(&world), 4 * TRIP_MS, 5 * TRIP_MS);
+    paxos_rig_fini(&world.rig);
+
+    begin(&world, TRIP_MS);
+    world.trip_ms = 1;
+    run(&world, 1000);
+    world.is_silent = true;
+    assert_in_range(run_until_leaderless(&world), 1, 2 * 55);
+    paxos_rig_fini(&world.rig);
+}
+
+static void a_far_leader_whose_connection_closed_is_not_waited_for(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, TRIP_MS);
+    world.is_silent = true;
+    world.first = world.end;
+    const struct paxos_event lost = {.type = PAXOS_EVENT_PEER_LOST, .peer = LEADER};
+    paxos_rig_step(&world.rig, &lost);
+    assert_in_range(run_until_leaderless(&world), 1, 15);
+    paxos_rig_fini(&world.rig);
+}
+
+static void a_happy_node_that_follows_another_one_is_no_leader(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.followed = paxos_rig_ballot(world.ballot.round + 1, 2);
+    assert_in_range(run_until_leaderless(&world), 1, 60);
+    paxos_rig_fini(&world.rig);
+}
+
+static void entries_on_their_way_from_the_leader_are_not_fetched(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.is_clogged = true;
+    world.decided = 4;
+    run(&world, 5000);
+    assert_int_equal(world.sent[PAXOS_FETCH], 0);
+    world.is_clogged = false;
+    run(&world, 200);
+    assert_int_equal(world.sent[PAXOS_FETCH], 1);
+    paxos_rig_fini(&world.rig);
+}
+
+/* Seat 1 says that 100 slots are decided, until they are asked for. */
+static void begin_fetch(struct world *world)
+{
+    world->decided = 100;
+    for (int ms = 0; ms < 2000 && world->sent[PAXOS_FETCH] == 0; ms++) {
+        run(world, 1);
+    }
+    assert_int_equal(world->sent[PAXOS_FETCH], 1);
+}
+
+static void a_fetch_is_repeated_only_when_a_later_marker_has_come_back(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    begin_fetch(&world);
+    world.is_clogged = true;
+    struct paxos_message sync = paxos_rig_sync(&world.rig, world.ballot, 0);
+    sync.accept_sync.stream++;
+    sync.accept_sync.from = sync.accept_sync.decided = 100; // a gap
+    for (int i = 0; i < 50; i++) {
+        run(&world, 100);
+        paxos_rig_receive(&world.rig, &sync);
+    }
+    assert_int_equal(world.sent[PAXOS_FETCH], 1);
+    world.is_silent = true; // then the timer decides
+    run(&world, 1100);
+    paxos_rig_receive(&world.rig, &sync);
+    assert_int_equal(world.sent[PAXOS_FETCH], 2);
+    paxos_rig_fini(&world.rig);
+}
+
+static void answer_fetch(struct world *world, cs_slot from, uint32_t count)
+{
+    struct paxos_message entries = paxos_rig_entries(&world->rig, LEADER, from, count, 1);
+    entries.log.decided = world->decided;
+    paxos_rig_receive(&world->rig, &entries);
+    paxos_rig_persisted(&world->rig);
+}
+
+static void a_far_node_is_asked_ahead_and_a_near_one_is_not(void **state)
+{
+    (void)state;
+    struct world world = {.trip_ms = TRIP_MS};
+    paxos_rig_init(&world.rig, 0, 3);
+    world.rig.settings.ring_entries = 64;
+    paxos_rig_start(&world.rig);
+    paxos_rig_open_gate(&world.rig);
+    world.ballot = world.followed = paxos_rig_ballot(1, LEADER);
+    paxos_rig_follow(&world.rig, world.ballot, 0);
+    world.rig.watch = watch;
+    world.rig.watch_context = &world;
+    run(&world, 2000);
+    begin_fetch(&world);
+    answer_fetch(&world, 0, 8);
+    assert_int_equal(world.sent[PAXOS_FETCH], 5); // half of the ring, in messages of 8
+    assert_int_equal(world.fetch.first, 33);
+    assert_int_equal(world.fetch.last, 40);
+    answer_fetch(&world, 8, 8);
+    assert_int_equal(world.sent[PAXOS_FETCH], 6);
+    assert_int_equal(world.fetch.first, 41);
+    paxos_rig_fini(&world.rig);
+
+    begin(&world, 1);
+    begin_fetch(&world);
+    answer_fetch(&world, 0, 8);
+    assert_int_equal(world.sent[PAXOS_FETCH], 2);
+    assert_int_equal(world.fetch.last, 100);
+    paxos_rig_fini(&world.rig);
+}
+
+static void a_question_to_a_far_leader_outlasts_two_of_its_rounds(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, TRIP_MS);
+    const struct paxos_event read = {.type = PAXOS_EVENT_READ};
+    paxos_rig_step(&world.rig, &read);
+    run(&world, 3 * (uint64_t)TRIP_MS);
+    assert_int_equal(world.sent[PAXOS_READ], 1);
+    run(&world, 2 * (uint64_t)TRIP_MS);
+    assert_int_equal(world.sent[PAXOS_READ], 2);
+    paxos_rig_fini(&world.rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_far_leader_is_kept_and_its_round_trip_is_known),
+        cmocka_unit_test(a_silent_leader_is_missed_after_four_round_trips_or_one_round),
+        cmocka_unit_test(a_far_leader_whose_connection_closed_is_not_waited_for),
+        cmocka_unit_test(a_happy_node_that_follows_another_one_is_no_leader),
+        cmocka_unit_test(entries_on_their_way_from_the_leader_are_not_fetched),
+        cmocka_unit_test(a_fetch_is_repeated_only_when_a_later_marker_has_come_back),
+        cmocka_unit_test(a_far_node_is_asked_ahead_and_a_near_one_is_not),
+        cmocka_unit_test(a_question_to_a_far_leader_outlasts_two_of_its_rounds),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
