@@ -172,7 +172,7 @@ is "--local saves the state of the last node" "0 2" "$? $(revision_in $backups/l
 # ---- Restore
 follow_on_all "the old cluster is moved aside" "$MOVE_ASIDE"
 follow 2 'snapshot restore'
-is "a restore without its file fails, and starts no empty node" "2 stopped" "$? $(is_stopped 2 && echo stopped)"
+is "a restore without its file fails, and starts no empty node" "65 stopped" "$? $(is_stopped 2 && echo stopped)"
 spread keys.snapshot
 follow_on_all "the backup is restored" 'snapshot restore'
 serves "the units serve the backup" paid
