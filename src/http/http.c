@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/thread_error.h"
 #include "http/body.h"
+#include "http/hangup.h"
 #include "http/interrupt.h"
 #include "http/listen.h"
 #include "http/worker.h"
@@ -285,10 +286,20 @@ static void end_thread(const struct mg_context *context, int thread_type, void *
     worker_destroy(&worker);
 }
 
+// In a signal handler. civetweb has no request info yet when it opens the connection.
+static int find_descriptor(const void *conn)
+{
+    const struct mg_request_info *info = mg_get_request_info(conn);
+    return info == NULL ? -1 : hangup_find(info);
+}
+
 static int open_connection(const struct mg_connection *conn, void **out_data)
 {
     struct worker *worker = mg_get_thread_pointer(conn);
     *out_data = NULL;
+    if (strcmp(mg_version(), "1.15") != 0) { // later ones poll again after a signal
+        interrupt_aim(&worker->interrupt, find_descriptor, conn);
+    }
     connections_open(&worker->shared->connections, &worker->connection);
     return 0; // civetweb does not look at it
 }
@@ -299,6 +310,7 @@ static void end_connection(const struct mg_connection *conn)
     CHECK(worker != NULL);
     // NOLINTNEXTLINE(performance-no-int-to-ptr): the client is still there, and may be written to
     worker_end_connection(worker, (struct mg_connection *)(uintptr_t)conn);
+    interrupt_aim(&worker->interrupt, NULL, NULL);
 }
 
 static void close_connection(const struct mg_connection *conn)

@@ -145,6 +145,7 @@ static int serve(struct exchange *exchange)
     exchange->answer.is_keep_alive =
         exchange->head.is_keep_alive && exchange->info->local_uri_raw != NULL &&
         !exchange->refusal.must_close && connections_may_keep(connections) &&
+        !atomic_load(&worker->interrupt.has_shut) &&
         !atomic_load(&worker->shared->is_stopping);
     send_answer(exchange);
     backup_end(exchange);
@@ -249,6 +250,12 @@ static bool enter_share(struct exchange *exchange)
     if (!route_is_data(&exchange->route) && kind != ROUTE_LEADER &&
         kind != ROUTE_SNAPSHOT) {
         return true;
+    }
+    // Its body could not be read, and its client would seem to have gone.
+    if (atomic_load(&exchange->worker->interrupt.has_shut)) {
+        return refuse_and_close(&exchange->refusal, CS_OVERLOADED,
+                                "the node closed this idle connection just as the "
+                                "request arrived: try again");
     }
     if (reserve_enter(reserve)) {
         exchange->entered = reserve;

@@ -221,8 +221,8 @@ static void broken_chunks_are_refused(void **state)
 {
     (void)state;
     static const char *const bodies[] = {
-        "xyz\r\n",  "3\r\nabcd\r\n0\r\n\r\n",    "-3\r\nabc\r\n0\r\n\r\n",
-        "\r\n\r\n", "3;a=b\r\nabc\r\n0\r\n\r\n", "ffffffffffffffffff\r\nabc\r\n",
+        "xyz\r\n",  "3\r\nabcd\r\n0\r\n\r\n",        "-3\r\nabc\r\n0\r\n\r\n",
+        "\r\n\r\n", "ffffffffffffffffff\r\nabc\r\n",
     };
     for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
         uint32_t before = rig_seen_count(&rig);
@@ -235,6 +235,24 @@ static void broken_chunks_are_refused(void **state)
         assert_int_equal(rig_seen_count(&rig), before);
         expect_closed(connection);
     }
+}
+
+static void a_chunk_extension_never_becomes_data(void **state)
+{
+    (void)state;
+    uint32_t before = rig_seen_count(&rig);
+    int connection =
+        begin_put("PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
+    rig_send_text(connection, "3;a=b\r\nabc\r\n0\r\n\r\n");
+    rig_receive(connection, &response, true);
+    if (strcmp(mg_version(), "1.15") == 0) {
+        assert_int_equal(response.status, 400);
+        assert_non_null(strstr(response_text(&response), "chunked body"));
+        assert_int_equal(rig_seen_count(&rig), before);
+    } else {
+        expect_stored("abc", 3);
+    }
+    expect_closed(connection);
 }
 
 static void a_body_that_stops_is_refused(void **state)
@@ -403,6 +421,7 @@ int main(void)
         cmocka_unit_test(chunks_up_to_the_limit_are_stored),
         cmocka_unit_test(chunks_past_the_limit_are_refused),
         cmocka_unit_test(broken_chunks_are_refused),
+        cmocka_unit_test(a_chunk_extension_never_becomes_data),
         cmocka_unit_test(a_body_that_stops_is_refused),
         cmocka_unit_test(a_body_in_many_pieces_is_whole),
         cmocka_unit_test(a_body_that_comes_byte_by_byte_has_a_deadline),
