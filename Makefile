@@ -73,7 +73,8 @@ VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_cov     := -O0 -g
-# Tests under sanitizers take longer to compile than to run.
+# Unit tests take longer to compile than to run.
+UNIT_release := -O1
 UNIT_asan := -O0
 UNIT_tsan := -O0
 

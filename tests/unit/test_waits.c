@@ -162,7 +162,8 @@ static void a_repeated_txn_is_told_what_failed(void **state)
     assert_false(ask_txn(1)->reply.is_replay);
     const struct nodes_answer *again = ask_txn(1);
     assert_true(again->reply.is_replay);
-    assert_string_equal(again->value.data, "condition 1 of 1 does not hold");
+    assert_string_equal((const char *)again->value.data,
+                        "condition 1 of 1 does not hold");
 }
 
 /* Writes a key as soon as all conditions hold. Returns the ticket. */
