@@ -25,7 +25,7 @@
 enum {
     NAME_BYTES = 32,
     NOTE_BYTES = 256, // of the queue: for the line with the number of dropped lines
-    WRITER_STACK_BYTES = 64 * 1024,
+    WRITER_STACK_BYTES = 128 * 1024, // the minimum on arm64
 };
 
 struct lines {
@@ -189,7 +189,8 @@ static int start_thread(void)
     sigset_t all;
     sigset_t before;
     CHECK(pthread_attr_init(&attributes) == 0);
-    CHECK(pthread_attr_setstacksize(&attributes, WRITER_STACK_BYTES) == 0);
+    // Where the system's minimum is higher, the default size stays.
+    (void)pthread_attr_setstacksize(&attributes, WRITER_STACK_BYTES);
     CHECK(pthread_attr_setdetachstate(&attributes, PTHREAD_CREATE_DETACHED) == 0);
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);

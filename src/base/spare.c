@@ -62,7 +62,8 @@ int spare_threads(uint32_t count, size_t stack_bytes, uint32_t *out_count)
     CHECK(trials != NULL);
     CHECK(pthread_attr_init(&attributes) == 0);
     if (stack_bytes != 0) {
-        CHECK(pthread_attr_setstacksize(&attributes, stack_bytes) == 0);
+        // Where the system's minimum is higher, the default size stays.
+        (void)pthread_attr_setstacksize(&attributes, stack_bytes);
     }
     CHECK(pthread_mutex_lock(&gate) == 0);
     while (started < count && error == 0) {
