@@ -56,6 +56,7 @@ is "the limit is a metric" "$(field 0 bytes_max)" "$(metric 0 consens_state_byte
 is "writes that need no more space go on" ok "$(clients churn 1 160)"
 is "... and while a backup is read slowly" ok "$(clients hold 2 120)"
 is "a backup of the full cluster is made" 200 "$(code "$(url 2)/-/snapshot")"
+is "every snapshot has fitted" "" "$(grep -hE 'snapshots_fail|disk_too_small' "$work"/node-*.log)"
 kill_nine 2
 is "... and while the smallest node is down" ok "$(clients churn 0 160)"
 start_on 2
@@ -82,6 +83,7 @@ until_true 30 has_limit_below 0 100000000
 is "ext4: leases are made" 200 "$(clients leases 0)"
 like "ext4: the volume stops the growth" '^507 .* the disk of ' "$(clients fill 0)"
 is "ext4: writes that need no more space go on" ok "$(clients churn 0 240)"
+is "ext4: every snapshot has fitted" "" "$(grep snapshots_fail "$work/node-0.log")"
 can_be_emptied ext4 0
 end_cluster
 
@@ -97,7 +99,9 @@ segment=40M
 use_tmpfs 0 300M
 consens=$("$here/../released/build.sh" d24b885) start_on 0
 until_true 30 is_ready 0
-like "d24b885 fills its volume" '^507 ' "$(clients fill 0)"
+head -c 1000000 /dev/zero >"$work/value"
+like "d24b885 fills its volume" '^507$' \
+    "$(curl -sS -m 60 -T "$work/value" -o /dev/null -w '%{http_code}\n' "$(url 0)/big/[1-150]")"
 kill_nine 0
 start_on 0
 until_true 30 is_ready 0
