@@ -315,8 +315,8 @@ static enum wal_status enter_next(struct scan *scan, bool *found)
     if (is_sound && header.has_state && header.first_block > scan->wal->block) {
         const struct resume resume = resume_of_segment(&header);
         *found = resume_scan(scan, &resume);
-        if (*found && begins_late) {
-            scan->wal->damage_count--; // only deleted segments are missing
+        if (*found && (begins_late || header.first_block == 1)) {
+            scan->wal->damage_count--; // only slots of the snapshot are missing
         }
     }
     return WAL_OK;

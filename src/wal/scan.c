@@ -328,11 +328,23 @@ carry_out(struct scan *scan, enum recovery_decision decision, bool *out_goes_on)
     CHECK(false); // the caller handles ACCEPT; the others are about the superblock
 }
 
+/* True if earlier segments are deleted, or if the log began behind a restored snapshot (C9). */
+static bool begins_late(struct scan *scan)
+{
+    struct segment_header header = {0};
+    bool is_sound = false;
+    if (scan->number > 0 || scan->wal->superblock.base.slot == 0) {
+        return scan->number > 0;
+    }
+    return scan_read_next_header(scan, &header, &is_sound) == WAL_OK && is_sound &&
+           header.has_state && header.first_block == 1 && header.length > 0;
+}
+
 static enum wal_status scan_blocks(struct scan *scan)
 {
     bool goes_on = true;
     enum wal_status status = WAL_OK;
-    if (scan->number > 0 && scan->number < scan->last_segment) {
+    if (scan->number < scan->last_segment && begins_late(scan)) {
         // The log begins late. As behind damage, the next header says what came before.
         status = damage_skip(scan, &goes_on);
     }

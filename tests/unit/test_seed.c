@@ -80,6 +80,7 @@ static uint64_t incarnation_of(const char *path)
 {
     struct opened opened = open_directory(path);
     assert_int_equal(opened.recovery.staleness, WAL_STALE_NONE);
+    assert_int_equal(opened.recovery.damaged_places, 0);
     close_directory(&opened);
     return opened.recovery.incarnation.high;
 }
