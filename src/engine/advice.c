@@ -23,6 +23,8 @@ struct survey {
     bool is_guest;
     bool has_config;
     bool is_restored;
+    bool
+        is_begun; // this node has a Config without START; for an empty learner, all voters have
 };
 
 static uint32_t count_seats(uint32_t seats)
@@ -80,14 +82,20 @@ static struct survey take_survey(const struct replica *replica)
         .has_config = config->member_count > 0,
         .is_restored = replica->saving.base.slot > 0 && config->started == 0,
     };
+    uint32_t forming = 0;
+    survey.is_begun = survey.has_config && config->started == 0;
     for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
         if (seat != replica->settings.core.seat) {
             survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
+            forming |= paxos_sight_of(replica->core, seat).is_forming ? 1u << seat : 0;
         }
     }
     if (survey.is_guest) {
         survey.seats[survey.has_config ? COPY : EMPTY] |= 1u
                                                           << replica->settings.core.seat;
+    }
+    if (survey.is_guest && !survey.has_config && survey.seats[FELLOW] != 0) {
+        survey.is_begun = (survey.seats[FELLOW] & ~forming) == 0;
     }
     return survey;
 }
@@ -144,17 +152,15 @@ static void add_way_to_form(const struct replica *replica,
                             struct sentence *out)
 {
     uint32_t own = 1u << replica->settings.core.seat;
-    if (survey->has_config && survey->seats[SILENT] != 0) {
+    if (survey->is_begun && survey->seats[SILENT] != 0) {
         // The cluster may have started there, and have writes.
         add_seats(replica, ". Start ", survey->seats[SILENT], " first", out);
         return;
     }
-    if (survey->has_config) {
+    if (survey->is_begun) {
         sentence_add(
-            out,
-            ". It began to form with other directories. To begin again, stop all "
-            "nodes, move their data away, and %s them",
-            survey->is_restored ? "restore" : "start");
+            out, ". It began to form with other directories. To begin again, stop all "
+                 "nodes, move their data away, and restore or start them");
         return;
     }
     if (survey->is_restored || survey->seats[RESTORED] != 0) {
@@ -175,10 +181,11 @@ static bool add_forming(const struct replica *replica,
     if (!survey->is_restored && misfits == 0) {
         return false;
     }
-    sentence_add(
-        out, "%s waits for the cluster to form: all %u nodes must %s, and meet once",
-        own_name(replica), replica->settings.core.member_count,
-        survey->is_restored ? "be restored from the same file" : "be empty as it is");
+    sentence_add(out,
+                 "%s waits for the cluster to form: all %u nodes must %s, and meet once",
+                 own_name(replica), replica->settings.core.member_count,
+                 survey->is_restored ? "be restored from the same file"
+                                     : "be empty, or restored from the same file");
     add_findings(replica, survey, out);
     if (misfits != 0) {
         add_way_to_form(replica, survey, misfits, out);
@@ -245,7 +252,8 @@ static bool add_formed(const struct replica *replica,
 bool advice_add(const struct replica *replica, struct sentence *out)
 {
     const struct survey survey = take_survey(replica);
-    bool is_forming = replica->view.role == PAXOS_FORMING && !survey.is_guest;
+    bool is_forming =
+        survey.is_begun || (replica->view.role == PAXOS_FORMING && !survey.is_guest);
     return is_forming ? add_forming(replica, &survey, out)
                       : add_formed(replica, &survey, out);
 }

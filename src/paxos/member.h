@@ -30,8 +30,9 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
 /* The data directory that last answered at a seat's address, member or not. It decides nothing. */
 struct paxos_sight {
     bool is_seen;
-    bool is_guest; // it has no vote in the cluster that it names
-    bool names_us; // its Config names this node's directory
+    bool is_guest;   // it has no vote in the cluster that it names
+    bool is_forming; // it has a Config without START (C8); known from MEMBERS only
+    bool names_us;   // its Config names this node's directory
     uint64_t seen_ms;
     struct paxos_id incarnation;
     struct paxos_id cluster_id; // without a Config: its origin (C9), or none

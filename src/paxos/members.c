@@ -146,6 +146,7 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
     peer->sight = (struct paxos_sight){
         .is_seen = true,
         .is_guest = is_guest,
+        .is_forming = members->config.member_count > 0 && members->config.started == 0,
         .names_us = id_equal(members->config.incarnation[core->settings.seat],
                              core->settings.incarnation),
         .seen_ms = core->now_ms,

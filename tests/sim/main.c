@@ -3,6 +3,7 @@
  * core, replica and log over a simulated network, disk and clock.
  */
 #include "sim/patience.h"
+#include "sim/restores.h"
 #include "sim/shrink.h"
 #include "sim/tally.h"
 #include "sim/world.h"
@@ -23,6 +24,7 @@ enum {
     SEED_SECONDS_MAX = 60, // of processor time: past it a seed hangs
     SHRINK_SECONDS = 60,   // of real time, unless --seconds says otherwise
     FLAGS_BYTES_MAX = 4096,
+    RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
 };
 
 struct options {
@@ -39,6 +41,7 @@ struct options {
     uint64_t shrink_seconds;
     struct variant variant;
     bool is_monitor_alone;
+    bool has_restores_alone;
 };
 
 struct tally {
@@ -66,6 +69,7 @@ static const char usage[] =
     "  --damage         what lies on disks rots in every seed\n"
     "  --snapshots      nodes make snapshots in every seed\n"
     "  --distant        links are long or thin in every seed\n"
+    "  --restores       only the world of restores, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -134,6 +138,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.has_damage = true;
     } else if (strcmp(name, "--distant") == 0) {
         options->swarm.is_distant = true;
+    } else if (strcmp(name, "--restores") == 0) {
+        options->has_restores_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -223,16 +229,34 @@ static void print_violation(const struct world *world)
                  flags);
 }
 
+static bool run_worlds(struct world *world,
+                       const struct options *options,
+                       uint64_t seed,
+                       bool is_tracing)
+{
+    if (options->has_restores_alone) {
+        return restores_run(world, seed, is_tracing);
+    }
+    bool is_good = world_run(world, seed, is_tracing);
+    if (is_good && seed % RESTORES_EVERY == 0 && variant_is_whole(&options->variant) &&
+        !options->is_monitor_alone) {
+        uint64_t hash = world->hash;
+        is_good = restores_run(world, seed, is_tracing);
+        report_hash(world, hash);
+    }
+    return is_good;
+}
+
 static bool run_seed(struct world *world, const struct options *options, uint64_t seed)
 {
     name_seed(seed);
-    bool is_good = world_run(world, seed, options->is_tracing);
+    bool is_good = run_worlds(world, options, seed, options->is_tracing);
     uint64_t hash = world->hash;
     if (!is_good) {
         print_violation(world);
     }
     if (options->runs_twice) {
-        (void)world_run(world, seed, false);
+        (void)run_worlds(world, options, seed, false);
         if (world->hash != hash) {
             (void)printf("seed=%" PRIu64 " found=not-deterministic: hash %016" PRIx64
                          ", then %016" PRIx64 "\n",
@@ -302,6 +326,9 @@ int main(int argument_count, char **arguments)
         return is_shrunk ? 0 : 1;
     }
     variant_print(&options.variant, &options.swarm, flags, sizeof flags);
+    if (options.has_restores_alone) {
+        (void)snprintf(flags, sizeof flags, " --restores");
+    }
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};
     for (uint64_t i = 0; i < options.count; i++) {

@@ -72,6 +72,9 @@ struct stats {
     uint64_t torn_blocks;
     uint64_t leaders;
     uint64_t wiped;
+    uint64_t restored_clusters;   // that acknowledged a write
+    uint64_t restored_beside;     // directories, after a first attempt
+    uint64_t recovered_undecided; // directories with writes in undecided slots
     uint64_t rolled_back;
     uint64_t copied;
     uint64_t cut_short;                 // the newest log file gone

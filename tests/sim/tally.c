@@ -91,6 +91,12 @@ static void print_snapshots(const struct stats *stats)
     line("snapshot", "loaded", stats->snapshots_loaded, "must", "by a start");
     line("snapshot", "healed", stats->snapshots_healed, "must", "by a start");
     line("snapshot", "lost", stats->snapshots_lost, "must", "found by a start");
+    line("snapshot", "restored", stats->restored_clusters, "must",
+         "a cluster that served");
+    line("snapshot", "restored-again", stats->restored_beside, "must",
+         "after a first attempt");
+    line("snapshot", "recovered", stats->recovered_undecided, "must",
+         "with undecided writes");
     line("snapshot", "pulled", stats->snapshots_pulled, "must", "from a peer");
     line("snapshot", "crash", stats->crashes_in_snapshot, "must",
          "in a file call of one");

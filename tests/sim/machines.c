@@ -1,0 +1,372 @@
+#include "sim/machines.h"
+
+#include "base/check.h"
+#include "engine/origin.h"
+#include "engine/state_file.h"
+#include "kv/record.h"
+
+enum {
+    LOSS_PERMILLE = 30,
+    LATE_PERMILLE = 10,  // such a frame may reach a machine after its next restore
+    SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
+    RING_ENTRIES = 64,
+    WINDOW_ENTRIES = 8,
+    PAYLOAD_BYTES = 16 * 1024,
+};
+
+#define WALL_US (1800000000 * SECOND) // the wall clock when a seed begins
+
+static const char *const SEAT_NAMES[NODES_MAX] = {"n0", "n1", "n2", "n3", "n4"};
+
+static uint64_t now_ms(const struct machine *machine)
+{
+    return machine->machines->world->now_us / MS;
+}
+
+static void fail(const struct machine *machine, const char *what)
+{
+    report_fail(machine->machines->world, "C9", NULL, 0, NO_BALLOT, "n%u: %s",
+                machine->seat, what);
+}
+
+struct paxos_id machines_draw_id(struct machines *machines)
+{
+    struct paxos_id id = {.high = random_draw(&machines->random) | 1};
+    id.low = random_draw(&machines->random);
+    return id;
+}
+
+/* ---- the replica's callbacks ---- */
+
+static void send_peer(void *context, uint32_t seat, struct cs_view bytes)
+{
+    struct machines *machines = ((struct machine *)context)->machines;
+    struct machine *to = &machines->at[seat];
+    bool is_lost =
+        random_permille(&machines->random, LOSS_PERMILLE) && !machines->is_calm;
+    bool is_late =
+        random_permille(&machines->random, LATE_PERMILLE) && !machines->is_calm;
+    uint64_t delay_us =
+        random_skewed(&machines->random, 1, is_late ? 3 * SECOND : 10 * MS);
+    if (!is_lost && to->frame_count < MACHINE_FRAMES_MAX) {
+        struct machine_frame *frame = &to->frames[to->frame_count++];
+        frame->at_us = machines->world->now_us + delay_us;
+        frame->bytes.bytes = 0;
+        buffer_append(&frame->bytes, bytes.data, bytes.bytes);
+    }
+}
+
+static void append_log(void *context, struct cs_view record)
+{
+    struct machine *machine = context;
+    report_hash_bytes(machine->machines->world, record);
+    buffer_append(&machine->records, record.data, record.bytes);
+}
+
+static void read_log(void *context,
+                     cs_slot first,
+                     cs_slot last,
+                     uint32_t max_entries,
+                     uint64_t max_bytes,
+                     uint64_t cookie)
+{
+    struct machine *machine = context;
+    CHECK(machine->read_count < MACHINE_TASKS_MAX);
+    machine->reads[machine->read_count++] = (struct log_read){.first = first,
+                                                              .last = last,
+                                                              .max_entries = max_entries,
+                                                              .max_bytes = max_bytes,
+                                                              .cookie = cookie};
+}
+
+static void order_snapshot(void *context, const struct keeper_order *order)
+{
+    struct machine *machine = context;
+    CHECK(machine->order_count < MACHINE_TASKS_MAX);
+    struct machine_order *item = &machine->orders[machine->order_count++];
+    item->order = *order;
+    item->data.bytes = 0;
+    buffer_append(&item->data, order->data.data, order->data.bytes);
+    item->order.data = view_of_buffer(&item->data);
+}
+
+static void set_base(void *context, const struct wal_base *base)
+{
+    ((struct machine *)context)->next_base = *base;
+}
+
+static void answer(void *context, uint64_t client, const struct reply *reply)
+{
+    const struct machine *machine = context;
+    (void)client;
+    machine->machines->answer(machine->machines->context, machine, reply);
+}
+
+static void trace(void *context, const struct paxos_trace *step)
+{
+    const struct machine *machine = context;
+    TRACE(machine->machines->world, NULL, "n%u %s", machine->seat,
+          paxos_trace_name(step->kind));
+}
+
+/* ---- start and end ---- */
+
+static void make_replica(struct machine *machine, const struct wal_recovery *recovery)
+{
+    struct machines *machines = machine->machines;
+    const struct replica_callbacks callbacks = {.context = machine,
+                                                .send_peer = send_peer,
+                                                .append_log = append_log,
+                                                .read_log = read_log,
+                                                .order_snapshot = order_snapshot,
+                                                .set_base = set_base,
+                                                .answer = answer,
+                                                .trace = trace};
+    struct replica_settings settings = {
+        .core = {.seat = machine->seat,
+                 .member_count = machines->count,
+                 .incarnation = recovery->incarnation,
+                 .origin = recovery->base.origin,
+                 .boot = recovery->boot,
+                 .now_ms = now_ms(machine),
+                 .heartbeat_ms = 50,
+                 .resend_ms = 100,
+                 .stall_ms = 1000,
+                 .read_retry_ms = 150,
+                 .window_entries = WINDOW_ENTRIES,
+                 .window_bytes = PAYLOAD_BYTES,
+                 .ring_entries = RING_ENTRIES,
+                 .ring_bytes = PAYLOAD_BYTES,
+                 .message_entries = WINDOW_ENTRIES,
+                 .message_bytes = PAYLOAD_BYTES,
+                 .joins = machine->joins},
+        .seat_names = SEAT_NAMES,
+        .requests_waiting_max = 64,
+        .request_bytes_waiting_max = PAYLOAD_BYTES,
+        .batch_commands_max = 8,
+        .batch_bytes_max = PAYLOAD_BYTES,
+        .snapshot_slots = machines->snapshot_slots,
+        .version = "simulated",
+    };
+    struct paxos_settings *core = &settings.core;
+    core->nonce = random_draw(&machines->random) | 1;
+    core->seed = random_draw(&machines->random);
+    core->fresh_cluster_id = machines_draw_id(machines);
+    if (origin_is_one(core->origin)) {
+        core->fresh_cluster_id = origin_draw_cluster_id(
+            core->origin, 0, WALL_US + machines->world->now_us, core->fresh_cluster_id);
+    }
+    machine->replica = replica_new(&settings, &callbacks, recovery);
+    machine->keeper = keeper_new(&machine->files, KV_RECORD_NEWEST);
+}
+
+static void replay(struct machine *machine, const struct wal_recovery *recovery)
+{
+    struct wal_slice slice = {0};
+    if (recovery->base.slot > 0) {
+        struct state_file file;
+        struct kv *kv = state_file_load(&machine->files, recovery, &file);
+        if (kv == NULL) {
+            fail(machine, file.why.text);
+            return;
+        }
+        replica_load(machine->replica, &kv);
+    }
+    for (cs_slot slot = recovery->base.slot + 1; slot <= recovery->core.length;
+         slot += slice.entry_count) {
+        CHECK(wal_read(machine->wal, slot, recovery->core.length, RING_ENTRIES,
+                       PAYLOAD_BYTES, &slice) == WAL_OK);
+        CHECK(slice.entry_count > 0);
+        for (uint32_t i = 0; i < slice.entry_count; i++) {
+            CHECK(replica_replay(machine->replica, &slice.entries[i], slice.payloads[i]));
+        }
+    }
+    wal_slice_fini(&slice);
+    wal_forget_tail(machine->wal);
+}
+
+static void start(struct machine *machine)
+{
+    struct machines *machines = machine->machines;
+    struct wal_settings settings = {.segment_bytes = 256 * 1024,
+                                    .ready_segments = 1,
+                                    .ring_entries = RING_ENTRIES,
+                                    .ring_bytes = PAYLOAD_BYTES,
+                                    .window_entries = WINDOW_ENTRIES,
+                                    .is_alone = machines->count == 1,
+                                    .seat = machine->seat};
+    struct wal_recovery recovery;
+    settings.boot_step = random_between(&machines->random, 1, 1 << 24);
+    settings.fresh_incarnation = machines_draw_id(machines);
+    machine->start_at_us = NEVER;
+    if (wal_open(&machine->wal, &machine->files, &settings, &recovery) != WAL_OK) {
+        TRACE(machines->world, NULL, "n%u refuses: %s", machine->seat, recovery.sentence);
+        if (strstr(recovery.sentence, "restore of this data directory did not finish") ==
+            NULL) {
+            fail(machine, recovery.sentence);
+        }
+        return;
+    }
+    TRACE(machines->world, NULL, "n%u starts, joins=%d", machine->seat, machine->joins);
+    make_replica(machine, &recovery);
+    replay(machine, &recovery);
+}
+
+void machine_crash(struct machine *machine, uint64_t down_us)
+{
+    uint64_t now_us = machine->machines->world->now_us;
+    machine->start_at_us = down_us == NEVER ? NEVER : now_us + down_us;
+    if (machine->replica == NULL) {
+        return;
+    }
+    sim_disk_crash_after(machine->disk, 0); // the calls of closing have no effect
+    (void)machine->files.sync_directory(machine->files.context);
+    keeper_destroy(&machine->keeper);
+    wal_close(&machine->wal);
+    replica_destroy(&machine->replica);
+    sim_disk_restart(machine->disk);
+    machine->records.bytes = 0;
+    machine->next_base.slot = 0;
+    machine->order_count = machine->read_count = 0;
+}
+
+/* As the server does: it starts again with a peer's snapshot, as a learner, or with --join. */
+static void maybe_restart(struct machine *machine)
+{
+    const struct wal_base pulled = *replica_pulled(machine->replica);
+    uint32_t halt = replica_halt(machine->replica);
+    if (pulled.slot == 0 && halt == PAXOS_HALT_NONE) {
+        return;
+    }
+    TRACE(machine->machines->world, NULL, "n%u ends, halt=%s", machine->seat,
+          paxos_halt_name(halt));
+    machine_crash(machine, 0);
+    if (halt == PAXOS_HALT_NONE) {
+        CHECK(wal_adopt_base(&machine->files, &pulled) == 0);
+    } else if (paxos_halt_is_stale(halt)) {
+        CHECK(wal_mark_stale(&machine->files, machines_draw_id(machine->machines)) == 0);
+    } else if (halt == PAXOS_HALT_WIPED) {
+        machine->joins = true;
+    } else {
+        fail(machine, paxos_halt_name(halt));
+    }
+}
+
+/* ---- a turn ---- */
+
+static void deliver_frames(struct machine *machine)
+{
+    uint32_t kept = 0;
+    for (uint32_t i = 0; i < machine->frame_count; i++) {
+        struct machine_frame frame = machine->frames[i];
+        if (frame.at_us > machine->machines->world->now_us) {
+            machine->frames[i] = machine->frames[kept];
+            machine->frames[kept++] = frame;
+        } else if (machine->replica != NULL) {
+            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes),
+                             now_ms(machine));
+        }
+    }
+    machine->frame_count = kept;
+}
+
+static void read_slices(struct machine *machine)
+{
+    for (uint32_t i = 0; i < machine->read_count; i++) {
+        struct log_read read = machine->reads[i];
+        enum wal_status status = wal_read(machine->wal, read.first, read.last,
+                                          read.max_entries, read.max_bytes, &read.slice);
+        if (status == WAL_BEFORE) {
+            wal_find_cut(machine->wal, &read.cut, &read.cut_chain);
+            replica_on_before(machine->replica, read.cut, read.cut_chain,
+                              now_ms(machine));
+        }
+        replica_on_slice(machine->replica, read.cookie,
+                         status == WAL_OK ? &read.slice : NULL, now_ms(machine));
+        wal_slice_fini(&read.slice);
+    }
+    machine->read_count = 0;
+}
+
+static void run_disk(struct machine *machine)
+{
+    if (machine->records.bytes > 0) {
+        struct wal_commit done;
+        CHECK(wal_commit(machine->wal, view_of_buffer(&machine->records), &done) ==
+              WAL_OK);
+        machine->records.bytes = 0;
+        replica_on_durable(machine->replica, &done, MS, now_ms(machine));
+    }
+    read_slices(machine);
+    for (uint32_t i = 0; i < machine->order_count; i++) {
+        struct keeper_notice notice;
+        if (keeper_do(machine->keeper, &machine->orders[i].order, &notice)) {
+            replica_on_snapshot(machine->replica, &notice, now_ms(machine));
+        }
+    }
+    machine->order_count = 0;
+    if (machine->next_base.slot != 0) {
+        cs_slot cut = 0;
+        struct paxos_digest chain;
+        CHECK(wal_set_base(machine->wal, &machine->next_base) == WAL_OK);
+        machine->next_base.slot = 0;
+        wal_find_cut(machine->wal, &cut, &chain);
+        replica_on_cut(machine->replica, cut, chain, now_ms(machine));
+    }
+}
+
+void machines_turn(struct machines *machines)
+{
+    struct world *world = machines->world;
+    world->now_us += MACHINES_TURN_MS * MS;
+    for (uint32_t seat = 0; seat < machines->count && !world->violation.is_found;
+         seat++) {
+        struct machine *machine = &machines->at[seat];
+        if (machine->replica == NULL && world->now_us >= machine->start_at_us) {
+            start(machine);
+        }
+        if (machine->replica != NULL) {
+            replica_on_tick(machine->replica, now_ms(machine));
+        }
+        deliver_frames(machine);
+        if (machine->replica == NULL) {
+            continue;
+        }
+        if (random_permille(&machines->random, SYNC_PERMILLE)) {
+            run_disk(machine);
+        }
+        replica_flush(machine->replica, now_ms(machine));
+        maybe_restart(machine);
+    }
+}
+
+void machines_init(struct machines *machines, struct world *world, uint32_t count)
+{
+    memset(machines, 0, sizeof *machines);
+    machines->world = world;
+    machines->count = count;
+    random_init(&machines->random, world->seed, 41);
+    for (uint32_t seat = 0; seat < count; seat++) {
+        struct machine *machine = &machines->at[seat];
+        machine->machines = machines;
+        machine->seat = seat;
+        machine->disk = sim_disk_new(random_draw(&machines->random), DISK_BYTES);
+        machine->files = sim_disk_files(machine->disk);
+    }
+}
+
+void machines_fini(struct machines *machines)
+{
+    for (uint32_t seat = 0; seat < machines->count; seat++) {
+        struct machine *machine = &machines->at[seat];
+        machine_crash(machine, NEVER);
+        sim_disk_destroy(&machine->disk);
+        buffer_fini(&machine->records);
+        for (uint32_t i = 0; i < MACHINE_FRAMES_MAX; i++) {
+            buffer_fini(&machine->frames[i].bytes);
+        }
+        for (uint32_t i = 0; i < MACHINE_TASKS_MAX; i++) {
+            buffer_fini(&machine->orders[i].data);
+        }
+    }
+}

@@ -1,0 +1,78 @@
+#!/usr/bin/env bash
+# Two of three disks are lost: the nodes name `consens recover`, and its report leads to a cluster with all writes (M7).
+# shellcheck source=tests/system/restores/lib.sh
+. "$(dirname "$0")/restores/lib.sh"
+
+recover() { "$consens" recover "$1" --config c.cfg --node "n$kept" --data "${@:2}"; }
+fingerprint() { (cd "$1" && stat -c '%n %s %y %z' . ./* && cksum ./*); }
+value_of() { sed -nE "s/.*\"$1\":\"?([^,\"}]*).*/\\1/p"; }
+
+for i in 0 1 2; do begin $i; done
+serves "three nodes are ready"
+write 0 early 1 >out
+"$consens" snapshot save nightly --config c.cfg >out
+for i in 1 2 3; do acknowledged=$(write 0 "late$i" "a-value-to-find-$i"); done
+kept=$(find_leader)
+lost=($(((kept + 1) % 3)) $(((kept + 2) % 3)))
+
+out=$(recover file d 2>&1)
+is "the directory of a running node is refused" 73 $?
+like "by name" 'in use by a running node' "$out"
+
+for i in "${lost[@]}"; do
+    kill_nine "$i"
+    rm -r "d/n$i"
+    begin "$i" --join
+done
+advice="too few voters.*consens recover FILE.* on n$kept:"
+says "the survivor names the command" "$kept" "$advice"
+says "in its warnings, too" "$kept" "$advice" status
+says "so does a learner" "${lost[0]}" "$advice"
+logs "and their logs" "${lost[1]}" "$advice"
+is "nobody advises --adopt" "" "$(grep -h -e --adopt node-*.log)"
+for i in 0 1 2; do kill_nine $i; done
+
+out=$("$consens" recover file --config c.cfg --node "n${lost[0]}" --data d 2>&1)
+is "an empty learner has nothing to recover" 73 $?
+out=$(recover "d/n$kept/superblock" d 2>&1)
+is "a file in the data directory is refused" 2 $?
+
+before=$(fingerprint "d/n$kept")
+recover 'the file' d >report
+is "the survivor is recovered" 0 $?
+is "its directory is as it was" "$before" "$(fingerprint "d/n$kept")"
+like "the report says what may be lost" "^Writes after revision $acknowledged are lost" "$(cat report)"
+like "and how to choose" 'highest accepted ballot' "$(cat report)"
+like "the file is a backup" "^revision: $acknowledged\$" "$("$consens" snapshot verify 'the file')"
+recover - d 2>out | cmp - 'the file'
+is "stdout gets the same bytes" 0 $?
+
+cp -a d copy
+echo 'a reason' >"copy/n$kept/halted"
+chmod -R a-w copy
+like "a halted copy that cannot be written is read" "\"revision\":$acknowledged,.*had halted: a reason" \
+    "$(recover other copy --json)"
+chmod -R u+w copy
+
+# ---- damage
+log=copy/n$kept/log-0000000001
+offset=$(grep -abo -m 1 a-value-to-find-2 "$log" | head -n 1 | cut -d: -f1)
+printf X | dd of="$log" bs=1 seek="$offset" conv=notrunc status=none
+out=$(recover other copy 2>&1)
+is "a damaged log is refused" 65 $?
+like "and the damage is named" 'log-0000000001 is damaged at offset [0-9]+.*--partial' "$out"
+like "the older file stays" "^revision: $acknowledged\$" "$("$consens" snapshot verify other)"
+out=$(recover other copy --partial --json)
+is "--partial ends before the damage" "$((acknowledged - 2)) true" \
+    "$(value_of revision <<<"$out") $(value_of partial <<<"$out")"
+rm "$log"
+out=$(recover other copy 2>&1)
+is "so is a log without its newest file" 65 $?
+
+# ---- the next commands, as printed
+mv d away
+while read -r _ line; do eval "\"\$consens\" $line" >out; done < <(grep '^  consens ' report)
+for i in 0 1 2; do begin $i; done
+serves "the printed commands make a new cluster"
+is "with the keys of the snapshot" 1 "$(get_until 1 early)"
+is "and those of the log" a-value-to-find-3 "$(get_until 2 late3)"
