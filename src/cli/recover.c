@@ -363,6 +363,7 @@ int cli_run_recover(int argc, char **argv)
                      "--config CONFIG --node NAME");
         return CLI_USAGE;
     }
+    source->is_any_node = source->node != NULL; // nothing listens: no host name is needed
     code = settings_load(source, &recovery.settings, error.text, sizeof error.text);
     if (code == CLI_OK) {
         code = recover(&recovery, arguments.values[0], &error);

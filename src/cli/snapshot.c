@@ -219,6 +219,7 @@ static int restore(int argc, char **argv)
     if (code != CLI_GO_ON) {
         return code;
     }
+    source.is_any_node = source.node != NULL; // nothing listens: no host name is needed
     return has_file("restore", &arguments) && is_seekable("restore", arguments.values[0])
                ? restore_file(&source, arguments.values[0], word)
                : CLI_USAGE;

@@ -209,7 +209,8 @@ static void add_way_out(const struct replica *replica,
         sentence_add(out,
                      ". If the originals are gone, start all nodes with --adopt: the "
                      "newest directory goes on, and later writes are lost. If a node "
-                     "has no data, use consens recover instead");
+                     "has no data, use consens recover instead. Nodes that have --adopt "
+                     "already must first be started once without it");
         return;
     }
     if (survey->seats[RESTORED] != 0) {

@@ -212,8 +212,11 @@ done
 # ---- Recover, with a restore for which runuser is left out
 put_until 1 order recovered >out
 for i in 2 3; do on $i 'systemctl stop consens'; done
+cp /etc/hosts hosts
+echo '127.0.0.1 localhost' >/etc/hosts
 follow 1 'consens recover'
-is "the last directory is recovered" 0 $?
+is "the last directory is recovered, also without a name server" 0 $?
+cat hosts >/etc/hosts
 spread recovered.snapshot
 follow_on_all "the cluster is moved aside again" "$MOVE_ASIDE"
 rm -rf m?/var/lib/consens/*.old-*
