@@ -11,6 +11,7 @@ enum {
     SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
     RING_ENTRIES = 64,
     WINDOW_ENTRIES = 8,
+    SEGMENT_BYTES = 256 * 1024,
     PAYLOAD_BYTES = 16 * 1024,
 };
 
@@ -160,6 +161,13 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
     machine->keeper = keeper_new(&machine->files, KV_RECORD_NEWEST);
 }
 
+static void replay_slice(struct machine *machine, const struct wal_slice *slice)
+{
+    for (uint32_t i = 0; i < slice->entry_count; i++) {
+        CHECK(replica_replay(machine->replica, &slice->entries[i], slice->payloads[i]));
+    }
+}
+
 static void replay(struct machine *machine, const struct wal_recovery *recovery)
 {
     struct wal_slice slice = {0};
@@ -177,9 +185,7 @@ static void replay(struct machine *machine, const struct wal_recovery *recovery)
         CHECK(wal_read(machine->wal, slot, recovery->core.length, RING_ENTRIES,
                        PAYLOAD_BYTES, &slice) == WAL_OK);
         CHECK(slice.entry_count > 0);
-        for (uint32_t i = 0; i < slice.entry_count; i++) {
-            CHECK(replica_replay(machine->replica, &slice.entries[i], slice.payloads[i]));
-        }
+        replay_slice(machine, &slice);
     }
     wal_slice_fini(&slice);
     wal_forget_tail(machine->wal);
@@ -188,7 +194,7 @@ static void replay(struct machine *machine, const struct wal_recovery *recovery)
 static void start(struct machine *machine)
 {
     struct machines *machines = machine->machines;
-    struct wal_settings settings = {.segment_bytes = 256 * 1024,
+    struct wal_settings settings = {.segment_bytes = SEGMENT_BYTES,
                                     .ready_segments = 1,
                                     .ring_entries = RING_ENTRIES,
                                     .ring_bytes = PAYLOAD_BYTES,

@@ -433,6 +433,17 @@ static bool is_level(const struct machine *machine)
            paxos_config_of(replica_core(machine->replica))->is_guest == 0;
 }
 
+static bool says_why(const struct restores *self, uint32_t seat)
+{
+    const struct replica *replica = self->machines.at[seat].replica;
+    struct sentence advice = {0};
+    if (replica == NULL || !advice_add(replica, &advice)) {
+        return false;
+    }
+    TRACE(self->world, NULL, "n%u says: %s", seat, advice.text);
+    return true;
+}
+
 /* Lets time pass until each node votes under a leader, or with `may_wait` says why it does not. */
 static void settle(struct restores *self, bool may_wait, const char *when)
 {
@@ -441,16 +452,10 @@ static void settle(struct restores *self, bool may_wait, const char *when)
     while (seat < self->machines.count && self->world->now_us < end_us &&
            !self->world->violation.is_found) {
         pass(self, 500 * MS);
-        for (seat = 0; seat < self->machines.count; seat++) {
-            const struct machine *machine = &self->machines.at[seat];
-            struct sentence advice = {0};
-            bool says_why = may_wait && machine->replica != NULL &&
-                            advice_add(machine->replica, &advice);
-            if (says_why) {
-                TRACE(self->world, NULL, "n%u says: %s", seat, advice.text);
-            } else if (!is_level(machine)) {
-                break;
-            }
+        seat = 0;
+        while (seat < self->machines.count && (is_level(&self->machines.at[seat]) ||
+                                               (may_wait && says_why(self, seat)))) {
+            seat++;
         }
     }
     if (seat < self->machines.count) {

@@ -92,7 +92,7 @@ static void chance_stands_in_for_a_clock_that_is_not_set(void **state)
 static void revisions_stay_exact_in_json_after_450_restores_with_any_clock(void **state)
 {
     (void)state;
-    const uint64_t clocks[] = {0, NOW_US, NOW_US + 69 * 365 * DAY_US, UINT64_MAX / 2};
+    const uint64_t clocks[] = {0, NOW_US, NOW_US + DAY_US * 365 * 69, UINT64_MAX / 2};
     for (size_t i = 0; i < 4; i++) {
         struct attempt attempt = {.wall_us = clocks[i]};
         for (int k = 0; k < 450; k++) {
