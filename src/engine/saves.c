@@ -241,22 +241,6 @@ void saves_release_backup(struct replica *replica)
     replica->saving.backup_until_ms = 0;
 }
 
-cs_slot saves_find(struct replica *replica, uint64_t revision)
-{
-    struct saving *saving = &replica->saving;
-    bool is_begun = saving->stage != SAVE_NONE && saving->head.revision >= revision;
-    if (is_begun && (saving->stage == SAVE_DURABLE || saving->stage == SAVE_CUTTING)) {
-        return saving->head.slot;
-    }
-    if (saving->base.slot > 0 && saving->base_revision >= revision) {
-        return saving->base.slot;
-    }
-    if (!is_begun && kv_revision(replica->kv) >= revision) {
-        saves_want(replica);
-    }
-    return 0;
-}
-
 /*
  * True if a peer that catches up still needs slots that the new snapshot would replace (S11). Its
  * link may be too thin for it ever to arrive, so the log may grow only to a bound.

@@ -98,11 +98,6 @@ void saves_abandon(struct replica *replica);
 /* The same for backups. They may be slow, but not for ever, as the log grows meanwhile. */
 void saves_hold_for_backup(struct replica *replica);
 void saves_release_backup(struct replica *replica);
-/*
- * The newest snapshot that is durable and has this revision at least. 0: there is none, and one
- * is made.
- */
-cs_slot saves_find(struct replica *replica, uint64_t revision);
 /* True if the log grows too quickly for the snapshot under way, and must wait for it (S1). */
 bool saves_is_outrun(const struct replica *replica);
 /* When the next turn has more to save. UINT64_MAX: never, or the disk must be waited for. */

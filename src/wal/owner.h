@@ -11,10 +11,10 @@
 
 enum { OWNER_ADVICE_BYTES = 1536 };
 
-/* If root has made this file in a directory that only another user may write, gives it to that user. */
+/* Gives a file that root has made in a directory that only its owner may write to that owner. */
 void owner_pass_on(int directory, int handle);
 
-/* Makes the directory `path` in `parent`, and passes it on likewise. Errors show when it is opened. */
+/* Makes the directory `path` in `parent` and passes it on. Errors show when it is opened. */
 void owner_make_directory(const char *parent, const char *path);
 
 /*
