@@ -411,6 +411,53 @@ static void a_snapshot_that_a_peer_reads_stays(void **state)
     nodes_free(&nodes);
 }
 
+/* A follower falls silent, and its last message was a Fetch. Returns the leader's seat. */
+static uint32_t leave_a_fetch(struct nodes *nodes)
+{
+    uint32_t leader = nodes_run_until_led(nodes);
+    uint32_t late = (leader + 1) % 3;
+    struct paxos_message fetch = {0};
+    struct cs_buffer frame = {0};
+    paxos_stamp(nodes->node[late].replica->core, PAXOS_FETCH, leader, &fetch);
+    fetch.fetch.first = fetch.fetch.last = 1;
+    wire_pack_core(&frame, &fetch, NULL, NULL);
+    nodes_kill(nodes, late);
+    struct replica *replica = nodes->node[leader].replica;
+    for (int i = 0; i < 400 && replica->view.base == 0; i++) {
+        write_slots(nodes, leader, 1);
+        nodes->answer_count = 0;
+    }
+    run_until(nodes, leader, SAVE_NONE);
+    nodes_deliver(nodes, leader, view_of_buffer(&frame));
+    buffer_fini(&frame);
+    saves_want(replica);
+    write_slots(nodes, leader, 1);
+    run_until(nodes, leader, SAVE_DURABLE);
+    nodes_run(nodes, 1000);
+    assert_int_equal(saving_of(nodes, leader)->stage, SAVE_DURABLE);
+    return leader;
+}
+
+static void the_log_waits_for_a_peer_that_catches_up_within_bounds(void **state)
+{
+    (void)state;
+    enum { LOG_BYTES = 1000 * 1000 };
+    for (int end = 0; end < 3; end++) {
+        struct nodes *nodes = nodes_new_saving(3, 0, LOG_BYTES);
+        uint32_t leader = leave_a_fetch(nodes);
+        if (end == 0) {
+            nodes_run(nodes, HOLD_MS);
+        } else if (end == 1) {
+            saving_of(nodes, leader)->log_bytes = 6 * (uint64_t)LOG_BYTES;
+        } else {
+            saves_hurry(nodes->node[leader].replica);
+        }
+        nodes_run(nodes, 10);
+        assert_true(saving_of(nodes, leader)->base.slot > 0);
+        nodes_free(&nodes);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -429,6 +476,7 @@ int main(void)
         cmocka_unit_test(late_notices_of_an_abandoned_file_are_ignored),
         cmocka_unit_test(the_log_is_not_cut_before_it_has_the_slot_on_disk),
         cmocka_unit_test(a_snapshot_that_a_peer_reads_stays),
+        cmocka_unit_test(the_log_waits_for_a_peer_that_catches_up_within_bounds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
