@@ -371,7 +371,7 @@ void paxos_stamp(const struct paxos_core *core,
                  uint32_t to,
                  struct paxos_message *out_message);
 
-/* True for a message that should overtake the others on its link (E9): a heartbeat or its answer. */
+/* True for a message that should overtake others on its link (E9): a heartbeat or its answer. */
 bool paxos_is_urgent(const struct paxos_message *message);
 
 /*

@@ -372,8 +372,8 @@ void output_send_slots(struct replica *replica,
                        const struct paxos_entry *entries,
                        const struct cs_view *payloads);
 /*
- * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way. Sends
- * a marker to find that out (A11): call it once a tick.
+ * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way.
+ * Sends a marker to find that out (A11): call it once a tick.
  */
 bool output_is_overdue(struct replica *replica, uint32_t seat, uint64_t due_ms);
 void output_send_forward(struct replica *replica, const struct wire_forward *forward);

@@ -50,7 +50,8 @@ void sentences_add_no_quorum(const struct replica *replica, struct sentence *out
     sentence_add(
         out, "writes and linearizable reads need %u. %s", quorum,
         unheard > 0
-            ? "Start or reconnect them; local reads (consistency=local) work. If their disks are lost for good, see consens recover"
+            ? "Start or reconnect them; local reads "
+              "(consistency=local) work. If their disks are lost for good, see consens recover"
             : "Local reads (consistency=local) work");
 }
 

@@ -171,8 +171,8 @@ void links_note_closed(struct paxos_core *core, uint32_t seat);
 /* The longest round trip to these seats (E9). */
 uint32_t links_longest_ms(const struct paxos_core *core, uint32_t seats);
 /*
- * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way. Sends
- * a marker to find that out (A11).
+ * True if `due_ms` has passed, and nothing that the seat had sent by then is still on its way.
+ * Sends a marker to find that out (A11).
  */
 bool links_is_overdue(struct paxos_core *core, uint32_t seat, uint64_t due_ms);
 

@@ -33,7 +33,7 @@ void *peer_monitor(const struct peer *peer);
 
 /* Drops the frame if there is no connection, or if its queue is full. */
 void peer_send(struct peer *peer, struct cs_view frame);
-/* The same on the second connection, so that the frame overtakes others; without it, on the first. */
+/* The same on the second connection, which overtakes the first; without it, on the first. */
 void peer_send_urgent(struct peer *peer, struct cs_view frame);
 
 /* Reads the monitor. True: a connection has closed. */

@@ -109,7 +109,7 @@ void network_trace_troubles(const struct world *world)
     }
 }
 
-/* When the link has carried a frame sent now. Urgent ones share it, on a connection of their own. */
+/* When the link has carried a frame sent now. Urgent ones share it, but do not queue. */
 static uint64_t
 occupy(struct world *world, struct link *link, size_t bytes, bool is_urgent)
 {
