@@ -23,8 +23,7 @@ struct survey {
     bool is_guest;
     bool has_config;
     bool is_restored;
-    bool
-        is_begun; // this node has a Config without START; for an empty learner, all voters have
+    bool is_begun; // a Config has no START: here, or on all voters if this is empty
 };
 
 static uint32_t count_seats(uint32_t seats)

@@ -1,6 +1,6 @@
 /*
  * budget.h - divides a volume among two snapshots and the log, so that a node can always write its
- * next snapshot and compact its log (S10). Only arithmetic: room.c measures, and acts on the result.
+ * next snapshot and compact its log (S10). Only arithmetic: room.c measures and acts.
  *
  * Thread: any.
  */

@@ -110,8 +110,8 @@ void explain_start(const struct engine *engine)
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
         log_sentence(
             "%s (%s). %s does not vote until %s have brought it up to date. They do so "
-            "by themselves. If too few voters are left for that, this log and warnings in "
-            "/-/status say what to do",
+            "by themselves. If too few voters are left for that, this log and "
+            "warnings in /-/status say what to do",
             why, settings->data_directory, own_name(engine), others.text);
     } else if (recovery->staleness != WAL_STALE_NONE) {
         log_line(LOG_LEVEL_WARN, "event=taken_as_it_is staleness=%u",

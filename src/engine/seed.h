@@ -1,8 +1,8 @@
 /*
  * seed.h - restores a backup into the data directory of one node.
  *
- * A restore only prepares the data. The directory has no Config and no place in any cluster. It gets
- * both when all nodes meet with directories of the same origin (C9, origin.h).
+ * A restore only prepares the data. The directory has no Config and no place in any cluster. It
+ * gets both when all nodes meet with directories of the same origin (C9, origin.h).
  *
  * Thread: main, without an engine.
  */
@@ -21,9 +21,10 @@ struct seed {
 };
 
 /*
- * Makes the directory of the settings' node. It must be missing, empty, or left by a restore that did
- * not finish. Only directories with the same `word` form a cluster. Returns 0, or the exit code with
- * a sentence: 65 the file is damaged, 73 the directory cannot be used, 74 it cannot be written.
+ * Makes the directory of the settings' node. It must be missing, empty, or left by a restore that
+ * did not finish. Only directories with the same `word` form a cluster. Returns 0, or the exit code
+ * with a sentence: 65 the file is damaged, 73 the directory cannot be used, 74 it cannot be
+ * written.
  */
 int seed_directory(const struct settings *settings,
                    const char *backup,

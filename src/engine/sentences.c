@@ -51,7 +51,8 @@ void sentences_add_no_quorum(const struct replica *replica, struct sentence *out
         out, "writes and linearizable reads need %u. %s", quorum,
         unheard > 0
             ? "Start or reconnect them; local reads "
-              "(consistency=local) work. If their disks are lost for good, see consens recover"
+              "(consistency=local) work. If their disks are lost for good, see consens "
+              "recover"
             : "Local reads (consistency=local) work");
 }
 

@@ -14,7 +14,7 @@ free_ports 3
 # command PATTERN [NODE]: the line of the page, for this cluster.
 command() {
     local line
-    line=$(sed -E 's/^([0-9*]+ ){5}consens \/usr\/local\/bin\///; s/^runuser -u consens -- //; s/\\%/%/g' "$page" |
+    line=$(sed -E 's/^([0-9*]+ ){5}consens \/usr\/local\/bin\///; s/^runuser -u consens -- //; s/\\%/%/g; s/ &&$//' "$page" |
         grep -E "^consens $1")
     line=${line//\/etc\/consens.cfg/c.cfg}
     line=${line//\/var\/backups\/consens/.}
