@@ -12,10 +12,24 @@ failed=0
 declare -a ports=() pids=() helpers=()
 unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE
 
+# is_own PID: it is a descendant of this script, or an orphan in its process group. The number of a
+# process that has ended soon belongs to another test's.
+is_own() {
+    local pid=$1 stat parent group own_group
+    read -r stat </proc/$$/stat
+    read -r _ _ own_group _ <<<"${stat##*) }"
+    while [ "$pid" -gt 1 ] && { read -r stat <"/proc/$pid/stat"; } 2>/dev/null; do
+        read -r _ parent group _ <<<"${stat##*) }"
+        [ "$parent" = $$ ] || [ "$group" = "$own_group" ] && return 0
+        pid=$parent
+    done
+    return 1
+}
+
 finish() {
     local pid
     for pid in "${helpers[@]}" "${pids[@]}"; do
-        [ -n "$pid" ] && kill -KILL "$pid" 2>/dev/null
+        [ -n "$pid" ] && is_own "$pid" && kill -KILL "$pid" 2>/dev/null
     done
     wait 2>/dev/null
     # Nodes may be built with sanitizers (CONSENS=build/asan/consens): a report is a failure even
@@ -112,7 +126,7 @@ start_all() {
 }
 
 kill_nine() {
-    kill -KILL "${pids[$1]}"
+    is_own "${pids[$1]}" && kill -KILL "${pids[$1]}"
     wait "${pids[$1]}" 2>/dev/null
     pids[$1]=
 }
