@@ -9,7 +9,7 @@ run_packages='gcc libc6-dev libzmq3-dev libczmq-dev libmsgpack-c-dev|libmsgpack-
     libjansson-dev libxxhash-dev libbsd-dev curl'
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
-    pyflakes3 iproute2 nftables mount e2fsprogs pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish'
+    pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.

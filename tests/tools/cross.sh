@@ -12,8 +12,9 @@ mkdir -p $to/empty
 for library in zmq czmq civetweb jansson xxhash; do
     printf '!<arch>\n' >"$to/empty/lib$library.a"
 done
-# Without the optimizer it takes a third of the time.
-flags="-O0 -g0 -U_FORTIFY_SOURCE -idirafter /usr/include -idirafter /usr/include/$(gcc -dumpmachine)"
+# Without the optimizer it takes a third of the time, but the compiler does not see ranges.
+flags="-O0 -g0 -U_FORTIFY_SOURCE -Wno-format-truncation"
+flags+=" -idirafter /usr/include -idirafter /usr/include/$(gcc -dumpmachine)"
 make --no-print-directory -j"${JOBS:-$(nproc)}" B=$to CC=$cross WERROR=1 CFLAGS="$flags" \
     LDFLAGS="-L$to/empty -Wl,--warn-unresolved-symbols" DESTDIR="$work" PREFIX=/usr COMPLETER=false \
     install >"$work/node-make.log" 2>&1
@@ -24,5 +25,5 @@ done
 is 'only symbols of those libraries are missing' '' \
     "$(grep -o 'undefined reference to .*' "$work/node-make.log" | sort -u |
         grep -vE '.(zmq_|z(config|sys|str|chunk)_|mg_|json_|XXH)')"
-like 'it says how to get the completions' 'COMPLETER=' "$(cat "$work/node-make.log")"
+like 'it says how to get the completions' 'COMPLETER=' "$(tail -n 1 "$work/node-make.log")"
 is 'and installs no empty ones' '' "$(find "$work/usr" -type f -empty)"

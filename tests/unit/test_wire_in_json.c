@@ -2,6 +2,7 @@
 
 #include "wire/reader.h"
 
+#include <limits.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -97,7 +98,8 @@ static void deep_json_does_not_end_a_small_stack(void **state)
     pthread_attr_t attributes;
     pthread_t thread;
     assert_int_equal(pthread_attr_init(&attributes), 0);
-    assert_int_equal(pthread_attr_setstacksize(&attributes, 64 * 1024), 0);
+    size_t stack_bytes = PTHREAD_STACK_MIN > 64 * 1024 ? PTHREAD_STACK_MIN : 64 * 1024;
+    assert_int_equal(pthread_attr_setstacksize(&attributes, stack_bytes), 0);
     assert_int_equal(pthread_create(&thread, &attributes, read_brackets, NULL), 0);
     assert_int_equal(pthread_join(thread, NULL), 0);
     (void)pthread_attr_destroy(&attributes);
