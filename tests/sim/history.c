@@ -374,8 +374,20 @@ static const uint64_t results[OP_NUMBERS] = {
     [OP_CLEAR] = STATUS(DELETED),
 };
 
+/* True if the node leads and has the key that this request deletes whatever it holds. */
+static bool is_sure_delete(const struct node *node, const struct operation *operation)
+{
+    char name[KEY_NAME_BYTES];
+    struct kv_item item = {0};
+    return operation->operation == OP_DELETE && node_is_leading(node) &&
+           operation->condition == COMMAND_ALWAYS &&
+           operation->options.fence_created == 0 &&
+           kv_get(replica_state(node->replica), options_key_name(operation->key, name),
+                  &item) == CS_OK;
+}
+
 /* Is this a status that this request may get? */
-static bool is_plausible(const struct operation *operation)
+static bool is_plausible(const struct operation *operation, bool removes_a_key)
 {
     const uint64_t refusals = STATUS(OVERLOADED) | STATUS(NO_QUORUM) | STATUS(NO_LEADER) |
                               STATUS(STARTING) | STATUS(STOPPING) | STATUS(TIMED_OUT) |
@@ -387,8 +399,8 @@ static bool is_plausible(const struct operation *operation)
     bool may_store = op_takes(operation->operation, TAKES_VALUE) ||
                      op_takes(operation->operation, TAKES_AMOUNT) ||
                      operation->operation == OP_TXN || operation->operation == OP_SESSION;
-    if (may_store) {
-        possible |= STATUS(DISK_FULL); // the rest goes on
+    if (may_store || (op_is_write(operation->operation) && !removes_a_key)) {
+        possible |= STATUS(DISK_FULL); // the last segment is for deletes (W6)
     }
     if (operation->session != 0) {
         possible |= STATUS(SESSION_EXPIRED) | STATUS(SESSION_STALE);
@@ -424,7 +436,8 @@ void history_judge_answer(struct world *world,
 {
     uint32_t index = (uint32_t)(operation - world->history.operations);
     count_answer(world->stats, operation);
-    if (!is_plausible(operation) || !is_so(world, node, operation->status)) {
+    if (!is_plausible(operation, is_sure_delete(node, operation)) ||
+        !is_so(world, node, operation->status)) {
         report_fail(world, "answer", node, 0, NO_BALLOT, "#%u is answered %s", index,
                     status_word(operation->status));
         return;
