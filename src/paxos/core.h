@@ -168,6 +168,10 @@ void members_adopt(struct paxos_core *core, const struct paxos_config *config);
 void links_begin_round(struct paxos_core *core, uint32_t seat);
 void links_note_reply(struct paxos_core *core, uint32_t seat, uint64_t round);
 void links_note_closed(struct paxos_core *core, uint32_t seat);
+/* The round has waited as long as it may. */
+void links_end_round(struct paxos_core *core);
+/* How long a round waits for an answer over such a link (E9). */
+uint32_t links_patience_ms(uint32_t round_trip_ms);
 /* The longest round trip to these seats (E9). */
 uint32_t links_longest_ms(const struct paxos_core *core, uint32_t seats);
 /*

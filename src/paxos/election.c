@@ -235,9 +235,8 @@ static uint64_t find_patience_ms(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
         missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
     }
-    uint32_t wait_ms = PATIENCE_TRIPS * links_longest_ms(core, missing);
     return core->election.round_began_ms +
-           (wait_ms < PATIENCE_MAX_MS ? wait_ms : PATIENCE_MAX_MS);
+           links_patience_ms(links_longest_ms(core, missing));
 }
 
 void election_tick(struct paxos_core *core)
@@ -250,6 +249,7 @@ void election_tick(struct paxos_core *core)
         election->is_overtime = true;
         return;
     }
+    links_end_round(core);
     if (election->round > PAXOS_ROUND_CASES) { // not the first one
         follow_largest(core);
         return_to_promised(core);

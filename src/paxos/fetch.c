@@ -15,49 +15,51 @@ static void send_fetch(struct paxos_core *core, cs_slot after, cs_slot last)
  * One answer for each round trip is less than a leader decides meanwhile, if the round trip is
  * long. So several pieces are asked for at a time, as far as memory has room for them (A8).
  */
-static void ask_ahead(struct paxos_core *core)
+static void ask_ahead(struct paxos_core *core, cs_slot pieces)
 {
     struct fetch *fetch = &core->fetch;
-    cs_slot ahead = (cs_slot)FETCH_PIECES * fetch->piece_entries;
+    cs_slot ahead = pieces * fetch->piece_entries;
     cs_slot room = core->settings.ring_entries / 2;
     cs_slot end = core->log.decided + (ahead < room ? ahead : room);
     fetch->asked = fetch->asked > core->log.decided ? fetch->asked : core->log.decided;
     fetch->sent_ms = core->now_ms; // the next answer is due from now on
-    while (fetch->asked < fetch->goal) {
+    while (fetch->asked < fetch->goal && fetch->asked + fetch->piece_entries <= end) {
         cs_slot last = fetch->asked + fetch->piece_entries;
         last = last < fetch->goal ? last : fetch->goal;
-        if (last > end && fetch->asked > core->log.decided) {
-            return;
-        }
         send_fetch(core, fetch->asked, last);
         fetch->asked = last;
     }
 }
 
 /* Sizes the next pieces by this answer: they fit a message even if entries double in size. */
-static void size_pieces(struct paxos_core *core, const struct paxos_message *message)
+static void note_answer(struct paxos_core *core, const struct paxos_message *message)
 {
+    struct fetch *fetch = &core->fetch;
     uint64_t bytes = 1;
     for (uint32_t i = 0; i < message->entry_count; i++) {
         bytes += message->entries[i].payload_bytes;
     }
-    uint64_t most = core->settings.message_entries;
     uint64_t count = core->settings.message_bytes / 2 * message->entry_count / bytes;
+    uint64_t most = core->settings.ring_entries / 4; // so that two pieces have room
+    most = most < core->settings.message_entries ? most : core->settings.message_entries;
+    fetch->piece_entries = (uint32_t)(count < 1 ? 1 : count < most ? count : most);
     bool is_far = links_longest_ms(core, 1u << message->from) >= FAR_MS;
-    count = count < 1 ? 1 : count < most ? count : most;
-    if (is_far || core->fetch.piece_entries != 0) {
-        core->fetch.piece_entries = (uint32_t)count;
-    }
+    fetch->streak += is_far && fetch->streak < 2 * (FETCH_PIECES - 1);
 }
 
-/* Asks for the next piece, unless the disk is too far behind. */
+/*
+ * Asks for more, unless the disk is too far behind. A piece that is answered only in part wastes
+ * the later ones. So their number grows slowly: at most a third of the link is lost in that way.
+ */
 static void fetch_more(struct paxos_core *core)
 {
-    core->fetch.is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
-    if (!core->fetch.is_waiting && core->fetch.piece_entries == 0) {
-        send_fetch(core, core->log.decided, core->fetch.goal);
-    } else if (!core->fetch.is_waiting) {
-        ask_ahead(core);
+    struct fetch *fetch = &core->fetch;
+    fetch->is_waiting = !core_disk_keeps_up(core, core->settings.message_bytes);
+    if (!fetch->is_waiting && fetch->streak < 2) {
+        fetch->asked = 0;
+        send_fetch(core, core->log.decided, fetch->goal);
+    } else if (!fetch->is_waiting) {
+        ask_ahead(core, 1 + fetch->streak / 2);
     }
 }
 
@@ -245,8 +247,12 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
     cs_slot last = message->log.from + message->entry_count;
     cs_slot upto = message->log.decided < last ? message->log.decided : last;
     if (fetch_install(core, message, upto)) {
-        size_pieces(core, message);
+        note_answer(core, message);
         fetch_go_on(core, message->from, message->log.decided);
+    } else if (core->fetch.is_active && core->fetch.asked > core->log.decided &&
+               message->log.from >= core->log.decided) {
+        core->fetch.streak = 0; // a piece is missing, or found no room
+        fetch_more(core);
     }
 }
 

@@ -7,6 +7,24 @@
 
 /* ---- round trips (E9) ---- */
 
+uint32_t links_patience_ms(uint32_t round_trip_ms)
+{
+    uint32_t wait_ms = PATIENCE_TRIPS * round_trip_ms;
+    return wait_ms < PATIENCE_MAX_MS ? wait_ms : PATIENCE_MAX_MS;
+}
+
+/* The estimate may come from a stall. A peer that has since died must not cost 2 s a round. */
+void links_end_round(struct paxos_core *core)
+{
+    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+        struct peer *peer = &core->peers[seat];
+        if (!peer->has_replied) {
+            uint32_t waited_ms = links_patience_ms(peer->link.round_trip_ms);
+            peer->link.round_trip_ms = waited_ms / PATIENCE_TRIPS / MISSED_DIVISOR;
+        }
+    }
+}
+
 void links_begin_round(struct paxos_core *core, uint32_t seat)
 {
     struct peer_link *link = &core->peers[seat].link;

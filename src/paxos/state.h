@@ -35,6 +35,7 @@ enum {
     HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
     PATIENCE_TRIPS = 4,           // E9: round trips for which a round waits for an answer
     PATIENCE_MAX_MS = 2000,       // E9: ... at most
+    MISSED_DIVISOR = 3,           // E9: by which that wait shrinks after each one in vain
     FAR_MS = 20,                  // A8: from this round trip on, a Fetch asks ahead
     FETCH_PIECES = 8,             // A8: ... for so many messages
     HEARD_VOTERS = 8,             // heard_now has a second mask from this bit on
@@ -214,8 +215,9 @@ struct fetch {
     bool is_waiting; // until the disk has caught up, then more is fetched
     uint32_t seat;
     cs_slot goal;
-    uint32_t piece_entries; // of each Fetch to a far node; 0: one Fetch at a time
-    cs_slot asked;          // such pieces reach up to here
+    uint32_t streak;        // answers of a far node that came in order
+    uint32_t piece_entries; // of each Fetch, if several are under way
+    cs_slot asked;          // such pieces reach up to here; 0: there are none
     uint64_t sent_ms;
 };
 

@@ -3,7 +3,7 @@
  *
  * A single request may fail on a sound cluster: its frame was lost, or its time was short. So the
  * judge looks at runs of failures without a success between them. It is lenient while the network
- * loses frames at random or a clock is wrong: no node can know of either.
+ * loses or reorders frames at random, or a clock is wrong: no node can know of that.
  */
 #include "sim/world.h"
 
@@ -39,7 +39,8 @@ void readiness_note_turn(struct world *world, struct node *node)
 {
     const struct readiness *readiness = &node->readiness;
     if (readiness->life != node->life || readiness->losses != count_losses(world) ||
-        !are_clocks_right(world) || !replica_is_ready(node->replica)) {
+        !world->swarm.is_ordered || !are_clocks_right(world) ||
+        !replica_is_ready(node->replica)) {
         begin_anew(world, node);
     }
 }

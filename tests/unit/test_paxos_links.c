@@ -120,6 +120,23 @@ static void a_silent_leader_is_missed_after_four_round_trips_or_one_round(void *
     paxos_rig_fini(&world.rig);
 }
 
+static void a_leader_that_stalls_and_then_dies_is_waited_for_once(void **state)
+{
+    (void)state;
+    struct world world;
+    begin(&world, 1);
+    world.trip_ms = 1500;
+    while (paxos_member_of(world.rig.core, LEADER).round_trip_ms < 1500) {
+        run(&world, 1);
+    }
+    world.is_silent = true;
+    world.first = world.end;
+    world.round_count = 0;
+    run(&world, 3200);
+    assert_true(world.round_count >= 3);
+    paxos_rig_fini(&world.rig);
+}
+
 static void a_far_leader_whose_connection_closed_is_not_waited_for(void **state)
 {
     (void)state;
@@ -212,19 +229,26 @@ static void a_far_node_is_asked_ahead_and_a_near_one_is_not(void **state)
     world.rig.watch_context = &world;
     run(&world, 2000);
     begin_fetch(&world);
-    answer_fetch(&world, 0, 8);
-    assert_int_equal(world.sent[PAXOS_FETCH], 5); // half of the ring, in messages of 8
-    assert_int_equal(world.fetch.first, 33);
-    assert_int_equal(world.fetch.last, 40);
-    answer_fetch(&world, 8, 8);
-    assert_int_equal(world.sent[PAXOS_FETCH], 6);
-    assert_int_equal(world.fetch.first, 41);
+    for (cs_slot from = 0; from < 48; from += 8) {
+        answer_fetch(&world, from, 8);
+    }
+    assert_int_equal(world.sent[PAXOS_FETCH], 6 + 4); // four are open: half of the ring
+    assert_int_equal(world.fetch.first, 73);
+    assert_int_equal(world.fetch.last, 80);
+    // One piece comes in part, so the next ones do not fit: the rest is asked for, once.
+    answer_fetch(&world, 48, 2);
+    answer_fetch(&world, 56, 8);
+    answer_fetch(&world, 64, 8);
+    assert_int_equal(world.sent[PAXOS_FETCH], 6 + 4 + 1);
+    assert_int_equal(world.fetch.first, 51);
     paxos_rig_fini(&world.rig);
 
     begin(&world, 1);
     begin_fetch(&world);
-    answer_fetch(&world, 0, 8);
-    assert_int_equal(world.sent[PAXOS_FETCH], 2);
+    for (cs_slot from = 0; from < 48; from += 8) {
+        answer_fetch(&world, from, 8);
+    }
+    assert_int_equal(world.sent[PAXOS_FETCH], 6 + 1);
     assert_int_equal(world.fetch.last, 100);
     paxos_rig_fini(&world.rig);
 }
@@ -248,6 +272,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_far_leader_is_kept_and_its_round_trip_is_known),
         cmocka_unit_test(a_silent_leader_is_missed_after_four_round_trips_or_one_round),
+        cmocka_unit_test(a_leader_that_stalls_and_then_dies_is_waited_for_once),
         cmocka_unit_test(a_far_leader_whose_connection_closed_is_not_waited_for),
         cmocka_unit_test(a_happy_node_that_follows_another_one_is_no_leader),
         cmocka_unit_test(entries_on_their_way_from_the_leader_are_not_fetched),
