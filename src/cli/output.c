@@ -129,9 +129,9 @@ static void stage_for_stream(struct output *output)
 
 static bool fail(const struct output *output, int error, struct sentence *out_error)
 {
-    bool is_stdout = strcmp(output->path, "-") == 0;
+    bool is_dash = strcmp(output->path, "-") == 0;
     return sentence_set(out_error, "%.600s cannot be written: %s",
-                        is_stdout ? "stdout" : output->path, files_strerror(error).text);
+                        is_dash ? "stdout" : output->path, files_strerror(error).text);
 }
 
 /* Links in /proc stand for open files, not for names: /dev/stdout and /dev/fd/N lead there. */

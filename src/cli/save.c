@@ -275,7 +275,7 @@ static int try_nodes(struct save *save, uint32_t mask)
     return code;
 }
 
-static void report(const struct save *save)
+static void print_result(const struct save *save)
 {
     (void)fprintf(output_messages(&save->output), "revision %llu, %llu bytes%s%s\n",
                   (unsigned long long)save->head.revision,
@@ -306,7 +306,7 @@ static int save_to(struct save *save, const char *path)
     if (!output_commit(&save->output, &error)) {
         return fail_output(&error);
     }
-    report(save);
+    print_result(save);
     return CLI_OK;
 }
 

@@ -84,6 +84,7 @@ static bool has_foreign_file(const char *path, uid_t *out_owner)
     }
     bool is_found = false;
     const struct dirent *entry = NULL;
+    // cppcheck-suppress readdirCalled
     // No other thread reads this stream. NOLINTNEXTLINE(concurrency-mt-unsafe)
     while (!is_found && (entry = readdir(names)) != NULL) {
         is_found = is_of_node(entry->d_name) &&
