@@ -131,6 +131,17 @@ static void refuse_for_lack(struct replica *replica, struct waiter *waiter)
     answers_finish_text(replica, waiter, CS_DISK_FULL, sentence.text);
 }
 
+static void refuse_for_disk(struct replica *replica, struct waiter *waiter)
+{
+    struct sentence sentence = {0};
+    sentence_add(
+        &sentence,
+        "%s cannot make a snapshot now: its disk has stored nothing for seconds. "
+        "Ask another node",
+        own_name(replica));
+    answers_finish_text(replica, waiter, CS_STARTING, sentence.text);
+}
+
 static bool is_new_enough(const struct waiter *waiter, cs_slot slot, uint64_t revision)
 {
     return slot > 0 && slot >= waiter->min_slot && revision >= waiter->min_revision;
@@ -169,6 +180,10 @@ static void find_snapshots(struct replica *replica)
         } else if (replica->now_ms < replica->saving.retry_at_ms) {
             forget_start(replica, waiter->connection);
             refuse_for_lack(replica, waiter);
+        } else if ((replica->health.stuck_mask >> replica->settings.core.seat & 1u) !=
+                   0) {
+            forget_start(replica, waiter->connection);
+            refuse_for_disk(replica, waiter);
         } else if (replica->applied == 0 && answers_lack_quorum(replica)) {
             // Nothing was ever written, and only a quorum can decide the slot that is needed.
             answers_finish_error(replica, waiter, CS_NO_QUORUM);

@@ -30,7 +30,7 @@ void effects_step(struct replica *replica,
         replica->quorum_ms = replica->now_ms;
     }
     if (decided_before == length_before || replica->view.decided > decided_before) {
-        replica->progress_ms = replica->now_ms;
+        replica->health.progress_ms = replica->now_ms;
     }
     if (replica->callbacks.stepped != NULL) {
         replica->callbacks.stepped(replica->callbacks.context, replica->core, event,

@@ -4,7 +4,10 @@
  */
 #include "engine/parts.h"
 
-enum { FAR_WARNING_MS = 500 }; // a round trip that the election's timers cannot follow
+enum {
+    FAR_WARNING_MS = 500, // a round trip that the election's timers cannot follow
+    STUCK_STALLS = 3,     // stall times for which a log that lacks slots has not grown
+};
 
 /* True if decided slots that the leader has named are still not applied after the stall time. */
 static bool is_catching_up(const struct replica *replica)
@@ -22,7 +25,8 @@ static bool is_catching_up(const struct replica *replica)
 static bool is_stalled(const struct replica *replica)
 {
     return replica->view.length > replica->view.decided && replica->has_room &&
-           replica->now_ms >= replica->progress_ms + replica->settings.core.stall_ms;
+           replica->now_ms >=
+               replica->health.progress_ms + replica->settings.core.stall_ms;
 }
 
 static enum cs_status find_state(const struct replica *replica)
@@ -54,7 +58,7 @@ static enum cs_status add_delay(const struct replica *replica, struct sentence *
             "most nodes cannot store them in time. Check their disks, and their "
             "links to the leader %s",
             own_name(replica),
-            (unsigned long long)(replica->now_ms - replica->progress_ms), leader);
+            (unsigned long long)(replica->now_ms - replica->health.progress_ms), leader);
         return CS_NO_QUORUM;
     }
     if (is_catching_up(replica)) {
@@ -85,10 +89,28 @@ bool replica_is_ready(const struct replica *replica)
            !is_catching_up(replica);
 }
 
+void health_tick(struct replica *replica)
+{
+    struct health *health = &replica->health;
+    uint64_t stuck_ms = (uint64_t)STUCK_STALLS * replica->settings.core.stall_ms;
+    health->stuck_mask = 0;
+    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+        cs_slot durable = paxos_member_of(replica->core, seat).durable;
+        if (durable != health->durable[seat] || durable >= replica->view.decided ||
+            (replica->view.voter_mask >> seat & 1u) == 0) {
+            health->durable[seat] = durable;
+            health->level_ms[seat] = replica->now_ms;
+        } else if (replica->now_ms >= health->level_ms[seat] + stuck_ms) {
+            health->stuck_mask |= 1u << seat;
+        }
+    }
+}
+
 uint32_t health_count_tolerated(const struct replica *replica)
 {
     uint32_t quorum = paxos_quorum_accept(replica->settings.core.member_count);
-    uint32_t voters = (uint32_t)__builtin_popcount(replica->view.voter_mask);
+    uint32_t working = replica->view.voter_mask & ~replica->health.stuck_mask;
+    uint32_t voters = (uint32_t)__builtin_popcount(working);
     return voters > quorum ? voters - quorum : 0;
 }
 
@@ -112,6 +134,19 @@ bool health_add_learners(const struct replica *replica, struct sentence *out)
     // A node that does not vote itself may not hear whether the others do.
     bool votes = (replica->view.voter_mask >> replica->settings.core.seat & 1u) != 0;
     return votes && !answers_lack_quorum(replica) && sentences_add_learners(replica, out);
+}
+
+bool health_add_stuck(const struct replica *replica, struct sentence *out)
+{
+    if (replica->health.stuck_mask == 0) {
+        return false;
+    }
+    sentence_add(out, "the log of ");
+    (void)sentences_add_names(replica, replica->health.stuck_mask, out);
+    sentence_add(out,
+                 " lacks decided writes and has not grown for seconds: the disk hangs "
+                 "or is full, the leader is out of reach, or a snapshot is on its way");
+    return true;
 }
 
 bool health_add_delay(const struct replica *replica, struct sentence *out)

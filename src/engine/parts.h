@@ -89,6 +89,14 @@ void status_answer(struct replica *replica,
 
 /* ---- health.c: readiness, and warnings about the cluster ---- */
 
+struct health {
+    uint64_t progress_ms; // when a slot was decided last, or none waited for that
+    cs_slot durable[PAXOS_MEMBERS_MAX];   // of each seat, as seen last
+    uint64_t level_ms[PAXOS_MEMBERS_MAX]; // when that had grown or was complete
+    uint32_t stuck_mask;                  // voters that would not help a quorum
+};
+
+void health_tick(struct replica *replica);
 /* CS_OK if a write and a linearizable read would be served now (H1); the same in words. */
 enum cs_status health_find_readiness(const struct replica *replica, struct sentence *out);
 /* How many more voters may fail. */
@@ -96,6 +104,7 @@ uint32_t health_count_tolerated(const struct replica *replica);
 /* False: there is nothing to warn of, and nothing was added. */
 bool health_add_absent(const struct replica *replica, struct sentence *out);
 bool health_add_learners(const struct replica *replica, struct sentence *out);
+bool health_add_stuck(const struct replica *replica, struct sentence *out);
 bool health_add_delay(const struct replica *replica, struct sentence *out);
 bool health_add_far(const struct replica *replica, struct sentence *out);
 
@@ -409,7 +418,6 @@ struct replica {
     struct timings syncs; // of the log
     uint64_t now_ms;      // of the call being served
     uint64_t quorum_ms;   // when a quorum was heard last; the start counts, too
-    uint64_t progress_ms; // when a slot was decided last, or none waited for that
     bool has_ticked;
     bool awaits_cluster; // the state is restored, and there is no Config yet (C10)
     bool is_stopping;
@@ -450,6 +458,7 @@ struct replica {
     struct growth growth;
     struct reports reports;
     struct freshness freshness;
+    struct health health;
     struct cs_buffer listed; // the page of lists.c
     struct failure failure;
     struct output output;

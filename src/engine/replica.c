@@ -171,6 +171,7 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_TICK}, now_ms);
         mend_tick(replica);
         pulls_tick(replica);
+        health_tick(replica);
         output_note_watermarks(replica);
     }
     answers_expire(replica);

@@ -249,7 +249,7 @@ static void write_members(const struct replica *replica, struct json *json)
 
 /* Warnings that other files word. Each adds a sentence and returns true, or adds nothing. */
 static bool (*const WORDED[])(const struct replica *, struct sentence *) = {
-    health_add_absent, health_add_learners,  health_add_delay,
+    health_add_absent, health_add_learners,  health_add_stuck, health_add_delay,
     health_add_far,    sentences_add_repair, advice_add,
 };
 

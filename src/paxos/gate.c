@@ -276,13 +276,16 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
     forming_tick(core); // Config can be made now if this was the last seat
 }
 
-static void hear_reply(struct paxos_core *core, const struct paxos_hello_reply *reply)
+static void hear_reply(struct paxos_core *core, const struct paxos_message *message)
 {
+    const struct paxos_hello_reply *reply = &message->hello_reply;
     if (reply->about_boot != core->settings.boot ||
         reply->about_nonce != core->settings.nonce) {
         return; // the answer is for an earlier process of this node
     }
-    core->election.heard_now |= 1u << reply->author;
+    if (reply->author == message->from || core->role < PAXOS_FOLLOWER) {
+        core->election.heard_now |= 1u << reply->author; // a relay serves only the gate
+    }
     core->peers[reply->author].sight = (struct paxos_sight){
         .is_seen = true,
         .is_guest = id_is_none(reply->known_incarnation),
@@ -321,7 +324,7 @@ void gate_receive_hello_reply(struct paxos_core *core,
         return;
     }
     if (reply->about == core->settings.seat) {
-        hear_reply(core, reply);
+        hear_reply(core, message);
     } else if (reply->author == message->from) {
         // This node has passed the Hello on, and returns the answer.
         core_send_now(core, PAXOS_HELLO_REPLY, reply->about)->hello_reply = *reply;

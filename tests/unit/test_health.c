@@ -118,6 +118,46 @@ static void no_node_is_ready_while_most_disks_hang(void **state)
     nodes_free(&nodes);
 }
 
+static void a_follower_whose_disk_hangs_is_no_reserve(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    nodes->node[(leader + 1) % 3].is_disk_held = true;
+    (void)nodes_put(nodes, leader, "k", "w");
+    nodes_run(nodes, 3500);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        expect(nodes, seat, OP_STATUS, CS_OK,
+               "\"failures_tolerated\":0,\"warnings\":[\"the log of n");
+    }
+    nodes->node[(leader + 1) % 3].is_disk_held = false;
+    nodes_run(nodes, 500);
+    expect(nodes, leader, OP_STATUS, CS_OK, "\"failures_tolerated\":1,\"warnings\":[]");
+    nodes_free(&nodes);
+}
+
+static bool cut_link(void *context, const struct nodes_frame *frame)
+{
+    const struct tamper *tamper = context;
+    return (1u << frame->from | 1u << frame->to) != tamper->seats;
+}
+
+static void a_node_that_only_a_third_one_reaches_is_named_as_unreachable(void **state)
+{
+    (void)state;
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    struct tamper tamper = {.nodes = nodes, .seats = 7u & ~(1u << (leader + 1) % 3)};
+    nodes->filter = cut_link;
+    nodes->context = &tamper;
+    nodes_run(nodes, 1000);
+    for (int i = 0; i < 20; i++) {
+        nodes_run(nodes, 100);
+        expect(nodes, leader, OP_STATUS, CS_OK, "cannot be reached");
+    }
+    nodes_free(&nodes);
+}
+
 /* These seats get heartbeats, but no entries. */
 static bool hold_entries(void *context, const struct nodes_frame *frame)
 {
@@ -154,6 +194,8 @@ int main(void)
         cmocka_unit_test(a_learner_is_no_reserve),
         cmocka_unit_test(a_leader_among_learners_is_not_ready_and_refuses_for_certain),
         cmocka_unit_test(no_node_is_ready_while_most_disks_hang),
+        cmocka_unit_test(a_follower_whose_disk_hangs_is_no_reserve),
+        cmocka_unit_test(a_node_that_only_a_third_one_reaches_is_named_as_unreachable),
         cmocka_unit_test(a_follower_that_lags_is_not_ready),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
