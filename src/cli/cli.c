@@ -6,8 +6,10 @@
 #include "cli/options.h"
 #include "config/names.h"
 
+#include <fcntl.h>
 #include <stdbool.h>
 #include <string.h>
+#include <unistd.h>
 
 // Commands of other stores, and words that people try.
 static const struct {
@@ -33,8 +35,24 @@ enum {
 
 static int refuse_command(const char *name);
 
+/*
+ * The next file would get the number of a closed stream, and messages would be written into it.
+ * So the number is taken, in the direction that fails as a closed stream does. Child processes
+ * find it closed.
+ */
+static void occupy_closed_streams(void)
+{
+    for (int stream = STDIN_FILENO; stream <= STDERR_FILENO; stream++) {
+        if (fcntl(stream, F_GETFD) < 0) {
+            (void)open("/dev/null",
+                       (stream == STDIN_FILENO ? O_WRONLY : O_RDONLY) | O_CLOEXEC);
+        }
+    }
+}
+
 int cli_main(int argc, char **argv)
 {
+    occupy_closed_streams();
     if (argc < 2) {
         cli_print_usage(stderr);
         return CLI_USAGE;

@@ -68,6 +68,13 @@ kill -STOP "${pids[0]}"
 save stopped --config c.cfg >out
 is "and so is a stopped process" "0 4" "$? $(revision_in stopped)"
 
+"$now" snapshot save quiet --local --endpoints "$(endpoint 1)" 2>&- >out
+is "with stderr closed no message ends up in the file" "0 4" "$? $(revision_in quiet)"
+"$now" snapshot save - --endpoints "$(endpoint 1)" 2>&- >quiet
+is "nor on stdout" "0 4" "$? $(revision_in quiet)"
+"$now" snapshot save - --endpoints "$(endpoint 1)" >&- 2>>said
+is "a closed stdout is an error" 74 $?
+
 # ---- the first node is cut off, and the others go on
 kill_nine 0
 put_until 1 later 1 >out
