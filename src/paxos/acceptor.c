@@ -72,6 +72,9 @@ void acceptor_receive_prepare(struct paxos_core *core,
         acceptor_nack(core, message);
         return;
     }
+    if (ballot_equal(ballot, core->promised) && fetch_is_under_way(core)) {
+        return; // a stream from here would bring the same entries once more (A8)
+    }
     if (ballot_less(core->promised, ballot)) {
         if (has_config) {
             members_adopt(core, config);

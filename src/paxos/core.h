@@ -269,6 +269,8 @@ void leader_receive_handover(struct paxos_core *core,
                              const struct paxos_message *message);
 
 /* ---- fetch.c ---- */
+/* True while entries that this node has asked for may still come (A11). */
+bool fetch_is_under_way(struct paxos_core *core);
 /* Asks a node for decided entries up to `goal`, unless another Fetch is under way. */
 void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal);
 void fetch_receive(struct paxos_core *core, const struct paxos_message *message);
@@ -280,8 +282,8 @@ bool fetch_install(struct paxos_core *core,
                    const struct paxos_message *message,
                    cs_slot decided_upto);
 
-/* Goes on after an answer of this seat, which knows `decided`: fetches more, or follows. */
-void fetch_go_on(struct paxos_core *core, uint32_t seat, cs_slot decided);
+/* Goes on after an answer of this seat: fetches more, or follows. */
+void fetch_go_on(struct paxos_core *core, uint32_t seat);
 
 /* ---- snapshot.c ---- */
 /* Answers a FETCH of slots that this log no longer has. */

@@ -31,7 +31,10 @@ static void ask_ahead(struct paxos_core *core, cs_slot pieces)
     }
 }
 
-/* Sizes the next pieces by this answer: they fit a message even if entries double in size. */
+/*
+ * Sizes the next pieces by this answer: they fit a message even if entries double in size. Pieces
+ * grow slowly, because large values may be rare.
+ */
 static void note_answer(struct paxos_core *core, const struct paxos_message *message)
 {
     struct fetch *fetch = &core->fetch;
@@ -42,6 +45,8 @@ static void note_answer(struct paxos_core *core, const struct paxos_message *mes
     uint64_t count = core->settings.message_bytes / 2 * message->entry_count / bytes;
     uint64_t most = core->settings.ring_entries / 4; // so that two pieces have room
     most = most < core->settings.message_entries ? most : core->settings.message_entries;
+    uint64_t grown = fetch->piece_entries + fetch->piece_entries / 8 + 1;
+    most = fetch->piece_entries > 0 && grown < most ? grown : most;
     fetch->piece_entries = (uint32_t)(count < 1 ? 1 : count < most ? count : most);
     bool is_far = links_longest_ms(core, 1u << message->from) >= FAR_MS;
     fetch->streak += is_far && fetch->streak < 2 * (FETCH_PIECES - 1);
@@ -75,22 +80,30 @@ void fetch_persisted(struct paxos_core *core)
     }
 }
 
+bool fetch_is_under_way(struct paxos_core *core)
+{
+    const struct fetch *fetch = &core->fetch;
+    return fetch->is_active && !fetch->is_waiting && core->log.decided < fetch->goal &&
+           !links_is_overdue(core, fetch->seat,
+                             fetch->sent_ms + core->settings.resend_ms);
+}
+
 void fetch_start(struct paxos_core *core, uint32_t seat, cs_slot goal)
 {
     struct fetch *fetch = &core->fetch;
     if (core->role == PAXOS_PREPARING || core->role == PAXOS_LEADER ||
         core->repair.is_active || // repair.c fetches then
-        goal <= core->log.decided || goal > SLOT_MAX) {
+        goal <= core->log.decided || goal > SLOT_MAX || fetch_is_under_way(core)) {
         return;
     }
-    uint64_t due_ms = fetch->sent_ms + core->settings.resend_ms;
-    if (fetch->is_active && !links_is_overdue(core, fetch->seat, due_ms)) {
-        return;
+    if (fetch->is_active ||
+        fetch->seat != seat) { // else it goes on at the pace of the last one
+        fetch->streak = fetch->piece_entries = 0;
     }
-    *fetch = (struct fetch){.is_active = true,
-                            .seat = seat,
-                            .goal = goal,
-                            .sent_ms = fetch->sent_ms};
+    fetch->is_active = true;
+    fetch->seat = seat;
+    fetch->goal = goal;
+    fetch->asked = 0;
     fetch_more(core);
 }
 
@@ -215,12 +228,10 @@ bool fetch_install(struct paxos_core *core,
     return true;
 }
 
-void fetch_go_on(struct paxos_core *core, uint32_t seat, cs_slot decided)
+void fetch_go_on(struct paxos_core *core, uint32_t seat)
 {
     struct fetch *fetch = &core->fetch;
     if (fetch->is_active && fetch->seat == seat) {
-        fetch->goal =
-            decided > fetch->goal && decided <= SLOT_MAX ? decided : fetch->goal;
         if (core->log.decided < fetch->goal) {
             fetch_more(core);
             return;
@@ -248,7 +259,7 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
     cs_slot upto = message->log.decided < last ? message->log.decided : last;
     if (fetch_install(core, message, upto)) {
         note_answer(core, message);
-        fetch_go_on(core, message->from, message->log.decided);
+        fetch_go_on(core, message->from);
     } else if (core->fetch.is_active && core->fetch.asked > core->log.decided &&
                message->log.from >= core->log.decided) {
         core->fetch.streak = 0; // a piece is missing, or found no room

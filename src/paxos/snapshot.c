@@ -128,7 +128,7 @@ static void compare_own(struct paxos_core *core, const struct paxos_message *mes
     if (is_same && offer->slot > log->decided && core->role == PAXOS_FOLLOWER) {
         log->decided = offer->slot;
         core_trace(core, PAXOS_TRACE_FETCHED, message->from, core->accepted, offer->slot);
-        fetch_go_on(core, message->from, offer->slot);
+        fetch_go_on(core, message->from);
     }
 }
 

@@ -171,6 +171,9 @@ static void judge_fetch(struct monitor *monitor, const struct sent *sent)
     const struct paxos_fetch *fetch = &message->fetch;
     const struct paxos_view *before = &monitor->view;
     bool is_decided = message->ballot.round == 0;
+    if (is_decided && fetch->last > monitor->fetch_last) {
+        monitor->fetch_last = fetch->last;
+    }
     // Of a log staged under a ballot it may know some slots to be decided.
     EXPECT(monitor, RULE_D3,
            fetch->first > (is_decided ? before->decided : 0) &&

@@ -218,6 +218,7 @@ struct monitor {
     struct model_leading leading;
     struct model_following following;
     struct model_reads reads;
+    cs_slot fetch_last; // the highest decided slot that was asked for
     struct model_snapshots snapshots;
     struct paxos_ballot asked;   // of the newest PrepareReq sent
     struct paxos_entry *scratch; // monitor_watch()

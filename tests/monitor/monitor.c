@@ -59,6 +59,7 @@ void monitor_begin(struct monitor *monitor,
     monitor->leading = (struct model_leading){0};
     monitor->following = (struct model_following){0};
     monitor->asked = (struct paxos_ballot){0};
+    monitor->fetch_last = 0;
     monitor->view = *view;
     monitor->is_known = true;
     EXPECT(monitor, RULE_I4,
