@@ -13,9 +13,11 @@
 #include "kv/record.h"
 #include "snapshot/file.h"
 
+#include <errno.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
+#include <unistd.h>
 
 enum { ID_BYTES = 33, TIME_BYTES = 32 };
 
@@ -43,19 +45,27 @@ static bool has_file(const char *word, const struct cli_arguments *arguments)
 
 /* ---- verify ---- */
 
-/* False: `path` is stdin or a pipe, and stderr says so. */
-static bool is_seekable(const char *word, const char *path)
+/* False: `path` is stdin, a pipe, missing or forbidden, and stderr says so. */
+static bool is_readable(const char *word, const char *path)
 {
     struct stat status;
     bool is_there = stat(path, &status) == 0;
-    if (is_there ? !S_ISFIFO(status.st_mode) : strcmp(path, "-") != 0) {
-        return true;
+    if (is_there ? S_ISFIFO(status.st_mode) : strcmp(path, "-") == 0) {
+        log_sentence(
+            "consens snapshot %s: %s is a stream, and a backup is not read in order: "
+            "save the stream to a file first",
+            word, path);
+        return false;
     }
-    log_sentence(
-        "consens snapshot %s: %s is a stream, and a backup is not read in order: "
-        "save the stream to a file first",
-        word, path);
-    return false;
+    int error = access(path, R_OK) == 0 ? 0 : errno;
+    if (error != 0) {
+        log_sentence("consens snapshot %s: %s cannot be read: %s%s", word, path,
+                     files_strerror(error).text,
+                     error == EACCES ? ". A backup is readable only by its owner: "
+                                       "give it to this user with chown"
+                                     : "");
+    }
+    return error == 0;
 }
 
 /* The number of keys, from the first record. False: it cannot be read. */
@@ -168,7 +178,7 @@ static int verify(int argc, char **argv)
     if (code != CLI_GO_ON) {
         return code;
     }
-    return has_file("verify", &arguments) && is_seekable("verify", arguments.values[0])
+    return has_file("verify", &arguments) && is_readable("verify", arguments.values[0])
                ? verify_file(arguments.values[0], is_json)
                : CLI_USAGE;
 }
@@ -220,7 +230,7 @@ static int restore(int argc, char **argv)
         return code;
     }
     source.is_any_node = source.node != NULL; // nothing listens: no host name is needed
-    return has_file("restore", &arguments) && is_seekable("restore", arguments.values[0])
+    return has_file("restore", &arguments) && is_readable("restore", arguments.values[0])
                ? restore_file(&source, arguments.values[0], word)
                : CLI_USAGE;
 }

@@ -111,6 +111,11 @@ void backups_add(struct replica *replica, uint64_t client, const struct request 
         queries_add(replica, client, request);
         return;
     }
+    if (replica->view.role ==
+        PAXOS_FORMING) { // restored, its revision would look the newest
+        answers_refuse(replica, client, request->ticket, CS_STARTING);
+        return;
+    }
     struct waiter *waiter = answers_await(replica, client, request);
     if (waiter == NULL) {
         return;

@@ -193,11 +193,12 @@ static void add_unknown(const struct replica *replica,
             heir, heir);
         return;
     }
-    sentence_add(out,
-                 "the write was handed to the cluster but %s did not see it decided in "
-                 "time: it may or may not be applied. Read the key to find out, or "
-                 "repeat the write with a condition",
-                 own_name(replica));
+    sentence_add(
+        out,
+        "the write was handed to the cluster but %s did not see it decided in "
+        "time: it may or may not be applied. Reading does not settle that, as it may "
+        "still follow: repeat it with the same idempotency key or condition",
+        own_name(replica));
 }
 
 static void add_overloaded(const struct replica *replica,

@@ -19,6 +19,8 @@ says "the old cluster warns of it" 1 'n0: restored from a backup.*restore the ot
 logs "the restored node logs it" 0 'n1, n2: data of another cluster'
 logs "so does the old one" 1 'n0: restored from a backup'
 is "the old cluster serves" updated "$(put_until 1 key later)"
+like "a local backup passes it over" "local state of tcp://127.0.0.1:($((ports[1] + 20000))|$((ports[2] + 20000)))" \
+    "$("$consens" snapshot save local --local --config c.cfg 2>&1)"
 like "a request is told why" 'same file.*Nothing was applied' "$(get 0 key '?timeout=100ms')"
 
 kill_nine 1
