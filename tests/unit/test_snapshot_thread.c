@@ -1,4 +1,5 @@
 /* The keeper's thread: notices come in the order of their orders. */
+#include "base/socket_pair.h"
 #include "snapshot/thread.h"
 
 #include "unit/support/shared_disk.h"
@@ -133,6 +134,18 @@ static void another_thread_can_start_at_once(void **state)
     receive(rig, KEEPER_BYTES, &notice);
 }
 
+/* The same without the race: libzmq has not closed the first pair yet. */
+static void the_name_of_a_pair_is_free_while_it_is_open(void **state)
+{
+    struct rig *rig = *state;
+    struct socket_pair pairs[2] = {0};
+    assert_true(socket_pair_open(&pairs[0], rig->zmq_context, "twice", rig));
+    bool is_open = socket_pair_open(&pairs[1], rig->zmq_context, "twice", rig);
+    socket_pair_close(&pairs[0]);
+    socket_pair_close(&pairs[1]);
+    assert_true(is_open);
+}
+
 static void without_sockets_there_is_no_thread(void **state)
 {
     struct rig *rig = *state;
@@ -152,6 +165,7 @@ int main(void)
         TEST(notices_come_in_the_order_of_their_orders),
         TEST(an_unfinished_file_is_removed_at_the_end),
         TEST(another_thread_can_start_at_once),
+        TEST(the_name_of_a_pair_is_free_while_it_is_open),
         TEST(without_sockets_there_is_no_thread),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
