@@ -217,6 +217,8 @@ static void a_part_that_stalls_is_no_answer(void **state)
             reply.heartbeat_reply.abstains = reply.heartbeat_reply.gated = 1;
             reply.heartbeat_reply.round = rig.core->election.round;
             paxos_rig_receive(&rig, &reply);
+            reply.heartbeat_reply.round = PAXOS_ROUND_MARKER | rig.now_ms;
+            paxos_rig_receive(&rig, &reply); // nothing is on its way (A11)
         }
         if (turn < TURNS / 2) { // then it says nothing at all
             damaged_receive_copy(&rig, 1, 3, 1, 0);
