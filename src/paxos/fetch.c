@@ -83,7 +83,8 @@ void fetch_persisted(struct paxos_core *core)
 bool fetch_is_under_way(struct paxos_core *core)
 {
     const struct fetch *fetch = &core->fetch;
-    return fetch->is_active && !fetch->is_waiting && core->log.decided < fetch->goal &&
+    cs_slot last = fetch->asked != 0 ? fetch->asked : fetch->goal;
+    return fetch->is_active && !fetch->is_waiting && core->log.decided < last &&
            !links_is_overdue(core, fetch->seat,
                              fetch->sent_ms + core->settings.resend_ms);
 }
