@@ -1,0 +1,55 @@
+#!/usr/bin/env bash
+# A cluster of release d24b885 is upgraded node by node while clients write. At each step either
+# release leads, and a node of the other one catches up with it.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/lib.sh"
+earlier=$("$here/../released/build.sh" d24b885)
+is "the earlier release is built" 0 $?
+
+free_ports 3
+programs=("$earlier" "$earlier" "$earlier")
+begin() { consens=${programs[$1]} start "$1"; }
+leads() {
+    local name
+    name=$(field "$1" node)
+    [ "$(code -XPOST "$(url "$1")/-/leader?to=$name")" = 200 ]
+}
+
+for i in 0 1 2; do begin $i; done
+until_true 30 all_ready
+is "three nodes of d24b885 are ready" 0 $?
+/usr/bin/python3 "$here/load.py" write "$work/acked" 120 2 "${ports[@]}" &
+writing=$!
+helpers+=("$writing")
+
+# catch_up LEADER FOLLOWER WHAT: the follower misses more than the leader keeps in memory.
+head -c 1000000 /dev/urandom >"$work/large"
+catch_up() {
+    until_true 30 leads "$1"
+    is "$3: the leader is chosen" 0 $?
+    kill_nine "$2"
+    for _ in $(seq 10); do insist "$(url "$1")/large" -T "$work/large" >/dev/null; done
+    put_until "$1" step "$3" >/dev/null
+    begin "$2"
+    until_true 30 all_ready
+    is "$3: the follower catches up" "$3" "$(get_until "$2" step)"
+}
+
+for i in 0 1 2; do
+    kill -TERM "${pids[i]}"
+    wait "${pids[i]}"
+    programs[i]=$consens
+    begin $i
+    until_true 30 all_ready
+    is "node $i is ready with this release" 0 $?
+    if [ $i -lt 2 ]; then
+        catch_up $i 2 "$((i + 1)) upgraded, this release leads"
+        catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"
+    fi
+done
+kill "$writing"
+wait "$writing" 2>/dev/null
+like "every acknowledged write is there, and no refused one" ' 0 wrong$' \
+    "$(/usr/bin/python3 "$here/load.py" check "$work/acked" "${ports[0]}")"
+until_true 20 same_digests
+is "on all nodes" 0 $?
