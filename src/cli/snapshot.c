@@ -45,7 +45,7 @@ static bool has_file(const char *word, const struct cli_arguments *arguments)
 
 /* ---- verify ---- */
 
-/* False: `path` is stdin, a pipe, missing or forbidden, and stderr says so. */
+/* False: `path` is stdin, a pipe or forbidden, and stderr says so. */
 static bool is_readable(const char *word, const char *path)
 {
     struct stat status;
@@ -57,15 +57,14 @@ static bool is_readable(const char *word, const char *path)
             word, path);
         return false;
     }
-    int error = access(path, R_OK) == 0 ? 0 : errno;
-    if (error != 0) {
-        log_sentence("consens snapshot %s: %s cannot be read: %s%s", word, path,
-                     files_strerror(error).text,
-                     error == EACCES ? ". A backup is readable only by its owner: "
-                                       "give it to this user with chown"
-                                     : "");
+    if (access(path, R_OK) != 0 && errno == EACCES) {
+        log_sentence(
+            "consens snapshot %s: this user may not read %s. A backup is readable "
+            "only by its owner: hand it over with chown",
+            word, path);
+        return false;
     }
-    return error == 0;
+    return true;
 }
 
 /* The number of keys, from the first record. False: it cannot be read. */

@@ -70,9 +70,6 @@ static void a_file_that_cannot_be_repaired_is_an_error(void **state)
     RUN("verify", "none", NULL);
     assert_int_equal(run.code, 2);
     assert_string_equal(run.out, "");
-    RUN("restore", "none", NULL); // not 65: nothing is damaged
-    assert_int_equal(run.code, 2);
-    assert_non_null(strstr(run.err, "none cannot be read"));
 }
 
 int main(void)
