@@ -136,15 +136,13 @@ are_gone "${nodes[@]}"
 is 'and no node is left then' 0 $?
 
 dev 1 --slow-disk 1 --every 4s --data alone
-is_fast() { # one of five puts: the machine may be busy
-    for _ in 1 2 3 4 5; do
-        fast_ms=$(put_ms 0 slow)
-        [ "$fast_ms" -lt 200 ] && return 0
-    done
-    return 1
+# Other tests share the real disk, so a slow put proves nothing. A fast one proves that there is no delay.
+is_fast() {
+    fast_ms=$(put_ms 0 slow)
+    [ "$fast_ms" -lt 200 ]
 }
-meanwhile 'ready\.$|n1 has a fast disk again' 'n1 has a slow disk' is_fast
-is "slow disk: a put of one node is fast before ($fast_ms ms)" 0 $?
+until_true 60 is_fast
+is "slow disk: a put of one node is fast between the faults ($fast_ms ms)" 0 $?
 is_slow() {
     slow_ms=$(put_ms 0 slow)
     [ "$slow_ms" -ge 200 ] && [ "$slow_ms" -lt 2000 ]
