@@ -88,7 +88,7 @@ answers 'a command under a lock' 7 "lock=$(($("$consens" get late --json | sed '
     lock lock -- sh -c 'echo "$CONSENS_FENCE"; exit 7'
 answers 'the lock is free again' 1 '' get lock
 answers 'a command that is not there is 127' 127 '' lock lock -- no-such-command
-"$consens" lock lock --ttl 1s -- sh -c 'trap "echo ended >\"$TMPDIR/ended\"; exit 5" TERM
+"$consens" lock lock --ttl 4s -- sh -c 'trap "echo ended >\"$TMPDIR/ended\"; exit 5" TERM
     touch "$TMPDIR/started"; while :; do sleep 0.05; done' &
 holder=$!
 helpers+=("$holder")
@@ -98,7 +98,7 @@ like '... and its holder is named' "is held by .*, process $holder\$" "$err"
 kill "$holder"
 wait "$holder"
 is 'signals are passed on, the exit code comes back' '5 ended' "$? $(cat "$work/ended")"
-"$consens" lock lock --ttl 1s -- sh -c 'trap "" TERM; sleep 1000 & echo $! >"$TMPDIR/left"
+"$consens" lock lock --ttl 4s -- sh -c 'trap "" TERM; sleep 1000 & echo $! >"$TMPDIR/left"
     while :; do sleep 0.05; done' 2>"$work/err" &
 holder=$!
 helpers+=("$holder")

@@ -129,6 +129,7 @@ helpers+=($restarted)
 until_true 10 is_ready "$(($(grep -oE 'n[123] was ended' "$out" | grep -oE '[123]') - 1))"
 is "a killed node starts again as it says: ${again[*]}" 0 $?
 kill $restarted
+wait $restarted # the next cluster needs its ports
 kill -TERM $dev_pid
 wait $dev_pid
 is 'SIGTERM stops it with code 0' 0 $?
