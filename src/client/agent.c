@@ -53,8 +53,7 @@ void agent_destroy(struct agent **agent_slot)
     *agent_slot = NULL;
 }
 
-/* Takes the submitted requests over. False: the client is closing. */
-static bool take_submitted(struct agent *agent)
+bool agent_take_submitted(struct agent *agent)
 {
     struct consens_client *client = agent->client;
     struct future_list list = STAILQ_HEAD_INITIALIZER(list);
@@ -129,12 +128,37 @@ static void serve_link(struct agent *agent, uint32_t index, uint64_t now_ms)
 
 /* ---- the loop ---------------------------------------------------------------------- */
 
-static void wait_for_news(struct agent *agent, uint64_t now_ms)
+bool agent_serve(struct agent *agent, uint64_t now_ms)
+{
+    for (uint32_t i = 0; i < agent->links.count; i++) {
+        serve_link(agent, i, now_ms);
+    }
+    if (links_take_names(&agent->links)) {
+        agent->must_scan = true;
+    }
+    if (agent->must_scan || now_ms >= agent->scan_at_ms) {
+        calls_scan(agent, now_ms);
+    }
+    return client_run_callbacks(agent->client);
+}
+
+uint64_t agent_next_ms(const struct agent *agent)
+{
+    uint64_t until_ms = agent->must_scan ? 0 : agent->scan_at_ms;
+    for (uint32_t i = 0; i < agent->links.count; i++) {
+        const struct link *link = &agent->links.items[i];
+        if (link->state == LINK_CONNECTING && link->due_ms < until_ms) {
+            until_ms = link->due_ms;
+        }
+    }
+    return until_ms;
+}
+
+static void wait_for_news(struct agent *agent)
 {
     zmq_pollitem_t items[ITEMS_MAX] = {
         {.fd = agent->client->wake_descriptor, .events = ZMQ_POLLIN}};
     int count = 1;
-    uint64_t until_ms = agent->must_scan ? now_ms : agent->scan_at_ms;
     for (uint32_t i = 0; i < agent->links.count; i++) {
         const struct link *link = &agent->links.items[i];
         if (link->state == LINK_CLOSED) {
@@ -142,10 +166,9 @@ static void wait_for_news(struct agent *agent, uint64_t now_ms)
         }
         items[count++] = (zmq_pollitem_t){.socket = link->dealer, .events = ZMQ_POLLIN};
         items[count++] = (zmq_pollitem_t){.socket = link->monitor, .events = ZMQ_POLLIN};
-        if (link->state == LINK_CONNECTING && link->due_ms < until_ms) {
-            until_ms = link->due_ms;
-        }
     }
+    uint64_t until_ms = agent_next_ms(agent);
+    uint64_t now_ms = clock_now_ms(); // callbacks may have taken long
     uint64_t wait_ms = until_ms > now_ms ? until_ms - now_ms : 0;
     if (links_are_asking(&agent->links) && wait_ms > LOOKUP_POLL_MS) {
         wait_ms = LOOKUP_POLL_MS;
@@ -172,20 +195,9 @@ void *agent_run(void *context)
     struct consens_client *client = context;
     struct agent *agent = client->agent;
     agent->client = client;
-    while (take_submitted(agent)) {
-        uint64_t now_ms = clock_now_ms();
-        for (uint32_t i = 0; i < agent->links.count; i++) {
-            serve_link(agent, i, now_ms);
-        }
-        if (links_take_names(&agent->links)) {
-            agent->must_scan = true;
-        }
-        if (agent->must_scan || now_ms >= agent->scan_at_ms) {
-            calls_scan(agent, now_ms);
-        }
-        // A callback may have sent a request: then the next turn follows at once.
-        if (!client_run_callbacks(client)) {
-            wait_for_news(agent, now_ms);
+    while (agent_take_submitted(agent)) {
+        if (!agent_serve(agent, clock_now_ms())) {
+            wait_for_news(agent);
         }
     }
     end(client);

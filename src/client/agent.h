@@ -39,6 +39,16 @@ void agent_destroy(struct agent **agent);
 /* The thread's function, for pthread_create(); `context` is a struct consens_client. */
 void *agent_run(void *context);
 
+/* The steps of its loop, which a simulation takes with a clock of its own. */
+
+/* Takes the submitted requests over. False: the client is closing. */
+bool agent_take_submitted(struct agent *agent);
+/* Reads the links, scans the calls and runs callbacks. True: one has run and may have sent a
+ * request, so the next turn follows at once. */
+bool agent_serve(struct agent *agent, uint64_t now_ms);
+/* When the next turn is due if no message, connection event or request comes. */
+uint64_t agent_next_ms(const struct agent *agent);
+
 /* Adds a new call. */
 void calls_take(struct agent *agent, struct consens_future *future);
 /* Sends the calls that can be sent and ends those past their deadline; sets scan_at_ms. */

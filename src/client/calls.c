@@ -359,13 +359,14 @@ static void scan_call(struct agent *agent, struct consens_future *future, uint64
     }
     calls_note_time(agent, future->deadline_ms);
     if (call->state == CALL_SENT &&
-        (now_ms >= call->due_ms || !holds_check(agent, future, now_ms))) {
+        (now_ms >= call->due_ms || holds_is_overdue(agent, future, now_ms))) {
         lose(agent, future, "it did not come in time",
              now_ms); // it waits for another try
     }
     if (call->state == CALL_WAITING && now_ms >= call->due_ms) {
         try_send(agent, future, now_ms);
     }
+    holds_probe(agent, future, now_ms);
     if (call->due_ms > now_ms) { // else an event lets it go on
         calls_note_time(agent, call->due_ms);
     }
@@ -527,8 +528,8 @@ void calls_answer(struct agent *agent,
     bool is_whole = reply->id == 0;
     struct consens_future *future =
         is_whole ? find_only(agent, link) : tries_find(agent, reply->id);
+    holds_note_answer(agent, link, reply, now_ms);
     if (future == NULL) {
-        holds_note_answer(agent, link, reply, now_ms);
         return;
     }
     struct call *call = &future->call;
@@ -536,7 +537,7 @@ void calls_answer(struct agent *agent,
                        (is_whole || reply->id == tries_id(call));
     bool is_event = reply->event != CLIENT_EVENT_NONE;
     if (is_event && is_last_try) {
-        watch_take_event(agent, future, reply, now_ms);
+        watch_take_event(future, reply);
     }
     if (is_event) {
         return;
@@ -548,7 +549,8 @@ void calls_answer(struct agent *agent,
             wait_again(agent, call, now_ms);
             return;
         }
-    } else if (!is_last_try && must_settle(future, reply)) {
+    } else if (!is_last_try &&
+               (must_settle(future, reply) || holds_is_void(future, now_ms))) {
         return;
     }
     if (!client_is_result(reply->status)) {

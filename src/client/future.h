@@ -54,6 +54,7 @@ struct call { // the I/O thread's
     uint64_t session;       // 0: not numbered
     uint64_t sequence;      // in its session
     uint32_t event_tries;   // of a watch: tries up to its last event
+    uint32_t lost_count;    // ... `changes_lost` answers since then
     struct watching place;  // ... where it goes on
     uint64_t hold_until_ms; // a node may hold a try so long; 0: not at all
     bool is_held;           // the last try, perhaps: without need of it, it must be ended

@@ -14,16 +14,23 @@
 
 /* Until when a node may hold the new call. 0: not at all. */
 uint64_t holds_end_of(const struct consens_future *future);
-/* False: the node that holds the call has not been ready for too long. */
-bool holds_check(struct agent *agent,
+/* True if a node holds the call and has not been ready for too long. */
+bool holds_is_overdue(const struct agent *agent,
+                      const struct consens_future *future,
+                      uint64_t now_ms);
+/* If a node holds the call: asks it whether it is ready when that is due, and plans the next scan. */
+void holds_probe(struct agent *agent,
                  const struct consens_future *future,
                  uint64_t now_ms);
-/* Handles an answer that belongs to no call. */
+/* Notes what any answer says about the health of its node. */
 void holds_note_answer(struct agent *agent,
                        uint32_t link,
                        const struct client_reply *reply,
                        uint64_t now_ms);
 /* The last try is no longer needed: if a node holds it, it must not be done, nor take a lock. */
 void holds_end(struct agent *agent, struct call *call);
+/* True if the result of an earlier try does not count: a node answers a cancelled watch with `ok`,
+ * and a cancelled read with the state that it was waiting to see changed. */
+bool holds_is_void(const struct consens_future *future, uint64_t now_ms);
 
 #endif

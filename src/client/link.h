@@ -30,6 +30,13 @@ enum link_state {
     LINK_READY,
 };
 
+struct link_health {   // of its node; see holds.h
+    uint64_t ready_ms; // it last said that it serves requests
+    uint64_t asked_ms; // the last probe
+    uint64_t doubt_ms; // its "ready" has been awaited since then; 0: it is not
+    bool is_unready;   // it has refused a probe since ready_ms
+};
+
 struct link {
     const char *endpoint;             // as the caller wrote it
     char address[HOST_ADDRESS_BYTES]; // for ZeroMQ; "": none at the moment
@@ -37,9 +44,8 @@ struct link {
     uint64_t due_ms;
     uint64_t since_ms;      // it has been connecting
     uint32_t failure_count; // since it was last ready
-    uint64_t well_ms;       // its node said last that it serves requests; see holds.h
-    uint64_t asked_ms;      // ... and was last asked
-    const char *trouble;    // why it failed last, for a person; "": it did not
+    struct link_health health;
+    const char *trouble; // why it failed last, for a person; "": it did not
     void *dealer;
     void *monitor;
 };

@@ -202,6 +202,7 @@ bool links_choose(struct links *links,
             link_connect(link, links->zmq_context, now_ms);
         }
         if (link->state == LINK_READY) {
+            links->preferred = index; // or links_avoid() would not move on from it
             *out_index = index;
             return true;
         }

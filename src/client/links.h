@@ -49,9 +49,10 @@ bool links_take_names(struct links *links);
 bool links_are_asking(const struct links *links);
 
 /*
- * Finds the first ready link, beginning with the preferred one. Waits for a link that is
- * connecting, but not longer than the patience, and skips one that failed recently. False: there
- * is none now, and *out_again_ms is when to look again; an event may come earlier.
+ * Finds the first ready link, beginning with the preferred one, and prefers it from now on. Waits
+ * for a link that is connecting, but not longer than the patience, and skips one that failed
+ * recently. False: there is none now, and *out_again_ms is when to look again; an event may come
+ * earlier.
  */
 bool links_choose(struct links *links,
                   uint64_t patience_ms,

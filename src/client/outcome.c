@@ -177,6 +177,8 @@ bool outcome_can_hold(const struct client_reply *reply)
 struct outcome outcome_from_reply(const struct client_reply *reply, const char *endpoint)
 {
     bool has_items = reply->list_count > 0;
+    // Earlier releases give a refused write the fencing token of the lock's holder.
+    bool is_refused = reply->status == CS_PRECONDITION;
     struct outcome outcome = {
         .answer = {.code = code_of(reply->status),
                    .applied = applied_of(reply->applied),
@@ -184,7 +186,7 @@ struct outcome outcome_from_reply(const struct client_reply *reply, const char *
                    .is_replay = reply->is_replay,
                    .revision = reply->revision,
                    .item_revision = reply->item_revision,
-                   .created_revision = reply->created_revision,
+                   .created_revision = is_refused ? 0 : reply->created_revision,
                    .version = reply->version,
                    .value_bytes = has_items ? 0 : reply->value.bytes,
                    .limit = reply->limit,

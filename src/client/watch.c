@@ -3,10 +3,7 @@
 _Static_assert((int)CONSENS_EVENT_CHANGES == (int)CLIENT_EVENT_CHANGES, "same numbers");
 _Static_assert((int)CONSENS_EVENT_SYNC == (int)CLIENT_EVENT_SYNC, "same numbers");
 
-void watch_take_event(struct agent *agent,
-                      struct consens_future *future,
-                      const struct client_reply *reply,
-                      uint64_t now_ms)
+void watch_take_event(struct consens_future *future, const struct client_reply *reply)
 {
     struct call *call = &future->call;
     if (reply->event == CLIENT_EVENT_OTHER) {
@@ -16,9 +13,7 @@ void watch_take_event(struct agent *agent,
     call->place.has_since = true;
     call->place.since = reply->revision;
     call->event_tries = call->try_count;
-    if (reply->event == CLIENT_EVENT_SYNC) { // only a node with a quorum sends it
-        agent->links.items[call->link].well_ms = now_ms;
-    }
+    call->lost_count = 0;
     struct outcome outcome = outcome_from_reply(reply, NULL);
     const struct consens_event event = {
         .kind = (enum consens_event_kind)reply->event,
@@ -31,9 +26,9 @@ void watch_take_event(struct agent *agent,
 }
 
 bool watch_may_move(const struct agent *agent,
-                    const struct call *call,
+                    struct call *call,
                     const struct client_reply *reply)
 {
     return reply->status == CS_CHANGES_LOST &&
-           call->try_count - call->event_tries < agent->links.address_count;
+           ++call->lost_count < agent->links.address_count;
 }

@@ -9,13 +9,10 @@
 #include "client/agent.h"
 
 /* Gives the event to the callback. */
-void watch_take_event(struct agent *agent,
-                      struct consens_future *future,
-                      const struct client_reply *reply,
-                      uint64_t now_ms);
-/* Whether another node may still have the changes that this one has lost. */
+void watch_take_event(struct consens_future *future, const struct client_reply *reply);
+/* Counts a `changes_lost`. True if another node may still have those changes. */
 bool watch_may_move(const struct agent *agent,
-                    const struct call *call,
+                    struct call *call,
                     const struct client_reply *reply);
 
 #endif

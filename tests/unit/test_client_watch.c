@@ -156,6 +156,83 @@ static void a_node_without_a_sync_is_left(void **state)
     consens_future_destroy(&future);
 }
 
+static void a_watch_plans_its_first_probe_when_it_is_sent(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = watch(hand, consens_request_watch("", 0));
+    calls_lose_link(hand->agent, 0, hand->now_ms);
+    calls_scan(hand->agent, hand->now_ms); // the only one: nothing else happens
+    assert_int_equal(agent_next_ms(hand->agent), hand->now_ms + SILENCE_MS / 2);
+    consens_future_destroy(&future);
+}
+
+static void the_answer_to_its_own_cancel_does_not_end_a_watch(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = watch(hand, consens_request_watch("", 0));
+    const struct request first = {.ticket = client_hand_take(hand, 0).ticket};
+    client_hand_pass(hand, SILENCE_MS / 2);
+    client_hand_pass(hand, SILENCE_MS / 2);
+    uint64_t ticket = client_hand_take(hand, 1).ticket;
+    client_hand_say(hand, 0, &first, CS_OK);
+    tell(hand, 1, ticket, CLIENT_EVENT_SYNC, 5);
+    assert_int_equal(heard.count, 1);
+    assert_int_equal(heard.kind, CONSENS_EVENT_SYNC);
+    consens_future_destroy(&future);
+}
+
+static void a_paused_client_asks_its_node_before_it_leaves(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = watch(hand, consens_request_watch("", 0));
+    (void)client_hand_take(hand, 0);
+    client_hand_pass(hand, (uint64_t)10 * SILENCE_MS);
+    assert_int_equal(client_hand_take(hand, 0).command.operation, OP_READY);
+    client_hand_pass(hand, SILENCE_MS / 4 - 1);
+    assert_true(client_hand_is_quiet(hand, 1));
+    client_hand_pass(hand, 1);
+    assert_int_equal(client_hand_take(hand, 1).command.operation, OP_WATCH);
+    consens_future_destroy(&future);
+}
+
+/* Else a slow callback would begin a long reset again and again. */
+static void a_backlog_of_events_keeps_a_node_until_it_says_no(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *future = watch(hand, consens_request_watch("", 0));
+    uint64_t ticket = client_hand_take(hand, 0).ticket;
+    client_hand_pass(hand, SILENCE_MS / 2);
+    const struct request probe = {.ticket = client_hand_take(hand, 0).ticket};
+    for (int i = 0; i < 10; i++) {
+        hand->now_ms += SILENCE_MS;
+        tell(hand, 0, ticket, CLIENT_EVENT_CHANGES, 0);
+    }
+    assert_true(client_hand_is_quiet(hand, 1));
+    client_hand_say(hand, 0, &probe, CS_STARTING);
+    hand->now_ms += SILENCE_MS / 4;
+    tell(hand, 0, ticket, CLIENT_EVENT_CHANGES, 0);
+    assert_int_equal(client_hand_take(hand, 1).command.operation, OP_WATCH);
+    consens_future_destroy(&future);
+}
+
+static void other_refusals_do_not_count_as_lost_changes(void **state)
+{
+    struct client_hand *hand = *state;
+    static const enum cs_status answers[] = {CS_NO_QUORUM, CS_NO_QUORUM, CS_CHANGES_LOST};
+    consens_request_t *request = consens_request_watch("k", 1);
+    consens_request_set_since(request, 1);
+    consens_request_set_every(request);
+    consens_future_t *future = watch(hand, request);
+    for (uint32_t i = 0; i < 3; i++) {
+        struct request sent = client_hand_take(hand, i % 2);
+        client_hand_say(hand, i % 2, &sent, answers[i]);
+        client_hand_pass(hand, SILENCE_MS / 10);
+    }
+    assert_int_equal(client_hand_take(hand, 1).watching.since, 1);
+    assert_int_equal(heard.count, 0);
+    consens_future_destroy(&future);
+}
+
 static void a_node_that_stops_sends_the_watch_on(void **state)
 {
     struct client_hand *hand = *state;
@@ -228,6 +305,11 @@ int main(void)
         CLIENT_HAND_TEST(an_event_has_what_the_node_said),
         CLIENT_HAND_TEST(a_watch_goes_on_where_it_knows_all),
         CLIENT_HAND_TEST(a_node_without_a_sync_is_left),
+        CLIENT_HAND_TEST(a_watch_plans_its_first_probe_when_it_is_sent),
+        CLIENT_HAND_TEST(the_answer_to_its_own_cancel_does_not_end_a_watch),
+        CLIENT_HAND_TEST(a_paused_client_asks_its_node_before_it_leaves),
+        CLIENT_HAND_TEST(a_backlog_of_events_keeps_a_node_until_it_says_no),
+        CLIENT_HAND_TEST(other_refusals_do_not_count_as_lost_changes),
         CLIENT_HAND_TEST(a_node_that_stops_sends_the_watch_on),
         CLIENT_HAND_TEST(lost_changes_end_a_watch_if_no_node_has_them),
         CLIENT_HAND_TEST(a_callback_may_end_its_watch),
