@@ -5,8 +5,12 @@
  */
 #include "base/check.h"
 #include "engine/parts.h"
+#include "paxos/log_time.h"
 
-enum { ASK_AGAIN_BEATS = 4 }; // heartbeats until a slot is asked for again
+enum {
+    ASK_AGAIN_BEATS = 4, // heartbeats until a slot is asked for again
+    UNLOGGED_MS = 500,   // a new leader loses this and a round: less than a second (K2)
+};
 
 void writes_add(struct replica *replica, uint64_t client, const struct request *request)
 {
@@ -107,25 +111,32 @@ static void refuse_queue(struct replica *replica, enum cs_status status)
     }
 }
 
+/* True if a key has a TTL and no slot is under way that would bring the log time along. */
+static bool is_idle_with_ttls(const struct replica *replica)
+{
+    return kv_next_deadline(replica->kv) != UINT64_MAX && replica->view.can_propose &&
+           replica->applied == replica->view.length && answers_hear_quorum(replica);
+}
+
 /*
- * Keys whose time has passed go with the next slot. If nobody writes, the leader proposes one
- * without commands (K2).
+ * An idle leader proposes a slot without commands to expire keys, and to record the log time for
+ * the next leader (K2). The latter must not use up the space that is kept for deletes (W6).
  */
 static void let_time_pass(struct replica *replica)
 {
-    if (writes_next_expiry_ms(replica) <= replica->now_ms) {
+    bool is_log_old = is_idle_with_ttls(replica) && !room_is_for_deletes(replica) &&
+                      paxos_unlogged_ms(replica->core) >= UNLOGGED_MS;
+    if (is_log_old || writes_next_expiry_ms(replica) <= replica->now_ms) {
         replica->settling.slot_seats |= 1u << replica->settings.core.seat;
     }
 }
 
 uint64_t writes_next_expiry_ms(const struct replica *replica)
 {
-    uint64_t deadline_ms = kv_next_deadline(replica->kv);
-    // Until it has applied all that is proposed, a key may be gone already.
-    if (deadline_ms == UINT64_MAX || replica->view.role != PAXOS_LEADER ||
-        replica->applied < replica->view.length) {
+    if (!is_idle_with_ttls(replica)) {
         return UINT64_MAX;
     }
+    uint64_t deadline_ms = kv_next_deadline(replica->kv);
     uint64_t log_ms = paxos_log_time(replica->core, replica->now_ms);
     return replica->now_ms + (deadline_ms > log_ms ? deadline_ms - log_ms : 0);
 }

@@ -260,6 +260,14 @@ void leader_send_decide(struct paxos_core *core, uint32_t seat);
  */
 void leader_probe(struct paxos_core *core, uint32_t seat);
 bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes);
+/* True if slots have waited for the stall time without any decision. */
+bool leader_is_stalled(const struct paxos_core *core);
+
+/* ---- log_time.c ---- */
+/* Log time goes on from that of S_b, so time without a leader does not count (T3). */
+void log_time_begin(struct paxos_core *core);
+/* A quorum has just answered this leader's heartbeat. */
+void log_time_confirm(struct paxos_core *core);
 void leader_resign(struct paxos_core *core);
 /* A client wants this seat to lead. Other nodes pass that on to the leader (E8). */
 void leader_hand_over(struct paxos_core *core, uint32_t heir);

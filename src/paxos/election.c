@@ -203,6 +203,7 @@ static void note_own_lead(struct paxos_core *core)
     if (core->role == PAXOS_LEADER && core->log.decided >= core->proposer.sync_length &&
         is_candidate_happy(core)) {
         note_told(core, core->log.decided);
+        log_time_confirm(core);
     }
 }
 

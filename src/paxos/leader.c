@@ -32,8 +32,7 @@ void leader_become(struct paxos_core *core)
         pause_handovers(core);
     }
     core->role = PAXOS_LEADER;
-    proposer->leading_since_ms = core->now_ms;
-    proposer->sync_time_ms = log_time_at(&core->log, proposer->sync_length);
+    log_time_begin(core);
     proposer->commit_progress_ms = core->now_ms;
     core_trace(core, PAXOS_TRACE_LEADING, core->settings.seat, proposer->ballot,
                proposer->sync_length);
@@ -68,20 +67,6 @@ bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes)
     return log->length - floor < log->mask;
 }
 
-/* Log time continues from S_b, so time without a leader does not count (T3). */
-static uint64_t next_time_ms(const struct paxos_core *core, uint64_t now_ms)
-{
-    const struct proposer *proposer = &core->proposer;
-    uint64_t last = log_time_at(&core->log, core->log.length);
-    uint64_t now = proposer->sync_time_ms + (now_ms - proposer->leading_since_ms);
-    return now > last ? now : last;
-}
-
-uint64_t paxos_log_time(const struct paxos_core *core, uint64_t now_ms)
-{
-    return core->role == PAXOS_LEADER ? next_time_ms(core, now_ms) : 0;
-}
-
 void leader_propose(struct paxos_core *core, const struct paxos_event *event)
 {
     struct paxos_effects *effects = core->effects;
@@ -103,7 +88,7 @@ void leader_propose(struct paxos_core *core, const struct paxos_event *event)
     }
     struct paxos_entry entry = event->entry;
     entry.slot = core->log.length + 1;
-    entry.time_ms = next_time_ms(core, core->now_ms);
+    entry.time_ms = paxos_log_time(core, core->now_ms);
     log_append(&core->log, &entry);
     log_record(&core->log, entry.slot)->waiting_seats = event->waiting_seats;
     core_persist(core, PAXOS_PERSIST_APPEND, entry.slot, 1);
@@ -456,6 +441,12 @@ static bool is_disk_slow(const struct paxos_core *core, uint32_t heir)
     return slow == SLOW_SYNCS || disk->in_flight_us >= DISK_STUCK_US;
 }
 
+bool leader_is_stalled(const struct paxos_core *core)
+{
+    return core->log.length > core->log.decided &&
+           core->now_ms >= core->proposer.commit_progress_ms + core->settings.stall_ms;
+}
+
 static void maybe_resign(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
@@ -463,13 +454,10 @@ static void maybe_resign(struct paxos_core *core)
     if (heir == NO_SEAT || proposer->handover_target != NO_SEAT) {
         return; // without an heir the leader stays (E6)
     }
-    bool is_stalled =
-        core->log.length > core->log.decided &&
-        core->now_ms >= proposer->commit_progress_ms + core->settings.stall_ms;
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have room.
     bool is_burdened = (core->disk.is_full || is_disk_slow(core, heir)) && !is_pausing;
-    if (is_stalled || is_burdened || core->election.is_resigning) {
+    if (leader_is_stalled(core) || is_burdened || core->election.is_resigning) {
         core->election.cool_until_ms = core->now_ms + COOL_DOWN_MS;
         start_handover(core, heir);
     }

@@ -189,6 +189,12 @@ enum phase {           // of phase 1
     PHASE_FETCH,       // entries of the best log that are missing here
 };
 
+struct log_clock {          // of a leader (T3)
+    uint64_t time_ms;       // log time at confirmed_ms
+    uint64_t confirmed_ms;  // the last answer of a quorum, or the end of phase 1
+    uint64_t runs_until_ms; // without another answer by then, the silence does not count
+};
+
 struct proposer {
     uint32_t phase;
     struct paxos_ballot ballot;
@@ -201,8 +207,7 @@ struct proposer {
     bool fetch_waits;     // for the disk, which is behind
     cs_slot durable_seen; // of the log: while it grows, the disk is making progress
     // leading
-    uint64_t leading_since_ms;
-    uint64_t sync_time_ms; // log time at S_b
+    struct log_clock clock;
     uint64_t stream_counter;
     uint64_t commit_progress_ms;
     uint32_t handover_target; // NO_SEAT: none

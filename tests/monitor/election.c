@@ -139,6 +139,14 @@ static bool is_happy_candidate(const struct monitor *monitor)
            (is_leading || !election->was_nacked);
 }
 
+bool spec_election_hears_quorum(const struct monitor *monitor)
+{
+    const struct paxos_message *message = monitor->message;
+    return message != NULL && message->type == PAXOS_HEARTBEAT_REPLY &&
+           message->heartbeat_reply.round == monitor->election.round &&
+           is_happy_candidate(monitor);
+}
+
 /* E3: somebody else's. */
 static bool is_happy_follower(const struct monitor *monitor, struct paxos_ballot leader)
 {

@@ -128,12 +128,18 @@ struct model_peer { // as its leader sees it
     uint64_t round_acked;
 };
 
+struct model_time {      // moments and spans on the node's clock (T3)
+    uint64_t stamped_ms; // the last entry, or the end of phase 1
+    uint64_t heard_ms;   // the last answer of a quorum
+    uint64_t served_ms;  // the last one while all slots were decided
+    uint64_t counted_ms; // since the last entry: must be in the log time of the next one
+    uint64_t silent_ms;  // since the last entry: must not be
+};
+
 struct model_leading {
     cs_slot sync_length;
     struct paxos_ballot best_accepted; // of the log it took over
-    uint64_t began_ms;
-    uint64_t began_time_ms; // log time at S_b
-    bool has_began_time;
+    struct model_time time;
     bool is_handing_over;
     uint64_t round_sent; // highest in any Accept of this ballot
     struct model_peer peers[PAXOS_MEMBERS_MAX];
@@ -309,6 +315,13 @@ void spec_election_forget(struct monitor *monitor, uint32_t seat);
 void spec_election_receive(struct monitor *monitor, const struct paxos_message *message);
 void spec_election_judge(struct monitor *monitor);
 bool spec_election_takes_over(const struct monitor *monitor);
+/* True if this step's message answers the present round, and a quorum has done so. */
+bool spec_election_hears_quorum(const struct monitor *monitor);
+
+/* ---- times.c ---- */
+void spec_times_note(struct monitor *monitor);
+void spec_times_begin(struct monitor *monitor);
+void spec_times_judge(struct monitor *monitor, const struct paxos_entry *entry);
 
 /* ---- acceptor.c ---- */
 void spec_acceptor_note(struct monitor *monitor);

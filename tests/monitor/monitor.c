@@ -121,6 +121,7 @@ bool monitor_judge(struct monitor *monitor, const struct monitor_step *step)
     monitor->step_number++;
     count(&monitor->tally, step->event);
     receive(monitor);
+    spec_times_note(monitor);
     spec_snapshots_receive(monitor);
     spec_acceptor_note(monitor);
     spec_log_append(monitor);

@@ -184,12 +184,10 @@ static void begin_leading(struct monitor *monitor)
     monitor->leading = (struct model_leading){
         .best_accepted = best_accepted,
         .sync_length = log->length,
-        .began_ms = monitor->step->event->now_ms,
-        .began_time_ms = spec_log_at(log, log->length)->time_ms,
-        .has_began_time = spec_log_knows_time(log, log->length),
     };
     monitor->round_before = 0;
     spec_reads_lead(monitor);
+    spec_times_begin(monitor);
 }
 
 static void judge_roles(struct monitor *monitor)
@@ -251,7 +249,6 @@ static void judge_taken(struct monitor *monitor)
     const struct paxos_settings *settings = &monitor->settings;
     const struct paxos_entry *entry = monitor->step->proposed;
     const struct model_log *log = &monitor->log;
-    const struct model_leading *leading = &monitor->leading;
     EXPECT(monitor, RULE_A7, monitor->view.role == PAXOS_LEADER, "takes a proposal as %s",
            paxos_role_name(monitor->view.role));
     EXPECT(monitor, RULE_A7,
@@ -270,14 +267,7 @@ static void judge_taken(struct monitor *monitor)
     EXPECT(monitor, RULE_A7, open == 1 || bytes <= settings->window_bytes,
            "%llu bytes are not decided, the window has %llu", ull(bytes),
            ull(settings->window_bytes));
-    // The log time of what left memory before this life is known only behind a snapshot (S5).
-    if (leading->has_began_time && spec_log_knows_time(log, log->length - 1)) {
-        uint64_t time_ms = leading->began_time_ms + event->now_ms - leading->began_ms;
-        uint64_t least_ms = spec_log_at(log, log->length - 1)->time_ms;
-        uint64_t right_ms = time_ms > least_ms ? time_ms : least_ms;
-        EXPECT(monitor, RULE_T3, entry->time_ms == right_ms,
-               "log time %llu, expected %llu", ull(entry->time_ms), ull(right_ms));
-    }
+    spec_times_judge(monitor, entry);
 }
 
 static void judge_refused(struct monitor *monitor)

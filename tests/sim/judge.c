@@ -434,6 +434,7 @@ void judge_turn(struct world *world, struct node *node)
     judge_memory(world, node, &view);
     judge_decided(world, node, &view);
     judge_state(world, node, &view);
+    times_judge_turn(world, node);
     if (sleepers_has_any(node->replica)) {
         report_fail(world, "K4", node, 0, no_ballot, "holds a write that could be done");
     }

@@ -490,7 +490,6 @@ void liveness_end(struct world *world)
         return;
     }
     struct cs_digest digest = kv_digest(replica_state(leader->replica));
-    bool is_level = !times_has_passed_now(world, leader);
     times_judge(world, leader, world->liveness.burden == BURDEN_NONE);
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         struct node *node = &world->nodes[i];
@@ -510,7 +509,8 @@ void liveness_end(struct world *world)
         if (!can_reach(world, i, leader) || is_burdened || is_pulling(world, node)) {
             continue; // it may lag, as long as nobody waits for it
         }
-        if (is_level && (own.high != digest.high || own.low != digest.low)) {
+        if ((own.high != digest.high || own.low != digest.low) &&
+            !times_lacks_only_news(world, leader, node)) {
             report_fail(world, "L3", node, replica_applied(node->replica), NO_BALLOT,
                         "has applied %llu slots at the end, its leader n%u %llu",
                         (unsigned long long)replica_applied(node->replica), leader->seat,

@@ -3,10 +3,15 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "paxos/log_time.h"
 
 #include <stdlib.h>
 
-enum { LATE_MS = 500 }; // for the slot that lets time pass
+enum {
+    LATE_MS = 500,      // for the slot that lets time pass
+    NEWS_MS = 1000,     // until all nodes have applied it, also far ones
+    UNLOGGED_MS = 1000, // a change of leader may lengthen a TTL by so much
+};
 
 void times_reset(struct times *times)
 {
@@ -79,13 +84,16 @@ uint64_t times_point(const struct world *world, uint64_t log_ms)
 
 /* ---- the end ------------------------------------------------------------------------- */
 
-bool times_has_passed_now(const struct world *world, const struct node *leader)
+bool times_lacks_only_news(const struct world *world,
+                           const struct node *leader,
+                           const struct node *node)
 {
     const struct paxos_core *core = replica_core(leader->replica);
     struct paxos_view view = replica_view(leader->replica);
-    return view.length > view.base &&
+    cs_slot next = replica_applied(node->replica) + 1;
+    return next > view.base && next <= view.length &&
            paxos_log_time(core, clock_own_ms(world, leader)) <
-               paxos_entry_at(core, view.length)->time_ms + LATE_MS;
+               paxos_entry_at(core, next)->time_ms + NEWS_MS;
 }
 
 void times_judge(struct world *world, const struct node *node, bool is_leader)
@@ -111,5 +119,18 @@ void times_judge(struct world *world, const struct node *node, bool is_leader)
                         (unsigned long long)item.deadline_ms);
         }
         after = item.key;
+    }
+}
+
+void times_judge_turn(struct world *world, const struct node *node)
+{
+    struct paxos_view view = replica_view(node->replica);
+    uint64_t unlogged_ms = paxos_unlogged_ms(replica_core(node->replica));
+    bool is_idle = view.can_propose && replica_applied(node->replica) == view.length;
+    if (is_idle && view.quorum_heard && unlogged_ms > UNLOGGED_MS &&
+        kv_next_deadline(replica_state(node->replica)) != UINT64_MAX) {
+        report_fail(world, "K2", node, view.length, NO_BALLOT,
+                    "a key has a TTL, and the next leader would not know of %llu ms",
+                    (unsigned long long)unlogged_ms);
     }
 }

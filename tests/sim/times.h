@@ -35,8 +35,13 @@ uint64_t times_latest_ms(const struct world *world);
 /* The point of the world's order before which no entry had this time; 0: none ever had. */
 uint64_t times_point(const struct world *world, uint64_t log_ms);
 
-/* A leader has just let a key's time pass: the others will hear of it. */
-bool times_has_passed_now(const struct world *world, const struct node *leader);
+/* True if the node lacks only slots that the leader has just proposed to let time pass. */
+bool times_lacks_only_news(const struct world *world,
+                           const struct node *leader,
+                           const struct node *node);
+
+/* After a node's turn: while a key has a TTL, an idle leader's log is less than a second old. */
+void times_judge_turn(struct world *world, const struct node *node);
 
 /*
  * At the end of a seed: no key is there whose owner is gone, nor, in the state of the leader, one

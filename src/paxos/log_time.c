@@ -1,0 +1,63 @@
+#include "paxos/log_time.h"
+
+#include "paxos/core.h"
+
+/*
+ * The leader's log time (T3). It runs with the monotonic clock while a quorum answers. Time that
+ * was left out is never made up for: a key written meanwhile would expire early.
+ */
+
+enum { SILENT_ROUNDS = 2 }; // one lost heartbeat is no outage
+
+/* The longest time between two answers of a quorum that still counts. */
+static uint64_t silence_max_ms(const struct paxos_core *core)
+{
+    const struct paxos_settings *settings = &core->settings;
+    uint64_t round_ms = settings->idle_heartbeat_ms > settings->heartbeat_ms
+                            ? settings->idle_heartbeat_ms
+                            : settings->heartbeat_ms;
+    // One heartbeat more covers the jitter of the rounds. Far nodes make them longer (E9).
+    return SILENT_ROUNDS * round_ms + settings->heartbeat_ms +
+           links_patience_ms(links_longest_ms(core, UINT32_MAX));
+}
+
+static void run_from(struct paxos_core *core, uint64_t time_ms)
+{
+    core->proposer.clock = (struct log_clock){
+        .time_ms = time_ms,
+        .confirmed_ms = core->now_ms,
+        .runs_until_ms = core->now_ms + silence_max_ms(core),
+    };
+}
+
+void log_time_begin(struct paxos_core *core)
+{
+    run_from(core, log_time_at(&core->log, core->proposer.sync_length));
+}
+
+void log_time_confirm(struct paxos_core *core)
+{
+    // Heartbeats need no disk, but the renewal of a key does.
+    if (!leader_is_stalled(core)) {
+        run_from(core, paxos_log_time(core, core->now_ms));
+    }
+}
+
+uint64_t paxos_log_time(const struct paxos_core *core, uint64_t now_ms)
+{
+    if (core->role != PAXOS_LEADER) {
+        return 0;
+    }
+    const struct log_clock *clock = &core->proposer.clock;
+    bool is_running = now_ms > clock->confirmed_ms && now_ms <= clock->runs_until_ms;
+    uint64_t time_ms = clock->time_ms + (is_running ? now_ms - clock->confirmed_ms : 0);
+    uint64_t last_ms = log_time_at(&core->log, core->log.length);
+    return time_ms > last_ms ? time_ms : last_ms;
+}
+
+uint64_t paxos_unlogged_ms(const struct paxos_core *core)
+{
+    uint64_t time_ms = core->proposer.clock.time_ms;
+    uint64_t last_ms = log_time_at(&core->log, core->log.length);
+    return core->role == PAXOS_LEADER && time_ms > last_ms ? time_ms - last_ms : 0;
+}
