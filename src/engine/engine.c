@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/work.h"
 #include "engine/boot.h"
 #include "engine/callbacks.h"
 #include "engine/explain.h"
@@ -14,8 +15,9 @@
 #include <unistd.h>
 
 enum {
-    DRAIN_MAX = 1024,   // items of one kind that a turn takes
-    POLL_MAX_MS = 1000, // longest wait of a turn
+    DRAIN_MAX = 1024,              // items of one kind that a turn takes
+    DRAIN_BYTES_MAX = 1024 * 1024, // ... and about so many bytes of peers' frames
+    POLL_MAX_MS = 1000,            // longest wait of a turn
     STOP_MAX_MS = 2000, // for serving the waiting clients and handing over leadership
 };
 
@@ -263,10 +265,12 @@ static void drain_frames(struct engine *engine)
 {
     uint64_t now_ms = clock_now_ms();
     struct cs_view frame = {0};
-    for (int i = 0; i < DRAIN_MAX; i++) {
+    size_t bytes = 0;
+    for (int i = 0; i < DRAIN_MAX && bytes < DRAIN_BYTES_MAX; i++) {
         if (!peers_receive(engine->peers, &frame)) {
             return;
         }
+        bytes += frame.bytes;
         replica_on_frame(engine->replica, frame, now_ms);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
@@ -289,32 +293,46 @@ static void take_request(void *context, uint64_t client, const struct request *r
 
 static void drain_port(struct engine *engine, uint32_t number)
 {
+    struct port *port = engine->ports[number];
     struct port_taker taker = {.context = engine, .take = take_request};
-    uint32_t taken = 0;
-    while (taken < DRAIN_MAX) {
-        uint32_t count = port_receive(engine->ports[number], &taker);
-        if (count == 0) {
-            return;
-        }
-        taken += count;
+    uint32_t work = 0;
+    uint32_t more = 0;
+    while (work < WORK_OF_TURN && (more = port_receive(port, &taker)) > 0) {
+        work += more;
     }
-    poll_set_ask(&engine->input.set, engine->input.ports[number]);
+    if (more > 0) {
+        poll_set_ask(&engine->input.set, engine->input.ports[number]);
+    }
 }
 
 /* Each port has its own limit, so neither keeps the other waiting. */
 static void drain_ports(struct engine *engine)
 {
     const struct engine_input *input = &engine->input;
+    struct port_taker taker = {.context = engine, .take = take_request};
     for (uint32_t i = 0; i < PORTS_MAX; i++) {
-        if (engine->ports[i] != NULL && poll_set_is_ready(&input->set, input->ports[i])) {
+        if (engine->ports[i] == NULL) {
+            continue;
+        }
+        port_resume(engine->ports[i], &taker);
+        if (poll_set_is_ready(&input->set, input->ports[i])) {
             drain_port(engine, i);
         }
     }
     if (engine->ports[ENGINE_PORT_CLIENTS] != NULL &&
         poll_set_is_ready(&input->set, input->door)) {
-        struct port_taker taker = {.context = engine, .take = take_request};
         port_watch_door(engine->ports[ENGINE_PORT_CLIENTS], &taker);
     }
+}
+
+static bool has_remainders(const struct engine *engine)
+{
+    for (uint32_t i = 0; i < PORTS_MAX; i++) {
+        if (engine->ports[i] != NULL && port_has_remainders(engine->ports[i])) {
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool has_lost_peers(const struct engine_input *input)
@@ -357,7 +375,7 @@ static void turn(struct engine *engine)
 {
     struct replica *replica = engine->replica;
     uint64_t now_ms = clock_now_ms();
-    uint64_t next_ms = replica_next_tick_ms(replica);
+    uint64_t next_ms = has_remainders(engine) ? now_ms : replica_next_tick_ms(replica);
     uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
     poll_set_wait(&engine->input.set, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS);
     take_in(engine);
@@ -414,7 +432,8 @@ static bool may_end(struct engine *engine, uint64_t *stop_at_ms)
         *stop_at_ms = now_ms + STOP_MAX_MS;
         replica_stop(engine->replica, now_ms);
     }
-    return replica_is_drained(engine->replica) || now_ms >= *stop_at_ms;
+    bool is_drained = replica_is_drained(engine->replica) && !has_remainders(engine);
+    return is_drained || now_ms >= *stop_at_ms;
 }
 
 static void listen_to_ports(struct engine *engine)

@@ -1,5 +1,8 @@
 /*
  * intake.c - the requests of a message go to the replica, or are refused.
+ *
+ * A batch may be more work than a turn has. Its remainder is then copied, counts in its client's
+ * share of bytes, and is handed over in the next turns.
  */
 #include "base/check.h"
 #include "base/clock.h"
@@ -8,6 +11,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+
+enum {
+    REPORT_WORK = 1000, // of an answer about the node, such as its status
+    PART_BYTES_MIN = 8, // about: of a condition or an operation in a txn
+    SCANNED_BYTES = 64, // of a message are checked for one unit of work
+};
 
 /* Why the client may not ask more now; NULL: it may. */
 static const char *find_overload(struct port *port, const struct client *client)
@@ -209,26 +218,107 @@ static struct call *begin_call(struct port *port,
     return call;
 }
 
+/* Bytes are only copied; each part of a txn is read several times. */
+static uint32_t work_of(const struct command *command)
+{
+    size_t parts = command->cases.bytes / PART_BYTES_MIN;
+    parts = parts < LIMIT_CASE_PARTS ? parts : LIMIT_CASE_PARTS;
+    bool is_report = op_row_of(command->operation)->kind == OP_IS_LOCAL;
+    return (is_report ? REPORT_WORK : REQUEST_WORK) + (uint32_t)parts * WORK_OF_STEP +
+           (uint32_t)((command->value.bytes + command->cases.bytes) / WORK_COPIED_BYTES);
+}
+
+/* True: all requests are handed over, and the answer may have ended the call. */
+static bool hand_over_some(struct port *port,
+                           struct call *call,
+                           struct client_message *message,
+                           const struct port_taker *taker)
+{
+    while (message->taken_count < message->request_count && port->work < WORK_OF_TURN) {
+        struct request request;
+        uint32_t place = message->taken_count;
+        client_message_take(message, &request);
+        port->work += work_of(&request.command);
+        hand_over(port, call, place, &request, taker);
+    }
+    return message->taken_count == message->request_count;
+}
+
+static size_t bytes_left(const struct client_message *message)
+{
+    return message->rest.bytes.bytes - message->rest.at;
+}
+
+static void
+keep_remainder(struct port *port, struct call *call, const struct client_message *message)
+{
+    size_t bytes = bytes_left(message);
+    struct remainder *remainder = malloc(sizeof *remainder + bytes);
+    CHECK(remainder != NULL);
+    *remainder = (struct remainder){.call = call, .message = *message};
+    memcpy(remainder->bytes, message->rest.bytes.data + message->rest.at, bytes);
+    remainder->message.rest = reader_over(view_of(remainder->bytes, bytes), false);
+    call->client->load.bytes += bytes;
+    port->clients.load.bytes += bytes;
+    STAILQ_INSERT_TAIL(&port->remainders, remainder, links);
+}
+
 uint32_t
 intake_serve(struct port *port, struct client *client, const struct port_taker *taker)
 {
     struct client_message message;
+    uint32_t scan_work = (uint32_t)(zmq_msg_size(&port->message) / SCANNED_BYTES);
     if (!client->is_placed && !port->settings.is_inner) {
         (void)port_has_sender(port, client, taker);
     }
     port->arrival_us = clock_now_us();
     struct call *call = begin_call(port, client, taker, &message);
     if (call == NULL) {
-        return 1;
+        return scan_work + REQUEST_WORK;
     }
-    uint32_t count = message.request_count;
-    client->load.requests += count;
-    port->clients.load.requests += count;
-    // `call` must not be used after the last hand_over(): the answer may have ended it.
-    for (uint32_t place = 0; place < count; place++) {
-        struct request request;
-        client_message_take(&message, &request);
-        hand_over(port, call, place, &request, taker);
+    client->load.requests += message.request_count;
+    port->clients.load.requests += message.request_count;
+    port->work = 0;
+    if (!hand_over_some(port, call, &message, taker)) {
+        keep_remainder(port, call, &message);
     }
-    return count;
+    return scan_work + port->work;
+}
+
+static void drop_first(struct port *port)
+{
+    struct remainder *remainder = STAILQ_FIRST(&port->remainders);
+    STAILQ_REMOVE_HEAD(&port->remainders, links);
+    free(remainder);
+}
+
+void port_resume(struct port *port, const struct port_taker *taker)
+{
+    port->work = 0;
+    while (port_has_remainders(port) && port->work < WORK_OF_TURN) {
+        struct remainder *remainder = STAILQ_FIRST(&port->remainders);
+        struct client_load *own = &remainder->call->client->load;
+        port->arrival_us = clock_now_us();
+        // Its requests count by themselves once they are handed over.
+        own->bytes -= bytes_left(&remainder->message);
+        port->clients.load.bytes -= bytes_left(&remainder->message);
+        if (hand_over_some(port, remainder->call, &remainder->message, taker)) {
+            drop_first(port);
+        } else {
+            own->bytes += bytes_left(&remainder->message);
+            port->clients.load.bytes += bytes_left(&remainder->message);
+        }
+    }
+}
+
+bool port_has_remainders(const struct port *port)
+{
+    return !STAILQ_EMPTY(&port->remainders);
+}
+
+void intake_fini(struct port *port)
+{
+    while (port_has_remainders(port)) {
+        drop_first(port);
+    }
 }

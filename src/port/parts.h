@@ -10,6 +10,7 @@
 #ifndef CONSENS_PORT_PARTS_H
 #define CONSENS_PORT_PARTS_H
 
+#include "base/work.h"
 #include "port/calls.h"
 #include "port/door.h"
 #include "port/port.h"
@@ -22,15 +23,27 @@ enum { NAME_BITS = 63 };
 #define NAME_MASK (((uint64_t)1 << NAME_BITS) - 1)
 _Static_assert(PORTS_MAX <= 2, "a number has one bit");
 
+// Of any request or message: a turn takes as many as a batch may have.
+enum { REQUEST_WORK = WORK_OF_TURN / CLIENT_BATCH_REQUESTS_MAX };
+
+struct remainder { // of a batch that was too much work for one turn
+    STAILQ_ENTRY(remainder) links;
+    struct call *call;
+    struct client_message message; // reads from `bytes`
+    uint8_t bytes[];
+};
+
 struct port {
     struct port_settings settings;
     void *router;
     struct door door;
     zmq_msg_t message; // being received
     uint64_t arrival_us;
+    uint32_t work;             // of the message or the remainders being served
     struct cs_buffer envelope; // of that message
     struct clients clients;
     struct calls calls;
+    STAILQ_HEAD(, remainder) remainders; // the oldest first
     struct cs_buffer answer; // scratch: the answer to a batch, a line of a watch
     struct cs_buffer cases;  // scratch: a txn as the log has it
     struct cases_room *room; // for txn_unpack(); NULL until one comes
@@ -59,10 +72,10 @@ void replies_refuse(struct port *port,
 /* The request counts no longer as one of its client's that wait. */
 void replies_release_share(struct port *port, struct call *call, struct part *part);
 
-/* Hands over the requests of the message being received. Returns their number, 1 for a message
- * without any. */
+/* Hands over the requests of the message being received, as port_receive() says. */
 uint32_t
 intake_serve(struct port *port, struct client *client, const struct port_taker *taker);
+void intake_fini(struct port *port);
 /* Cancels the requests of a client that has gone: they must take nothing for it. NULL: of none. */
 void intake_end(struct port *port, struct client *client, const struct port_taker *taker);
 

@@ -33,6 +33,7 @@ struct port *port_open(void *zmq_context,
     (void)zmq_msg_init(&port->message);
     clients_init(&port->clients, !settings->is_inner);
     calls_init(&port->calls);
+    STAILQ_INIT(&port->remainders);
     if (!open_router(port, zmq_context, out_error, error_bytes)) {
         port_close(&port);
     }
@@ -53,6 +54,7 @@ void port_close(struct port **port_slot)
         (void)zmq_close(port->router);
     }
     (void)zmq_msg_close(&port->message);
+    intake_fini(port);
     calls_fini(&port->calls);
     clients_fini(&port->clients);
     buffer_fini(&port->envelope);
@@ -94,7 +96,7 @@ uint32_t port_receive(struct port *port, const struct port_taker *taker)
     if (!receive_message(port, &client)) {
         return 0;
     }
-    return client != NULL ? intake_serve(port, client, taker) : 1;
+    return client != NULL ? intake_serve(port, client, taker) : REQUEST_WORK;
 }
 
 /* ---- connections ------------------------------------------------------------------- */

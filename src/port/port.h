@@ -68,9 +68,13 @@ void port_drop_dead(struct port *port, uint64_t now_ms);
 
 /*
  * Receives one message and hands its requests to the taker, which may call port_answer() at
- * once. Returns the number of requests, 1 for a message without any, 0 if there is no message.
+ * once. Returns the work that this took (base/work.h), 0 if there is no message. The remainder of a
+ * batch that takes more than WORK_OF_TURN is left to port_resume().
  */
 uint32_t port_receive(struct port *port, const struct port_taker *taker);
+/* Hands over requests of such remainders, for WORK_OF_TURN. To be called each turn. */
+void port_resume(struct port *port, const struct port_taker *taker);
+bool port_has_remainders(const struct port *port);
 
 /* When the message arrived whose requests are being handed over. */
 uint64_t port_arrival_us(const struct port *port);

@@ -1,0 +1,101 @@
+/* A batch that is more work than a turn has is handed over in several turns. */
+#include "unit/support/port_rig.h"
+
+#include "port/parts.h"
+
+enum { REQUESTS = CLIENT_BATCH_REQUESTS_MAX };
+
+static void take(void *context, uint64_t client, const struct request *request)
+{
+    struct port_rig *rig = context;
+    rig->taken[rig->taken_count++] =
+        (struct port_rig_taken){.client = client,
+                                .ticket = request->ticket,
+                                .operation = request->command.operation};
+}
+
+/* Sends a batch of requests that differ in their ids. The port takes it in. */
+static void *send_batch(struct port_rig *rig, struct cs_view behind_id, uint8_t fields)
+{
+    void *client = port_rig_connect(rig, ZMQ_DEALER);
+    const uint8_t head[] = {0xdc, REQUESTS >> 8, REQUESTS & 0xff};
+    struct cs_buffer batch = {0};
+    buffer_append(&batch, head, sizeof head);
+    for (uint32_t i = 0; i < REQUESTS; i++) {
+        const uint8_t id[] = {0x90 | fields, 0xcd, (uint8_t)(i >> 8), (uint8_t)i};
+        buffer_append(&batch, id, sizeof id);
+        buffer_append(&batch, behind_id.data, behind_id.bytes);
+    }
+    port_rig_send(client, (const char *)batch.data, batch.bytes);
+    buffer_fini(&batch);
+    port_rig_receive(rig);
+    return client;
+}
+
+static void a_batch_of_small_requests_takes_one_turn(void **state)
+{
+    struct port_rig *rig = *state;
+    (void)send_batch(rig, view_of_text("\xa3get\xa1k"), 3);
+    assert_int_equal(rig->taken_count, REQUESTS);
+    assert_false(port_has_remainders(rig->port));
+}
+
+static void others_are_served_beside_a_heavy_batch(void **state)
+{
+    struct port_rig *rig = *state;
+    const struct port_taker taker = {.context = rig, .take = take};
+    void *heavy = send_batch(rig, view_of_text("\xa6status"), 2);
+    uint32_t of_turn = rig->taken_count;
+    assert_in_range(of_turn, 1, REQUESTS / 10);
+    assert_true(rig->port->clients.load.bytes > 0); // the remainder counts
+
+    void *other = port_rig_connect(rig, ZMQ_DEALER);
+    PORT_RIG_SEND(other, "\x93\x07\xa3get\xa1k");
+    port_rig_take(rig, of_turn + 1);
+    port_rig_answer(rig, &rig->taken[--rig->taken_count], view_of("v", 1));
+    port_rig_assert_answer(port_rig_read(rig, other), 7, "ok");
+
+    while (port_has_remainders(rig->port)) {
+        uint32_t before = rig->taken_count;
+        port_resume(rig->port, &taker);
+        assert_in_range(rig->taken_count - before, 1, of_turn);
+    }
+    assert_int_equal(rig->taken_count, REQUESTS);
+    for (uint32_t i = 0; i < REQUESTS; i++) {
+        port_rig_answer(rig, &rig->taken[i], view_of("v", 1));
+    }
+    const msgpack_object *answers = port_rig_read(rig, heavy);
+    assert_int_equal(answers->via.array.size, REQUESTS);
+    for (uint32_t i = 0; i < REQUESTS; i++) {
+        port_rig_assert_answer(&answers->via.array.ptr[i], i, "ok");
+    }
+    assert_int_equal(rig->port->clients.load.bytes, 0);
+    assert_int_equal(rig->port->clients.load.requests, 0);
+}
+
+/* The port is closed with the remainder. */
+static void the_parts_of_transactions_count(void **state)
+{
+    struct port_rig *rig = *state;
+    struct cs_buffer txn = {0};
+    static const char head[] = "\xa3txn\x81\xa4then\xdc\x00\x64";
+    buffer_append(&txn, head, sizeof head - 1);
+    for (uint8_t i = 0; i < 100; i++) {
+        const uint8_t touch[] = {0x92, 0xa5, 't', 'o', 'u', 'c', 'h', 0xa1, i + 1};
+        buffer_append(&txn, touch, sizeof touch);
+    }
+    (void)send_batch(rig, view_of_buffer(&txn), 3);
+    buffer_fini(&txn);
+    assert_in_range(rig->taken_count, 1, REQUESTS / 10);
+    assert_true(port_has_remainders(rig->port));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        PORT_RIG_TEST(a_batch_of_small_requests_takes_one_turn),
+        PORT_RIG_TEST(others_are_served_beside_a_heavy_batch),
+        PORT_RIG_TEST(the_parts_of_transactions_count),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
