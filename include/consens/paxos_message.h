@@ -225,11 +225,11 @@ struct paxos_fetch {
     uint32_t unused;
 };
 
-// Heartbeat rounds are counted from here. Earlier releases counted from 1. They cannot read an
-// OFFER, so they get none (S6).
+// The first number of a node's heartbeat rounds tells its release. Release ab99a58 counts from 1.
+// It cannot read an OFFER, so it gets none (S6).
 #define PAXOS_ROUND_OFFERS ((uint64_t)1 << 40)
-// This release and later ones count from here: they read commands in the form of cases.
-#define PAXOS_ROUND_CASES ((uint64_t)1 << 41)
+// A release that supports this cluster level counts from here (K3).
+#define PAXOS_ROUND_OF_LEVEL(level) (((uint64_t)(level) + 1) * PAXOS_ROUND_OFFERS)
 
 // A heartbeat with this bit is a marker (A11): it begins no round, and the other bits are the
 // time at which it was sent. All releases repeat the number in their answer.

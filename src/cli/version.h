@@ -6,6 +6,7 @@
 #ifndef CONSENS_CLI_VERSION_H
 #define CONSENS_CLI_VERSION_H
 
-#define CLI_VERSION "0.1.0"
+/* Its middle number is LEVEL_OWN (base/level.h). */
+#define CLI_VERSION "0.2.0"
 
 #endif

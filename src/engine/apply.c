@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "engine/origin.h"
 #include "engine/parts.h"
+#include "engine/slot.h"
 
 /* Applies the commands of a slot, and answers this node's clients that wait for them. */
 static bool apply_commands(struct replica *replica,
@@ -9,28 +10,18 @@ static bool apply_commands(struct replica *replica,
                            struct cs_view payload)
 {
     const struct paxos_settings *self = &replica->settings.core;
-    struct reader reader = {0};
-    uint32_t count = 0;
-    if (entry->type != PAXOS_ENTRY_BATCH || !batch_open(payload, &reader, &count)) {
-        return false;
-    }
-    kv_pass_time(replica->kv, entry->time_ms);
-    for (uint32_t i = 0; i < count; i++) {
-        struct command_origin origin = {0};
-        struct command command = {0};
-        struct kv_result result = {0};
-        if (!batch_take(&reader, &origin, &command)) {
-            return false;
-        }
-        kv_apply(replica->kv, &command, entry->time_ms, &result);
-        waits_note_applied(replica, &command);
+    struct slot_run run;
+    slot_begin(&run, replica->kv, entry, payload);
+    while (slot_next(&run)) {
+        waits_note_applied(replica, &run.command);
         replica->stats.writes_applied++;
-        if (origin.seat == self->seat && origin.boot == self->boot) {
-            answers_finish_write(replica, origin.request_id, &result);
+        if (run.origin.seat == self->seat && run.origin.boot == self->boot) {
+            answers_finish_write(replica, run.origin.request_id, &run.result);
         }
     }
     replica->stats.batches_applied++;
-    return reader_end(&reader);
+    replica->levels.needed = run.needed_level;
+    return slot_end(&run);
 }
 
 bool apply_entry(struct replica *replica,

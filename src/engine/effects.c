@@ -141,3 +141,18 @@ static void trace_and_halt(struct replica *replica)
         set_halt(replica, effects->halt, effects->halt_peer);
     }
 }
+
+cs_slot effects_propose(struct replica *replica, struct cs_view payload, uint32_t seats)
+{
+    CHECK(payload.bytes <= LIMIT_ENTRY_BYTES);
+    const struct paxos_event event = {
+        .type = PAXOS_EVENT_PROPOSE,
+        .now_ms = replica->now_ms,
+        .waiting_seats = seats,
+        .entry = {.type = PAXOS_ENTRY_BATCH,
+                  .payload_bytes = (uint32_t)payload.bytes,
+                  .digest = wire_digest_payload(payload)},
+    };
+    effects_step(replica, &event, &payload);
+    return replica->effects.proposed_slot;
+}

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "engine/slot.h"
 #include "wal/halted.h"
 
 static const char *own_name(const struct engine *engine)
@@ -74,11 +75,8 @@ void explain_lost_since(const struct engine *engine, cs_slot slot, struct senten
 void explain_unreadable(const struct engine *engine, cs_slot slot, struct sentence *out)
 {
     (void)sentence_set(
-        out,
-        "the log in %s cannot be applied: the commands near slot %llu do not decode, "
-        "although their digests are right. A newer release wrote them, or a faulty one: "
-        "start the release that wrote them",
-        engine->settings->data_directory, (unsigned long long)slot);
+        out, "the log in %s cannot be applied: ", engine->settings->data_directory);
+    slot_explain(slot, replica_needed_level(engine->replica), out);
 }
 
 /* ---- a guest ---- */

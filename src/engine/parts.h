@@ -68,6 +68,20 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
 void forward_refuse_all(struct replica *replica);
 void forward_refuse_orphans(struct replica *replica);
 
+/* ---- levels.c: the cluster level (K3) ---- */
+
+struct levels {
+    cs_slot proposed_slot; // of the last rise that this node proposed
+    uint32_t needed;       // the log has this level, which this release lacks; else 0
+};
+
+/* Release d24b885 reads no rise in the log, so a node takes LEVEL_FIRST once all told it. */
+void levels_reach_first(struct replica *replica);
+/* False: a member may be unable to apply this write. */
+bool levels_allow(const struct replica *replica, const struct command *command);
+/* A leader's: proposes a rise if every member supports a higher level. */
+void levels_maybe_raise(struct replica *replica);
+
 /* ---- handover.c: clients choose the leader ---- */
 
 struct handovers {
@@ -143,6 +157,8 @@ void mend_note_cut(struct replica *replica);
 void effects_step(struct replica *replica,
                   const struct paxos_event *event,
                   const struct cs_view *payloads);
+/* Returns the payload's slot; 0: the core takes none now. The seats wait for its decision. */
+cs_slot effects_propose(struct replica *replica, struct cs_view payload, uint32_t seats);
 
 /* ---- backups.c, saves.c, room.c, shares.c, pulls.c: snapshots.h ---- */
 
@@ -337,11 +353,6 @@ void reports_set_disk(struct replica *replica, uint64_t bytes_max);
 void reports_receive(struct replica *replica, const struct wire_report *report);
 /* End of a turn: tells the others if there is something new. */
 void reports_flush(struct replica *replica);
-/*
- * A node of an earlier release halts when it applies a command in the form of cases, and cannot
- * load a snapshot with what they bring. So there is none until all members were heard to read them.
- */
-bool reports_allow_cases(struct replica *replica);
 /* The smallest limit among the nodes that are heard, and whose it is. */
 struct state_limit reports_smallest(const struct replica *replica, uint32_t *out_seat);
 
@@ -457,6 +468,7 @@ struct replica {
     struct room room;
     struct growth growth;
     struct reports reports;
+    struct levels levels;
     struct freshness freshness;
     struct health health;
     struct cs_buffer listed; // the page of lists.c

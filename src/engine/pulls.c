@@ -175,6 +175,9 @@ bool pulls_take_notice(struct replica *replica, const struct keeper_notice *noti
         go_on(replica);
     } else if (notice->kind == KEEPER_FINISHED) {
         finish(replica, &notice->head);
+    } else if (notice->head.level > LEVEL_OWN) { // no other copy would help (K3)
+        replica->levels.needed = notice->head.level;
+        set_halt(replica, PAXOS_HALT_UNREADABLE, replica->settings.core.seat);
     } else if (notice->kind == KEEPER_GIVEN_UP) {
         // If the copy was damaged, its source must make another one.
         pulling->least = pulling->stage == PULL_CHECKING ? pulling->slot + 1 : 0;

@@ -237,6 +237,8 @@ bool replica_lacks_quorum(const struct replica *replica);
 bool replica_is_ready(const struct replica *replica);
 uint32_t replica_halt(const struct replica *replica); // enum paxos_halt
 uint32_t replica_halt_peer(const struct replica *replica);
+/* The cluster level that led to PAXOS_HALT_UNREADABLE; 0: something else did. */
+uint32_t replica_needed_level(const struct replica *replica);
 /* The slots that are lost on disk and being repaired, or that led to PAXOS_HALT_LOST; 0: none. */
 void replica_lost_slots(const struct replica *replica,
                         cs_slot *out_first,

@@ -156,18 +156,3 @@ struct state_limit reports_smallest(const struct replica *replica, uint32_t *out
     *out_seat = smallest;
     return limits[smallest];
 }
-
-bool reports_allow_cases(struct replica *replica)
-{
-    bool is_allowed = true;
-    if (kv_allows_cases(replica->kv)) {
-        return true;
-    }
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
-        is_allowed = is_allowed && paxos_member_of(replica->core, seat).reads_cases;
-    }
-    if (is_allowed) {
-        kv_allow_cases(replica->kv);
-    }
-    return is_allowed;
-}

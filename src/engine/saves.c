@@ -95,10 +95,10 @@ static void begin(struct replica *replica)
         .time_ms = replica->applied_time_ms,
         .revision = kv_revision(replica->kv),
         .state = kv_digest(replica->kv),
+        .level = kv_level(replica->kv),
     };
     order(replica,
           (struct keeper_order){.kind = KEEPER_BEGIN, .bytes = kv_bytes(replica->kv)});
-    (void)reports_allow_cases(replica); // else the snapshot is one for earlier releases
     kv_save_begin(replica->kv, &saving->records);
 }
 

@@ -159,6 +159,8 @@ static void write_identity(const struct replica *replica, struct json *json)
     json_text(json, "cluster_id", hex);
     json_number(json, "epoch", config->epoch);
     json_text(json, "version", settings->version);
+    json_number(json, "level", LEVEL_OWN);
+    json_number(json, "cluster_level", kv_level(replica->kv));
 }
 
 static void write_progress(const struct replica *replica, struct json *json)
@@ -456,6 +458,7 @@ static void write_member(const struct replica *replica, uint32_t seat, struct js
     json_number_or_null(json, "unheard_ms", is_silent,
                         now_ms > member.heard_ms ? now_ms - member.heard_ms : 0);
     json_number_or_null(json, "round_trip_ms", member.is_answering, member.round_trip_ms);
+    json_number_or_null(json, "level", is_known, member.level);
     json_close(json, "}");
 }
 
@@ -517,7 +520,7 @@ answer_metrics(struct replica *replica, struct reply *reply, struct cs_buffer *t
 static void (*const ANSWERS[OP_NUMBERS])(struct replica *,
                                          struct reply *,
                                          struct cs_buffer *) = {
-#define X(NAME, name, number, kind, takes, has_value) [OP_##NAME] = answer_##name,
+#define X(NAME, name, number, level, kind, takes, has_value) [OP_##NAME] = answer_##name,
     LOCAL_OPS(X)
 #undef X
 };

@@ -2,9 +2,9 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "engine/batch.h"
 #include "engine/boot.h"
 #include "engine/origin.h"
+#include "engine/slot.h"
 #include "engine/state_file.h"
 
 // Sizes the buffer for blocks. The files of the log have their own sizes.
@@ -38,25 +38,20 @@ static bool load_base(const struct files *files,
     return true;
 }
 
-/* False: the payload does not decode, and the state may have a part of it. */
+/* False: this release cannot apply it, and the state may have a part of it. */
 static bool apply_slot(struct survivor *survivor,
                        const struct paxos_entry *entry,
-                       struct cs_view payload)
+                       struct cs_view payload,
+                       struct sentence *out_error)
 {
-    struct reader reader = {0};
-    uint32_t count = 0;
-    if (entry->type != PAXOS_ENTRY_BATCH || !batch_open(payload, &reader, &count)) {
-        return false;
+    struct slot_run run;
+    slot_begin(&run, survivor->kv, entry, payload);
+    while (slot_next(&run)) {
     }
-    kv_pass_time(survivor->kv, entry->time_ms);
-    for (uint32_t i = 0; i < count; i++) {
-        struct command_origin origin = {0};
-        struct command command = {0};
-        struct kv_result result = {0};
-        if (!batch_take(&reader, &origin, &command)) {
-            return false;
-        }
-        kv_apply(survivor->kv, &command, entry->time_ms, &result);
+    if (!slot_end(&run)) {
+        slot_explain(entry->slot, run.needed_level, out_error);
+        sentence_add(out_error, ".");
+        return false;
     }
     survivor->head.slot = entry->slot;
     survivor->head.chain = entry->chain;
@@ -64,7 +59,7 @@ static bool apply_slot(struct survivor *survivor,
     if (entry->slot <= survivor->decided) {
         survivor->decided_revision = kv_revision(survivor->kv);
     }
-    return reader_end(&reader);
+    return true;
 }
 
 static void note_lost_slots(const struct wal *wal, struct survivor *survivor)
@@ -96,11 +91,8 @@ apply_log(struct wal *wal, struct survivor *survivor, struct sentence *out_error
             break;
         }
         for (uint32_t i = 0; is_read && i < slice.entry_count; i++) {
-            is_read = apply_slot(survivor, &slice.entries[i], slice.payloads[i]) ||
-                      sentence_set(out_error,
-                                   "the commands of slot %llu do not decode. Use the "
-                                   "release that wrote them.",
-                                   (unsigned long long)slice.entries[i].slot);
+            is_read =
+                apply_slot(survivor, &slice.entries[i], slice.payloads[i], out_error);
         }
     }
     wal_slice_fini(&slice);
@@ -137,6 +129,7 @@ static int read_log(const struct files *files,
     }
     survivor->head.revision = kv_revision(survivor->kv);
     survivor->head.state = kv_digest(survivor->kv);
+    survivor->head.level = kv_level(survivor->kv);
     return ENGINE_EXIT_OK;
 }
 

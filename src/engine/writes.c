@@ -14,7 +14,7 @@ enum {
 
 void writes_add(struct replica *replica, uint64_t client, const struct request *request)
 {
-    if (!command_is_plain(&request->command) && !reports_allow_cases(replica)) {
+    if (!levels_allow(replica, &request->command)) {
         answers_refuse(replica, client, request->ticket, CS_OLD_RELEASE);
         return;
     }
@@ -63,20 +63,8 @@ static bool propose_batch(struct replica *replica)
         .bytes = replica->settings.batch_bytes_max,
     };
     struct write_pack pack = write_queue_pack(&replica->writes, &limits);
-    CHECK(pack.payload.bytes <= LIMIT_ENTRY_BYTES);
-    struct paxos_event event = {
-        .type = PAXOS_EVENT_PROPOSE,
-        .now_ms = replica->now_ms,
-        .waiting_seats = pack.seats_mask | replica->settling.slot_seats,
-        .entry =
-            {
-                .type = PAXOS_ENTRY_BATCH,
-                .payload_bytes = (uint32_t)pack.payload.bytes,
-                .digest = wire_digest_payload(pack.payload),
-            },
-    };
-    effects_step(replica, &event, &pack.payload);
-    cs_slot slot = replica->effects.proposed_slot;
+    cs_slot slot = effects_propose(replica, pack.payload,
+                                   pack.seats_mask | replica->settling.slot_seats);
     if (slot == 0) {
         return false;
     }
@@ -168,6 +156,7 @@ static void ask_for_slot(struct replica *replica)
 
 void writes_flush(struct replica *replica)
 {
+    levels_reach_first(replica);
     forward_refuse_orphans(replica);
     if (answers_lack_quorum(replica)) {
         forward_refuse_all(replica);
@@ -181,6 +170,7 @@ void writes_flush(struct replica *replica)
     ask_for_slot(replica);
     let_time_pass(replica);
     if (is_candidate(replica)) {
+        levels_maybe_raise(replica);
         propose_queue(replica);
     } else {
         replica->settling.slot_seats = 0;

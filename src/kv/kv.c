@@ -4,6 +4,7 @@
  * The digest of the state is the XXH3-128 of these numbers, 8 bytes each, little endian:
  *   sum of the items' digests, revision, number of items, digest of the sessions
  *   and, if there are any: sum of the digests of answers under idempotency keys
+ * The level is no part of it, so an upgrade changes no digest.
  */
 #include "kv/kv.h"
 
@@ -144,7 +145,7 @@ static void apply(struct kv *kv,
                   uint64_t time_ms,
                   struct kv_result *out_result)
 {
-    kv->allows_cases = kv->allows_cases || command->operation == OP_TXN;
+    kv_raise_level(kv, command->operation == OP_TXN ? LEVEL_FIRST : LEVEL_PLAIN);
     if (command->operation == OP_SESSION) {
         out_result->status = CS_OK;
         out_result->session = sessions_open(&kv->sessions, time_ms);
@@ -243,14 +244,25 @@ bool kv_is_answered(const struct kv *kv, const struct command *command)
     return command->once.bytes > 0 && once_find(&kv->once, command, &ignored) != ONCE_NEW;
 }
 
-bool kv_allows_cases(const struct kv *kv)
+uint32_t kv_level(const struct kv *kv)
 {
-    return kv->allows_cases;
+    return kv->level;
 }
 
-void kv_allow_cases(struct kv *kv)
+void kv_raise_level(struct kv *kv, uint32_t level)
 {
-    kv->allows_cases = true;
+    CHECK(level <= LEVEL_OWN);
+    kv->level = level > kv->level ? level : kv->level;
+}
+
+uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
+{
+    if (command->operation == OP_TXN) {
+        return requests_level(kv, command->cases);
+    }
+    uint32_t form = command_is_plain(command) ? LEVEL_PLAIN : LEVEL_FIRST;
+    uint32_t level = op_row_of(command->operation)->level;
+    return level > form ? level : form;
 }
 
 bool kv_next_deletion(const struct kv *kv,

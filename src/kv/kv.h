@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/digest.h"
+#include "base/level.h"
 #include "base/status.h"
 #include "wire/command.h"
 
@@ -77,6 +78,7 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
  * Applies a command; `time_ms` is the log time of its entry. The condition is checked
  * first: DELETE of a missing key is NOT_FOUND only if its condition holds. A write of a
  * session that was applied before changes nothing and gets its first result again (X1).
+ * CS_OLD_RELEASE: this release does not know a part of the command, and the caller must halt (K3).
  */
 void kv_apply(struct kv *kv,
               const struct command *command,
@@ -133,13 +135,11 @@ void kv_explain(const struct kv *kv,
 /* True if a request with this idempotency key has its answer (K5). */
 bool kv_is_answered(const struct kv *kv, const struct command *command);
 
-/*
- * True once all members read what earlier releases do not: commands in the form of cases, and the
- * records that this release adds to a saved state. The log has had such a command, or
- * kv_allow_cases() was called (K3).
- */
-bool kv_allows_cases(const struct kv *kv);
-void kv_allow_cases(struct kv *kv);
+/* The cluster level (K3). It begins at LEVEL_PLAIN and never falls. */
+uint32_t kv_level(const struct kv *kv);
+void kv_raise_level(struct kv *kv, uint32_t level);
+/* The level that the log must have reached before it may hold this write. */
+uint32_t kv_level_needed(const struct kv *kv, const struct command *command);
 
 /* CS_OK or CS_NOT_FOUND. */
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item);

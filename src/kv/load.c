@@ -57,13 +57,24 @@ static bool load_item(struct kv_load *load,
 static bool load_cases(struct kv_load *load, struct cs_view fields)
 {
     uint64_t forgotten = 0;
-    load->kv->allows_cases = true;
+    kv_raise_level(load->kv, LEVEL_FIRST);
     load->has_deletions = true;
     if (kv_record_take_words(fields, &forgotten, 1) != 1 ||
         forgotten > load->kv->revision) {
         return false;
     }
     load->kv->deletions.forgotten = forgotten;
+    return true;
+}
+
+static bool load_level(struct kv_load *load, struct cs_view fields)
+{
+    uint64_t level = 0;
+    if (kv_record_take_words(fields, &level, 1) != 1 || level <= LEVEL_FIRST ||
+        level > LEVEL_OWN) {
+        return false;
+    }
+    kv_raise_level(load->kv, (uint32_t)level);
     return true;
 }
 
@@ -89,6 +100,9 @@ static const char *load_record(struct kv_load *load, const struct state_record *
         break;
     case KV_RECORD_CASES:
         is_sound = load_cases(load, record->fields);
+        break;
+    case KV_RECORD_LEVEL:
+        is_sound = load_level(load, record->fields);
         break;
     case KV_RECORD_ANSWER:
         is_sound = once_load(&load->kv->once, record->fields);

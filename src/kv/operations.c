@@ -271,7 +271,7 @@ static enum cs_status apply_incr(struct kv *kv, struct change *change)
 }
 
 static enum cs_status (*const APPLY[OP_NUMBERS])(struct kv *, struct change *) = {
-#define X(NAME, name, number, kind, takes, has_value) [OP_##NAME] = apply_##name,
+#define X(NAME, name, number, level, kind, takes, has_value) [OP_##NAME] = apply_##name,
     KEY_OPS(X)
 #undef X
 };

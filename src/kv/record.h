@@ -11,6 +11,7 @@
  * LIVING   an item with a life time or an owner: created, modified, version, ttl (ms), deadline
  *          (log time, ms), bytes of the key, bytes of the owner; key; owner; value
  * CASES    all members read requests in the form of cases; highest revision of a forgotten deletion
+ * LEVEL    the cluster level, from 2 on; CASES alone stands for level 1
  * DELETION revision, reason (enum kv_reason), highest revision of a forgotten one; key
  * ANSWER   the answer of a request with an idempotency key: the words of once.c; key; results
  *
@@ -37,7 +38,8 @@ enum kv_record_type {
     KV_RECORD_ANSWER,
     KV_RECORD_DELETION,
     KV_RECORD_CASES,
-    KV_RECORD_NEWEST = KV_RECORD_CASES, // the last type that this release knows
+    KV_RECORD_LEVEL,
+    KV_RECORD_NEWEST = KV_RECORD_LEVEL, // the last type that this release knows
 };
 
 enum kv_total { // the fields of TOTALS

@@ -292,7 +292,8 @@ void requests_apply(struct kv *kv,
     struct cases cases;
     const char *reason = NULL;
     if (!cases_unpack(bytes, &requests->room, &cases, &reason)) {
-        out_result->status = CS_MALFORMED; // on all nodes alike
+        // All nodes find a command malformed; one that is unknown halts this node (K3).
+        out_result->status = cases.level > LEVEL_OWN ? CS_OLD_RELEASE : CS_MALFORMED;
         return;
     }
     const struct condition *conditions = cases.conditions;
@@ -310,6 +311,14 @@ void requests_apply(struct kv *kv,
     }
     out_result->revision = kv->revision;
     out_result->results = view_of_buffer(&requests->results);
+}
+
+uint32_t requests_level(const struct kv *kv, struct cs_view bytes)
+{
+    struct cases cases;
+    const char *reason = NULL;
+    (void)cases_unpack(bytes, &kv->requests->room, &cases, &reason);
+    return cases.level;
 }
 
 bool requests_store(const struct kv *kv, struct cs_view bytes)

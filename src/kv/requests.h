@@ -49,5 +49,7 @@ bool requests_find_failing(const struct kv *kv,
 bool requests_find_obstacle(const struct kv *kv,
                             struct cs_view bytes,
                             struct kv_obstacle *out_obstacle);
+/* The cluster level that the cases need. */
+uint32_t requests_level(const struct kv *kv, struct cs_view bytes);
 
 #endif

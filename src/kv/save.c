@@ -39,9 +39,13 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     digest_add(&save->kept_sum, kv->once.sum);
     sessions_save(&kv->sessions, &save->kept);
     once_save(&kv->once, &save->kept);
-    if (kv->allows_cases) {
+    if (kv->level >= LEVEL_FIRST) {
         deletions_save(&kv->deletions, &save->kept);
         kv_record_put_words(&save->kept, KV_RECORD_CASES, &kv->deletions.forgotten, 1);
+    }
+    if (kv->level > LEVEL_FIRST) {
+        const uint64_t level = kv->level;
+        kv_record_put_words(&save->kept, KV_RECORD_LEVEL, &level, 1);
     }
     save->kept_left = view_of_buffer(&save->kept);
     kv->save = save;

@@ -19,7 +19,7 @@ struct kv {
     struct once once;
     struct deletions deletions;
     struct requests *requests;
-    bool allows_cases;   // all members read them
+    uint32_t level;      // of the cluster (K3)
     struct save *save;   // NULL: the state is not being saved
     uint64_t save_count; // number of the last save
     void (*changed)(void *context, const struct kv_change *change); // NULL: nobody asks

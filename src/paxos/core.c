@@ -1,5 +1,7 @@
 #include "paxos/core.h"
 
+#include "base/level.h"
+
 #include <string.h>
 
 enum { ALIGN_BYTES = 16 };
@@ -64,7 +66,7 @@ static void start_role(struct paxos_core *core)
         core->role = core->settings.member_count == 1 ? PAXOS_FOLLOWER : PAXOS_GATED;
         core->election.fast_rounds = FAST_ROUNDS;
     }
-    core->election.round = PAXOS_ROUND_CASES;
+    core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN);
     // With a ballot of round 0 (E0) the node cannot resume an old leadership (E7).
     core->election.my_ballot.epoch = core->config.epoch;
     core->election.my_ballot.node = core->settings.seat + 1;

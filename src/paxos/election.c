@@ -251,7 +251,7 @@ void election_tick(struct paxos_core *core)
         return;
     }
     links_end_round(core);
-    if (election->round > PAXOS_ROUND_CASES) { // not the first one
+    if (election->round % PAXOS_ROUND_OFFERS != 0) { // not the first one
         follow_largest(core);
         return_to_promised(core);
         judge_happiness(core);
@@ -268,10 +268,9 @@ void election_receive_heartbeat(struct paxos_core *core,
                                 const struct paxos_message *message)
 {
     const struct election *election = &core->election;
-    core->peers[message->from].reads_offers =
-        message->heartbeat.round >= PAXOS_ROUND_OFFERS;
-    core->peers[message->from].reads_cases =
-        message->heartbeat.round >= PAXOS_ROUND_CASES;
+    if ((message->heartbeat.round & PAXOS_ROUND_MARKER) == 0) {
+        core->peers[message->from].asked_round = message->heartbeat.round;
+    }
     struct paxos_message *out = core_send_now(core, PAXOS_HEARTBEAT_REPLY, message->from);
     struct paxos_heartbeat_reply *reply = &out->heartbeat_reply;
     // Only durable values (I10): peers remember them and compare them later (G3).

@@ -15,7 +15,7 @@ struct paxos_member {
     bool is_gated;      // it does not vote: it has just started, or it abstains
     bool abstains;      // for lost slots (P5) or as a guest (M1)
     bool has_snapshots; // its release knows them (S6)
-    bool reads_cases;   // its release reads commands in the form of cases
+    uint32_t level;     // the highest that its release supports (K3); 0 until it is heard
     bool is_answering;  // it has answered a heartbeat within the stall time
     uint32_t round_trip_ms; // of heartbeats (E9)
     cs_slot durable;        // length of its log on disk

@@ -88,7 +88,7 @@ enum paxos_log_fate paxos_adopt_snapshot(struct paxos_recovered *recovered,
 
 void offer_send(struct paxos_core *core, const struct paxos_message *fetch)
 {
-    if (!core->peers[fetch->from].reads_offers) {
+    if (core->peers[fetch->from].asked_round < PAXOS_ROUND_OFFERS) {
         return; // an earlier release. Entries without slots would say that they are lost
     }
     struct paxos_message *out = core_send_now(core, PAXOS_OFFER, fetch->from);

@@ -129,8 +129,7 @@ struct peer {
     uint64_t members_heard_ms; // last answer to MEMBERS: it understands Configs (M2)
     struct paxos_id guest;     // incarnation that answered at this seat's address
     uint64_t guest_heard_ms;
-    bool reads_offers; // S6: its release knows OFFER
-    bool reads_cases;  // its release reads all that the log may have
+    uint64_t asked_round; // of its last heartbeat; tells its release (S6, K3)
     // election
     bool has_replied;                   // to the heartbeat of this round
     struct paxos_heartbeat_reply reply; // the latest

@@ -118,14 +118,16 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
     bool leads = core->role == PAXOS_LEADER;
     cs_slot newest = leads ? core->log.decided : election->told_decided;
     cs_slot held = held_by(core, seat);
+    uint64_t release =
+        (is_self ? election->round : peer->asked_round) / PAXOS_ROUND_OFFERS;
     struct paxos_member member = {
         .heard_ms = is_self ? core->now_ms : peer->heard_ms,
         .is_guest = !is_self && peer->guest_heard_ms > peer->heard_ms,
         .is_known = is_self || peer->reply.round != 0,
         .is_gated = peer->reply.gated != 0,
         .abstains = peer->reply.abstains != 0,
-        .has_snapshots = is_self || peer->reads_offers,
-        .reads_cases = is_self || peer->reads_cases,
+        .has_snapshots = release > 0,
+        .level = release > 0 ? (uint32_t)release - 1 : 0,
         .round_trip_ms = peer->link.round_trip_ms,
         .is_answering = core->now_ms < peer->link.answers_until_ms,
         .durable = peer->reply.durable,

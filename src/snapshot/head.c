@@ -24,7 +24,8 @@
  *  120  16  XXH3-128 of the index
  *  136   8  number of records
  *  144   4  the highest type of all records
- *  148      zeros up to 4 KiB
+ *  148   4  the cluster level
+ *  152      zeros up to 4 KiB
  *
  * The index has 24 bytes for each piece: its XXH3-128 and the number of its bytes.
  */
@@ -70,6 +71,7 @@ void snapshot_pack_head(uint8_t *page, struct snapshot_head *head)
     field_put_digest(&at, head->index);
     field_put_u64(&at, head->record_count);
     field_put_u32(&at, head->newest_type);
+    field_put_u32(&at, head->level);
     head->digest = digest_of(page, SNAPSHOT_FORMAT_VERSION);
     at = page + DIGEST_AT_BYTES;
     field_put_digest(&at, head->digest);
@@ -98,6 +100,7 @@ enum wal_status snapshot_unpack_head(const uint8_t *page, struct snapshot_head *
     out_head->index = field_take_digest(&at);
     out_head->record_count = field_take_u64(&at);
     out_head->newest_type = field_take_u32(&at);
+    out_head->level = field_take_u32(&at);
     return WAL_OK;
 }
 

@@ -29,6 +29,7 @@ struct snapshot_head {
     uint64_t time_ms;          // log time of the slot
     uint64_t revision;
     struct cs_digest state; // kv_digest()
+    uint32_t level;         // kv_level(); 0 in files of release 0.1.0
 
     // The writer sets these.
     uint64_t record_count;

@@ -165,7 +165,6 @@ static void check(struct keeper *keeper,
         WAL_OK) {
         remove_copy(keeper, order->slot);
         say(notice, KEEPER_GIVEN_UP, report.error);
-        return;
     }
     notice->head = report.head;
 }

@@ -5,6 +5,7 @@
 #include "wal/snapshot_files.h"
 
 #include "base/check.h"
+#include "base/level.h"
 
 #include <inttypes.h>
 #include <stdarg.h>
@@ -74,6 +75,12 @@ static enum wal_status
 check_head(struct snapshot_reader *reader, cs_slot slot, uint64_t file_bytes)
 {
     const struct snapshot_head *head = &reader->head;
+    if (head->level > LEVEL_OWN) {
+        return refuse(reader, WAL_VERSION,
+                      "is at cluster level %u and needs release " LEVEL_RELEASE_FORMAT
+                      " or later",
+                      head->level, head->level);
+    }
     if (head->newest_type > reader->newest_type) {
         return refuse(reader, WAL_VERSION,
                       "was written by a newer release: it has records of type %" PRIu32

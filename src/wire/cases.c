@@ -15,6 +15,7 @@
 #include "wire/cases.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -68,7 +69,7 @@ BYTES(key, key, LIMIT_KEY_BYTES)
 BYTES(value, value, LIMIT_VALUE_BYTES)
 BYTES(owner, owner, LIMIT_KEY_BYTES)
 NUMBER(ttl, ttl_ms, LIMIT_TTL_MS)
-NUMBER(flags, flags, OPERATION_KEEPS | OPERATION_PREV)
+NUMBER(flags, flags, UINT64_MAX)
 
 static void put_amount(msgpack_packer *packer, const struct operation *operation)
 {
@@ -154,6 +155,7 @@ struct unpacking {
     uint32_t condition_count;
     uint32_t operation_count;
     uint64_t counted_keys; // by conditions
+    uint32_t level;
     const char *reason;
 };
 
@@ -165,6 +167,15 @@ static void fail(struct unpacking *unpacking, const char *reason)
     }
 }
 
+/* Well-formed bytes that only a later release can have written. */
+static void fail_as_unknown(struct unpacking *unpacking, const char *reason)
+{
+    if (!unpacking->reader.has_failed) {
+        unpacking->level = LEVEL_OWN + 1;
+    }
+    fail(unpacking, reason);
+}
+
 static void take_condition(struct unpacking *unpacking)
 {
     struct reader *reader = &unpacking->reader;
@@ -172,8 +183,11 @@ static void take_condition(struct unpacking *unpacking)
         &unpacking->room->conditions[unpacking->condition_count];
     *condition = (struct condition){0};
     (void)reader_take_array(reader, CONDITION_FIELDS, CONDITION_FIELDS);
-    condition->what = (uint32_t)reader_take_u64(reader, CONDITION_WHATS - 1);
-    condition->relation = (uint32_t)reader_take_u64(reader, RELATIONS - 1);
+    condition->what = (uint32_t)reader_take_u64(reader, UINT32_MAX);
+    condition->relation = (uint32_t)reader_take_u64(reader, UINT32_MAX);
+    if (condition->what >= CONDITION_WHATS || condition->relation >= RELATIONS) {
+        fail_as_unknown(unpacking, "a condition is unknown");
+    }
     condition->key = reader_take_bytes(reader, LIMIT_KEY_BYTES);
     if (is_textual(condition->what)) {
         condition->text = reader_take_bytes(reader, LIMIT_VALUE_BYTES);
@@ -199,17 +213,22 @@ static void take_operation(struct unpacking *unpacking)
     struct operation *operation =
         &unpacking->room->operations[unpacking->operation_count];
     *operation = (struct operation){0};
-    uint32_t fields = reader_take_array(reader, 1, 1 + ARGUMENT_COUNT);
-    operation->number = (uint32_t)reader_take_u64(reader, OP_NUMBERS - 1);
+    uint32_t fields = reader_take_array(reader, 1, UINT8_MAX);
+    operation->number = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     if (!op_is_write(operation->number) || !op_takes(operation->number, TAKES_KEY) ||
         fields != 1 + count_arguments(operation->number)) {
-        fail(unpacking, "an operation is [number, argument, ...]");
+        fail_as_unknown(unpacking, "an operation is [number, argument, ...]");
         return;
     }
+    uint32_t level = op_row_of(operation->number)->level;
+    unpacking->level = level > unpacking->level ? level : unpacking->level;
     for (size_t i = 0; i < ARGUMENT_COUNT; i++) {
         if (op_takes(operation->number, ARGUMENTS[i].takes)) {
             ARGUMENTS[i].take(reader, operation);
         }
+    }
+    if ((operation->flags & ~(uint64_t)(OPERATION_KEEPS | OPERATION_PREV)) != 0) {
+        fail_as_unknown(unpacking, "a flag is unknown");
     }
     size_t added_bytes = operation->number == OP_ADD ? ADDED_NAME_BYTES : 0;
     if ((operation->key.bytes == 0 && !op_takes(operation->number, TAKES_PREFIX)) ||
@@ -240,7 +259,9 @@ bool cases_unpack(struct cs_view bytes,
                   struct cases *out_cases,
                   const char **out_reason)
 {
-    struct unpacking unpacking = {.reader = reader_over(bytes, true), .room = room};
+    struct unpacking unpacking = {.reader = reader_over(bytes, true),
+                                  .room = room,
+                                  .level = LEVEL_FIRST};
     uint32_t count = reader_take_array(&unpacking.reader, 1, LIMIT_CASES);
     for (uint32_t i = 0; i < count && !unpacking.reader.has_failed; i++) {
         take_case(&unpacking, &room->sizes[i]);
@@ -248,7 +269,8 @@ bool cases_unpack(struct cs_view bytes,
     *out_cases = (struct cases){.count = count,
                                 .sizes = room->sizes,
                                 .conditions = room->conditions,
-                                .operations = room->operations};
+                                .operations = room->operations,
+                                .level = unpacking.level};
     *out_reason =
         unpacking.reason == NULL
             ? "there are too many conditions or operations, or a value is too large"

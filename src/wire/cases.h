@@ -75,6 +75,9 @@ struct cases {
     const struct condition *conditions;
     const struct operation *operations;
     const struct condition *fence; // the last condition of each case; NULL: none
+    // Set by cases_unpack(): the cluster level that they need. Above LEVEL_OWN if it failed at an
+    // operation, a flag or a condition that this release does not know.
+    uint32_t level;
 };
 
 struct cases_room { // for what cases_unpack() finds

@@ -384,7 +384,7 @@ void client_request_pack(struct cs_buffer *out, const struct request *request)
 
 /* ---- unpacking --------------------------------------------------------------------- */
 
-#define X(NAME, name, number, kind, takes, has_value) " " #name
+#define X(NAME, name, number, level, kind, takes, has_value) " " #name
 static const char UNKNOWN_OPERATION[] = "op is none of" OPS(X);
 #undef X
 

@@ -8,6 +8,7 @@
  *          | 92 cases 93 session sequence acknowledged
  *   element  94 origin_seat origin_boot request_id command
  *   batch    dd count(4, big endian) element...               always this five-byte head
+ *   rise     level                                            an integer from 2 on
  *
  * The head of a batch has a fixed width, as it is written after the elements. A batch is valid
  * iff its head has that form, count <= LIMIT_BATCH_COMMANDS, each element is valid for a strict
@@ -16,6 +17,7 @@
 #include "wire/command.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "wire/cases.h"
 #include "wire/writer.h"
@@ -285,6 +287,21 @@ bool batch_take(struct reader *reader,
     out_origin->boot = reader_take_u64(reader, UINT64_MAX);
     out_origin->request_id = reader_take_u64(reader, UINT64_MAX);
     return command_unpack(reader, out_command);
+}
+
+void level_pack(struct cs_buffer *out, uint32_t level)
+{
+    CHECK(level > LEVEL_FIRST);
+    msgpack_packer packer = writer_over(out);
+    writer_put_u64(&packer, level);
+}
+
+bool level_unpack(struct cs_view payload, uint32_t *out_level)
+{
+    struct reader reader = reader_over(payload, true);
+    uint32_t level = (uint32_t)reader_take_u64(&reader, UINT32_MAX);
+    *out_level = reader_end(&reader) && level > LEVEL_FIRST ? level : 0;
+    return *out_level != 0;
 }
 
 static bool is_for_log(const struct command *command)

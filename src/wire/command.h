@@ -10,6 +10,7 @@
  *          | [cases, once, 1]              ... of a request that waits for its conditions
  * element  = [origin_seat, origin_boot, request_id, command]
  * batch    = [element, ...]                          the payload of one slot
+ * rise     = level                                   the payload of a slot that raises the level
  *
  * The node that took a write packs it once, and each node decodes it when it applies the slot.
  * The origin tells that first node which of its clients waits for the answer.
@@ -98,6 +99,10 @@ bool batch_open(struct cs_view payload, struct reader *out_reader, uint32_t *out
 bool batch_take(struct reader *reader,
                 struct command_origin *out_origin,
                 struct command *out_command);
+
+/* The payload of a slot that raises the cluster level (K3). False: it is another payload. */
+void level_pack(struct cs_buffer *out, uint32_t level);
+bool level_unpack(struct cs_view payload, uint32_t *out_level);
 
 struct condition;
 

@@ -1,8 +1,8 @@
 #include "wire/ops.h"
 
 static const struct op_row ROWS[OP_NUMBERS] = {
-#define X(NAME, name, number, kind, takes, has_value)                                    \
-    [OP_##NAME] = {#name, kind, takes, has_value},
+#define X(NAME, name, number, level, kind, takes, has_value)                             \
+    [OP_##NAME] = {#name, level, kind, takes, has_value},
     OPS(X)
 #undef X
 };

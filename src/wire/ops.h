@@ -50,48 +50,49 @@ enum op_takes { // beside the options that every request may have
 };
 
 // clang-format off
-// X(NAME, name, number, kind, what it takes, whether its answer has a value)
+// X(NAME, name, number, level, kind, what it takes, whether its answer has a value)
 // `name` is the word of the protocol. Numbers of writes stand in the log and never change.
-#define KEY_OPS(X) /* apply_NAME() of kv/operations.c */                     \
-    X(PUT,     put,     1,  OP_IS_WRITE, CHANGES_KEY | TAKES_SESSION |       \
-      TAKES_VALUE | LIVES | TAKES_FLAGS, false)                              \
-    X(DELETE,  delete,  2,  OP_IS_WRITE, CHANGES_KEY | TAKES_SESSION |       \
-      TAKES_FLAGS, false)                                                    \
-    X(CLEAR,   clear,   4,  OP_IS_WRITE, TAKES_KEY | TAKES_PREFIX |          \
-      TAKES_GUARD, false)                                                    \
-    X(ADD,     add,     5,  OP_IS_WRITE, TAKES_KEY | TAKES_GUARD |           \
-      TAKES_VALUE | LIVES, false)                                            \
-    X(TOUCH,   touch,   6,  OP_IS_WRITE, CHANGES_KEY | TAKES_TTL, false)     \
-    X(INCR,    incr,    7,  OP_IS_WRITE, CHANGES_KEY | TAKES_AMOUNT |        \
+// `level` is the cluster level that a write needs (base/level.h).
+#define KEY_OPS(X) /* apply_NAME() of kv/operations.c */                              \
+    X(PUT,     put,     1,  0, OP_IS_WRITE, CHANGES_KEY | TAKES_SESSION |             \
+      TAKES_VALUE | LIVES | TAKES_FLAGS, false)                                       \
+    X(DELETE,  delete,  2,  0, OP_IS_WRITE, CHANGES_KEY | TAKES_SESSION |             \
+      TAKES_FLAGS, false)                                                             \
+    X(CLEAR,   clear,   4,  1, OP_IS_WRITE, TAKES_KEY | TAKES_PREFIX |                \
+      TAKES_GUARD, false)                                                             \
+    X(ADD,     add,     5,  1, OP_IS_WRITE, TAKES_KEY | TAKES_GUARD |                 \
+      TAKES_VALUE | LIVES, false)                                                     \
+    X(TOUCH,   touch,   6,  1, OP_IS_WRITE, CHANGES_KEY | TAKES_TTL, false)           \
+    X(INCR,    incr,    7,  1, OP_IS_WRITE, CHANGES_KEY | TAKES_AMOUNT |              \
       TAKES_TTL, false)
-#define WRITE_OPS(X) KEY_OPS(X)                                              \
-    X(SESSION, session, 3,  OP_IS_WRITE, TAKES_NOTHING,             false)   \
-    X(TXN,     txn,     16, OP_IS_WRITE, TAKES_CASES | TAKES_GUARD | TAKES_WAIT, false)
-#define READ_OPS(X)                                                          \
-    X(GET,     get,     8,  OP_IS_READ,  READS_KEY | TAKES_WAIT,    true)    \
-    X(HEAD,    head,    9,  OP_IS_READ,  READS_KEY | TAKES_WAIT,    false)   \
-    X(LIST,    list,    17, OP_IS_READ,  READS_KEY | TAKES_PREFIX |            \
+#define WRITE_OPS(X) KEY_OPS(X)                                                       \
+    X(SESSION, session, 3,  0, OP_IS_WRITE, TAKES_NOTHING,             false)         \
+    X(TXN,     txn,     16, 1, OP_IS_WRITE, TAKES_CASES | TAKES_GUARD | TAKES_WAIT, false)
+#define READ_OPS(X)                                                                   \
+    X(GET,     get,     8,  0, OP_IS_READ,  READS_KEY | TAKES_WAIT,    true)          \
+    X(HEAD,    head,    9,  0, OP_IS_READ,  READS_KEY | TAKES_WAIT,    false)         \
+    X(LIST,    list,    17, 0, OP_IS_READ,  READS_KEY | TAKES_PREFIX |                \
       TAKES_PAGE | TAKES_KEYS, true)
-#define LOCAL_OPS(X)                                                         \
-    X(STATUS,  status,  10, OP_IS_LOCAL, TAKES_NOTHING,             true)    \
-    X(READY,   ready,   11, OP_IS_LOCAL, TAKES_NOTHING,             false)   \
-    X(METRICS, metrics, 12, OP_IS_LOCAL, TAKES_NOTHING,             true)    \
-    X(MEMBERS, members, 13, OP_IS_LOCAL, TAKES_NOTHING,             true)
-#define ORDER_OPS(X)                                                         \
-    X(LEADER,  leader,  14, OP_IS_ORDER, TAKES_KEY,                 true)
-#define FILE_OPS(X)                            \
-    X(SNAPSHOT, snapshot, 15, OP_IS_FILE, READS_FILE,               true)
-#define WATCH_OPS(X)                                                         \
-    X(WATCH,   watch,   19, OP_IS_WATCH, TAKES_KEY | TAKES_PREFIX |          \
+#define LOCAL_OPS(X)                                                                  \
+    X(STATUS,  status,  10, 0, OP_IS_LOCAL, TAKES_NOTHING,             true)          \
+    X(READY,   ready,   11, 0, OP_IS_LOCAL, TAKES_NOTHING,             false)         \
+    X(METRICS, metrics, 12, 0, OP_IS_LOCAL, TAKES_NOTHING,             true)          \
+    X(MEMBERS, members, 13, 0, OP_IS_LOCAL, TAKES_NOTHING,             true)
+#define ORDER_OPS(X)                                                                  \
+    X(LEADER,  leader,  14, 0, OP_IS_ORDER, TAKES_KEY,                 true)
+#define FILE_OPS(X)                                                                   \
+    X(SNAPSHOT, snapshot, 15, 0, OP_IS_FILE, READS_FILE,               true)
+#define WATCH_OPS(X)                                                                  \
+    X(WATCH,   watch,   19, 0, OP_IS_WATCH, TAKES_KEY | TAKES_PREFIX |                \
       TAKES_KEYS | TAKES_SINCE, false)
-#define END_OPS(X)                                                           \
-    X(CANCEL,  cancel,  18, OP_IS_END,   TAKES_NOTHING,             false)
+#define END_OPS(X)                                                                    \
+    X(CANCEL,  cancel,  18, 0, OP_IS_END,   TAKES_NOTHING,             false)
 // clang-format on
 #define OPS(X)                                                                           \
     WRITE_OPS(X) READ_OPS(X) LOCAL_OPS(X) ORDER_OPS(X) FILE_OPS(X) WATCH_OPS(X) END_OPS(X)
 
 enum op {
-#define X(NAME, name, number, kind, takes, has_value) OP_##NAME = (number),
+#define X(NAME, name, number, level, kind, takes, has_value) OP_##NAME = (number),
     OPS(X)
 #undef X
         OP_NUMBERS = 21 // larger than any
@@ -99,6 +100,7 @@ enum op {
 
 struct op_row {
     const char *word;
+    uint32_t level;
     enum op_kind kind;
     uint32_t takes; // enum op_takes
     bool has_value; // in its answer

@@ -43,13 +43,26 @@ for i in 0 1 2; do
     until_true 30 all_ready
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
+        is "the cluster stays at level 1" '2 1' "$(field $i level) $(field $i cluster_level)"
         catch_up $i 2 "$((i + 1)) upgraded, this release leads"
         catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"
     fi
 done
+is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 222 ]; }
+until_true 30 is_raised
+is "after the last upgrade all nodes are at level 2" 0 $?
 kill "$writing"
 wait "$writing" 2>/dev/null
 like "every acknowledged write is there, and no refused one" ' 0 wrong$' \
     "$(/usr/bin/python3 "$here/load.py" check "$work/acked" "${ports[0]}")"
 until_true 20 same_digests
 is "on all nodes" 0 $?
+
+kill -TERM "${pids[0]}"
+wait "${pids[0]}"
+consens=$earlier start 0
+wait "${pids[0]}"
+is "d24b885 halts at that level" 65 $?
+begin 0
+until_true 30 all_ready
+is "and this release starts again" 0 $?

@@ -155,7 +155,7 @@ static void an_earlier_release_is_told_that_the_disk_is_full(void **state)
     assert_int_equal(put(nodes, leader, "a", 299), CS_CREATED);
     assert_int_equal(put(nodes, leader, "b", 299), CS_CREATED);
     // Until its next heartbeat the leader takes it for one that does not know the new status.
-    nodes->node[leader].replica->core->peers[other].reads_offers = false;
+    nodes->node[leader].replica->core->peers[other].asked_round = 1;
     uint64_t ticket = nodes_put(nodes, other, "c", value + 1);
     assert_int_equal(nodes_await(nodes, ticket, 5)->reply.status, CS_DISK_FULL);
     nodes_run(nodes, 200);

@@ -105,7 +105,7 @@ static void a_restart_forgets_none(void **state)
     (void)state;
     (void)apply(OP_PUT, "a");
     (void)apply(OP_DELETE, "a");
-    kv_allow_cases(kv);
+    kv_raise_level(kv, LEVEL_FIRST);
     save_and_load();
     assert_next("", "a");
     assert_int_equal(kv_forgotten_revision(kv), 0);

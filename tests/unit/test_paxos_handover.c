@@ -1,4 +1,5 @@
 /* A client names the next leader (E8), and what a core knows of the members. */
+#include "base/level.h"
 #include "paxos/member.h"
 #include "unit/support/paxos_rig.h"
 
@@ -103,7 +104,7 @@ static void members_are_known_by_their_answers(void **state)
     struct paxos_message message = {0};
     for (uint64_t round = 1; round < 20; round++) { // one of them is the present one
         message = paxos_rig_message(PAXOS_HEARTBEAT_REPLY, 1, &rig);
-        message.heartbeat_reply.round = PAXOS_ROUND_CASES + round;
+        message.heartbeat_reply.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN) + round;
         message.heartbeat_reply.my_ballot = ballot;
         message.heartbeat_reply.durable = message.heartbeat_reply.decided = 9;
         paxos_rig_receive(&rig, &message);

@@ -5,6 +5,7 @@
  */
 #include "engine/parts.h"
 #include "engine/state_file.h"
+#include "kv/state.h"
 #include "paxos/core.h"
 #include "unit/support/nodes.h"
 
@@ -26,6 +27,9 @@ static int start(void **state)
 {
     (void)state;
     nodes = nodes_new_saving(3, SLOTS, 0);
+    for (uint32_t seat = 0; seat < nodes->count; seat++) {
+        nodes->node[seat].replica->kv->level = LEVEL_PLAIN;
+    }
     set_release(PAXOS_ROUND_OFFERS);
     (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 500); // all have heard each other
@@ -56,7 +60,7 @@ static void new_requests_need_the_last_upgrade(void **state)
     assert_int_equal(put_with_life(1, "a"), CS_OLD_RELEASE);
     uint64_t plain = nodes_put(nodes, 0, "a", "value");
     assert_int_equal(nodes_await(nodes, plain, 1000)->reply.status, CS_CREATED);
-    set_release(PAXOS_ROUND_CASES);
+    set_release(PAXOS_ROUND_OF_LEVEL(LEVEL_FIRST));
     nodes_run(nodes, 500);
     assert_int_equal(put_with_life(0, "a"), CS_UPDATED);
     nodes_kill(nodes, EARLIER); // the others know it for good
@@ -89,13 +93,13 @@ static void snapshots_are_for_all_members(void **state)
     (void)nodes_await(nodes, nodes_put(nodes, 0, "gone", "value"), 1000);
     (void)nodes_await(nodes, nodes_delete(nodes, 0, "gone"), 1000);
     struct kv *kv = load_next_snapshot(0, &slot);
-    assert_false(kv_allows_cases(kv));
+    assert_int_equal(kv_level(kv), LEVEL_PLAIN);
     assert_false(kv_next_deletion(kv, view_of(NULL, 0), &deletion));
     kv_destroy(&kv);
-    set_release(PAXOS_ROUND_CASES);
+    set_release(PAXOS_ROUND_OF_LEVEL(LEVEL_FIRST));
     nodes_run(nodes, 500);
     kv = load_next_snapshot(0, &slot);
-    assert_true(kv_allows_cases(kv));
+    assert_int_equal(kv_level(kv), LEVEL_FIRST);
     assert_true(kv_next_deletion(kv, view_of(NULL, 0), &deletion));
     kv_destroy(&kv);
 }

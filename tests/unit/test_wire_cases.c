@@ -55,7 +55,7 @@ static void cases_come_back_as_they_were(void **state)
 {
     (void)state;
     const struct case_size sizes[] = {{1, 3}, {3, 4}};
-    const struct cases cases = {2, sizes, CONDITIONS, OPERATIONS, NULL};
+    const struct cases cases = {2, sizes, CONDITIONS, OPERATIONS, NULL, 0};
     struct cs_buffer bytes = {0};
     cases_pack(&bytes, &cases);
     assert_true(cases_unpack(view_of_buffer(&bytes), &room, &unpacked, &reason));
@@ -92,7 +92,7 @@ static void a_fence_is_the_last_condition_of_each_case(void **state)
                                     BYTES("l"),
                                     7,
                                     {0}};
-    const struct cases cases = {2, sizes, CONDITIONS, OPERATIONS, &fence};
+    const struct cases cases = {2, sizes, CONDITIONS, OPERATIONS, &fence, 0};
     struct cs_buffer bytes = {0};
     cases_pack(&bytes, &cases);
     assert_true(cases_unpack(view_of_buffer(&bytes), &room, &unpacked, &reason));
@@ -129,8 +129,8 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x91\x92\x90\x91\x92\x08\xc4\1k"), "an operation is"}, // get
         {BYTES("\x91\x92\x90\x91\x92\x06\xc4\1k"), "an operation is"}, // no ttl
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\0\0"),
-         "a key has 1 to 1024 bytes"},                            // delete
-        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\4"), "too many"}, // an unknown flag
+         "a key has 1 to 1024 bytes"}, // delete
+        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\4"), "a flag is unknown"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         bool is_read = cases_unpack(rows[i].bytes, &room, &unpacked, &reason);

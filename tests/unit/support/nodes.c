@@ -305,6 +305,8 @@ void nodes_start(struct nodes *nodes,
     node->has_unsynced = false;
     const struct wal_recovery recovery = {.core = *recovered};
     node->replica = replica_new(&settings, &callbacks, &recovery);
+    // No slot has to raise the level, so that tests can count slots from their first write.
+    kv_raise_level(node->replica->kv, LEVEL_OWN);
 }
 
 void nodes_kill(struct nodes *nodes, uint32_t seat)

@@ -1,0 +1,205 @@
+/* The cluster level (K3). A node stands for another release by the numbers of its heartbeats. */
+#include "cli/version.h"
+#include "engine/parts.h"
+#include "engine/slot.h"
+#include "engine/state_file.h"
+#include "kv/state.h"
+#include "paxos/core.h"
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+enum { NODES = 3, SLOTS = 10, EARLIER = 2, LATER_LEVEL = LEVEL_OWN + 1 };
+
+static struct nodes *nodes;
+
+static void set_level(uint32_t seat, uint32_t level)
+{
+    nodes->node[seat].replica->core->election.round = PAXOS_ROUND_OF_LEVEL(level);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    nodes = nodes_new_saving(NODES, SLOTS, 0);
+    for (uint32_t seat = 0; seat < nodes->count; seat++) {
+        nodes->node[seat].replica->kv->level = LEVEL_PLAIN;
+    }
+    set_level(EARLIER, LEVEL_FIRST);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 500);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    nodes_free(&nodes);
+    return 0;
+}
+
+static void the_release_is_named_after_its_level(void **state)
+{
+    (void)state;
+    char name[16];
+    (void)snprintf(name, sizeof name, "0.%u.", (unsigned)LEVEL_OWN);
+    assert_memory_equal(CLI_VERSION, name, strlen(name));
+}
+
+static void one_slot_raises_the_level_after_the_last_upgrade(void **state)
+{
+    (void)state;
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "a", "value"), 1000);
+    const struct replica *first = nodes->node[0].replica;
+    cs_slot applied = first->applied;
+    struct cs_digest digest = kv_digest(first->kv);
+    assert_int_equal(kv_level(first->kv), LEVEL_FIRST);
+    set_level(EARLIER, LEVEL_OWN);
+    nodes_run(nodes, 1000);
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        const struct replica *replica = nodes->node[seat].replica;
+        assert_int_equal(kv_level(replica->kv), LEVEL_OWN);
+        assert_int_equal(replica->applied, applied + 1);
+        assert_true(kv_digest(replica->kv).low == digest.low);
+    }
+}
+
+static void a_member_that_is_down_holds_the_level(void **state)
+{
+    (void)state;
+    nodes_kill(nodes, EARLIER);
+    nodes_run(nodes, 3000);
+    assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
+    const char *status =
+        (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
+    assert_non_null(strstr(status, "\"level\":2,\"cluster_level\":1"));
+}
+
+static void a_marker_tells_no_level(void **state)
+{
+    (void)state;
+    struct replica *earlier = nodes->node[EARLIER].replica;
+    (void)output_is_overdue(earlier, 0, earlier->now_ms);
+    for (uint32_t ms = 0; ms < 10; ms++) {
+        nodes_run(nodes, 1);
+        assert_int_equal(paxos_member_of(nodes->node[0].replica->core, EARLIER).level,
+                         LEVEL_FIRST);
+    }
+}
+
+static void a_snapshot_keeps_the_level(void **state)
+{
+    (void)state;
+    const struct replica *replica = nodes->node[0].replica;
+    set_level(EARLIER, LEVEL_OWN);
+    nodes_run(nodes, 500);
+    for (uint32_t i = 0; replica->saving.base.slot == 0; i++) {
+        assert_true(i < 10 * SLOTS);
+        (void)nodes_await(nodes, nodes_put(nodes, 0, "a", "value"), 1000);
+    }
+    const struct wal_recovery recovery = {.base = replica->saving.base,
+                                          .core.config = *paxos_config_of(replica->core)};
+    const struct files *files = &nodes->node[0].keeper->files;
+    struct state_file file;
+    struct kv *kv = state_file_load(files, &recovery, &file);
+    assert_non_null(kv);
+    assert_int_equal(kv_level(kv), LEVEL_OWN);
+    assert_int_equal(file.head.level, LEVEL_OWN);
+
+    // The same state, as a later release would write it.
+    struct sentence error = {0};
+    struct wal_recovery later = recovery;
+    later.base.slot = ++file.head.slot;
+    file.head.level = LATER_LEVEL;
+    assert_true(state_file_write(files, kv, &file.head, &error));
+    assert_null(state_file_load(files, &later, &file));
+    assert_non_null(strstr(file.why.text, "needs release 0.3.0"));
+    kv_destroy(&kv);
+}
+
+static void a_node_halts_at_a_later_level_and_names_the_release(void **state)
+{
+    (void)state;
+    uint32_t leader = nodes_run_until_led(nodes);
+    const struct replica *replica = nodes->node[leader].replica;
+    for (uint32_t seat = 0; seat < NODES; seat++) {
+        set_level(seat, LATER_LEVEL);
+    }
+    nodes_run(nodes, 1000);
+    assert_int_equal(replica_halt(replica), PAXOS_HALT_UNREADABLE);
+    struct sentence why = {0};
+    slot_explain(replica->applied + 1, replica_needed_level(replica), &why);
+    assert_non_null(strstr(why.text, "Use release 0.3.0 or later"));
+}
+
+static void a_node_halts_at_a_peers_snapshot_of_a_later_level(void **state)
+{
+    (void)state;
+    struct replica *replica = nodes->node[0].replica;
+    const struct keeper_notice notice = {.kind = KEEPER_GIVEN_UP,
+                                         .slot = 100,
+                                         .head.level = LATER_LEVEL};
+    replica->pulling.stage = PULL_CHECKING;
+    replica->pulling.slot = notice.slot;
+    replica_on_snapshot(replica, &notice, nodes->now_ms);
+    assert_int_equal(replica_halt(replica), PAXOS_HALT_UNREADABLE);
+    assert_int_equal(replica_needed_level(replica), LATER_LEVEL);
+}
+
+/* True if a slot with one command of these cases is applied to its end. */
+static bool is_applied(const char *cases, size_t bytes)
+{
+    const struct command command = {.operation = OP_TXN, .cases = view_of(cases, bytes)};
+    const struct paxos_entry entry = {.slot = 1, .type = PAXOS_ENTRY_BATCH};
+    const struct command_origin origin = {0};
+    struct cs_buffer packed = {0};
+    struct batch_builder batch = {0};
+    struct kv *kv = kv_new();
+    struct slot_run run;
+    command_pack(&packed, &command);
+    batch_start(&batch);
+    batch_append(&batch, &origin, view_of_buffer(&packed));
+    slot_begin(&run, kv, &entry, batch_seal(&batch));
+    bool has_command = slot_next(&run);
+    assert_int_equal(slot_end(&run), has_command);
+    kv_destroy(&kv);
+    batch_fini(&batch);
+    buffer_fini(&packed);
+    return has_command;
+}
+
+#define IS_APPLIED(cases) is_applied(cases, sizeof(cases) - 1)
+
+static void an_unknown_operation_is_never_skipped(void **state)
+{
+    (void)state;
+    assert_true(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x01k\x00"));      // delete k
+    assert_false(IS_APPLIED("\x91\x92\x90\x91\x93\x63\xc4\x01k\x00"));     // operation 99
+    assert_false(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x01k\x40"));     // a new flag
+    assert_false(IS_APPLIED("\x91\x92\x90\x91\x94\x02\xc4\x01k\x00\x00")); // argument
+    assert_false(IS_APPLIED("\x91\x92\x91\x94\x63\x01\xc4\x01k\x00\x90")); // condition
+    assert_false(IS_APPLIED("\x91\x92\x91\x94\x01\x63\xc4\x01k\x00\x90")); // relation
+    // An empty key fails on all releases alike.
+    assert_true(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x00\x00"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_release_is_named_after_its_level),
+        TEST(one_slot_raises_the_level_after_the_last_upgrade),
+        TEST(a_member_that_is_down_holds_the_level),
+        TEST(a_marker_tells_no_level),
+        TEST(a_snapshot_keeps_the_level),
+        TEST(a_node_halts_at_a_later_level_and_names_the_release),
+        TEST(a_node_halts_at_a_peers_snapshot_of_a_later_level),
+        cmocka_unit_test(an_unknown_operation_is_never_skipped),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
