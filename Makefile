@@ -151,7 +151,7 @@ TRANSCRIPTS  := $(sort $(wildcard tests/scenarios/*.txt))
 SYSTEM_TESTS := $(filter-out tests/system/lib%.sh tests/system/tsan%.sh, \
     $(sort $(wildcard tests/system/*.sh)))
 # The longest ones begin first, so that none runs alone at the end.
-LONG_TESTS   := $(wildcard tests/system/7* tests/system/9[56]_*)
+LONG_TESTS   := $(wildcard tests/system/20_* tests/system/7* tests/system/9[15-7]_*)
 SYSTEM_TESTS := $(filter $(LONG_TESTS),$(SYSTEM_TESTS)) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
 # A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
@@ -481,7 +481,7 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 
 system system-full: program $(MONITOR) $(CLIENT_USER) $(LINCHECK) released
 system: ## real processes: kill, pause, restart
-	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
+	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
 system-full: $(CLIENT_LIBRARIES) $(CHAOS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)

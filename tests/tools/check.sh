@@ -48,13 +48,17 @@ tier_check_full() {
     step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
     step build-arm64 counts "$tools/cross.sh"
     step purity plain "${make[@]}" purity
-    step lint plain "${make[@]}" -j1 -k lint # each linter takes all processors
     step lincheck counts "${make[@]}" lincheck
+    # The next four steps mostly wait. The linters get only the processor time that they leave.
+    step lint plain chrt --idle 0 "${make[@]}" -j1 -k lint &
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
+    step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
+    step liars counts "${make[@]}" chaos-liars
+    wait
     step unit-asan counts "${make[@]}" VARIANT=asan unit
     step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
-    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
+    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=100 sim
     step system-asan counts "${make[@]}" asan-system
     step tsan counts "${make[@]}" tsan-system
     step fuzz-corpus counts "${make[@]}" fuzz-corpus
@@ -63,9 +67,7 @@ tier_check_full() {
     step monitor-mutants counts "${make[@]}" monitor-mutants-quick
     step shrink counts "$tools/shrink.sh" 4 19
     step hashes counts "$tools/hashes.sh" 40
-    step sim counts "${make[@]}" SEEDS=3000 sim
-    step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
-    step liars counts "${make[@]}" chaos-liars
+    step sim counts "${make[@]}" SEEDS=1500 sim
 }
 
 tier_soak() {
@@ -76,6 +78,8 @@ tier_soak() {
     step models counts "${make[@]}" models
     step mutants counts "${make[@]}" mutants
     step monitor-mutants counts "${make[@]}" monitor-mutants
+    step sim-fixed counts "${make[@]}" SEEDS=3000 sim
+    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
     step sim counts "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
     step lincheck counts "${make[@]}" SEED="$seed" lincheck
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
@@ -93,6 +97,8 @@ step() {
         return
     fi
     timeout -k 10 "$limit_s" "$@" </dev/null >"$log" 2>&1 &
+    # A step has a process group of its own, which does not hear Ctrl-C.
+    trap 'kill $(jobs -p) 2>/dev/null; wait; exit 130' INT TERM
     wait $!
     code=$?
     passed=$((code == 0)) failed=$((code != 0))
@@ -120,8 +126,6 @@ test | check | check-full | soak) ;;
 esac
 mkdir -p "$logs"
 : >"$counts"
-# A step has a process group of its own, which does not hear Ctrl-C.
-trap 'kill $! 2>/dev/null; wait; exit 130' INT TERM
 case $tier in
 test) tier_test ;;
 check) tier_check ;;
