@@ -6,9 +6,9 @@
 #include "base/log.h"
 #include "cli/ask.h"
 #include "cli/commands.h"
+#include "cli/fences.h"
 #include "client/request.h"
 #include "config/value.h"
-#include "http/text.h"
 
 #include <string.h>
 
@@ -225,24 +225,16 @@ static bool read_count(const struct ask *ask,
     return text == NULL || read_value(ask, option, text, &rule, out_count);
 }
 
-/* KEY=CREATED, with the key as in a path: so the header of HTTP and this option are the same. */
 static bool set_fence(const struct ask *ask, consens_request_t *request)
 {
-    const char *end = strrchr(ask->fence, '=');
-    uint8_t key[LIMIT_KEY_BYTES];
-    size_t key_bytes = 0;
-    uint64_t created = 0;
-    bool is_good = end != NULL && text_parse_u64(view_of_text(end + 1), &created) &&
-                   text_decode_percent(view_of(ask->fence, (size_t)(end - ask->fence)),
-                                       key, sizeof key, &key_bytes) &&
-                   key_bytes > 0 && key_bytes <= sizeof key;
-    if (!is_good) {
+    struct fence fence;
+    if (!fence_parse(view_of_text(ask->fence), &fence)) {
         log_sentence("consens %s: the fence \"%.64s\" is not usable: give KEY=CREATED, "
                      "like locks/deploy=41",
                      ask->command, ask->fence);
         return false;
     }
-    consens_request_set_fence(request, key, key_bytes, created);
+    consens_request_set_fence(request, fence.key, fence.key_bytes, fence.created);
     return true;
 }
 

@@ -14,6 +14,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -95,14 +96,24 @@ pid_t child_start(const struct child *child)
 {
     char **environment = environment_with(child->variables);
     pid_t parent = getpid();
-    (void)fflush(NULL); // the child would print buffered output again
-    pid_t pid = fork();
+    (void)fflush(NULL);     // the child would print buffered output again
+    int gate[2] = {-1, -1}; // the child waits until it is closed
+    pid_t pid = !child->takes_our_place || pipe2(gate, O_CLOEXEC) == 0 ? fork() : -1;
     if (pid == 0) {
+        char byte = 0;
+        (void)close(gate[1]);
+        while (read(gate[0], &byte, 1) < 0 && errno == EINTR) {
+        }
         run(child, environment, parent);
     }
     if (pid < 0) {
         log_sentence("consens %s: \"%s\" cannot be run: %s", child->command,
                      child->words[0], files_strerror(errno).text);
+    }
+    if (child->takes_our_place) {
+        (void)setsid();
+        (void)close(gate[0]);
+        (void)close(gate[1]);
     }
     free(environment);
     return pid;
@@ -146,7 +157,12 @@ void children_adopt(void)
     (void)prctl(PR_SET_CHILD_SUBREAPER, 1);
 }
 
-/* False: it has ended. /proc/PID/stat is "PID (NAME) STATE PARENT ...", and NAME may have anything
+void children_disown(void)
+{
+    (void)prctl(PR_SET_CHILD_SUBREAPER, 0);
+}
+
+/* False: it is gone. /proc/PID/stat is "PID (NAME) STATE PARENT ...", and NAME may have anything
  * in it. */
 static bool read_process(const char *name, struct process *out)
 {
@@ -173,7 +189,7 @@ static bool read_process(const char *name, struct process *out)
         .pid = (pid_t)pid,
         .parent = (pid_t)strtol(behind + sizeof ") S" - 1, NULL, 10),
     };
-    return behind[2] != 'Z';
+    return true; // also a zombie: only its first thread may have ended
 }
 
 /* All processes of the machine, in a buffer of struct process. */

@@ -18,6 +18,7 @@ struct child {
     int input;                    // becomes its stdin; -1: it has ours
     const sigset_t *mask;         // signals that it blocks; NULL: those of this thread
     bool ends_with_us;            // killed when this thread ends, whatever the reason
+    bool takes_our_place; // it runs once we have left the session and its process group
 };
 
 /*
@@ -33,6 +34,8 @@ int child_exit_code(int status);
 
 /* From now on, orphans of our children become our children. */
 void children_adopt(void);
+/* Ends that. Adopted ones stay our children. */
+void children_disown(void);
 /* Sends the signal to all our children, and theirs. False: there are none. */
 bool children_signal(int number);
 

@@ -239,12 +239,14 @@ static const struct cli_command COMMANDS[] = {
             "  --every             end, with 4, instead of skipping changes that no\n"
             "                      node has any more\n"
             "\n"
-            "A line has revision, what happened (put, deleted, expired or owner: its\n"
-            "owner went), key and value. With --json it is that of GET /PREFIX?watch.\n"
+            "A line has a revision to resume from with --since, the event (put,\n"
+            "deleted, expired, or owner: deleted with its owner), key and value. With\n"
+            "--json it is that of GET /PREFIX?watch.\n"
             "\n"
-            "COMMAND runs for one change at a time, with CONSENS_KEY, CONSENS_REVISION\n"
-            "and CONSENS_REASON in its environment and the value on stdin. If it is\n"
-            "slow, states between may be skipped, but never the latest one of a key.\n",
+            "COMMAND runs for one change at a time, with the value on stdin and\n"
+            "CONSENS_KEY, CONSENS_REASON, CONSENS_REVISION and CONSENS_SINCE (to\n"
+            "resume from) in its environment. Without --every a slow COMMAND may skip\n"
+            "states, but never the latest one of a key. Signals are passed on to it.\n",
         .words = ASK_WORDS " --since= --exact --keys --every",
         .run = cli_run_watch,
     },
@@ -286,11 +288,12 @@ static const struct cli_command COMMANDS[] = {
             "  --wait TIME         how long to wait for the lock; 0s: not at all.\n"
             "                      Default: until it is free\n"
             "\n"
-            "The lock is the key NAME. It is renewed while COMMAND runs. If that fails,\n"
-            "COMMAND and all that it has started get SIGTERM, and are killed before\n"
-            "anybody else can have the lock. What COMMAND writes by consens changes\n"
-            "nothing once the lock is lost: CONSENS_FENCE is in its environment. For\n"
-            "HTTP that is the header Consens-Fence.\n"
+            "The lock is the key NAME. It is renewed while COMMAND runs. If that\n"
+            "fails, or a signal ends COMMAND, all that it has started is ended before\n"
+            "the lock is released or expires. Against a paused machine only the\n"
+            "fencing token helps: it is in CONSENS_FENCE, and once the lock is lost,\n"
+            "consens refuses the writes of COMMAND. For HTTP it is the header\n"
+            "Consens-Fence.\n"
             "\n"
             "The exit code is that of COMMAND, or 3: somebody else has the lock, or it\n"
             "was lost; 4: no node could answer; 126, 127: COMMAND cannot be run.\n",

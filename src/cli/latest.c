@@ -11,6 +11,7 @@ struct latest_key {
     bool is_waiting;
     bool is_named; // since the last reset
     uint64_t revision;
+    uint64_t since; // `complete` when it began to wait
     enum client_reason reason;
     struct cs_buffer value;
 };
@@ -43,6 +44,7 @@ static struct latest_key *find_or_add(struct latest *latest, struct cs_view name
     key->key = view_of(bytes, name.bytes);
     struct latest_key *const *added = tsearch(key, &latest->tree, compare);
     CHECK(added != NULL);
+    latest->key_count++;
     TAILQ_INSERT_TAIL(&latest->told, key, links);
     return key;
 }
@@ -52,6 +54,7 @@ static void drop(struct latest *latest, struct latest_key *key)
 {
     (void)tdelete(key, &latest->tree, compare);
     TAILQ_REMOVE(&latest->told, key, links);
+    latest->key_count--;
     buffer_fini(&key->value);
     free(key);
 }
@@ -63,6 +66,9 @@ static void forget_taken(struct latest *latest)
     latest->taken = NULL;
     if (key != NULL && key->reason != CLIENT_IS_THERE) {
         drop(latest, key);
+    } else if (key != NULL && latest->key_count > latest->keys_max) {
+        latest->is_partial = true;
+        drop(latest, key);
     } else if (key != NULL) {
         buffer_fini(&key->value);
         key->value = (struct cs_buffer){0};
@@ -71,7 +77,7 @@ static void forget_taken(struct latest *latest)
 
 void latest_init(struct latest *latest)
 {
-    *latest = (struct latest){0};
+    *latest = (struct latest){.keys_max = SIZE_MAX};
     TAILQ_INIT(&latest->waiting);
     TAILQ_INIT(&latest->told);
 }
@@ -93,6 +99,7 @@ static void wait(struct latest *latest, struct latest_key *key)
 {
     if (!key->is_waiting) {
         key->is_waiting = true;
+        key->since = latest->complete;
         TAILQ_REMOVE(&latest->told, key, links);
         TAILQ_INSERT_TAIL(&latest->waiting, key, links);
         latest->waiting_bytes += size_of(key);
@@ -115,11 +122,13 @@ void latest_put(struct latest *latest, const struct change *change)
     latest->waiting_bytes += size_of(key);
 }
 
-void latest_reset(struct latest *latest)
+bool latest_reset(struct latest *latest)
 {
     struct latest_key *key = NULL;
     forget_taken(latest);
+    bool knows_all = !latest->is_partial;
     latest->is_reset = true;
+    latest->is_partial = false;
     TAILQ_FOREACH(key, &latest->told, links)
     {
         key->is_named = false;
@@ -128,6 +137,7 @@ void latest_reset(struct latest *latest)
     {
         key->is_named = false;
     }
+    return knows_all;
 }
 
 static void put_gone(struct latest *latest, struct latest_key *key, uint64_t revision)
@@ -171,9 +181,11 @@ bool latest_take(struct latest *latest, struct change *out_change)
     TAILQ_INSERT_TAIL(&latest->told, key, links);
     key->is_waiting = false;
     latest->taken = key;
+    const struct latest_key *next = TAILQ_FIRST(&latest->waiting);
     *out_change = (struct change){.key = key->key,
                                   .revision = key->revision,
                                   .reason = key->reason,
-                                  .value = view_of_buffer(&key->value)};
+                                  .value = view_of_buffer(&key->value),
+                                  .since = next != NULL ? next->since : latest->complete};
     return true;
 }

@@ -1,9 +1,9 @@
 /*
- * latest.h - what a command has still to hear of changes: the latest state of each key. If a key
- * changes again before its turn, the later change takes the place of the earlier one.
+ * latest.h - the changes that `consens watch` has still to report: the latest state of each key. If
+ * a key changes again before its turn, the later change takes the place of the earlier one.
  *
- * It also remembers the names of all keys. A watch that fell far behind is told what there is, not
- * what went meanwhile: that is what was there and is not named.
+ * It also remembers the names of the keys. A reset names the keys that exist, not the deleted ones:
+ * those are the remembered keys that it does not name.
  *
  * Thread: one at a time.
  */
@@ -23,7 +23,11 @@ struct latest {
     struct latest_keys told;
     struct latest_key *taken;
     size_t waiting_bytes;
-    bool is_reset; // until the next latest_sync()
+    size_t key_count;
+    size_t keys_max;   // further names are not remembered
+    bool is_partial;   // some names were not remembered since the last reset
+    bool is_reset;     // until the next latest_sync()
+    uint64_t complete; // all changes up to this revision were put; the caller keeps it
 };
 
 struct change {
@@ -31,16 +35,19 @@ struct change {
     uint64_t revision;
     enum client_reason reason;
     struct cs_view value;
+    uint64_t since; // from latest_take(): a watch that begins here misses none that waits
 };
 
+/* Without a limit on names. */
 void latest_init(struct latest *latest);
 void latest_fini(struct latest *latest);
 
 /* This key is there; there is nothing to tell of it. */
 void latest_know(struct latest *latest, struct cs_view key);
 void latest_put(struct latest *latest, const struct change *change);
-/* Up to the next latest_sync() all keys are put that there are. */
-void latest_reset(struct latest *latest);
+/* Up to the next latest_sync() all keys are put that there are. False: some names were not
+ * remembered, so their deletes will be missing. */
+bool latest_reset(struct latest *latest);
 /* Those that were not went, up to this revision. */
 void latest_sync(struct latest *latest, uint64_t revision);
 

@@ -1,113 +1,93 @@
 /*
- * lock.c - `consens lock NAME -- CMD`: a lock is a key with a life time. After a third of it the
- * key is touched. If that fails up to two thirds, or the key is gone, CMD gets SIGTERM, and after
- * five sixths SIGKILL. So it has ended before the key expires and somebody else gets the lock.
+ * lock.c - `consens lock NAME -- CMD`: a lock is a key with a TTL, renewed after a third of it. If
+ * that fails up to two thirds, the job (job.h) gets SIGTERM, and after five sixths SIGKILL. So it
+ * has ended before the key expires and somebody else gets the lock (K8). The key is also watched,
+ * as somebody may delete it.
  *
- * Times count from when a request was sent, as a node cannot have carried it out before. One wait,
- * for signals, serves all: an answer sends SIGCHLD, as an ended child does.
+ * Times count from when a request was sent, as a node cannot have carried it out before.
  */
 #include "base/clock.h"
+#include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "cli/ask.h"
-#include "cli/children.h"
 #include "cli/commands.h"
-#include "http/paths.h"
+#include "cli/fences.h"
+#include "cli/job.h"
 
-#include <errno.h>
+#include <poll.h>
+#include <stdatomic.h>
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
-#include <sys/wait.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
     TTL_MS = 30 * 1000,
     TTL_MS_MIN = 1000,
     EXIT_BY_SIGNAL = 128,
-    TURN_MS =
-        1000, // at the latest then times are looked at, as a machine may be suspended
-    ENDING_MS = 50,   // ... while processes are being ended
-    HOST_BYTES = 256, // the most that POSIX allows
+    TURN_MS = 1000, // poll() does not count the time in which the machine is suspended
+    LOST_GRACE_MS = 2000, // from SIGTERM to SIGKILL if the next holder may run already
+    WITHDRAW_MS = 2000,   // so long a signal waits for a cluster that does not answer
+    HOST_BYTES = 256,     // the most that POSIX allows
 };
+
+enum standing { HELD, UNRENEWED, LOST };
 
 struct lock {
     const struct ask *ask;
     consens_client_t *client;
     const char *name;
-    char holder[HOST_BYTES + 32]; // value of the key: for people
+    char holder[HOST_BYTES + 64]; // value of the key; no other process has the same
+    struct cs_buffer fences;      // of the outer locks, with a space behind each
     uint64_t ttl_ms;
     uint64_t created;    // revision of the key
-    uint64_t renewed_ms; // when the last request was sent that began the life time
+    uint64_t renewed_ms; // when the last request was sent that began the TTL
     uint64_t retry_ms;   // not before that the next touch
     consens_future_t *touch;
     uint64_t touch_ms; // when it was sent
-    bool is_lost;
-    sigset_t signals; // that the wait takes
-    sigset_t before;  // that were blocked at the start
-    pid_t pid;        // of CMD
-    int code;         // of its end
+    consens_future_t *watch;
+    atomic_bool is_gone;    // says the watch
+    atomic_bool is_doubted; // the watch has missed changes: a touch must tell
+    enum standing standing;
+    struct job job;
 };
 
 /* ---- waiting ------------------------------------------------------------------------ */
-
-static void block_signals(struct lock *lock)
-{
-    static const int PASSED[] = {SIGHUP, SIGINT, SIGQUIT, SIGTERM, SIGUSR1, SIGUSR2};
-    struct sigaction action;
-    (void)sigemptyset(&lock->signals);
-    (void)sigaddset(&lock->signals, SIGCHLD);
-    (void)sigaddset(&lock->signals, SIGCONT);
-    for (size_t i = 0; i < sizeof PASSED / sizeof PASSED[0]; i++) {
-        // One that is ignored (nohup) stays ignored.
-        if (sigaction(PASSED[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
-            (void)sigaddset(&lock->signals, PASSED[i]);
-        }
-    }
-    (void)signal(SIGCHLD, SIG_DFL); // ignored, it would not come
-    (void)pthread_sigmask(SIG_BLOCK, &lock->signals, &lock->before);
-}
-
-/* Returns a signal that somebody sent to us; 0: none, but perhaps other news. Those of a terminal
- * have gone to CMD, too. */
-static int wait_for_news(const struct lock *lock, uint64_t wait_ms)
-{
-    siginfo_t info = {0};
-    const struct timespec patience = {.tv_sec = (time_t)(wait_ms / 1000),
-                                      .tv_nsec = (long)(wait_ms % 1000) * 1000000};
-    int number = sigtimedwait(&lock->signals, &info, &patience);
-    bool is_news = number <= 0 || number == SIGCHLD || number == SIGCONT;
-    bool is_known = lock->pid > 0 && info.si_code == SI_KERNEL;
-    return is_news || is_known ? 0 : number;
-}
 
 static void wake(consens_future_t *future, void *context)
 {
     (void)future;
     (void)context;
-    (void)kill(getpid(), SIGCHLD);
+    job_wake();
 }
 
-/* Sends the request and waits for its answer. While the lock is not there yet, a signal cancels it:
- * returns its number, else 0. */
-static int
-call(const struct lock *lock, consens_request_t **request, consens_future_t **out_future)
+/* Takes the request, sends it and waits for its answer. While the lock is not there yet, a signal
+ * cancels it. */
+static consens_future_t *call(struct lock *lock, consens_request_t **request)
 {
-    int number = 0;
-    *out_future = consens_send(lock->client, *request);
+    consens_future_t *future = consens_send(lock->client, *request);
     consens_request_destroy(request);
-    consens_future_then(*out_future, wake, NULL);
-    while (!consens_future_is_done(*out_future)) {
-        number = wait_for_news(lock, TURN_MS);
-        if (number != 0 && lock->created == 0) {
-            (void)consens_future_cancel(*out_future);
+    consens_future_then(future, wake, NULL);
+    while (!consens_future_is_done(future)) {
+        if (lock->job.signal != 0 && lock->created == 0) {
+            (void)consens_future_cancel(future);
+        } else {
+            (void)job_wait(&lock->job, -1, 0, TURN_MS);
         }
     }
-    return number;
+    return future;
 }
 
-/* ---- the key ------------------------------------------------------------------------ */
+/* Once the lock is taken, a reader of stderr that stands still must not keep us from ending. */
+static void say(const struct lock *lock, const char *text)
+{
+    struct pollfd polled = {.fd = STDERR_FILENO, .events = POLLOUT};
+    if (poll(&polled, 1, LOG_FLUSH_MS) > 0) {
+        log_sentence("consens lock: %s %s", lock->name, text);
+    }
+}
+
+/* ---- taking ------------------------------------------------------------------------- */
 
 static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms)
 {
@@ -121,12 +101,11 @@ static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms
 }
 
 /* Names the holder, which is what people want to know. */
-static void say_held(const struct lock *lock)
+static void say_held(struct lock *lock)
 {
     char holder[HOST_BYTES + 64] = "";
     consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
-    consens_future_t *future = NULL;
-    (void)call(lock, &request, &future);
+    consens_future_t *future = call(lock, &request);
     const struct consens_answer *answer = consens_future_get(future);
     if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
         (void)snprintf(holder, sizeof holder, " by %s", (const char *)answer->value);
@@ -136,7 +115,7 @@ static void say_held(const struct lock *lock)
     consens_future_destroy(&future);
 }
 
-static int judge_failure(const struct lock *lock, const struct consens_answer *answer)
+static int judge_failure(struct lock *lock, const struct consens_answer *answer)
 {
     if (lock->ask->is_json) {
         int code = ask_judge(lock->ask, answer);
@@ -149,13 +128,29 @@ static int judge_failure(const struct lock *lock, const struct consens_answer *a
     return ask_judge(lock->ask, answer);
 }
 
+/* The request for the lock has no answer, but may have been granted. Only our value tells. */
+static void withdraw(struct lock *lock)
+{
+    size_t name_bytes = strlen(lock->name);
+    consens_request_t *delete = consens_request_delete(lock->name, name_bytes);
+    consens_request_t *txn = consens_request_txn();
+    consens_txn_if_bytes(txn, CONSENS_KEY_VALUE, lock->name, name_bytes, CONSENS_EQUAL,
+                         lock->holder, strlen(lock->holder));
+    consens_txn_then(txn, delete);
+    consens_request_set_timeout(txn, WITHDRAW_MS);
+    consens_future_t *future = consens_send(lock->client, txn);
+    (void)consens_future_get(future);
+    consens_future_destroy(&future);
+    consens_request_destroy(&txn);
+    consens_request_destroy(&delete);
+}
+
 /* Waits until nobody has the lock, for so long at most. */
 static int take_lock(struct lock *lock, uint64_t wait_ms)
 {
     uint64_t now_ms = clock_boot_ms();
     uint64_t end_ms = wait_ms < UINT64_MAX - now_ms ? now_ms + wait_ms : UINT64_MAX;
     for (;;) {
-        consens_future_t *future = NULL;
         now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
         consens_request_t *request =
@@ -164,7 +159,8 @@ static int take_lock(struct lock *lock, uint64_t wait_ms)
             consens_request_destroy(&request);
             return CLI_USAGE;
         }
-        int number = call(lock, &request, &future);
+        consens_future_t *future = call(lock, &request);
+        int number = lock->job.signal;
         const struct consens_answer *answer = consens_future_get(future);
         bool is_held = answer->code == CONSENS_PRECONDITION_FAILED;
         int code = number != 0 ? EXIT_BY_SIGNAL + number : CLI_OK;
@@ -172,6 +168,9 @@ static int take_lock(struct lock *lock, uint64_t wait_ms)
             lock->created = answer->created_revision;
         } else if (number == 0 && (!is_held || clock_boot_ms() >= end_ms)) {
             code = judge_failure(lock, answer);
+        }
+        if (answer->applied == CONSENS_APPLIED_UNKNOWN) {
+            withdraw(lock);
         }
         bool is_over = code != CLI_OK || lock->created != 0;
         consens_future_destroy(&future);
@@ -181,25 +180,142 @@ static int take_lock(struct lock *lock, uint64_t wait_ms)
     }
 }
 
+/* ---- outer locks -------------------------------------------------------------------- */
+
+/* The exit code: CLI_OK if the fence holds, CLI_NOT_FOUND if it does not. */
+static int check_fence(struct lock *lock, const struct fence *fence)
+{
+    consens_request_t *request = consens_request_head(fence->key, fence->key_bytes);
+    if (!ask_set_options(lock->ask, request)) {
+        consens_request_destroy(&request);
+        return CLI_USAGE;
+    }
+    consens_future_t *future = call(lock, &request);
+    const struct consens_answer *answer = consens_future_get(future);
+    int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
+    if (lock->job.signal != 0) {
+        code = EXIT_BY_SIGNAL + lock->job.signal;
+    } else if (answer->code != CONSENS_OK && answer->code != CONSENS_NOT_FOUND) {
+        code = judge_failure(lock, answer);
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+static bool differs_from_variable(const char *option, const char *name)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *value = environment_read(name, text);
+    return option != NULL && (value == NULL || strcmp(option, value) != 0);
+}
+
+/*
+ * Keeps the fences of the locks that we run under. Two kinds are left out if they do not hold: an
+ * earlier one of this lock, which a daemon has inherited, and those that may be of another cluster.
+ */
+static int inherit_fences(struct lock *lock, bool may_be_foreign)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    struct cs_view list = fences_all(environment_read("CONSENS_FENCE", text));
+    struct fence fence;
+    while (fences_take(&list, &fence)) {
+        struct cs_view key = view_of(fence.key, fence.key_bytes);
+        bool is_same = view_is_text(key, lock->name);
+        int code = is_same || may_be_foreign ? check_fence(lock, &fence) : CLI_OK;
+        if (code == CLI_OK && is_same) {
+            say(lock, "is held by the \"consens lock\" that runs this one, so the wait "
+                      "would never end; take the lock only once");
+            return CLI_USAGE;
+        }
+        if (code == CLI_OK) {
+            fence_put(&lock->fences, key, fence.created);
+            buffer_append(&lock->fences, " ", 1);
+        } else if (code != CLI_NOT_FOUND) {
+            return code;
+        }
+    }
+    return CLI_OK;
+}
+
+/* ---- holding ------------------------------------------------------------------------ */
+
 static void fence(const struct lock *lock, consens_request_t *request)
 {
     consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
 }
 
-static void release(struct lock *lock)
+static bool says_lost(const struct consens_answer *answer)
 {
-    consens_future_t *future = NULL;
+    return answer->code == CONSENS_PRECONDITION_FAILED ||
+           answer->code == CONSENS_NOT_FOUND;
+}
+
+/* False: the lock was lost before. */
+static bool release(struct lock *lock)
+{
+    char text[128];
     consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
     fence(lock, request);
-    (void)call(lock, &request, &future);
+    consens_future_t *future = call(lock, &request);
     const struct consens_answer *answer = consens_future_get(future);
-    if (answer->code != CONSENS_DELETED && answer->code != CONSENS_PRECONDITION_FAILED &&
-        answer->code != CONSENS_NOT_FOUND) {
-        log_sentence("consens lock: %s could not be released (%s); it ends by itself in "
-                     "%llu s",
-                     lock->name, answer->word, (unsigned long long)lock->ttl_ms / 1000);
+    bool is_lost = says_lost(answer);
+    if (is_lost) {
+        say(lock, "was lost before its command ended");
+    } else if (answer->code != CONSENS_DELETED) {
+        (void)snprintf(text, sizeof text,
+                       "could not be released (%s); it ends by itself in %llu s",
+                       answer->word, (unsigned long long)lock->ttl_ms / 1000);
+        say(lock, text);
     }
     consens_future_destroy(&future);
+    return !is_lost;
+}
+
+/* On the client's thread. The watch begins behind our put, so each delete is that of our key. */
+static void note_event(const struct consens_event *event, void *context)
+{
+    struct lock *lock = context;
+    for (uint32_t i = 0; i < event->item_count; i++) {
+        const struct consens_item *item = event->items[i];
+        if (item->reason != CONSENS_IS_THERE || item->created_revision > lock->created) {
+            atomic_store(&lock->is_gone, true);
+        }
+    }
+    if (event->kind == CONSENS_EVENT_RESET) {
+        atomic_store(&lock->is_doubted, true);
+    }
+    job_wake();
+}
+
+/* Also replaces a watch that a node has refused. */
+static void watch_key(struct lock *lock)
+{
+    if (lock->watch != NULL && !consens_future_is_done(lock->watch)) {
+        return;
+    }
+    consens_request_t *request = consens_request_watch(lock->name, strlen(lock->name));
+    consens_request_set_since(request, lock->created);
+    consens_request_set_exact(request);
+    consens_request_set_keys_only(request);
+    consens_future_destroy(&lock->watch);
+    lock->watch = consens_watch(lock->client, request, note_event, lock);
+    consens_request_destroy(&request);
+}
+
+static uint64_t term_ms_of(const struct lock *lock)
+{
+    return lock->renewed_ms + lock->ttl_ms * 2 / 3;
+}
+
+static void set_deadline(struct lock *lock)
+{
+    uint64_t kill_ms = lock->renewed_ms + lock->ttl_ms * 5 / 6;
+    job_set_deadline(&lock->job, term_ms_of(lock), kill_ms);
+}
+
+static int turn_ms_of(const struct lock *lock)
+{
+    return lock->ttl_ms / 20 < TURN_MS ? (int)(lock->ttl_ms / 20) : TURN_MS;
 }
 
 static void send_touch(struct lock *lock)
@@ -221,11 +337,14 @@ static void judge_touch(struct lock *lock)
     const struct consens_answer *answer = consens_future_get(lock->touch);
     if (answer->code == CONSENS_OK) {
         lock->renewed_ms = lock->touch_ms;
-    } else if (answer->code == CONSENS_PRECONDITION_FAILED ||
-               answer->code == CONSENS_NOT_FOUND) {
-        lock->is_lost = true;
+        set_deadline(lock);
+        watch_key(lock);
+    } else if (says_lost(answer)) {
+        lock->standing = LOST;
+    } else {
+        atomic_store(&lock->is_doubted, true);
+        lock->retry_ms = clock_boot_ms() + (uint64_t)turn_ms_of(lock);
     }
-    lock->retry_ms = clock_boot_ms() + lock->ttl_ms / 20;
     consens_future_destroy(&lock->touch);
 }
 
@@ -234,91 +353,78 @@ static bool is_due(const struct lock *lock, uint64_t now_ms)
     return now_ms >= lock->renewed_ms + lock->ttl_ms / 3;
 }
 
-/* Touches the key when it is time. */
-static void renew(struct lock *lock, uint64_t now_ms)
+/* Takes the news of the key, and touches it when it is time. */
+static void renew(struct lock *lock)
 {
+    uint64_t now_ms = clock_boot_ms();
     if (lock->touch != NULL && consens_future_is_done(lock->touch)) {
         judge_touch(lock);
     }
-    if (lock->touch == NULL && !lock->is_lost && now_ms >= lock->retry_ms &&
-        is_due(lock, now_ms)) {
+    if (atomic_load(&lock->is_gone)) {
+        lock->standing = LOST;
+    }
+    if (lock->touch == NULL && lock->standing == HELD && now_ms >= lock->retry_ms &&
+        (atomic_exchange(&lock->is_doubted, false) || is_due(lock, now_ms))) {
         send_touch(lock);
     }
 }
 
 /* ---- the command -------------------------------------------------------------------- */
 
+static void put_variable(const struct lock *lock,
+                         struct cs_buffer *out,
+                         const char *start,
+                         struct cs_view outer)
+{
+    buffer_append(out, start, strlen(start));
+    buffer_append(out, outer.data, outer.bytes);
+    fence_put(out, view_of_text(lock->name), lock->created);
+    buffer_append(out, "", 1);
+}
+
 static bool start(struct lock *lock, char *const *words)
 {
-    struct cs_buffer text = {0};
-    char created[32];
-    static const char name[] = "CONSENS_FENCE=";
-    buffer_append(&text, name, sizeof name - 1);
-    paths_put_value(&text, view_of_text(lock->name));
-    int bytes =
-        snprintf(created, sizeof created, "=%llu", (unsigned long long)lock->created);
-    buffer_append(&text, created, (size_t)bytes + 1);
-    const char *const variables[] = {(const char *)text.data, NULL};
-    const struct child child = {.command = lock->ask->command,
-                                .words = words,
-                                .variables = variables,
-                                .input = -1,
-                                .mask = &lock->before,
-                                .ends_with_us = true};
-    children_adopt();
-    lock->pid = child_start(&child);
-    buffer_fini(&text);
-    return lock->pid > 0;
+    struct cs_buffer own = {0};
+    struct cs_buffer all = {0};
+    put_variable(lock, &own, "CONSENS_FENCE=", view_of_text(""));
+    put_variable(lock, &all, "CONSENS_FENCES=", view_of_buffer(&lock->fences));
+    const char *const variables[] = {(const char *)own.data, (const char *)all.data,
+                                     NULL};
+    struct child child = {.command = lock->ask->command,
+                          .words = words,
+                          .variables = variables,
+                          .input = -1};
+    set_deadline(lock);
+    bool is_started = job_start(&lock->job, &child);
+    buffer_fini(&own);
+    buffer_fini(&all);
+    return is_started;
 }
 
-/* Whether CMD has ended; if it `is_ending`, also all that it has started. */
-static bool reap(struct lock *lock, bool is_ending)
+/* Renews the lock until the job is over. Returns the exit code. */
+static int hold(struct lock *lock)
 {
-    int status = 0;
-    pid_t pid = 0;
-    while ((pid = waitpid(-1, &status, WNOHANG)) > 0) {
-        if (pid == lock->pid) {
-            lock->code = child_exit_code(status);
-            lock->pid = 0;
+    struct job *job = &lock->job;
+    watch_key(lock);
+    while (job_is_running(job) && lock->standing == HELD) {
+        (void)job_wait(job, -1, 0, turn_ms_of(lock));
+        renew(lock);
+        bool is_late = job_is_running(job) && clock_boot_ms() >= term_ms_of(lock);
+        if (lock->standing == HELD && (is_late || job->is_overdue)) {
+            lock->standing = UNRENEWED;
         }
     }
-    return is_ending ? pid < 0 && errno == ECHILD : lock->pid == 0;
-}
-
-/* The lock may be lost soon, or is. */
-static void end_command(struct lock *lock)
-{
-    uint64_t kill_ms = lock->renewed_ms + lock->ttl_ms * 5 / 6;
-    log_sentence("consens lock: %s %s; its command is ended", lock->name,
-                 lock->is_lost ? "is lost" : "could not be renewed in time");
-    lock->is_lost = true; // or will be when the command has ended
-    (void)children_signal(SIGTERM);
-    while (!reap(lock, true)) {
-        (void)wait_for_news(lock, ENDING_MS);
-        if (clock_boot_ms() >= kill_ms) {
-            (void)children_signal(SIGKILL);
-        }
+    if (lock->standing == HELD) {
+        return job->code;
     }
-}
-
-/* Returns the exit code of CMD. */
-static int guard(struct lock *lock)
-{
-    while (!reap(lock, false)) {
-        uint64_t now_ms = clock_boot_ms();
-        renew(lock, now_ms);
-        uint64_t last_ms = lock->renewed_ms + lock->ttl_ms * 2 / 3;
-        if (lock->is_lost || now_ms >= last_ms) {
-            end_command(lock);
-            return CLI_CONFLICT;
-        }
-        uint64_t wait_ms = lock->touch != NULL ? last_ms - now_ms : lock->ttl_ms / 20;
-        int number = wait_for_news(lock, wait_ms < TURN_MS ? wait_ms : TURN_MS);
-        if (number != 0) {
-            (void)kill(lock->pid, number);
-        }
+    job_end(job, lock->standing == LOST ? LOST_GRACE_MS : lock->ttl_ms);
+    say(lock, lock->standing == LOST
+                  ? "is lost; its command is ended"
+                  : "could not be renewed in time; its command is ended");
+    while (job_is_running(job)) {
+        (void)job_wait(job, -1, 0, -1);
     }
-    return lock->code;
+    return CLI_CONFLICT;
 }
 
 /* A long wait for the lock may have used up the time that is known to be left: then it is renewed
@@ -326,19 +432,20 @@ static int guard(struct lock *lock)
 static int run(struct lock *lock, char *const *words)
 {
     uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
-    while (!lock->is_lost && is_due(lock, clock_boot_ms())) {
-        renew(lock, clock_boot_ms());
-        int number = wait_for_news(lock, ENDING_MS);
-        if (number != 0) {
-            return EXIT_BY_SIGNAL + number;
+    (void)job_wait(&lock->job, -1, 0, 0); // a signal may have come with the grant
+    while (lock->job.signal == 0 && is_due(lock, clock_boot_ms())) {
+        renew(lock);
+        if (lock->standing != HELD || clock_boot_ms() >= end_ms) {
+            lock->standing = LOST;
+            say(lock, "was lost before its command began");
+            return CLI_CONFLICT;
         }
-        lock->is_lost = lock->is_lost || clock_boot_ms() >= end_ms;
+        (void)job_wait(&lock->job, -1, 0, lock->touch != NULL ? turn_ms_of(lock) : 1);
     }
-    if (lock->is_lost) {
-        log_sentence("consens lock: %s was lost before its command began", lock->name);
-        return CLI_CONFLICT;
+    if (lock->job.signal != 0) {
+        return EXIT_BY_SIGNAL + lock->job.signal;
     }
-    return start(lock, words) ? guard(lock) : CLI_OS_ERROR;
+    return start(lock, words) ? hold(lock) : CLI_OS_ERROR;
 }
 
 /* ---- all ---------------------------------------------------------------------------- */
@@ -371,14 +478,13 @@ static bool check_words(const struct ask *ask, char *const *words)
     return false;
 }
 
-/* As if we had not been there: a script stops at Ctrl-C only if its command died of it. */
-static void die_as_command(const struct lock *lock, int code)
+/* Containers can share a host name and a process number. */
+static void name_holder(struct lock *lock)
 {
-    if (code == EXIT_BY_SIGNAL + SIGINT) {
-        (void)signal(SIGINT, SIG_DFL);
-        (void)pthread_sigmask(SIG_SETMASK, &lock->before, NULL);
-        (void)raise(SIGINT);
-    }
+    char host[HOST_BYTES] = "";
+    (void)gethostname(host, sizeof host - 1);
+    (void)snprintf(lock->holder, sizeof lock->holder, "%s, id %016llx, process %ld", host,
+                   (unsigned long long)entropy_draw_u64(), (long)getpid());
 }
 
 int cli_run_lock(int argc, char **argv)
@@ -394,26 +500,29 @@ int cli_run_lock(int argc, char **argv)
     if (!check_words(&ask, words) || !read_times(&ask, &lock.ttl_ms, &wait_ms)) {
         return CLI_USAGE;
     }
-    char host[HOST_BYTES] = "";
-    (void)gethostname(host, sizeof host - 1);
-    (void)snprintf(lock.holder, sizeof lock.holder, "%s, process %ld", host,
-                   (long)getpid());
+    name_holder(&lock);
     lock.name = ask.arguments.values[0];
     ask.ttl = NULL; // read; they are not those of each request
     ask.wait = NULL;
+    bool may_be_foreign = differs_from_variable(ask.endpoints, "CONSENS_ENDPOINTS") ||
+                          differs_from_variable(ask.config, "CONSENS_CONFIG");
     ask_hand_down(&ask);
-    block_signals(&lock);
     lock.client = ask_open(&ask);
     if (lock.client == NULL) {
         return CLI_USAGE;
     }
-    code = take_lock(&lock, wait_ms);
+    job_open(&lock.job);
+    code = inherit_fences(&lock, may_be_foreign);
+    code = code == CLI_OK ? take_lock(&lock, wait_ms) : code;
     code = code == CLI_OK ? run(&lock, words) : code;
     consens_future_destroy(&lock.touch);
-    if (lock.created != 0 && !lock.is_lost) {
-        release(&lock);
+    consens_future_destroy(&lock.watch);
+    if (lock.created != 0 && lock.standing == HELD && !release(&lock)) {
+        code = CLI_CONFLICT;
     }
     consens_client_destroy(&lock.client);
-    die_as_command(&lock, code);
+    buffer_fini(&lock.fences);
+    // A script stops at Ctrl-C only if its command died of it.
+    job_close(&lock.job, code == EXIT_BY_SIGNAL + SIGINT ? SIGINT : 0);
     return code;
 }

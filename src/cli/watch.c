@@ -4,12 +4,15 @@
  * The client's callback only writes events into a pipe. The main thread reads it while the command
  * runs, and keeps the latest state of each key for it. If that becomes too much, or the reader of
  * stdout is slow, it stops reading. Then the callback blocks, nothing is read from the node, and
- * that skips what it would have to keep. So changes that nobody takes need no memory anywhere.
+ * that skips what it would have to keep. So changes that nobody takes need no memory anywhere. With
+ * --every the events wait as they came, and the next is taken when the command has had the last.
  */
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/log.h"
-#include "cli/children.h"
+#include "base/shown.h"
 #include "cli/commands.h"
+#include "cli/job.h"
 #include "cli/latest.h"
 #include "cli/pages.h"
 #include "config/value.h"
@@ -20,8 +23,6 @@
 #include <poll.h>
 #include <stdio.h>
 #include <string.h>
-#include <sys/signalfd.h>
-#include <sys/wait.h>
 #include <unistd.h>
 
 enum {
@@ -29,23 +30,26 @@ enum {
     READ_BYTES = 64 * 1024,
     SILENCE_MS = 20 * 1000, // a node with a quorum says something every 15 s
     WAITING_BYTES_MAX = 16 * 1024 * 1024, // of changes that the command has not heard of
+    // For lines, so many names are listed at the start, and remembered later (some 20 MB).
+    LISTED_KEYS_MAX = 1000,
+    KNOWN_KEYS_MAX = 100 * 1000,
 };
 
 struct watch {
     const struct ask *ask;
+    const char *prefix;
     bool has_since;
     uint64_t since;
+    bool has_gap;          // keys deleted between `since` and the list are unknown
     int ends[2];           // of the pipe
     struct cs_buffer read; // from it
+    size_t taken_bytes;    // of `read`
     struct cs_buffer line;
-    bool is_over;   // the node or the reader of stdout ended it
-    bool is_silent; // nothing comes, and stderr says so
-    // Only with a command:
-    char *const *words;
-    sigset_t mask; // that it gets
-    int signals;   // tells that it has ended
-    pid_t pid;     // 0: it does not run
     struct latest latest;
+    bool is_over;       // the node or the reader of stdout ended it
+    uint64_t silent_ms; // then stderr says that nothing comes; UINT64_MAX: it has
+    char *const *words; // of the command; NULL: lines are printed
+    struct job job;
 };
 
 /* ---- events, as bytes in the pipe ------------------------------------------------------- */
@@ -94,25 +98,53 @@ static void pass_end(consens_future_t *future, void *context)
     write_all(watch->ends[1], &head, sizeof head);
 }
 
-/* Takes the first event out of what was read. False: it is not there as a whole. */
-static bool take_event(const struct watch *watch, size_t *at, struct client_reply *out)
+static void read_pipe(struct watch *watch)
+{
+    struct cs_buffer *buffer = &watch->read;
+    if (watch->taken_bytes > buffer->bytes / 2) {
+        buffer->bytes -= watch->taken_bytes;
+        memmove(buffer->data, buffer->data + watch->taken_bytes, buffer->bytes);
+        watch->taken_bytes = 0;
+    }
+    ssize_t got = read(watch->ends[0], buffer_extend(buffer, READ_BYTES), READ_BYTES);
+    buffer->bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
+}
+
+/* Takes the first event out of what was read. False: it is not there as a whole, or the watch is
+ * over. */
+static bool take_event(struct watch *watch, struct client_reply *out)
 {
     struct event_head head;
-    size_t left = watch->read.bytes - *at;
-    if (left < sizeof head) {
+    size_t left = watch->read.bytes - watch->taken_bytes;
+    if (watch->is_over || left < sizeof head) {
         return false;
     }
-    memcpy(&head, watch->read.data + *at, sizeof head);
+    const uint8_t *at = watch->read.data + watch->taken_bytes;
+    memcpy(&head, at, sizeof head);
     if (left - sizeof head < head.bytes) {
         return false;
     }
     *out = (struct client_reply){
         .event = (enum client_event)head.kind,
         .revision = head.revision,
-        .value = view_of(watch->read.data + *at + sizeof head, head.bytes),
+        .value = view_of(at + sizeof head, head.bytes),
     };
-    *at += sizeof head + head.bytes;
-    return true;
+    watch->taken_bytes += sizeof head + head.bytes;
+    watch->is_over = out->event == CLIENT_EVENT_NONE;
+    return !watch->is_over;
+}
+
+/* ---- changes ---------------------------------------------------------------------------- */
+
+/* While stderr is full, the command still gets its signals. */
+static void say(struct watch *watch, const char *text)
+{
+    while (watch->words != NULL && !job_wait(&watch->job, STDERR_FILENO, POLLOUT, -1)) {
+        if (watch->job.signal != 0) {
+            return;
+        }
+    }
+    log_sentence("consens watch: %s", text);
 }
 
 /* Each change has the revision that made it, also where an event has several. */
@@ -127,6 +159,35 @@ static const char *word_of(enum client_reason reason)
     return reason == CLIENT_IS_THERE ? "put" : client_reason_word(reason);
 }
 
+static void note_event(struct watch *watch, const struct client_reply *event)
+{
+    struct latest *latest = &watch->latest;
+    struct cs_view rest = event->value;
+    struct client_item item;
+    if (event->event == CLIENT_EVENT_RESET) {
+        if (!latest_reset(latest) || watch->has_gap) {
+            say(watch,
+                "reset: the changes since the last one are no longer known, so all "
+                "keys follow. Some deletes are unknown and not reported: a key that "
+                "does not follow does not exist");
+        }
+        watch->has_gap = false;
+    } else if (event->event == CLIENT_EVENT_SYNC) {
+        latest_sync(latest, event->revision);
+        watch->has_gap = false;
+    } else if (event->revision > latest->complete) {
+        latest->complete = event->revision - 1;
+    }
+    while (client_item_take(&rest, &item)) {
+        const struct change change = {.key = item.key,
+                                      .revision = revision_of(event, &item),
+                                      .reason = item.reason,
+                                      .value = item.value};
+        latest_put(latest, &change);
+    }
+    latest->complete = event->revision;
+}
+
 /* ---- lines ------------------------------------------------------------------------------ */
 
 static void put(struct cs_buffer *out, const char *text)
@@ -134,59 +195,64 @@ static void put(struct cs_buffer *out, const char *text)
     buffer_append(out, text, strlen(text));
 }
 
-/* On one line, as printf '%b' reads it. */
-static void put_shown(struct cs_buffer *out, struct cs_view bytes)
+/* As one word: up to a space it would be the name of another key. */
+static void put_key(struct cs_buffer *out, struct cs_view key)
 {
-    for (size_t i = 0; i < bytes.bytes; i++) {
-        uint8_t byte = bytes.data[i];
-        char escape[8];
-        if (byte >= 0x20 && byte != 0x7f && byte != '\\') {
-            buffer_append(out, &byte, 1);
-            continue;
-        }
-        (void)snprintf(escape, sizeof escape,
-                       byte == '\n'   ? "\\n"
-                       : byte == '\t' ? "\\t"
-                       : byte == '\\' ? "\\\\"
-                                      : "\\x%02x",
-                       byte);
-        put(out, escape);
+    const uint8_t *space = NULL;
+    while ((space = memchr(key.data, ' ', key.bytes)) != NULL) {
+        size_t bytes = (size_t)(space - key.data);
+        shown_append(out, view_of(key.data, bytes));
+        put(out, "\\x20");
+        key = view_of(space + 1, key.bytes - bytes - 1);
     }
+    shown_append(out, key);
 }
 
 /* `52 put config/a new value`, `53 expired locks/deploy`. A long value is cut. */
-static void
-put_change(struct cs_buffer *out, uint64_t revision, const struct client_item *item)
+static void put_change(struct watch *watch, uint64_t since, const struct change *change)
 {
-    char head[64];
-    bool is_cut = item->value.bytes > SHOWN_BYTES;
-    (void)snprintf(head, sizeof head, "%llu %s ", (unsigned long long)revision,
-                   word_of(item->reason));
-    put(out, head);
-    put_shown(out, item->key);
-    if (item->has_value) {
+    struct cs_buffer *out = &watch->line;
+    struct cs_view value = change->value;
+    char text[64];
+    bool is_cut = value.bytes > SHOWN_BYTES;
+    (void)snprintf(text, sizeof text, "%llu %s ", (unsigned long long)since,
+                   word_of(change->reason));
+    put(out, text);
+    put_key(out, change->key);
+    if (change->reason == CLIENT_IS_THERE && !watch->ask->is_keys_only) {
         put(out, " ");
-        put_shown(out,
-                  view_of(item->value.data, is_cut ? SHOWN_BYTES : item->value.bytes));
+        shown_append(out, view_of(value.data, is_cut ? SHOWN_BYTES : value.bytes));
     }
     if (is_cut) {
-        (void)snprintf(head, sizeof head, "... (%zu bytes)", item->value.bytes);
-        put(out, head);
+        (void)snprintf(text, sizeof text, "... (%zu bytes)", value.bytes);
+        put(out, text);
     }
     put(out, "\n");
+}
+
+/* A reader may stop behind any line, and resume from its number (K7). Keys that went with their
+ * owner have the number of the owner's line. */
+static void put_changes(struct watch *watch)
+{
+    struct change change;
+    uint64_t since = 0;
+    while (latest_take(&watch->latest, &change)) {
+        if (change.reason != CLIENT_WENT_WITH_OWNER || watch->line.bytes == 0) {
+            since = change.since;
+        }
+        put_change(watch, since, &change);
+    }
 }
 
 static void print_event(struct watch *watch, const struct client_reply *event)
 {
     struct cs_buffer *line = &watch->line;
-    struct cs_view rest = event->value;
-    struct client_item item;
     line->bytes = 0;
     if (watch->ask->is_json) {
         put(line, in_json_put_event(line, event) ? "\n" : "");
-    }
-    while (!watch->ask->is_json && client_item_take(&rest, &item)) {
-        put_change(line, revision_of(event, &item), &item);
+    } else {
+        note_event(watch, event);
+        put_changes(watch);
     }
     if (line->bytes > 0 && (fwrite(line->data, 1, line->bytes, stdout) != line->bytes ||
                             fflush(stdout) != 0)) {
@@ -196,138 +262,124 @@ static void print_event(struct watch *watch, const struct client_reply *event)
 
 /* ---- the command -------------------------------------------------------------------------- */
 
-static void note_event(struct latest *latest, const struct client_reply *event)
+/* A variable ends at a zero byte, so the command would hear of another key. */
+static void say_left_out(struct watch *watch, const struct change *change)
 {
-    struct cs_view rest = event->value;
-    struct client_item item;
-    if (event->event == CLIENT_EVENT_RESET) {
-        latest_reset(latest);
-    } else if (event->event == CLIENT_EVENT_SYNC) {
-        latest_sync(latest, event->revision);
-    }
-    while (client_item_take(&rest, &item)) {
-        const struct change change = {.key = item.key,
-                                      .revision = revision_of(event, &item),
-                                      .reason = item.reason,
-                                      .value = item.value};
-        latest_put(latest, &change);
-    }
+    struct cs_buffer text = {0};
+    put(&text, "the command is not run for \"");
+    put(&text, word_of(change->reason));
+    put(&text, " ");
+    put_key(&text, change->key);
+    put(&text, "\": CONSENS_KEY cannot hold a zero byte; read such keys with --json");
+    buffer_append(&text, "", 1);
+    say(watch, (const char *)text.data);
+    buffer_fini(&text);
 }
 
-static pid_t start(const struct watch *watch, const struct change *change)
+static void start(struct watch *watch, const struct change *change)
 {
     struct cs_buffer key = {0};
     char number[64];
+    char since[64];
     char reason[64];
     put(&key, "CONSENS_KEY=");
     buffer_append(&key, change->key.data, change->key.bytes);
     buffer_append(&key, "", 1);
     (void)snprintf(number, sizeof number, "CONSENS_REVISION=%llu",
                    (unsigned long long)change->revision);
+    (void)snprintf(since, sizeof since, "CONSENS_SINCE=%llu",
+                   (unsigned long long)change->since);
     (void)snprintf(reason, sizeof reason, "CONSENS_REASON=%s", word_of(change->reason));
-    const char *const variables[] = {(const char *)key.data, number, reason, NULL};
-    const struct child child = {.command = watch->ask->command,
-                                .words = watch->words,
-                                .variables = variables,
-                                .input =
-                                    child_input(change->value.data, change->value.bytes),
-                                .mask = &watch->mask};
-    pid_t pid = child_start(&child);
+    const char *const variables[] = {(const char *)key.data, number, since, reason, NULL};
+    struct child child = {.command = watch->ask->command,
+                          .words = watch->words,
+                          .variables = variables,
+                          .input = child_input(change->value.data, change->value.bytes)};
+    (void)job_start(&watch->job, &child);
     if (child.input >= 0) {
         (void)close(child.input);
     }
     buffer_fini(&key);
-    return pid;
 }
 
-/* Starts the command for the next change once it has ended. */
+/* Takes the events that were read, and starts the command if it has ended and a change waits. */
 static void go_on(struct watch *watch)
 {
-    struct signalfd_siginfo info;
+    struct client_reply event;
     struct change change;
-    int status = 0;
-    while (read(watch->signals, &info, sizeof info) > 0) { // it does not block
-    }
-    if (watch->pid > 0 && waitpid(watch->pid, &status, WNOHANG) == watch->pid) {
-        watch->pid = 0;
-    }
-    while (watch->pid <= 0 && latest_take(&watch->latest, &change)) {
-        watch->pid = start(watch, &change);
+    for (;;) {
+        while ((!watch->ask->is_every || watch->latest.waiting_bytes == 0) &&
+               take_event(watch, &event)) {
+            note_event(watch, &event);
+        }
+        if (job_is_running(&watch->job) || watch->job.signal != 0 ||
+            !latest_take(&watch->latest, &change)) {
+            return;
+        }
+        if (memchr(change.key.data, '\0', change.key.bytes) != NULL) {
+            say_left_out(watch, &change);
+        } else {
+            start(watch, &change);
+        }
     }
 }
 
 /* ---- the loop ------------------------------------------------------------------------- */
 
-static void read_events(struct watch *watch)
+static void note_silence(struct watch *watch, bool is_silent)
 {
-    struct client_reply event;
-    size_t at = 0;
-    uint8_t *to = buffer_extend(&watch->read, READ_BYTES);
-    ssize_t got = read(watch->ends[0], to, READ_BYTES);
-    watch->read.bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
-    while (!watch->is_over && take_event(watch, &at, &event)) {
-        if (event.event == CLIENT_EVENT_NONE) {
-            watch->is_over = true;
-        } else if (watch->words != NULL) {
-            note_event(&watch->latest, &event);
-        } else {
-            print_event(watch, &event);
-        }
+    char text[128];
+    uint64_t now_ms = clock_now_ms();
+    if (!is_silent) {
+        watch->silent_ms = now_ms + SILENCE_MS;
+    } else if (now_ms >= watch->silent_ms) {
+        watch->silent_ms = UINT64_MAX;
+        (void)snprintf(text, sizeof text,
+                       "no node with a majority has been in reach for %d s; changes will "
+                       "come as soon as one is",
+                       SILENCE_MS / 1000);
+        say(watch, text);
     }
-    memmove(watch->read.data, watch->read.data + at, watch->read.bytes - at);
-    watch->read.bytes -= at;
-}
-
-/* Takes what the first of them, the pipe, has. Returns whether the second one has news. */
-static bool wait_for_news(struct watch *watch, struct pollfd polled[2])
-{
-    int ready = poll(polled, 2, SILENCE_MS);
-    if (ready == 0 && polled[0].fd >= 0 && !watch->is_silent) {
-        watch->is_silent = true;
-        log_sentence("consens watch: no node with a majority has been in reach for %d s; "
-                     "changes will come as soon as one is",
-                     SILENCE_MS / 1000);
-    }
-    if (ready > 0 && polled[0].revents != 0) {
-        watch->is_silent = false;
-        read_events(watch);
-    }
-    return ready > 0 && polled[1].revents != 0;
 }
 
 /* Also notices that the reader of stdout has gone, before there is anything to write. */
 static void follow_lines(struct watch *watch)
 {
+    struct client_reply event;
     struct pollfd polled[] = {{.fd = watch->ends[0], .events = POLLIN},
                               {.fd = STDOUT_FILENO, .events = 0}};
     while (!watch->is_over) {
-        bool is_unread = wait_for_news(watch, polled);
-        watch->is_over = watch->is_over || is_unread;
+        (void)poll(polled, 2, SILENCE_MS);
+        if (polled[0].revents != 0) {
+            read_pipe(watch);
+        }
+        while (take_event(watch, &event)) {
+            print_event(watch, &event);
+        }
+        note_silence(watch, polled[0].revents == 0);
+        watch->is_over = watch->is_over || polled[1].revents != 0;
     }
 }
 
+/* If the node ends the watch, the command still gets the changes that wait. After a signal it gets
+ * no more, and this process dies of the signal once the job is over. */
 static void follow_with_command(struct watch *watch)
 {
-    while (!watch->is_over) {
-        bool has_room = watch->latest.waiting_bytes <= WAITING_BYTES_MAX;
-        struct pollfd polled[] = {
-            {.fd = has_room ? watch->ends[0] : -1, .events = POLLIN},
-            {.fd = watch->signals, .events = POLLIN},
-        };
-        (void)wait_for_news(watch, polled);
+    struct job *job = &watch->job;
+    job_open(job);
+    while (job_is_running(job) || (!watch->is_over && job->signal == 0)) {
+        size_t bytes =
+            watch->latest.waiting_bytes + watch->read.bytes - watch->taken_bytes;
+        bool is_reading = !watch->is_over && bytes <= WAITING_BYTES_MAX;
+        bool has_input =
+            job_wait(job, is_reading ? watch->ends[0] : -1, POLLIN, SILENCE_MS);
+        if (has_input) {
+            read_pipe(watch);
+        }
+        note_silence(watch, is_reading && !has_input);
         go_on(watch);
     }
-}
-
-/* What the command has not heard of yet, it still hears. */
-static void finish_command(struct watch *watch)
-{
-    go_on(watch);
-    while (watch->pid > 0) {
-        struct pollfd polled = {.fd = watch->signals, .events = POLLIN};
-        (void)poll(&polled, 1, -1);
-        go_on(watch);
-    }
+    job_close(job, job->signal);
 }
 
 static int end_watch(struct watch *watch, consens_future_t **future)
@@ -349,37 +401,56 @@ static int end_watch(struct watch *watch, consens_future_t **future)
 
 /* ---- where it begins -------------------------------------------------------------------- */
 
+/* Remembers the keys that existed at `since`. Younger ones come as changes. */
 static bool note_page(void *context, const struct consens_answer *page, int *out_code)
 {
     struct watch *watch = context;
     *out_code = CLI_OK;
-    for (uint32_t i = 0; i < page->item_count && watch->words != NULL; i++) {
-        latest_know(&watch->latest,
-                    view_of(page->items[i]->key, page->items[i]->key_bytes));
-    }
     if (!watch->has_since) {
         watch->has_since = true;
         watch->since = page->revision;
     }
+    if (watch->since == 0) {
+        return false;
+    }
+    for (uint32_t i = 0; i < page->item_count; i++) {
+        const struct consens_item *item = page->items[i];
+        struct cs_view key = view_of(item->key, item->key_bytes);
+        if (item->created_revision <= watch->since &&
+            (!watch->ask->is_exact || view_is_text(key, watch->prefix))) {
+            latest_know(&watch->latest, key);
+        }
+    }
+    watch->has_gap = watch->has_gap || page->revision != watch->since;
+    watch->latest.is_partial = page->has_more && !watch->ask->is_exact;
     return true;
 }
 
-/* Asks for the names of all keys that there are, or, for lines, of one. So a watch also fails at
- * once if no node can be reached. */
-static int begin(struct watch *watch, consens_client_t *client, const char *prefix)
+/* Asks for the names of the keys. So a watch also fails at once if no node can be reached. */
+static int begin(struct watch *watch, consens_client_t *client)
 {
-    const struct pages pages = {.prefix = prefix,
-                                .is_keys_only = true,
-                                .limit = watch->words == NULL ? 1 : 0,
-                                .visit = note_page,
-                                .context = watch};
-    return pages_walk(watch->ask, client, &pages);
+    struct pages pages = {.prefix = watch->prefix,
+                          .is_keys_only = true,
+                          .visit = note_page,
+                          .context = watch};
+    if (watch->words == NULL) {
+        pages.limit = watch->ask->is_json ? 1 : LISTED_KEYS_MAX;
+        watch->latest.keys_max = KNOWN_KEYS_MAX;
+    }
+    if (watch->ask->is_exact) {
+        pages.limit = 1; // the key itself is the first that begins so
+    }
+    int code = pages_walk(watch->ask, client, &pages);
+    watch->latest.complete = watch->since;
+    note_silence(watch, false);
+    return code;
 }
 
-static consens_request_t *request_watch(const struct watch *watch, const char *prefix)
+static consens_request_t *request_watch(const struct watch *watch)
 {
     const struct ask *ask = watch->ask;
-    consens_request_t *request = consens_request_watch(prefix, strlen(prefix));
+    consens_request_t *request =
+        consens_request_watch(watch->prefix, strlen(watch->prefix));
     consens_request_set_since(request, watch->since);
     if (ask->is_exact) {
         consens_request_set_exact(request);
@@ -396,14 +467,14 @@ static consens_request_t *request_watch(const struct watch *watch, const char *p
 static int run(struct watch *watch)
 {
     const struct ask *ask = watch->ask;
-    const char *prefix = ask->arguments.count > 0 ? ask->arguments.values[0] : "";
+    watch->prefix = ask->arguments.count > 0 ? ask->arguments.values[0] : "";
     consens_client_t *client = ask_open(ask);
     if (client == NULL) {
         return CLI_USAGE;
     }
-    int code = begin(watch, client, prefix);
+    int code = begin(watch, client);
     if (code == CLI_OK) {
-        consens_request_t *request = request_watch(watch, prefix);
+        consens_request_t *request = request_watch(watch);
         consens_future_t *future = consens_watch(client, request, pass_event, watch);
         consens_future_then(future, pass_end, watch);
         consens_request_destroy(&request);
@@ -411,7 +482,6 @@ static int run(struct watch *watch)
             follow_lines(watch);
         } else {
             follow_with_command(watch);
-            finish_command(watch);
         }
         code = end_watch(watch, &future);
     }
@@ -433,16 +503,9 @@ static bool read_since(const struct ask *ask, struct watch *watch)
     return true;
 }
 
-/* Before any thread is started. */
-static void open_files(struct watch *watch)
+static void open_pipe(struct watch *watch)
 {
-    sigset_t ended;
-    (void)sigemptyset(&ended);
-    (void)sigaddset(&ended, SIGCHLD);
-    (void)signal(SIGCHLD, SIG_DFL); // ignored, it would not come
-    (void)pthread_sigmask(SIG_BLOCK, &ended, &watch->mask);
-    watch->signals = signalfd(-1, &ended, SFD_CLOEXEC | SFD_NONBLOCK);
-    bool is_open = watch->signals >= 0 && pipe(watch->ends) == 0 &&
+    bool is_open = pipe(watch->ends) == 0 &&
                    fcntl(watch->ends[0], F_SETFD, FD_CLOEXEC) == 0 &&
                    fcntl(watch->ends[1], F_SETFD, FD_CLOEXEC) == 0;
     CHECK(is_open);
@@ -464,11 +527,9 @@ int cli_run_watch(int argc, char **argv)
         return CLI_USAGE;
     }
     ask_hand_down(&ask);
-    open_files(&watch);
+    open_pipe(&watch);
     latest_init(&watch.latest);
     code = run(&watch);
-    (void)pthread_sigmask(SIG_SETMASK, &watch.mask, NULL);
-    (void)close(watch.signals);
     (void)close(watch.ends[1]);
     latest_fini(&watch.latest);
     buffer_fini(&watch.read);

@@ -103,6 +103,36 @@ static void a_change_can_come_while_the_last_one_is_being_told(void **state)
     assert_told("b=y@2 a=z@3 ");
 }
 
+static void resuming_behind_a_change_misses_none_that_waits(void **state)
+{
+    (void)state;
+    struct change change;
+    for (uint64_t revision = 6; revision <= 8; revision++) {
+        latest.complete = revision - 1;
+        put(revision == 7 ? "b" : "a", revision, "x");
+    }
+    latest.complete = 8;
+    assert_true(latest_take(&latest, &change));
+    assert_int_equal(change.revision, 8);
+    assert_int_equal(change.since, 6);
+    assert_true(latest_take(&latest, &change));
+    assert_int_equal(change.since, 8);
+}
+
+static void a_reset_says_whether_all_names_were_remembered(void **state)
+{
+    (void)state;
+    latest.keys_max = 1;
+    put("a", 1, "x");
+    assert_told("a=x@1 ");
+    put("b", 2, "x");
+    assert_told("b=x@2 ");
+    assert_false(latest_reset(&latest));
+    latest_sync(&latest, 3);
+    assert_told("a!deleted@3 ");
+    assert_true(latest_reset(&latest));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -112,6 +142,10 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             a_change_can_come_while_the_last_one_is_being_told, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(resuming_behind_a_change_misses_none_that_waits,
+                                        set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_reset_says_whether_all_names_were_remembered,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

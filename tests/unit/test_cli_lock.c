@@ -1,4 +1,6 @@
 /* `consens lock` against a node of the test's, which may stop answering. */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
+
 #include "base/clock.h"
 #include "cli/cli.h"
 #include "unit/support/fake_node.h"
@@ -10,19 +12,26 @@
 #include <stdarg.h>
 #include <stdatomic.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
-enum { TTL_MS = 1000, WORDS_MAX = 15, CREATED = 41 };
+enum { TTL_MS = 1000, HOUR_MS = 3600 * 1000, WORDS_MAX = 15, CREATED = 41 };
 
 struct locking {
     struct fake_node node;
     const char *words[WORDS_MAX + 1];
     struct scratch_run run;
     atomic_bool is_over;
+    bool is_long;         // the TTL is an hour
     enum cs_status touch; // what a touch is answered
     uint32_t touches_max; // after so many the node is silent
     uint32_t touches;
+    enum client_event event; // the watch gets it at once; with CHANGES the key is deleted
+    bool is_gone_at_release;
+    bool is_interrupted; // a SIGTERM comes in place of the grant
+    struct cs_buffer holder;
+    uint32_t withdrawals;
     uint32_t deletes;
     uint64_t touched_ms; // when the last touch was answered, or the lock was given
 };
@@ -38,6 +47,29 @@ static void *run(void *context)
     return NULL;
 }
 
+static void tell(struct locking *locking, const struct fake_call *call)
+{
+    struct cs_buffer items = {0};
+    bool is_change = locking->event == CLIENT_EVENT_CHANGES;
+    assert_true(call->request.watching.is_exact);
+    assert_int_equal(call->request.watching.since, CREATED);
+    if (is_change) {
+        const struct client_item item = {.key = view_of_text("l"),
+                                         .reason = CLIENT_DELETED};
+        client_item_pack(&items, &item);
+    }
+    const struct reply reply = {.status = CS_OK,
+                                .revision = CREATED + 1,
+                                .event = locking->event,
+                                .is_list = is_change,
+                                .list_count = is_change,
+                                .value = view_of_buffer(&items)};
+    if (locking->event != CLIENT_EVENT_NONE) {
+        fake_node_answer(&locking->node, call, &reply);
+    }
+    buffer_fini(&items);
+}
+
 static void serve(struct locking *locking, const struct fake_call *call)
 {
     struct reply reply = {.status = CS_OK, .revision = CREATED};
@@ -45,8 +77,26 @@ static void serve(struct locking *locking, const struct fake_call *call)
     case OP_SESSION:
         reply.session = 5;
         break;
+    case OP_READY:
+    case OP_CANCEL:
+        return;
+    case OP_WATCH:
+        tell(locking, call);
+        return;
+    case OP_TXN:
+        assert_non_null(memmem(call->bytes.data, call->bytes.bytes, locking->holder.data,
+                               locking->holder.bytes));
+        locking->withdrawals++;
+        break;
     case OP_PUT:
-        assert_int_equal(call->request.command.ttl_ms, TTL_MS);
+        if (locking->is_interrupted) {
+            struct cs_view holder = call->request.command.value;
+            buffer_append(&locking->holder, holder.data, holder.bytes);
+            assert_int_equal(kill(getpid(), SIGTERM), 0);
+            return;
+        }
+        assert_int_equal(call->request.command.ttl_ms,
+                         locking->is_long ? HOUR_MS : TTL_MS);
         reply.status = CS_CREATED;
         reply.created_revision = CREATED;
         locking->touched_ms = clock_now_ms();
@@ -64,7 +114,7 @@ static void serve(struct locking *locking, const struct fake_call *call)
         assert_int_equal(call->request.command.operation, OP_DELETE);
         assert_int_equal(call->request.command.fence_created, CREATED);
         locking->deletes++;
-        reply.status = CS_DELETED;
+        reply.status = locking->is_gone_at_release ? CS_PRECONDITION : CS_DELETED;
         break;
     }
     fake_node_answer(&locking->node, call, &reply);
@@ -78,6 +128,7 @@ static uint64_t hold(struct locking *locking, const char *script)
     const char *const words[] = {"consens",     "lock", "l",  "--ttl", "1s",
                                  "--endpoints", "",     "--", "sh",    "-c"};
     memcpy(locking->words, words, sizeof words);
+    locking->words[4] = locking->is_long ? "1h" : "1s";
     locking->words[6] = locking->node.endpoint;
     locking->words[10] = script;
     assert_int_equal(pthread_create(&thread, NULL, run, locking), 0);
@@ -132,6 +183,47 @@ static void a_lock_that_is_gone_ends_its_command(void **state)
     assert_int_equal(locking.touches, 1);
 }
 
+static void a_delete_of_the_key_is_acted_on_at_once(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_long = true, .event = CLIENT_EVENT_CHANGES};
+    (void)hold(&locking, "exec sleep 10");
+    assert_int_equal(locking.run.code, 3);
+    assert_int_equal(locking.touches, 0);
+}
+
+static void after_a_reset_a_touch_tells_whether_the_lock_is_held(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_long = true,
+                              .event = CLIENT_EVENT_RESET,
+                              .touch = CS_PRECONDITION,
+                              .touches_max = UINT32_MAX};
+    (void)hold(&locking, "exec sleep 10");
+    assert_int_equal(locking.run.code, 3);
+}
+
+static void a_loss_that_the_release_finds_is_exit_code_3(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_long = true, .is_gone_at_release = true};
+    (void)hold(&locking, "true");
+    assert_int_equal(locking.run.code, 3);
+    assert_string_equal(locking.run.err,
+                        "consens lock: l was lost before its command ended\n");
+}
+
+static void a_grant_that_crosses_a_signal_is_released(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_long = true, .is_interrupted = true};
+    (void)hold(&locking, "echo ran");
+    assert_int_equal(locking.run.code, 128 + SIGTERM);
+    assert_string_equal(locking.run.out, "");
+    assert_true(locking.withdrawals > 0);
+    buffer_fini(&locking.holder);
+}
+
 int main(void)
 {
     sigset_t all; // for the thread that runs the command line, which is alone elsewhere
@@ -141,6 +233,10 @@ int main(void)
         cmocka_unit_test(the_command_has_the_lock_as_its_fence),
         cmocka_unit_test(a_command_ends_before_its_lock_does),
         cmocka_unit_test(a_lock_that_is_gone_ends_its_command),
+        cmocka_unit_test(a_delete_of_the_key_is_acted_on_at_once),
+        cmocka_unit_test(after_a_reset_a_touch_tells_whether_the_lock_is_held),
+        cmocka_unit_test(a_loss_that_the_release_finds_is_exit_code_3),
+        cmocka_unit_test(a_grant_that_crosses_a_signal_is_released),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

@@ -33,24 +33,33 @@ static void *run(void *context)
     return NULL;
 }
 
-/* A change of one key; without a value it went. */
-static void tell(enum client_event event, uint64_t revision, struct client_item item)
+/* Items without a value went. Others have the event's revision unless they have their own. */
+static void tell_all(enum client_event event,
+                     uint64_t revision,
+                     const struct client_item *all,
+                     uint32_t count)
 {
     struct cs_buffer items = {0};
-    bool has_item = item.key.bytes > 0;
-    item.has_value = item.value.data != NULL;
-    item.modified_revision = revision;
-    if (has_item) {
+    for (uint32_t i = 0; i < count; i++) {
+        struct client_item item = all[i];
+        item.has_value = item.value.data != NULL;
+        item.modified_revision =
+            item.modified_revision > 0 ? item.modified_revision : revision;
         client_item_pack(&items, &item);
     }
     const struct reply reply = {.status = CS_OK,
                                 .revision = revision,
                                 .event = event,
-                                .is_list = has_item,
-                                .list_count = has_item,
+                                .is_list = count > 0,
+                                .list_count = count,
                                 .value = view_of_buffer(&items)};
     fake_node_answer(&watching.node, &watching.call, &reply);
     buffer_fini(&items);
+}
+
+static void tell(enum client_event event, uint64_t revision, struct client_item item)
+{
+    tell_all(event, revision, &item, item.key.bytes > 0);
 }
 
 #define PUT(name, text)                                                                  \
@@ -75,7 +84,8 @@ static void begin(const char *const *words, const char *const *command)
 {
     struct cs_buffer items = {0};
     const struct client_item first = PUT("a1", "");
-    const struct client_item second = PUT("a2", "");
+    struct client_item second = PUT("a2", "");
+    second.created_revision = 4;
     size_t count = 0;
     fake_node_open(&watching.node);
     memset(watching.words, 0, sizeof watching.words);
@@ -193,6 +203,71 @@ static void a_command_hears_also_of_what_a_reset_leaves_out(void **state)
                "9 deleted a1\n");
 }
 
+static void each_line_has_a_number_to_resume_from(void **state)
+{
+    (void)state;
+    struct client_item two[] = {PUT("a1", "x"), PUT("a b", "y z")};
+    const struct client_item owned[] = {GONE("a1", CLIENT_DELETED),
+                                        GONE("a2", CLIENT_WENT_WITH_OWNER)};
+    begin((const char *const[]){"consens", "watch", "a", NULL}, NULL);
+    tell_all(CLIENT_EVENT_CHANGES, 8, two, 2);
+    two[0].modified_revision = 12;
+    two[1].modified_revision = 10;
+    tell(CLIENT_EVENT_SKIPPED, 8, NOTHING);
+    tell_all(CLIENT_EVENT_CHANGES, 8, two, 2);
+    tell(CLIENT_EVENT_SYNC, 12, NOTHING);
+    tell_all(CLIENT_EVENT_CHANGES, 20, owned, 2);
+    tell(CLIENT_EVENT_CHANGES, 21, PUT("a\xc2\x9b", "\x9b"));
+    end();
+    assert_string_equal(watching.run.out, "7 put a1 x\n8 put a\\x20b y z\n"
+                                          "8 put a1 x\n8 put a\\x20b y z\n"
+                                          "19 deleted a1\n19 owner a2\n"
+                                          "21 put a\\xc2\\x9b \\x9b\n");
+}
+
+/* `consens watch WORDS...` hears a reset that names no key. */
+static void reset(const char *prefix, const char *option, const char *value)
+{
+    begin((const char *const[]){"consens", "watch", prefix, option, value, NULL}, NULL);
+    tell(CLIENT_EVENT_RESET, 0, NOTHING);
+    tell(CLIENT_EVENT_SYNC, 9, NOTHING);
+    end();
+}
+
+static void lines_report_the_deletes_of_a_reset_and_invent_none(void **state)
+{
+    (void)state;
+    reset("a", NULL, NULL);
+    assert_string_equal(watching.run.out, "0 deleted a1\n9 deleted a2\n");
+    assert_null(strstr(watching.run.err, "unknown"));
+    reset("a1", "--exact", NULL);
+    assert_string_equal(watching.run.out, "9 deleted a1\n");
+    reset("a", "--since", "0");
+    assert_string_equal(watching.run.out, "");
+    assert_null(strstr(watching.run.err, "unknown"));
+    reset("a", "--since", "3"); // a2 is younger
+    assert_string_equal(watching.run.out, "9 deleted a1\n");
+    assert_non_null(strstr(watching.run.err, "Some deletes are unknown"));
+}
+
+static void with_every_a_command_hears_each_change(void **state)
+{
+    (void)state;
+    static const char script[] = "echo $CONSENS_SINCE $CONSENS_KEY $(cat)";
+    const struct client_item zero = {.key = view_of("a1\0b", 4),
+                                     .reason = CLIENT_DELETED};
+    begin((const char *const[]){"consens", "watch", "a", "--every", NULL},
+          (const char *const[]){"--", "sh", "-c", script, NULL});
+    tell(CLIENT_EVENT_CHANGES, 6, PUT("a1", "one"));
+    tell(CLIENT_EVENT_CHANGES, 7, PUT("a1", "two"));
+    tell(CLIENT_EVENT_CHANGES, 8, PUT("a1", "three"));
+    tell(CLIENT_EVENT_CHANGES, 9, zero);
+    tell(CLIENT_EVENT_CHANGES, 10, PUT("a1", "four"));
+    end();
+    assert_string_equal(watching.run.out, "6 a1 one\n7 a1 two\n8 a1 three\n10 a1 four\n");
+    assert_non_null(strstr(watching.run.err, "not run for \"deleted a1\\x00b\""));
+}
+
 int main(void)
 {
     sigset_t ended; // for the thread that runs the command line, which is alone elsewhere
@@ -203,6 +278,9 @@ int main(void)
         cmocka_unit_test(each_change_is_a_line),
         cmocka_unit_test(in_json_the_lines_are_those_of_the_node),
         cmocka_unit_test(a_command_hears_also_of_what_a_reset_leaves_out),
+        cmocka_unit_test(each_line_has_a_number_to_resume_from),
+        cmocka_unit_test(lines_report_the_deletes_of_a_reset_and_invent_none),
+        cmocka_unit_test(with_every_a_command_hears_each_change),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

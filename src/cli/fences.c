@@ -1,0 +1,151 @@
+#include "cli/fences.h"
+
+#include "client/future.h"
+#include "client/request.h"
+#include "http/paths.h"
+#include "http/text.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+/* ---- as text ------------------------------------------------------------------------ */
+
+bool fence_parse(struct cs_view text, struct fence *out_fence)
+{
+    size_t at = text.bytes; // behind the last =
+    while (at > 0 && text.data[at - 1] != '=') {
+        at--;
+    }
+    return at > 1 &&
+           text_parse_u64(view_of(text.data + at, text.bytes - at),
+                          &out_fence->created) &&
+           text_decode_percent(view_of(text.data, at - 1), out_fence->key,
+                               sizeof out_fence->key, &out_fence->key_bytes) &&
+           out_fence->key_bytes <= sizeof out_fence->key;
+}
+
+void fence_put(struct cs_buffer *out, struct cs_view key, uint64_t created)
+{
+    char number[32];
+    int bytes = snprintf(number, sizeof number, "=%llu", (unsigned long long)created);
+    paths_put_value(out, key);
+    buffer_append(out, number, (size_t)bytes);
+}
+
+/* Empty if there are none. */
+static struct cs_view outer_of(const char *innermost)
+{
+    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    const char *all = getenv("CONSENS_FENCES");
+    const char *space = all != NULL ? strrchr(all, ' ') : NULL;
+    bool is_in_use =
+        space != NULL && innermost != NULL && strcmp(space + 1, innermost) == 0;
+    return is_in_use ? view_of(all, (size_t)(space - all)) : view_of(NULL, 0);
+}
+
+struct cs_view fences_all(const char *innermost)
+{
+    struct cs_view outer = outer_of(innermost);
+    return view_of_text(outer.bytes > 0 ? (const char *)outer.data : innermost);
+}
+
+bool fences_take(struct cs_view *list, struct fence *out_fence)
+{
+    if (list->bytes == 0) {
+        return false;
+    }
+    const uint8_t *space = memchr(list->data, ' ', list->bytes);
+    size_t bytes = space != NULL ? (size_t)(space - list->data) : list->bytes;
+    if (!fence_parse(view_of(list->data, bytes), out_fence)) {
+        return false;
+    }
+    bytes += space != NULL;
+    *list = view_of(list->data + bytes, list->bytes - bytes);
+    return true;
+}
+
+/* ---- on requests -------------------------------------------------------------------- */
+
+void fences_add_outer(const char *innermost, consens_request_t *txn)
+{
+    struct cs_view list = outer_of(innermost);
+    struct fence fence;
+    while (fences_take(&list, &fence)) {
+        consens_txn_if(txn, CONSENS_KEY_CREATED, fence.key, fence.key_bytes,
+                       CONSENS_EQUAL, fence.created);
+    }
+    if (list.bytes > 0) {
+        request_refuse(
+            txn, CONSENS_MALFORMED,
+            "CONSENS_FENCES is not usable: it is a list of KEY=CREATED, with a "
+            "space between");
+    }
+}
+
+/* A txn with this write as its operation, and with the options that only a txn can have. */
+static consens_request_t *wrap(const consens_request_t *write)
+{
+    const struct cs_buffer *fence = &write->texts[REQUEST_FENCE];
+    const struct cs_buffer *once = &write->texts[REQUEST_ONCE];
+    consens_request_t *txn = consens_request_txn();
+    struct consens_request operation = *write; // borrows its buffers
+    operation.condition = CONSENS_ALWAYS;
+    operation.wait_ms = 0;
+    operation.texts[REQUEST_FENCE] = (struct cs_buffer){0};
+    operation.texts[REQUEST_ONCE] = (struct cs_buffer){0};
+    consens_txn_then(txn, &operation);
+    if (write->condition != CONSENS_ALWAYS) {
+        consens_txn_if(
+            txn, CONSENS_KEY_REVISION, write->bytes.data, write->key_bytes,
+            write->condition == CONSENS_IF_EXISTS ? CONSENS_GREATER : CONSENS_EQUAL,
+            write->condition == CONSENS_IF_REVISION ? write->condition_revision : 0);
+    }
+    consens_request_set_fence(txn, fence->data, fence->bytes, write->fence_created);
+    if (once->bytes > 0) {
+        consens_request_set_once(txn, once->data, once->bytes);
+    }
+    txn->delivery = write->delivery;
+    txn->timeout_ms = write->timeout_ms;
+    txn->wait_ms = write->wait_ms;
+    return txn;
+}
+
+consens_future_t *fences_send(const char *innermost,
+                              consens_client_t *client,
+                              const consens_request_t *request)
+{
+    if (outer_of(innermost).bytes == 0 || request->operation == OP_TXN ||
+        request->texts[REQUEST_FENCE].bytes == 0) {
+        return consens_send(client, request);
+    }
+    consens_request_t *txn = wrap(request);
+    fences_add_outer(innermost, txn);
+    consens_future_t *future = consens_send(client, txn);
+    consens_request_destroy(&txn);
+    return future;
+}
+
+const struct consens_answer *fences_get(consens_future_t *future,
+                                        const consens_request_t *request)
+{
+    (void)consens_future_get(future);
+    struct consens_answer *answer = &future->outcome.answer;
+    if (request->operation == OP_TXN || answer->code != CONSENS_OK ||
+        answer->result_count != 1) {
+        return answer;
+    }
+    const struct consens_result *result = answer->results[0];
+    answer->code = result->code;
+    answer->word = consens_code_word(result->code);
+    answer->item_revision = result->item_revision;
+    answer->created_revision = result->created_revision;
+    answer->version = result->version;
+    answer->value = result->value;
+    answer->value_bytes = result->value_bytes;
+    if (result->code == CONSENS_NOT_FOUND) {
+        answer->applied = CONSENS_APPLIED_NO;
+        answer->detail = "the key does not exist";
+    }
+    return answer;
+}
