@@ -432,15 +432,18 @@ static int hold(struct lock *lock)
 static int run(struct lock *lock, char *const *words)
 {
     uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
-    (void)job_wait(&lock->job, -1, 0, 0); // a signal may have come with the grant
-    while (lock->job.signal == 0 && is_due(lock, clock_boot_ms())) {
+    // The first turn does not wait: it takes a signal that has come with the grant.
+    for (int turn_ms = 0; lock->job.signal == 0; turn_ms = turn_ms_of(lock)) {
+        (void)job_wait(&lock->job, -1, 0, turn_ms);
         renew(lock);
+        if (lock->standing == HELD && !is_due(lock, clock_boot_ms())) {
+            break;
+        }
         if (lock->standing != HELD || clock_boot_ms() >= end_ms) {
             lock->standing = LOST;
             say(lock, "was lost before its command began");
             return CLI_CONFLICT;
         }
-        (void)job_wait(&lock->job, -1, 0, lock->touch != NULL ? turn_ms_of(lock) : 1);
     }
     if (lock->job.signal != 0) {
         return EXIT_BY_SIGNAL + lock->job.signal;

@@ -159,19 +159,26 @@ static const char *word_of(enum client_reason reason)
     return reason == CLIENT_IS_THERE ? "put" : client_reason_word(reason);
 }
 
+/* The reset with which --since 0 begins is no news. */
+static void note_reset(struct watch *watch)
+{
+    if (!latest_reset(&watch->latest) || watch->has_gap) {
+        say(watch, "reset: the missed changes are no longer stored, so all keys follow. "
+                   "Some deletes are unknown: a key that does not follow does not exist");
+    } else if (watch->latest.complete != 0) {
+        say(watch, "reset: the missed changes are no longer stored, so all keys follow, "
+                   "then the deletes. A watch resumed from 0 does not report those");
+    }
+    watch->has_gap = false;
+}
+
 static void note_event(struct watch *watch, const struct client_reply *event)
 {
     struct latest *latest = &watch->latest;
     struct cs_view rest = event->value;
     struct client_item item;
     if (event->event == CLIENT_EVENT_RESET) {
-        if (!latest_reset(latest) || watch->has_gap) {
-            say(watch,
-                "reset: the changes since the last one are no longer known, so all "
-                "keys follow. Some deletes are unknown and not reported: a key that "
-                "does not follow does not exist");
-        }
-        watch->has_gap = false;
+        note_reset(watch);
     } else if (event->event == CLIENT_EVENT_SYNC) {
         latest_sync(latest, event->revision);
         watch->has_gap = false;

@@ -36,6 +36,23 @@ wait "$holder" 2>/dev/null
 until_true 20 is_gone nine
 is 'so does kill -9 of lock' 0 $?
 
+is_waited_for() { [ "$(field 0 requests_waiting)" -gt 0 ]; }
+is_granted() { "$consens" get crossed 2>/dev/null | grep -q "process $holder\$"; }
+"$consens" put crossed other --quiet
+"$consens" lock crossed --ttl 1h -- touch ran &
+holder=$!
+helpers+=("$holder")
+until_true 20 is_waited_for
+kill -STOP "$holder"
+"$consens" del crossed --quiet
+until_true 20 is_granted
+is 'a stopped waiter is granted the lock' 0 $?
+kill "$holder"
+kill -CONT "$holder"
+wait "$holder"
+is '... and releases it at a signal, without running its command' '143 free' \
+    "$? $("$consens" lock crossed --wait 0s -- sh -c '[ -e ran ] || echo free')"
+
 "$consens" put w 1 --quiet
 begin watched watch w --since 0
 kill "$holder"
