@@ -228,6 +228,9 @@ struct consens_answer {
     bool has_more;                               // the list goes on behind the last item
     const struct consens_result *const *results; // of txn: one for each operation done
     uint32_t result_count;
+    // Of a txn that was done: "then", "else", or "else.else" and so on for a txn in the else of
+    // another. It may be NULL while a node runs a release before 0.2.0.
+    const char *branch;
 };
 
 /* As the protocol spells it; "unknown_code" for a number that has none. */

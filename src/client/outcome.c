@@ -206,7 +206,8 @@ struct outcome outcome_from_reply(const struct client_reply *reply, const char *
     }
     struct cs_view name = view_of_text(endpoint);
     size_t room = reply->word.bytes + detail.bytes + reply->leader.bytes +
-                  reply->durability.bytes + reply->value.bytes + name.bytes + 6;
+                  reply->durability.bytes + reply->branch.bytes + reply->value.bytes +
+                  name.bytes + 7;
     uint8_t *at = buffer_extend(&outcome.bytes, room + room_of(reply));
     answer->items = has_items ? (void *)at : NULL;
     struct consens_item *items =
@@ -222,6 +223,7 @@ struct outcome outcome_from_reply(const struct client_reply *reply, const char *
     answer->detail = keep(&at, detail);
     answer->leader = keep_if_any(&at, reply->leader);
     answer->durability = keep_if_any(&at, reply->durability);
+    answer->branch = keep_if_any(&at, reply->branch);
     answer->value = reply->has_value && !has_items ? keep(&at, reply->value) : NULL;
     answer->endpoint = keep_if_any(&at, name);
     return outcome;

@@ -61,6 +61,10 @@ static void put_results(struct exchange *exchange, const struct client_reply *re
     const char *separator = "";
     body->bytes = 0;
     put_number(body, "{\"revision\":", reply->revision);
+    if (reply->branch.bytes > 0) {
+        text_append(body, ",\"branch\":");
+        text_append_json(body, reply->branch);
+    }
     text_append(body, ",\"results\":[");
     while (client_result_take(&rest, &result)) {
         text_append(body, separator);

@@ -67,6 +67,15 @@ static size_t find_largest(const struct cases *cases)
     return bytes;
 }
 
+static uint32_t count_conditions(const struct cases *cases)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < cases->count; i++) {
+        count += cases->sizes[i].condition_count;
+    }
+    return count;
+}
+
 /* Gives a txn the form that the log has. A refusal's reason may be port->sentence. */
 static struct refusal convert_txn(struct port *port, struct command *command)
 {
@@ -89,13 +98,21 @@ static struct refusal convert_txn(struct port *port, struct command *command)
                                     .key = command->fence,
                                     .number = command->fence_created};
     cases.fence = command->fence.bytes > 0 ? &fence : NULL;
+    if (cases.fence != NULL &&
+        count_conditions(&cases) + cases.count > LIMIT_CASE_PARTS) {
+        return (struct refusal){
+            .status = CS_MALFORMED,
+            .reason =
+                "a txn has at most 1024 conditions, and a fence counts as one in each branch"};
+    }
     port->cases.bytes = 0;
     cases_pack(&port->cases, &cases);
     command->cases = view_of_buffer(&port->cases);
     command->fence = view_of(NULL, 0);
     if (command->cases.bytes > LIMIT_CASES_BYTES) {
-        return (struct refusal){CS_TOO_LARGE, "", LIMIT_CASES_BYTES,
-                                command->cases.bytes};
+        return (struct refusal){CS_TOO_LARGE,
+                                "the txn is too large: it has at most 1 MiB",
+                                LIMIT_CASES_BYTES, command->cases.bytes};
     }
     bool is_valid = cases_unpack(command->cases, port->room, &cases, &reason);
     return (struct refusal){.status = is_valid ? CS_OK : CS_MALFORMED, .reason = reason};

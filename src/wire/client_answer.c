@@ -5,6 +5,7 @@
  */
 #include "wire/client_answer.h"
 
+#include "wire/txn.h"
 #include "wire/writer.h"
 
 #include <stddef.h>
@@ -128,6 +129,9 @@ static void put_info(struct cs_buffer *out, const struct client_answer *answer)
     }
     if (reply->has_more) {
         writer_put_true(&map, "more");
+    }
+    if (reply->branch != 0) {
+        put_text(&map, "branch", txn_branch_name(reply->branch));
     }
     if (reply->results.bytes > 0) {
         put_results(&map, reply->results);
@@ -343,6 +347,7 @@ static const struct info infos[] = {
     {"detail", offsetof(struct client_reply, detail), 0, NULL},
     {"leader", offsetof(struct client_reply, leader), 0, NULL},
     {"durability", offsetof(struct client_reply, durability), 0, NULL},
+    {"branch", offsetof(struct client_reply, branch), 0, NULL},
     {"limit", 0, offsetof(struct client_reply, limit), NULL},
     {"actual", 0, offsetof(struct client_reply, actual), NULL},
     {"session", 0, offsetof(struct client_reply, session), NULL},

@@ -84,6 +84,7 @@ struct client_reply {
     struct cs_view detail; // this and what follows: empty or 0 where there is none
     struct cs_view leader;
     struct cs_view durability;
+    struct cs_view branch; // of a txn that was done
     uint64_t limit;
     uint64_t actual;
     uint64_t session;

@@ -76,6 +76,7 @@ struct reply {
     bool is_replay;  // the answer that this write of its session got the first time
     bool has_result; // `value` is the result of a write (wire/cases.h)
     struct cs_view results;  // of the operations of a txn, packed as there
+    uint32_t branch;         // the case of a txn whose conditions held, from 1; 0: none
     uint64_t snapshot_slot;  // the snapshot of which `value` is a part
     uint64_t snapshot_bytes; // its size; 0: `value` is no such part
     struct cs_view value;    // of errors: a sentence, or empty

@@ -1,11 +1,13 @@
 #include "wire/txn.h"
 
+#include "base/check.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
 #include <stdio.h>
+#include <string.h>
 
-enum { WORD_BYTES_MAX = 16, PAIRS_MAX = 3, OPTIONS_MAX = 4 };
+enum { WORD_BYTES_MAX = 16 };
 
 struct txn {
     struct reader reader;
@@ -23,6 +25,57 @@ static bool fail(struct txn *txn, const char *reason)
     }
     txn->reader.has_failed = true;
     return false;
+}
+
+/* Adds to the reason which element of a list is wrong; `index` counts from 0. */
+static bool fail_at(struct txn *txn, const char *element, uint32_t index)
+{
+    struct cs_view branch = txn_branch_name(txn->case_count + 1);
+    size_t at = strlen(txn->reason);
+    (void)snprintf(txn->reason + at, TXN_REASON_BYTES - at, " (%s %u of branch %.*s)",
+                   element, index + 1, (int)branch.bytes, (const char *)branch.data);
+    return false;
+}
+
+struct cs_view txn_branch_name(uint32_t branch)
+{
+    static const char ELSES[] = "else.else.else.else.else.else.else.else."
+                                "else.else.else.else.else.else.else";
+    _Static_assert(sizeof ELSES == (LIMIT_CASES - 1) * sizeof "else",
+                   "one for each case");
+    CHECK(branch >= 1 && branch <= LIMIT_CASES);
+    return branch == 1 ? view_of_text("then")
+                       : view_of(ELSES, (branch - 1) * sizeof "else" - 1);
+}
+
+/* ---- keys and values ------------------------------------------------------------------- */
+
+/* It may be empty. */
+static bool take_prefix(struct txn *txn, struct cs_view *out_key)
+{
+    *out_key = reader_take_bytes(&txn->reader, SIZE_MAX);
+    if (txn->reader.has_failed) {
+        return fail(txn, "a key is a string: put it in quotes");
+    }
+    return out_key->bytes <= LIMIT_KEY_BYTES ||
+           fail(txn, "the key is too long: a key has 1 to 1024 bytes");
+}
+
+static bool take_key(struct txn *txn, struct cs_view *out_key)
+{
+    return take_prefix(txn, out_key) &&
+           (out_key->bytes > 0 ||
+            fail(txn, "the key is empty: a key has 1 to 1024 bytes"));
+}
+
+static bool take_value(struct txn *txn, struct cs_view *out_value)
+{
+    *out_value = reader_take_bytes(&txn->reader, SIZE_MAX);
+    if (txn->reader.has_failed) {
+        return fail(txn, "a value is a string: put a number or JSON text in quotes");
+    }
+    return out_value->bytes <= LIMIT_VALUE_BYTES ||
+           fail(txn, "the value is too large: a value has up to 1 MiB");
 }
 
 /* ---- conditions ------------------------------------------------------------------------ */
@@ -66,6 +119,40 @@ static uint32_t find_word(const char *const *words, uint32_t count, struct cs_vi
     return 0;
 }
 
+static bool take_presence(struct txn *txn, struct cs_view word, struct condition *out)
+{
+    bool is_there = view_is_text(word, "exists");
+    if (!is_there && !view_is_text(word, "absent")) {
+        return fail(txn, "a condition with two elements is [\"exists\", key] or "
+                         "[\"absent\", key]");
+    }
+    out->what = CONDITION_VERSION;
+    out->relation = is_there ? RELATION_GREATER : RELATION_EQUAL;
+    return take_key(txn, &out->key);
+}
+
+/* All that follows `what`. */
+static bool take_comparison(struct txn *txn, struct condition *out)
+{
+    struct reader *reader = &txn->reader;
+    if (!(out->what == CONDITION_COUNT ? take_prefix : take_key)(txn, &out->key)) {
+        return false;
+    }
+    out->relation =
+        find_word(RELATION_WORDS, RELATIONS, reader_take_bytes(reader, WORD_BYTES_MAX));
+    if (out->relation == 0) {
+        return fail(txn, "a condition is [what, key, relation, operand]: the relation is "
+                         "=, !=, < or >");
+    }
+    if (is_textual(out->what)) {
+        return take_value(txn, &out->text);
+    }
+    out->number = reader_take_u64(reader, UINT64_MAX);
+    return !reader->has_failed ||
+           fail(txn, "revision, created, version and count are compared with an integer "
+                     "from 0, without quotes");
+}
+
 static bool take_condition(struct txn *txn)
 {
     struct reader *reader = &txn->reader;
@@ -73,30 +160,22 @@ static bool take_condition(struct txn *txn)
         return fail(txn, "a txn has at most 1024 conditions");
     }
     struct condition *condition = &txn->room->conditions[txn->condition_count++];
-    uint32_t fields = reader_take_array(reader, 2, 4);
+    uint32_t fields = reader_take_array(reader, 0, UINT32_MAX);
+    if (reader->has_failed) {
+        return fail(txn, "each condition is a list of its own: [[\"exists\", key], ...]");
+    }
     struct cs_view word = reader_take_bytes(reader, WORD_BYTES_MAX);
-    *condition = (struct condition){.key = reader_take_bytes(reader, LIMIT_KEY_BYTES)};
+    *condition = (struct condition){.what = find_word(WHATS, CONDITION_WHATS, word)};
     if (fields == 2) {
-        bool is_there = view_is_text(word, "exists");
-        condition->what = CONDITION_VERSION;
-        condition->relation = is_there ? RELATION_GREATER : RELATION_EQUAL;
-        return (is_there || view_is_text(word, "absent")) ||
-               fail(txn, "a condition with two elements is [\"exists\", key] or "
-                         "[\"absent\", key]");
+        return take_presence(txn, word, condition);
     }
-    condition->what = find_word(WHATS, CONDITION_WHATS, word);
-    condition->relation =
-        find_word(RELATION_WORDS, RELATIONS, reader_take_bytes(reader, WORD_BYTES_MAX));
-    if (is_textual(condition->what)) {
-        condition->text = reader_take_bytes(reader, LIMIT_VALUE_BYTES);
-    } else {
-        condition->number = reader_take_u64(reader, UINT64_MAX);
+    if (fields != 4 || condition->what == 0) {
+        return fail(txn,
+                    "a condition is [\"exists\" or \"absent\", key], or [what, key, "
+                    "relation, operand] with revision, created, version, count, value "
+                    "or owner");
     }
-    bool is_known = fields == 4 && condition->what != 0 && condition->relation != 0;
-    return (is_known && !reader->has_failed) ||
-           fail(txn,
-                "a condition is [what, key, relation, operand]: what is revision, "
-                "created, version, count, value or owner, the relation =, !=, < or >");
+    return take_comparison(txn, condition);
 }
 
 /* ---- operations ------------------------------------------------------------------------ */
@@ -114,18 +193,51 @@ static bool take_option(struct txn *txn, struct operation *operation)
     }
     if (view_is_text(word, "owner") && op_takes(operation->number, TAKES_OWNER)) {
         operation->owner = reader_take_bytes(reader, LIMIT_KEY_BYTES);
-        return !reader->has_failed || fail(txn, "owner is a key");
+        return !reader->has_failed ||
+               fail(txn, "owner is a key: a string of up to 1024 bytes");
     }
     bool keeps = view_is_text(word, "keep") && operation->number == OP_PUT;
     bool wants_prev = view_is_text(word, "prev") && has_flags;
     if (keeps || wants_prev) {
         operation->flags |= keeps ? OPERATION_KEEPS : OPERATION_PREV;
-        return reader_take_bool(reader) || fail(txn, "keep and prev are true");
+        return reader_take_bool(reader) ||
+               fail(txn, "keep and prev are true, or left out");
     }
     return fail(
         txn,
         "an operation of a txn has no such option: put takes ttl_ms, owner, keep and "
         "prev, delete prev, add ttl_ms and owner, touch and incr ttl_ms");
+}
+
+/* The key, and the value or amount if the operation has one. */
+static bool take_arguments(struct txn *txn, struct operation *operation)
+{
+    uint32_t number = operation->number;
+    if (!(op_takes(number, TAKES_PREFIX) ? take_prefix : take_key)(txn,
+                                                                   &operation->key)) {
+        return false;
+    }
+    if (number == OP_ADD && operation->key.bytes > LIMIT_KEY_BYTES - ADDED_NAME_BYTES) {
+        return fail(txn, "the name that add makes would have more than 1024 bytes");
+    }
+    if (op_takes(number, TAKES_AMOUNT)) {
+        operation->amount = reader_take_i64(&txn->reader);
+        return !txn->reader.has_failed ||
+               fail(txn, "an amount is an integer of 64 bits, without quotes");
+    }
+    return !op_takes(number, TAKES_VALUE) || take_value(txn, &operation->value);
+}
+
+static bool fail_form(struct txn *txn, uint32_t number)
+{
+    const char *operand = op_takes(number, TAKES_VALUE)    ? ", value"
+                          : op_takes(number, TAKES_AMOUNT) ? ", amount"
+                                                           : "";
+    (void)snprintf(txn->reason, TXN_REASON_BYTES,
+                   "an operation of a txn is [\"%s\", key%s], and one map of options may "
+                   "follow",
+                   op_row_of(number)->word, operand);
+    return false;
 }
 
 static bool take_operation(struct txn *txn)
@@ -135,34 +247,28 @@ static bool take_operation(struct txn *txn)
         return fail(txn, "a txn has at most 1024 operations");
     }
     struct operation *operation = &txn->room->operations[txn->operation_count++];
-    uint32_t fields = reader_take_array(reader, 2, 4);
+    uint32_t fields = reader_take_array(reader, 0, UINT32_MAX);
+    if (reader->has_failed) {
+        return fail(txn,
+                    "each operation is a list of its own: [[\"put\", key, value], ...]");
+    }
     uint32_t number = op_find(reader_take_bytes(reader, WORD_BYTES_MAX));
     bool has_operand = op_takes(number, TAKES_VALUE) || op_takes(number, TAKES_AMOUNT);
     uint32_t fixed = has_operand ? 3 : 2;
     *operation = (struct operation){.number = number};
-    if (!op_is_write(number) || !op_takes(number, TAKES_KEY) || fields < fixed ||
-        fields > fixed + 1) {
+    if (!op_is_write(number) || !op_takes(number, TAKES_KEY)) {
         return fail(
             txn,
             "an operation of a txn is [op, key, ...]: op is put, delete, clear, add, "
             "touch or incr");
     }
-    operation->key = reader_take_bytes(reader, LIMIT_KEY_BYTES);
-    if (op_takes(number, TAKES_VALUE)) {
-        operation->value = reader_take_bytes(reader, LIMIT_VALUE_BYTES);
-    } else if (has_operand) {
-        operation->amount = reader_take_i64(reader);
+    if (fields != fixed && fields != fixed + 1) {
+        return fail_form(txn, number);
     }
-    if (number == OP_ADD && operation->key.bytes > LIMIT_KEY_BYTES - ADDED_NAME_BYTES) {
-        return fail(txn, "the name that add makes would have more than 1024 bytes");
+    if (!take_arguments(txn, operation)) {
+        return false;
     }
-    if (reader->has_failed ||
-        (operation->key.bytes == 0 && !op_takes(number, TAKES_PREFIX))) {
-        return fail(
-            txn,
-            "a key has 1 to 1024 bytes, a value up to 1 MiB, an amount is an integer");
-    }
-    uint32_t options = fields > fixed ? reader_take_map(reader, OPTIONS_MAX) : 0;
+    uint32_t options = fields > fixed ? reader_take_map(reader, UINT32_MAX) : 0;
     for (uint32_t i = 0; i < options; i++) {
         if (!take_option(txn, operation)) {
             return false;
@@ -183,7 +289,7 @@ static bool find_sections(struct txn *txn, struct sections *out)
 {
     struct reader *reader = &txn->reader;
     *out = (struct sections){0};
-    uint32_t pairs = reader_take_map(reader, PAIRS_MAX);
+    uint32_t pairs = reader_take_map(reader, UINT32_MAX);
     for (uint32_t i = 0; i < pairs; i++) {
         struct cs_view word = reader_take_bytes(reader, WORD_BYTES_MAX);
         size_t *section = view_is_text(word, "if")     ? &out->conditions
@@ -198,24 +304,25 @@ static bool find_sections(struct txn *txn, struct sections *out)
         reader_skip(reader);
     }
     return !reader->has_failed ||
-           fail(txn, "a txn is a map with \"if\", \"then\" and \"else\"");
+           fail(txn, txn->case_count == 0
+                         ? "a txn is a map with \"if\", \"then\" and \"else\""
+                         : "\"else\" is a list of operations, or another txn");
 }
 
-static bool take_list(struct txn *txn, size_t at, bool (*take)(struct txn *txn))
+static bool
+take_list(struct txn *txn, size_t at, const char *element, bool (*take)(struct txn *txn))
 {
-    uint32_t count = 0;
     if (at == 0) {
         return true;
     }
     txn->reader.at = at;
-    count = reader_take_array(&txn->reader, 0, LIMIT_CASE_PARTS);
+    uint32_t count = reader_take_array(&txn->reader, 0, UINT32_MAX);
     for (uint32_t i = 0; i < count; i++) {
         if (!take(txn)) {
-            return false;
+            return fail_at(txn, element, i);
         }
     }
-    return !txn->reader.has_failed ||
-           fail(txn, "\"if\" and \"then\" are lists of at most 1024 elements");
+    return !txn->reader.has_failed || fail(txn, "\"if\" and \"then\" are lists");
 }
 
 static bool take_case(struct txn *txn, const struct sections *sections)
@@ -225,8 +332,8 @@ static bool take_case(struct txn *txn, const struct sections *sections)
     if (txn->case_count == LIMIT_CASES) {
         return fail(txn, "a txn has at most 16 cases");
     }
-    if (!take_list(txn, sections->conditions, take_condition) ||
-        !take_list(txn, sections->operations, take_operation)) {
+    if (!take_list(txn, sections->conditions, "condition", take_condition) ||
+        !take_list(txn, sections->operations, "operation", take_operation)) {
         return false;
     }
     txn->room->sizes[txn->case_count++] = (struct case_size){

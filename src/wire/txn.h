@@ -48,6 +48,12 @@ struct txn_form {
 /* Appends the map. */
 void txn_pack(struct cs_buffer *out, const struct txn_form *form);
 
+/*
+ * The name of a case, from 1 to LIMIT_CASES, in answers: "then", "else", and "else.else" for the
+ * "else" of a txn that stands in "else". It does not end with a zero byte.
+ */
+struct cs_view txn_branch_name(uint32_t branch);
+
 /* The words of a condition: enum condition_what, enum condition_relation. */
 const char *txn_what_word(uint32_t what);
 const char *txn_relation_word(uint32_t relation);

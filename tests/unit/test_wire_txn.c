@@ -120,6 +120,19 @@ static void what_is_wrong_is_said(void **state)
         {"{\"if\":[[\"revision\",\"k\",\"==\",1]]}", "a condition is ["},
         {"{\"if\":[[\"colour\",\"k\",\"=\",1]]}", "a condition is ["},
         {"{\"if\":[[\"revision\",\"k\",\"=\"]]}", "a condition is ["},
+        {"{\"if\":[[\"exists\",\"\"]]}", "the key is empty"},
+        {"{\"if\":[[\"exists\",7]]}", "a key is a string"},
+        {"{\"if\":[[\"exists\",\"k\",\"=\",true]]}", "[\"exists\" or \"absent\", key]"},
+        {"{\"if\":[[\"value\",\"k\",\"=\",7]]}", "a value is a string"},
+        {"{\"if\":[[\"version\",\"k\",\"=\",\"7\"]]}", "compared with an integer"},
+        {"{\"if\":[\"exists\",\"k\"]}", "each condition is a list"},
+        {"{\"then\":[\"delete\",\"k\"]}", "each operation is a list"},
+        {"{\"then\":[[\"put\",\"port\",8080]]}", "a value is a string"},
+        {"{\"then\":[[\"incr\",\"k\"]]}", "[\"incr\", key, amount]"},
+        {"{\"else\":null}", "\"else\" is a list"},
+        {"{\"if\":[],\"then\":[],\"else\":[],\"or\":[]}", "each at most once"},
+        {"{\"else\":[[\"clear\",\"\"],[\"touch\",\"\"]]}",
+         "(operation 2 of branch else)"},
         {"{\"then\":1}", "are lists"},
         {"{\"then\":[[\"put\",\"k\"]]}", "an operation of a txn is ["},
         {"{\"then\":[[\"get\",\"k\"]]}", "an operation of a txn is ["},
@@ -173,6 +186,24 @@ static void lists_have_limits_for_all_cases_together(void **state)
     assert_non_null(strstr(reason, "at most 1024 operations"));
 }
 
+static void a_long_key_is_named_as_the_cause(void **state)
+{
+    (void)state;
+    assert_true(read_many("{\"if\":[[\"exists\",\"", "k", LIMIT_KEY_BYTES, "\"]]}"));
+    assert_false(read_many("{\"if\":[[\"exists\",\"", "k", LIMIT_KEY_BYTES + 1, "\"]]}"));
+    assert_string_equal(reason, "the key is too long: a key has 1 to 1024 bytes "
+                                "(condition 1 of branch then)");
+}
+
+static void branches_are_named_by_their_path(void **state)
+{
+    (void)state;
+    assert_text(txn_branch_name(1), "then");
+    assert_text(txn_branch_name(2), "else");
+    assert_text(txn_branch_name(3), "else.else");
+    assert_int_equal(txn_branch_name(LIMIT_CASES).bytes, 5 * (LIMIT_CASES - 1) - 1);
+}
+
 static void cases_have_a_limit(void **state)
 {
     (void)state;
@@ -194,6 +225,8 @@ int main(void)
         cmocka_unit_test(else_is_a_list_or_another_txn),
         cmocka_unit_test(what_is_wrong_is_said),
         cmocka_unit_test(lists_have_limits_for_all_cases_together),
+        cmocka_unit_test(a_long_key_is_named_as_the_cause),
+        cmocka_unit_test(branches_are_named_by_their_path),
         cmocka_unit_test(cases_have_a_limit),
     };
     return cmocka_run_group_tests(tests, NULL, drop_bytes);
