@@ -21,6 +21,7 @@ struct part { // one request
     bool is_local;
     bool wants_leader;
     bool wants_value;
+    bool has_fence;
     bool has_share;      // it counts as a request of its client that waits
     uint8_t operation;   // enum op
     uint8_t status;      // enum cs_status, of its answer

@@ -102,8 +102,7 @@ static struct refusal convert_txn(struct port *port, struct command *command)
         count_conditions(&cases) + cases.count > LIMIT_CASE_PARTS) {
         return (struct refusal){
             .status = CS_MALFORMED,
-            .reason =
-                "a txn has at most 1024 conditions, and a fence counts as one in each branch"};
+            .reason = "a txn has at most 1024 conditions; a fence is one in each branch"};
     }
     port->cases.bytes = 0;
     cases_pack(&port->cases, &cases);
@@ -149,6 +148,7 @@ static void hand_over(struct port *port,
         .is_local = request->consistency == REQUEST_LOCAL,
         .wants_leader = request->wants_leader,
         .wants_value = op_row_of(command->operation)->has_value,
+        .has_fence = command->fence.bytes > 0,
         .has_share = true,
         .operation = (uint8_t)command->operation,
         .held_bytes = command->key.bytes + command->value.bytes + command->cases.bytes,

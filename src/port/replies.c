@@ -160,6 +160,25 @@ static void withhold(struct client_answer *answer,
     answer->is_local = false;
 }
 
+/*
+ * The replica takes the fence of a txn for its last condition, and names the first one that fails.
+ * But if the fence fails, no branch can run, whatever the client's own conditions say.
+ */
+static void blame_fence(struct reply *shown)
+{
+    struct operation_result result;
+    struct operation_result last = {.status = CS_OK};
+    for (struct cs_view rest = shown->results; result_take(&rest, &result);) {
+        last = result;
+    }
+    if (last.status == CS_PRECONDITION) {
+        shown->value = view_of_text(
+            last.version == 0
+                ? "the fence does not hold: its key does not exist"
+                : "the fence does not hold: its key was created at another revision");
+    }
+}
+
 void port_answer(struct port *port, uint64_t client, const struct reply *reply)
 {
     struct call *call = calls_find(&port->calls, client & NAME_MASK);
@@ -177,8 +196,11 @@ void port_answer(struct port *port, uint64_t client, const struct reply *reply)
         .leader = leader_of(port, reply),
         .durability = port->settings.durability,
     };
-    if (reply->status == CS_OK && part->has_unless_revision &&
-        part->unless_revision == reply->item_revision) {
+    if (reply->status == CS_PRECONDITION && part->has_fence &&
+        part->operation == OP_TXN) {
+        blame_fence(&shown);
+    } else if (reply->status == CS_OK && part->has_unless_revision &&
+               part->unless_revision == reply->item_revision) {
         shown.status = CS_NOT_MODIFIED;
         answer.has_value = false;
     } else if (answer.has_value && is_too_much(call, reply)) {

@@ -65,6 +65,8 @@ echo '{"if": [["exists", "e"]], "then": [["put", "e", "2", {"prev": true}], ["in
 answers 'txn prints a line for each operation' 0 $'updated e\nupdated 0' txn "$work/txn"
 answers 'a condition that fails is 3' 3 '' txn - <<<'{"if": [["absent", "e"]], "then": [["delete", "e"]]}'
 like 'and is named' 'condition 1 of 1' "$err"
+answers 'a lost fence stops both branches' 3 '' txn --fence gone=1 - <<<'{"if": [["absent", "e"]], "else": []}'
+like 'and is the cause' 'the fence does not hold' "$err"
 answers 'a txn of no sense is 2' 2 '' txn - <<<'{"then": [["putt", "e", "2"]]}'
 like 'with the reason' 'put, delete' "$err"
 
