@@ -18,7 +18,7 @@ uint64_t holds_end_of(const struct consens_future *future);
 bool holds_is_overdue(const struct agent *agent,
                       const struct consens_future *future,
                       uint64_t now_ms);
-/* If a node holds the call: asks it whether it is ready when that is due, and plans the next scan. */
+/* If a node holds the call: probes that node when it is time, and plans the next scan. */
 void holds_probe(struct agent *agent,
                  const struct consens_future *future,
                  uint64_t now_ms);

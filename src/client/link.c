@@ -9,13 +9,11 @@
 
 enum {
     UNACKED_MS = 5000, // then a machine is gone; TCP's own limit is minutes
-    CONNECT_MS =
-        1000, // for TCP and ZeroMQ's handshake; a hung process completes only TCP's
     AGAIN_MIN_MS = 50, // pause before the next connection, doubled each time
     AGAIN_MAX_MS = 1000,
     DOUBLINGS_MAX = 5,
     QUEUE_MESSAGES = 2 * CONSENS_IN_FLIGHT_MAX, // some belong to cancelled requests
-    ANSWER_BYTES_MAX = 16 * LIMIT_VALUE_BYTES,  // an event has a whole revision
+    ANSWER_BYTES_MAX = 4 * LIMIT_VALUE_BYTES,   // a full list and one more value, twice
     EVENTS = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
              ZMQ_EVENT_HANDSHAKE_FAILED_AUTH,
@@ -65,7 +63,7 @@ void link_connect(struct link *link, void *zmq_context, uint64_t now_ms)
     }
     link->state = LINK_CONNECTING;
     link->since_ms = now_ms;
-    link->due_ms = now_ms + CONNECT_MS;
+    link->due_ms = now_ms + LINK_CONNECT_MS;
 }
 
 void link_close(struct link *link)

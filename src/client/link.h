@@ -17,7 +17,11 @@
 
 #include <zmq.h>
 
-enum { LINK_FILES = 4 }; // its socket, the monitor's two ends, the connection
+enum {
+    LINK_FILES = 4, // its socket, the monitor's two ends, the connection
+    // For TCP's and ZeroMQ's handshake; a hung process completes only TCP's.
+    LINK_CONNECT_MS = 1000,
+};
 
 // The trouble if something else listens at the endpoint.
 #define LINK_IS_OTHER                                                                    \
