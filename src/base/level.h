@@ -15,6 +15,11 @@ enum {
     LEVEL_OWN = 2,   // the highest level that this release supports
 };
 
+enum {
+    // Owned keys count among removed ones; an owner's limit holds for whole requests.
+    LEVEL_QUOTA = 2,
+};
+
 /* The first release that supports a level from 2 on; printf() takes the level as %u. */
 #define LEVEL_RELEASE_FORMAT "0.%u.0"
 

@@ -6,6 +6,9 @@
  *   key bytes, value bytes, created, modified, version, H(key), H(value)
  *   and, if it has a life time or an owner: ttl, deadline, owner's key bytes, H(owner's key)
  * Each write subtracts the old item's digest from the sum and adds the new one's.
+ *
+ * The time of a renewal or a removal does not depend on the size of the value. For that, a large
+ * value is followed by H(value), and a very large one always has space for a struct life.
  */
 #include "kv/items.h"
 
@@ -15,8 +18,10 @@
 enum {
     ALLOCATION_BYTES = 8, // for rounding (cells.c) or a header (malloc)
     ITEM_BYTES = sizeof(struct item) + ALLOCATION_BYTES,
-    PLAIN_WORDS = 9, // of an item's digest
-    LIFE_WORDS = 5,  // ... if it has a life time or an owner
+    PLAIN_WORDS = 9,              // of an item's digest
+    LIFE_WORDS = 5,               // ... if it has a life time or an owner
+    LARGE_BYTES = 1024,           // a larger value is hashed once
+    VERY_LARGE_BYTES = 16 * 1024, // a larger value is not moved for its first TTL
 };
 
 _Static_assert(LIMIT_VALUE_BYTES <= UINT32_MAX, "value_bytes holds any");
@@ -56,15 +61,21 @@ void items_init(struct items *items)
     lives_init(&items->lives);
 }
 
+/* The part of a cell that lies before the item. */
+static size_t life_bytes(size_t value_bytes, bool has_life)
+{
+    return has_life || value_bytes > VERY_LARGE_BYTES ? sizeof(struct life) : 0;
+}
+
 static size_t cell_bytes(size_t key_bytes, size_t value_bytes, bool has_life)
 {
-    return (has_life ? sizeof(struct life) : 0) + sizeof(struct item) + key_bytes +
-           value_bytes;
+    return life_bytes(value_bytes, has_life) + sizeof(struct item) + key_bytes +
+           value_bytes + (value_bytes > LARGE_BYTES ? sizeof(struct cs_digest) : 0);
 }
 
 static void release(struct items *items, struct item *item)
 {
-    void *cell = item->has_life ? (void *)item_life(item) : (void *)item;
+    void *cell = (uint8_t *)item - life_bytes(item->value_bytes, item->has_life);
     cells_give(&items->cells, cell,
                cell_bytes(item->key_bytes, item->value_bytes, item->has_life));
 }
@@ -97,7 +108,7 @@ struct item *items_find(const struct items *items, struct cs_view key)
     while (item != NULL) {
         int order = item_compare_keys(key, key_of(item));
         if (order == 0) {
-            return item;
+            return item_is_marked(item) ? NULL : item;
         }
         item = order < 0 ? RB_LEFT(item, links) : RB_RIGHT(item, links);
     }
@@ -160,7 +171,7 @@ uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t 
     uint64_t count = 0;
     struct item *item = items_find_from(items, prefix);
     while (item != NULL && count < most && item_begins_with(item, prefix)) {
-        count++;
+        count += item_is_marked(item) ? 0 : 1;
         item = items_next(item);
     }
     return count;
@@ -196,11 +207,10 @@ static bool has_life(const struct kv_item *item)
     return item->ttl_ms > 0 || item->owner.bytes > 0;
 }
 
-/* Computed from the bytes each time, it reveals bits that flipped in memory. */
-struct cs_digest item_digest(const struct kv_item *item)
+/* `value`: H(value). */
+static struct cs_digest digest_with(const struct kv_item *item, struct cs_digest value)
 {
     struct cs_digest key = digest_128(item->key.data, item->key.bytes, 0);
-    struct cs_digest value = digest_128(item->value.data, item->value.bytes, 0);
     uint64_t words[PLAIN_WORDS + LIFE_WORDS] = {item->key.bytes,
                                                 item->value.bytes,
                                                 item->created_revision,
@@ -222,6 +232,24 @@ struct cs_digest item_digest(const struct kv_item *item)
     return digest_words(words, PLAIN_WORDS + LIFE_WORDS);
 }
 
+/* Computed from the bytes each time, it reveals bits that flipped in memory. */
+struct cs_digest item_digest(const struct kv_item *item)
+{
+    return digest_with(item, digest_128(item->value.data, item->value.bytes, 0));
+}
+
+/* The same, but it does not read a large value. A snapshot finds a flipped bit in that. */
+static struct cs_digest digest_quickly(const struct item *item)
+{
+    struct kv_item shown = item_show(item);
+    struct cs_digest value;
+    if (item->value_bytes <= LARGE_BYTES) {
+        return item_digest(&shown);
+    }
+    memcpy(&value, shown.value.data + shown.value.bytes, sizeof value);
+    return digest_with(&shown, value);
+}
+
 uint64_t items_count_bytes(uint64_t count, uint64_t bytes)
 {
     return count * ITEM_BYTES + bytes;
@@ -235,16 +263,14 @@ static uint64_t count_bytes(const struct item *item)
 
 static void count_in(struct items *items, const struct item *item)
 {
-    struct kv_item shown = item_show(item);
-    digest_add(&items->sum, item_digest(&shown));
+    digest_add(&items->sum, digest_quickly(item));
     items->count += 1;
     items->bytes += count_bytes(item);
 }
 
 static void count_out(struct items *items, const struct item *item)
 {
-    struct kv_item shown = item_show(item);
-    digest_subtract(&items->sum, item_digest(&shown));
+    digest_subtract(&items->sum, digest_quickly(item));
     items->count -= 1;
     items->bytes -= count_bytes(item);
 }
@@ -257,17 +283,21 @@ allocate(struct items *items, size_t key_bytes, size_t value_bytes, bool has_lif
     CHECK(key_bytes >= 1);
     CHECK(key_bytes <= LIMIT_KEY_BYTES);
     CHECK(value_bytes <= LIMIT_VALUE_BYTES);
-    size_t before = has_life ? sizeof(struct life) : 0;
     uint8_t *memory =
         cells_take(&items->cells, cell_bytes(key_bytes, value_bytes, has_life));
-    return (struct item *)(void *)(memory + before);
+    return (struct item *)(void *)(memory + life_bytes(value_bytes, has_life));
 }
 
 static void set_value(struct item *item, struct cs_view value)
 {
+    uint8_t *to = item->bytes + item->key_bytes;
     item->value_bytes = (uint32_t)value.bytes;
     if (value.bytes > 0) {
-        memcpy(item->bytes + item->key_bytes, value.data, value.bytes);
+        memcpy(to, value.data, value.bytes);
+    }
+    if (value.bytes > LARGE_BYTES) {
+        struct cs_digest digest = digest_128(to, value.bytes, 0);
+        memcpy(to + value.bytes, &digest, sizeof digest);
     }
 }
 
@@ -374,6 +404,21 @@ items_replace(struct items *items, struct item *old, const struct kv_item *to)
     unlink_life(items, old);
     link_life(items, item, view_of(owner, to->owner.bytes));
     take_place(items, old, item);
+    count_in(items, item);
+    return item;
+}
+
+struct item *items_renew(struct items *items, struct item *item, const struct kv_item *to)
+{
+    if (life_bytes(item->value_bytes, item->has_life) == 0) {
+        return items_replace(items, item, to);
+    }
+    count_out(items, item);
+    if (!item->has_life) {
+        item->has_life = true;
+        *item_life(item) = (struct life){0};
+    }
+    lives_renew(&items->lives, item_life(item), to->ttl_ms, to->deadline_ms);
     count_in(items, item);
     return item;
 }

@@ -20,6 +20,8 @@ struct item {
     uint32_t value_bytes;
     uint16_t key_bytes; // a search reads only this and the fields below: two cache lines
     bool has_life;      // a struct life lies before this one
+    uint8_t
+        removal; // enum kv_reason of a marked item (pace.h); KV_WRITTEN: it is not marked
     RB_ENTRY(item) links;
     uint8_t bytes[]; // of the key, then of the value
 };
@@ -46,10 +48,15 @@ static inline struct item *item_of_life(struct life *life)
     return (struct item *)(life + 1);
 }
 
+static inline bool item_is_marked(const struct item *item)
+{
+    return item->removal != KV_WRITTEN;
+}
+
 void items_init(struct items *items);
 void items_fini(struct items *items);
 
-/* NULL: there is none. */
+/* NULL: there is none, or it is marked. The other searches and items_next() find marked items. */
 struct item *items_find(const struct items *items, struct cs_view key);
 /* The first item whose key is greater than `key`. */
 struct item *items_find_after(const struct items *items, struct cs_view key);
@@ -60,7 +67,7 @@ struct item *items_find_behind(const struct items *items, struct cs_view prefix)
 /* The first item whose key is not less than `key`. */
 struct item *items_find_from(const struct items *items, struct cs_view key);
 bool item_begins_with(const struct item *item, struct cs_view prefix);
-/* How many keys begin with the prefix; it stops at `most`. */
+/* How many unmarked keys begin with the prefix; it stops at `most`. */
 uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t most);
 /* The one after this, in order of keys. */
 struct item *items_next(struct item *item);
@@ -74,7 +81,7 @@ uint64_t items_count_bytes(uint64_t count, uint64_t bytes);
 
 /* Adds a copy. The key must be new. */
 struct item *items_create(struct items *items, const struct kv_item *item);
-/* These two return the item, which may have moved: the old pointer is invalid. */
+/* These three return the item, which may have moved: the old pointer is invalid. */
 /* The item has no life time and no owner. */
 struct item *items_update(struct items *items,
                           struct item *item,
@@ -83,6 +90,9 @@ struct item *items_update(struct items *items,
 /* Sets all that it is shown with. Its key is the same; the views may point into the old item. */
 struct item *
 items_replace(struct items *items, struct item *old, const struct kv_item *to);
+/* Sets its TTL, which is not 0, and its deadline. All else in `to` is as the item has it. */
+struct item *
+items_renew(struct items *items, struct item *item, const struct kv_item *to);
 void items_remove(struct items *items, struct item *item);
 
 /*

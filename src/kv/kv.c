@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/operations.h"
+#include "kv/pace.h"
 #include "kv/requests.h"
 #include "kv/save.h"
 #include "kv/state.h"
@@ -26,6 +27,7 @@ struct kv *kv_new(void)
     once_init(&kv->once);
     deletions_init(&kv->deletions);
     kv->requests = requests_new();
+    kv->mark_at_work = UINT64_MAX;
     return kv;
 }
 
@@ -40,6 +42,7 @@ void kv_destroy(struct kv **kv)
     once_fini(&(*kv)->once);
     deletions_fini(&(*kv)->deletions);
     requests_destroy(&(*kv)->requests);
+    buffer_fini(&(*kv)->marked);
     free(*kv);
     *kv = NULL;
 }
@@ -196,6 +199,7 @@ void kv_apply(struct kv *kv,
               uint64_t time_ms,
               struct kv_result *out_result)
 {
+    CHECK(kv_marked_count(kv) == 0);
     *out_result = (struct kv_result){0};
     sessions_expire(&kv->sessions, time_ms);
     if (command->session != 0) {
@@ -205,15 +209,29 @@ void kv_apply(struct kv *kv,
     }
 }
 
+/* The first life whose item is not marked. `passed`: the last marked one so far, or NULL. */
+static struct life *find_first_life(const struct kv *kv, struct life **passed)
+{
+    struct life *life =
+        *passed == NULL ? lives_first(&kv->items.lives) : lives_next(*passed);
+    while (life != NULL && item_is_marked(item_of_life(life))) {
+        *passed = life;
+        life = lives_next(life);
+    }
+    return life;
+}
+
 void kv_pass_time(struct kv *kv, uint64_t time_ms)
 {
     uint64_t revision = kv->revision + 1;
     uint64_t count = 0;
     struct life *life = NULL;
+    struct life *passed = NULL;
+    CHECK(kv_marked_count(kv) == 0);
     sessions_expire(&kv->sessions, time_ms);
     once_expire(&kv->once, time_ms);
     // The rest goes with the next entry: one must not take too long.
-    while (count < LIMIT_CLEARED_KEYS && (life = lives_first(&kv->items.lives)) != NULL &&
+    while (count < LIMIT_CLEARED_KEYS && (life = find_first_life(kv, &passed)) != NULL &&
            life->deadline_ms <= time_ms) {
         kv->revision = revision;
         state_remove(kv, item_of_life(life), KV_EXPIRED);
@@ -304,7 +322,10 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
 enum cs_status
 kv_next(const struct kv *kv, struct cs_view after, struct kv_item *out_item)
 {
-    const struct item *item = items_find_after(&kv->items, after);
+    struct item *item = items_find_after(&kv->items, after);
+    while (item != NULL && item_is_marked(item)) {
+        item = items_next(item);
+    }
     if (item == NULL) {
         return CS_NOT_FOUND;
     }
@@ -316,7 +337,7 @@ static void walk(struct item *item, kv_visit *visit, void *context)
 {
     while (item != NULL) {
         struct kv_item shown = item_show(item);
-        if (!visit(context, &shown)) {
+        if (!item_is_marked(item) && !visit(context, &shown)) {
             return;
         }
         item = items_next(item);
@@ -356,7 +377,7 @@ uint64_t kv_revision(const struct kv *kv)
 
 uint64_t kv_item_count(const struct kv *kv)
 {
-    return kv->items.count;
+    return kv->items.count - kv_marked_count(kv);
 }
 
 uint64_t kv_session_count(const struct kv *kv)

@@ -53,6 +53,11 @@ struct life *lives_first(const struct lives *lives)
     return RB_MIN(life_tree, &deadlines);
 }
 
+struct life *lives_next(struct life *life)
+{
+    return RB_NEXT(life_tree, unused, life);
+}
+
 /* ---- owners -------------------------------------------------------------------------- */
 
 struct cs_view owner_key(const struct owner *owner)
@@ -145,4 +150,17 @@ void lives_unlink(struct lives *lives, struct life *life)
         }
         life->owner = NULL;
     }
+}
+
+void lives_renew(struct lives *lives,
+                 struct life *life,
+                 uint64_t ttl_ms,
+                 uint64_t deadline_ms)
+{
+    if (life->deadline_ms > 0) {
+        (void)RB_REMOVE(life_tree, &lives->deadlines, life);
+    }
+    life->ttl_ms = ttl_ms;
+    life->deadline_ms = deadline_ms;
+    (void)RB_INSERT(life_tree, &lives->deadlines, life);
 }

@@ -53,9 +53,15 @@ void lives_fini(struct lives *lives);
 /* Enters a life whose times are set. `owner`: its owner's key; empty: none. */
 void lives_link(struct lives *lives, struct life *life, struct cs_view owner);
 void lives_unlink(struct lives *lives, struct life *life);
+/* Gives an entered life new times, which are not 0. */
+void lives_renew(struct lives *lives,
+                 struct life *life,
+                 uint64_t ttl_ms,
+                 uint64_t deadline_ms);
 
 /* The life that ends first; NULL: none ends. */
 struct life *lives_first(const struct lives *lives);
+struct life *lives_next(struct life *life);
 
 /* NULL: nothing belongs to that key. */
 struct owner *lives_find_owner(const struct lives *lives, struct cs_view key);

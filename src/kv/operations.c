@@ -106,6 +106,7 @@ static bool is_owning(const struct kv *kv, struct cs_view key)
     return owner != NULL && owner->owned_count > 0;
 }
 
+/* The limit below LEVEL_QUOTA: it looks at one operation, and at none of its keys. */
 static bool is_owner_full(const struct kv *kv, struct cs_view key)
 {
     const struct owner *owner = lives_find_owner(&kv->items.lives, key);
@@ -126,7 +127,7 @@ enum cs_status operation_check(const struct kv *kv,
         if (is_owning(kv, operation->key) || !is_free_after(kv, operation->owner, last)) {
             return CS_NO_OWNER;
         }
-        if (is_owner_full(kv, operation->owner)) {
+        if (kv->level < LEVEL_QUOTA && is_owner_full(kv, operation->owner)) {
             return CS_TOO_MANY;
         }
     }

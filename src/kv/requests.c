@@ -2,7 +2,10 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/work.h"
 #include "kv/operations.h"
+#include "kv/pace.h"
+#include "kv/quota.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -20,12 +23,10 @@ struct requests {
     struct cs_buffer names;   // of the keys that ADD operations make
     struct cs_buffer texts;   // values in results
     struct cs_buffer results; // packed
-    // The keys that the request under way names, in order.
+    // The keys and prefixes that the request under way names, in order.
     struct written written[LIMIT_CASE_PARTS];
     uint32_t written_count;
-    // All of its operations.
-    const struct operation *operations;
-    uint32_t operation_count;
+    uint64_t work;
 };
 
 struct requests *requests_new(void)
@@ -43,6 +44,18 @@ void requests_destroy(struct requests **requests)
     buffer_fini(&self->results);
     free(self);
     *requests = NULL;
+}
+
+uint64_t requests_work(const struct requests *requests)
+{
+    return requests->work;
+}
+
+static uint64_t count_keys(const struct kv *kv, struct cs_view prefix, uint64_t most)
+{
+    uint64_t count = items_count(&kv->items, prefix, most);
+    kv->requests->work += (count + kv_marked_count(kv)) * WORK_OF_VISIT;
+    return count;
 }
 
 /* ---- conditions ---------------------------------------------------------------------- */
@@ -70,7 +83,7 @@ static bool holds(const struct kv *kv, const struct condition *condition)
 {
     if (condition->what == CONDITION_COUNT) {
         // One key more than it is compared with: the relation needs no more.
-        uint64_t count = items_count(&kv->items, condition->key, condition->number + 1);
+        uint64_t count = count_keys(kv, condition->key, condition->number + 1);
         return relate(condition->relation, compare_numbers(count, condition->number));
     }
     const struct item *item = items_find(&kv->items, condition->key);
@@ -105,17 +118,12 @@ static int compare_written(const void *left, const void *right)
                              ((const struct written *)right)->key);
 }
 
-/*
- * Notes the keys that the operations write, and names those that ADDs make. Those that a CLEAR
- * deletes come later.
- */
+/* Notes the keys and prefixes that the operations write, and names the keys that ADDs make. */
 static void
 note_written(const struct kv *kv, struct operation *operations, uint32_t count)
 {
     struct requests *requests = kv->requests;
-    requests->operations = operations;
-    requests->operation_count = count;
-    requests->written_count = 0;
+    requests->written_count = count;
     requests->names.bytes = 0;
     // Their views must not move while more names follow.
     (void)buffer_extend(&requests->names,
@@ -128,93 +136,57 @@ note_written(const struct kv *kv, struct operation *operations, uint32_t count)
             operation_name_added(kv, *key, kv->revision + 1, &requests->names);
             *key = view_of(requests->names.data + at, requests->names.bytes - at);
         }
-        if (operations[i].number != OP_CLEAR) {
-            requests->written[requests->written_count++] =
-                (struct written){.key = *key, .operation = &operations[i]};
-        }
+        requests->written[i] = (struct written){.key = *key, .operation = &operations[i]};
     }
     qsort(requests->written, requests->written_count, sizeof *requests->written,
           compare_written);
 }
 
-/* The first written key that is not before this one. */
-static uint32_t find_written(const struct requests *requests, struct cs_view key)
+static bool covers(const struct written *written, struct cs_view key)
 {
-    uint32_t low = 0;
-    uint32_t high = requests->written_count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        bool is_before = item_compare_keys(requests->written[middle].key, key) < 0;
-        low = is_before ? middle + 1 : low;
-        high = is_before ? high : middle;
-    }
-    return low;
+    return written->operation->number == OP_CLEAR
+               ? view_begins_with(key, written->key)
+               : item_compare_keys(written->key, key) == 0;
 }
 
-/* For operation_check(). */
-static const struct operation *find_operation(const void *context, struct cs_view key)
-{
-    const struct requests *requests = context;
-    uint32_t at = find_written(requests, key);
-    if (at < requests->written_count &&
-        item_compare_keys(requests->written[at].key, key) == 0) {
-        return requests->written[at].operation;
-    }
-    for (uint32_t i = 0; i < requests->operation_count; i++) {
-        const struct operation *operation = &requests->operations[i];
-        if (operation->number == OP_CLEAR && view_begins_with(key, operation->key)) {
-            return operation;
-        }
-    }
-    return NULL;
-}
-
-/* True if another operation writes a key that this CLEAR deletes. */
-static bool is_cleared_twice(const struct requests *requests,
-                             const struct operation *operations,
-                             uint32_t count,
-                             uint32_t clear)
-{
-    struct cs_view prefix = operations[clear].key;
-    uint32_t at = find_written(requests, prefix);
-    bool is_twice = at < requests->written_count &&
-                    view_begins_with(requests->written[at].key, prefix);
-    for (uint32_t i = clear + 1; i < count && !is_twice; i++) {
-        struct cs_view other = operations[i].key;
-        is_twice = operations[i].number == OP_CLEAR &&
-                   (view_begins_with(prefix, other) || view_begins_with(other, prefix));
-    }
-    return is_twice;
-}
-
-static bool is_written_twice(const struct requests *requests,
-                             const struct operation *operations,
-                             uint32_t count)
+/* The keys under a prefix follow it, so only neighbours need to be compared. */
+static bool is_written_twice(const struct requests *requests)
 {
     for (uint32_t i = 1; i < requests->written_count; i++) {
-        if (compare_written(&requests->written[i - 1], &requests->written[i]) == 0) {
-            return true;
-        }
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        if (operations[i].number == OP_CLEAR &&
-            is_cleared_twice(requests, operations, count, i)) {
+        if (covers(&requests->written[i - 1], requests->written[i].key)) {
             return true;
         }
     }
     return false;
 }
 
+/* For the checks. No key is written twice, so only the last entry up to the key can cover it. */
+static const struct operation *find_operation(const void *context, struct cs_view key)
+{
+    const struct requests *requests = context;
+    uint32_t low = 0;
+    uint32_t high = requests->written_count;
+    while (low < high) {
+        uint32_t middle = low + (high - low) / 2;
+        bool is_reached = item_compare_keys(requests->written[middle].key, key) <= 0;
+        low = is_reached ? middle + 1 : low;
+        high = is_reached ? high : middle;
+    }
+    return low > 0 && covers(&requests->written[low - 1], key)
+               ? requests->written[low - 1].operation
+               : NULL;
+}
+
 /* ---- requests ------------------------------------------------------------------------ */
 
-/* The limit is one of the whole request: it bounds the time that applying it takes. */
+/* The limit below LEVEL_QUOTA: it leaves out the keys of owners. */
 static bool
 clears_too_many(const struct kv *kv, const struct operation *operations, uint32_t count)
 {
     uint64_t left = LIMIT_CLEARED_KEYS + 1;
     for (uint32_t i = 0; i < count && left > 0; i++) {
         if (operations[i].number == OP_CLEAR) {
-            left -= items_count(&kv->items, operations[i].key, left);
+            left -= count_keys(kv, operations[i].key, left);
         }
     }
     return left == 0;
@@ -224,15 +196,17 @@ static enum cs_status
 check_all(const struct kv *kv, struct operation *operations, uint32_t count)
 {
     struct requests *requests = kv->requests;
+    bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
     note_written(kv, operations, count);
-    if (count > 1 && is_written_twice(requests, operations, count)) {
+    if (is_written_twice(requests)) {
         return CS_WRITTEN_TWICE;
     }
     for (uint32_t i = 0; i < count; i++) {
         bytes += operation_result_bytes(kv, &operations[i]);
     }
-    if (bytes > LIMIT_RESULTS_BYTES || clears_too_many(kv, operations, count)) {
+    if (bytes > LIMIT_RESULTS_BYTES ||
+        (!has_quota && clears_too_many(kv, operations, count))) {
         return CS_TOO_MANY;
     }
     for (uint32_t i = 0; i < count; i++) {
@@ -242,7 +216,10 @@ check_all(const struct kv *kv, struct operation *operations, uint32_t count)
             return status;
         }
     }
-    return CS_OK;
+    const struct quota_request request = {operations, count, find_operation, requests};
+    return has_quota && quota_check(kv, &request, &requests->work) != QUOTA_KEPT
+               ? CS_TOO_MANY
+               : CS_OK;
 }
 
 static void carry_out(struct kv *kv,
@@ -295,6 +272,10 @@ void requests_apply(struct kv *kv,
         // All nodes find a command malformed; one that is unknown halts this node (K3).
         out_result->status = cases.level > LEVEL_OWN ? CS_OLD_RELEASE : CS_MALFORMED;
         return;
+    }
+    for (uint32_t i = 0; i < cases.count; i++) {
+        uint64_t parts = cases.sizes[i].condition_count + cases.sizes[i].operation_count;
+        requests->work += parts * WORK_OF_STEP;
     }
     const struct condition *conditions = cases.conditions;
     struct operation *operations = requests->room.operations;
@@ -444,7 +425,7 @@ static void tell_found(const struct kv *kv,
                        struct operation_result *out)
 {
     if (condition->what == CONDITION_COUNT) {
-        uint64_t count = items_count(&kv->items, condition->key, condition->number + 1);
+        uint64_t count = count_keys(kv, condition->key, condition->number + 1);
         int bytes = snprintf(digits, COUNT_TEXT_BYTES, "%" PRIu64, count);
         out->has_value = true;
         out->value = view_of(digits, (size_t)bytes);

@@ -49,6 +49,8 @@ bool requests_find_failing(const struct kv *kv,
 bool requests_find_obstacle(const struct kv *kv,
                             struct cs_view bytes,
                             struct kv_obstacle *out_obstacle);
+/* Of all checks so far (base/work.h). */
+uint64_t requests_work(const struct requests *requests);
 /* The cluster level that the cases need. */
 uint32_t requests_level(const struct kv *kv, struct cs_view bytes);
 

@@ -1,6 +1,15 @@
 #include "kv/state.h"
 
 #include "base/check.h"
+#include "base/work.h"
+#include "kv/pace.h"
+#include "kv/requests.h"
+
+/* Of one change that copies, hashes or frees so many bytes. */
+static void count_work(struct kv *kv, size_t bytes)
+{
+    kv->work += WORK_OF_STEP + bytes / WORK_COPIED_BYTES;
+}
 
 static void tell(const struct kv *kv, struct kv_item item, enum kv_reason reason)
 {
@@ -22,6 +31,8 @@ static struct item *change(struct kv *kv, struct item *item, const struct kv_ite
 
 struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *to)
 {
+    count_work(kv,
+               to->key.bytes + to->value.bytes + (item == NULL ? 0 : item->value_bytes));
     if (item == NULL) {
         deletions_drop(&kv->deletions, to->key);
         item = items_create(&kv->items, to);
@@ -35,7 +46,9 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
 struct item *state_touch(struct kv *kv, struct item *item, const struct kv_item *to)
 {
     save_before_change(kv, item);
-    item = items_replace(&kv->items, item, to);
+    uintptr_t place = (uintptr_t)item;
+    item = items_renew(&kv->items, item, to);
+    count_work(kv, to->key.bytes + ((uintptr_t)item == place ? 0 : to->value.bytes));
     struct life *life = item_life(item);
     CHECK(life != NULL);
     // The revision does not tell the walk that this item is saved.
@@ -43,14 +56,40 @@ struct item *state_touch(struct kv *kv, struct item *item, const struct kv_item 
     return item;
 }
 
-void state_remove(struct kv *kv, struct item *item, enum kv_reason reason)
+static void free_item(struct kv *kv, struct item *item, enum kv_reason reason)
 {
     const struct kv_item gone = {.key = item_show(item).key};
+    count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     save_before_change(kv, item);
-    lives_note_gone(&kv->items.lives, gone.key);
     deletions_add(&kv->deletions, gone.key, kv->revision, reason);
     tell(kv, gone, reason);
     items_remove(&kv->items, item);
+}
+
+void state_remove(struct kv *kv, struct item *item, enum kv_reason reason)
+{
+    lives_note_gone(&kv->items.lives, item_show(item).key);
+    if (kv->work < kv->mark_at_work) {
+        free_item(kv, item, reason);
+        return;
+    }
+    item->removal = (uint8_t)reason;
+    buffer_append(&kv->marked, (const void *)&item, sizeof(struct item *));
+}
+
+static uint64_t remove_all_of(struct kv *kv, struct owner *owner)
+{
+    uint64_t count = 0;
+    struct life *next = LIST_FIRST(&owner->owned);
+    while (next != NULL) { // freeing the last one frees the owner
+        struct item *item = item_of_life(next);
+        next = LIST_NEXT(next, owned);
+        if (!item_is_marked(item)) {
+            state_remove(kv, item, KV_WENT_WITH_OWNER);
+            count++;
+        }
+    }
+    return count;
 }
 
 /* An owner has no owner itself, so this needs no second round. */
@@ -62,10 +101,40 @@ uint64_t state_remove_owned(struct kv *kv)
         if (items_find(&kv->items, owner_key(owner)) != NULL) {
             continue; // it was made anew by the same request
         }
-        uint64_t left = owner->owned_count;
-        for (count += left; left > 0; left--) { // the last one frees the owner
-            state_remove(kv, item_of_life(LIST_FIRST(&owner->owned)), KV_WENT_WITH_OWNER);
-        }
+        count += remove_all_of(kv, owner);
     }
     return count;
+}
+
+/* ---- pace.h -------------------------------------------------------------------------- */
+
+uint64_t kv_work(const struct kv *kv)
+{
+    return kv->work + requests_work(kv->requests);
+}
+
+void kv_mark_after(struct kv *kv, uint64_t work)
+{
+    CHECK(kv_marked_count(kv) == 0);
+    kv->mark_at_work = kv->work + work;
+}
+
+uint64_t kv_marked_count(const struct kv *kv)
+{
+    return (kv->marked.bytes - kv->swept_bytes) / sizeof(struct item *);
+}
+
+void kv_sweep(struct kv *kv, uint64_t work)
+{
+    uint64_t until_work = kv->work + work;
+    while (kv_marked_count(kv) > 0 && kv->work <= until_work) {
+        struct item *item = NULL;
+        memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
+        kv->swept_bytes += sizeof(struct item *);
+        free_item(kv, item, (enum kv_reason)item->removal);
+    }
+    if (kv_marked_count(kv) == 0) {
+        buffer_fini(&kv->marked);
+        kv->swept_bytes = 0;
+    }
 }

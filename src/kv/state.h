@@ -19,9 +19,13 @@ struct kv {
     struct once once;
     struct deletions deletions;
     struct requests *requests;
-    uint32_t level;      // of the cluster (K3)
-    struct save *save;   // NULL: the state is not being saved
-    uint64_t save_count; // number of the last save
+    uint32_t level;          // of the cluster (K3)
+    struct save *save;       // NULL: the state is not being saved
+    uint64_t save_count;     // number of the last save
+    uint64_t work;           // of all changes
+    uint64_t mark_at_work;   // from then on removed items are only marked (pace.h)
+    struct cs_buffer marked; // pointers to them, in order of removal
+    size_t swept_bytes;      // of these pointers
     void (*changed)(void *context, const struct kv_change *change); // NULL: nobody asks
     void *changed_context;
 };
@@ -30,7 +34,7 @@ struct kv {
 struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *to);
 /* Changes its life time only, and not its revision. */
 struct item *state_touch(struct kv *kv, struct item *item, const struct kv_item *to);
-/* In kv->revision. */
+/* In kv->revision. Once it has only marked an item, it frees none before the sweep. */
 void state_remove(struct kv *kv, struct item *item, enum kv_reason reason);
 /* End of a request: removes what belonged to keys that it removed. Returns how many. */
 uint64_t state_remove_owned(struct kv *kv);

@@ -1,0 +1,154 @@
+#include "kv/quota.h"
+
+#include "base/limits.h"
+#include "base/work.h"
+
+_Static_assert(LIMIT_OWNED_KEYS <= LIMIT_CLEARED_KEYS, "each owner can be deleted");
+
+struct gain { // of an owner that is near its limit
+    const struct owner *owner;
+    int64_t keys;
+};
+
+struct tally {
+    const struct kv *kv;
+    const struct quota_request *request;
+    uint64_t visited;   // keys under the cleared prefixes
+    uint64_t removed;   // those, and the keys of removed owners; each once
+    bool removes_owner; // that has keys
+    uint32_t gain_count;
+    struct gain gains[LIMIT_CASE_PARTS];
+};
+
+/* NULL: the item is missing or has no owner. */
+static const struct owner *owner_of(struct item *item)
+{
+    return item != NULL && item->has_life ? item_life(item)->owner : NULL;
+}
+
+/* ---- owners ---- */
+
+static void count_gain(struct tally *tally, const struct owner *owner, int64_t keys)
+{
+    if (owner == NULL || owner->owned_count + tally->request->count <= LIMIT_OWNED_KEYS) {
+        return;
+    }
+    uint32_t at = 0;
+    while (at < tally->gain_count && tally->gains[at].owner != owner) {
+        at++;
+    }
+    if (at < tally->gain_count) {
+        tally->gains[at].keys += keys;
+    } else if (keys > 0) {
+        tally->gains[tally->gain_count++] = (struct gain){owner, keys};
+    }
+}
+
+/* True if the key loses the owner that it has, and gets the operation's, if that names one. */
+static bool sets_owner(const struct operation *operation, const struct item *item)
+{
+    bool keeps = (operation->flags & OPERATION_KEEPS) != 0 && item != NULL;
+    return operation->number == OP_DELETE ||
+           (op_takes(operation->number, TAKES_OWNER) && !keeps);
+}
+
+static void count_joining(struct tally *tally, const struct operation *operation)
+{
+    const struct items *items = &tally->kv->items;
+    if (operation->owner.bytes > 0 &&
+        sets_owner(operation, items_find(items, operation->key))) {
+        count_gain(tally, lives_find_owner(&items->lives, operation->owner), 1);
+    }
+}
+
+static void count_leaving(struct tally *tally, const struct operation *operation)
+{
+    struct item *item = items_find(&tally->kv->items, operation->key);
+    if (sets_owner(operation, item)) {
+        count_gain(tally, owner_of(item), -1);
+    }
+}
+
+/* An owner that is past its limit already may keep what it has. */
+static bool fills_an_owner(const struct tally *tally)
+{
+    for (uint32_t i = 0; i < tally->gain_count; i++) {
+        const struct gain *gain = &tally->gains[i];
+        if (gain->keys > 0 &&
+            gain->owner->owned_count + (uint64_t)gain->keys > LIMIT_OWNED_KEYS) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* ---- removals ---- */
+
+/* An earlier release let owners pass their limit. They can be deleted all the same. */
+static void count_owned(struct tally *tally, struct cs_view key)
+{
+    const struct owner *owner = lives_find_owner(&tally->kv->items.lives, key);
+    if (owner != NULL) {
+        uint64_t count = owner->owned_count;
+        tally->removed += count < LIMIT_OWNED_KEYS ? count : LIMIT_OWNED_KEYS;
+        tally->removes_owner = true;
+    }
+}
+
+static bool is_removed(const struct quota_request *request, const struct owner *owner)
+{
+    const struct operation *operation =
+        owner == NULL ? NULL : request->find(request->context, owner_key(owner));
+    return operation != NULL &&
+           (operation->number == OP_DELETE || operation->number == OP_CLEAR);
+}
+
+/* One owner is not counted, so that a prefix may name an owner with all the keys it may have. */
+static bool removes_too_many(const struct tally *tally)
+{
+    return tally->visited > LIMIT_CLEARED_KEYS + 1 ||
+           tally->removed > LIMIT_CLEARED_KEYS + (tally->removes_owner ? 1u : 0u);
+}
+
+static void count_cleared(struct tally *tally, struct cs_view prefix)
+{
+    struct item *item = items_find_from(&tally->kv->items, prefix);
+    while (item != NULL && item_begins_with(item, prefix) &&
+           tally->visited <= LIMIT_CLEARED_KEYS + 1) {
+        const struct owner *owner = owner_of(item);
+        tally->visited++;
+        tally->removed += is_removed(tally->request, owner) ? 0 : 1;
+        count_owned(tally, item_show(item).key);
+        count_gain(tally, owner, -1);
+        item = items_next(item);
+    }
+}
+
+enum quota_verdict
+quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *work)
+{
+    struct tally tally; // not all of it is cleared: most requests use no gain
+    tally.kv = kv;
+    tally.request = request;
+    tally.visited = tally.removed = tally.gain_count = 0;
+    tally.removes_owner = false;
+    for (uint32_t i = 0; i < request->count; i++) {
+        count_joining(&tally, &request->operations[i]);
+    }
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct operation *operation = &request->operations[i];
+        if (operation->number == OP_CLEAR) {
+            count_cleared(&tally, operation->key);
+        } else if (tally.gain_count > 0) {
+            count_leaving(&tally, operation);
+        }
+        if (operation->number == OP_DELETE) {
+            count_owned(&tally, operation->key);
+        }
+    }
+    *work += tally.visited * WORK_OF_VISIT;
+    if (removes_too_many(&tally)) {
+        return QUOTA_REMOVES_TOO_MANY;
+    }
+    return fills_an_owner(&tally) ? QUOTA_OWNER_FULL : QUOTA_KEPT;
+}
