@@ -3,14 +3,14 @@
  *
  *   00..7f            integer         cc cd ce cf   unsigned of 1 2 4 8 bytes
  *   d0 d1 d2 d3       signed of 1 2 4 8 bytes: lenient only, not negative
- *   ca cb             float of 4 8 bytes: lenient only, an integer that is not negative
+ *   ca cb             float of 4 8 bytes: lenient only, and without a fraction
  *   c2 c3             false, true
  *   c4 c5 c6          bin with a length of 1 2 4 bytes
  *   a0..bf d9 da db   str with a length of 5 bits, 1 2 4 bytes: lenient only
  *   90..9f dc dd      array with a count of 4 bits, 2 4 bytes
  *   80..8f de df      map, likewise
  *   c0                nil
- *   e0..ff            negative integer, and d0 d1 d2 d3 may be: only where the caller takes them
+ *   e0..ff            negative integer, and ca cb d0..d3 may be: only where the caller takes them
  *   only skipped:     c7 c8 c9 d4..d8 ext
  *
  * A value is valid iff it has the form that the caller asks for, lies inside the bytes with all
@@ -27,7 +27,8 @@ static bool take_first(struct reader *reader, uint8_t *out_first);
 static uint64_t take_number(struct reader *reader, size_t width);
 static uint64_t take_minimal(struct reader *reader, size_t width, uint64_t min);
 static uint64_t take_signed(struct reader *reader, size_t width);
-static uint64_t take_float(struct reader *reader, size_t width);
+static double take_double(struct reader *reader, uint8_t first);
+static uint64_t take_float(struct reader *reader, uint8_t first);
 static uint64_t take_length(struct reader *reader, uint8_t first);
 static uint64_t take_count(struct reader *reader, uint8_t small, uint8_t large);
 static uint64_t skip_one(struct reader *reader);
@@ -66,7 +67,7 @@ uint64_t reader_take_u64(struct reader *reader, uint64_t max)
         break;
     case 0xca:
     case 0xcb:
-        value = take_float(reader, first == 0xca ? sizeof(float) : sizeof(double));
+        value = take_float(reader, first);
         break;
     default:
         value = first < 0x80 ? first : fail(reader);
@@ -79,6 +80,13 @@ int64_t reader_take_i64(struct reader *reader)
 {
     CHECK(!reader->is_strict);
     uint8_t first = bytes_left(reader) > 0 ? reader->bytes.data[reader->at] : 0;
+    if (!reader->has_failed && (first == 0xca || first == 0xcb)) {
+        reader->at++;
+        double value = take_double(reader, first);
+        bool is_in_range = value >= -0x1p63 && value < 0x1p63; // false for NaN, too
+        int64_t whole = is_in_range ? (int64_t)value : 0;
+        return is_in_range && (double)whole == value ? whole : (int64_t)fail(reader);
+    }
     if (reader->has_failed || (first < 0xe0 && (first < 0xd0 || first > 0xd3))) {
         return (int64_t)reader_take_u64(reader, INT64_MAX);
     }
@@ -230,16 +238,22 @@ static uint64_t take_signed(struct reader *reader, size_t width)
     return is_negative || reader->is_strict ? fail(reader) : value;
 }
 
-/* JavaScript, Lua and others know only floats, and some of their encoders send them so. */
-static uint64_t take_float(struct reader *reader, size_t width)
+static double take_double(struct reader *reader, uint8_t first)
 {
+    size_t width = first == 0xca ? sizeof(float) : sizeof(double);
     uint64_t bits = take_number(reader, width);
     uint32_t short_bits = (uint32_t)bits;
     float narrow = 0;
     double value = 0;
     memcpy(&narrow, &short_bits, sizeof narrow);
     memcpy(&value, &bits, sizeof value);
-    value = width == sizeof narrow ? (double)narrow : value;
+    return width == sizeof narrow ? (double)narrow : value;
+}
+
+/* JavaScript, Lua and others know only floats, and some of their encoders send them so. */
+static uint64_t take_float(struct reader *reader, uint8_t first)
+{
+    double value = take_double(reader, first);
     bool is_in_range = value >= 0 && value < 0x1p64; // false for NaN, too
     uint64_t whole = is_in_range ? (uint64_t)value : 0;
     bool is_exact = is_in_range && (double)whole == value;

@@ -27,7 +27,7 @@ struct reader reader_over(struct cs_view bytes, bool is_strict);
 
 /* Unsigned integer <= max; fails otherwise. For lenient readers also a float with that value. */
 uint64_t reader_take_u64(struct reader *reader, uint64_t max);
-/* Any integer in its range. For lenient readers. */
+/* Any integer in its range, or a float with that value. For lenient readers. */
 int64_t reader_take_i64(struct reader *reader);
 bool reader_take_bool(struct reader *reader);
 /* A bin, for lenient readers also a str, of at most max_bytes. Valid as long as the input. */

@@ -121,6 +121,31 @@ static void reader_refuses_what_is_not_an_unsigned_integer(void **state)
     }
 }
 
+static void a_signed_integer_may_be_a_float_without_a_fraction(void **state)
+{
+    (void)state;
+    static const struct {
+        uint8_t bytes[9];
+        bool is_integer;
+        int64_t value;
+    } rows[] = {
+        {{0xca, 0xbf, 0x80}, true, -1},
+        {{0xcb, 0xc0, 0x14}, true, -5},
+        {{0xcb, 0x40, 0x14}, true, 5},
+        {{0xcb, 0xc3, 0xe0}, true, INT64_MIN},
+        {{0xcb, 0xc3, 0xe0, 0, 0, 0, 0, 0, 1}, false, 0}, // below that
+        {{0xcb, 0x43, 0xe0}, false, 0},                   // 2^63
+        {{0xcb, 0xbf, 0xf8}, false, 0},                   // -1.5
+        {{0xcb, 0xff, 0xf8}, false, 0},                   // NaN
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        size_t bytes = rows[i].bytes[0] == 0xca ? 5 : 9;
+        struct reader reader = reader_over(view_of(rows[i].bytes, bytes), false);
+        assert_true(reader_take_i64(&reader) == rows[i].value);
+        assert_int_equal(reader_end(&reader), rows[i].is_integer);
+    }
+}
+
 static void reader_takes_booleans_and_nothing_else_as_one(void **state)
 {
     (void)state;
@@ -519,6 +544,7 @@ int main(void)
         cmocka_unit_test(reader_refuses_integer_above_its_max),
         cmocka_unit_test(only_a_lenient_reader_takes_forms_that_are_not_the_shortest),
         cmocka_unit_test(reader_refuses_what_is_not_an_unsigned_integer),
+        cmocka_unit_test(a_signed_integer_may_be_a_float_without_a_fraction),
         cmocka_unit_test(reader_takes_booleans_and_nothing_else_as_one),
         cmocka_unit_test(reader_takes_bin_of_each_width_up_to_its_max),
         cmocka_unit_test(reader_refuses_length_past_the_end),
