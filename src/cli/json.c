@@ -1,6 +1,7 @@
 #include "cli/json.h"
 
 #include "base/utf8.h"
+#include "wire/in_json.h"
 
 #include <stdio.h>
 
@@ -36,25 +37,6 @@ static bool is_utf8(struct cs_view bytes)
     return true;
 }
 
-static void say_string(struct json *json, struct cs_view text)
-{
-    say(json, "\"");
-    for (size_t i = 0; i < text.bytes; i++) {
-        uint8_t byte = text.data[i];
-        char escape[8];
-        if (byte == '"' || byte == '\\') {
-            (void)snprintf(escape, sizeof escape, "\\%c", byte);
-            say(json, escape);
-        } else if (byte < 0x20 || byte == 0x7f) {
-            (void)snprintf(escape, sizeof escape, "\\u%04x", byte);
-            say(json, escape);
-        } else {
-            buffer_append(&json->out, &byte, 1);
-        }
-    }
-    say(json, "\"");
-}
-
 static void say_base64(struct json *json, struct cs_view bytes)
 {
     static const char digits[] =
@@ -77,7 +59,7 @@ void json_bytes(struct json *json, const char *name, struct cs_view bytes)
 {
     if (is_utf8(bytes)) {
         start_field(json, name, "");
-        say_string(json, bytes);
+        in_json_put(&json->out, bytes);
     } else {
         start_field(json, name, "_base64");
         say_base64(json, bytes);

@@ -1,25 +1,38 @@
 /*
  * in_json.c - jansson parses the text into a tree, which is then packed. Both recurse, unlike the
  * reading of msgpack. jansson ends at 2,048 levels, but a worker's stack ends before that: so the
- * levels are counted first.
+ * levels are counted first. So are the parts, as the tree has up to 80 times the text's size.
  */
 #include "wire/in_json.h"
 
+#include "base/limits.h"
+#include "base/shown.h"
 #include "base/utf8.h"
 #include "wire/writer.h"
 
 #include <jansson.h>
 #include <stdio.h>
 
-enum { DEPTH_MAX = 64 }; // enough for any request
+enum {
+    DEPTH_MAX = 64, // enough for any request
+    // The largest txn has 3 brackets and 4 commas for each condition, 5 and 7 for each operation,
+    // with all bytes in base64 and all options. Its cases have fewer than the rest.
+    BRACKETS_MAX = (3 + 5 + 1) * LIMIT_CASE_PARTS,
+    COMMAS_MAX = (4 + 7 + 1) * LIMIT_CASE_PARTS,
+};
+
+struct shape { // of a text, outside its strings
+    size_t depth;
+    size_t brackets; // that open
+    size_t commas;
+};
 
 static const char DIGITS[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
 
 /* ---- base64 (RFC 4648) ----------------------------------------------------------------- */
 
-/* Appends what the digits stand for; padding may be left out. False: they are malformed. */
-static bool decode(struct cs_view digits, struct cs_buffer *out)
+bool in_json_decode_base64(struct cs_view digits, struct cs_buffer *out)
 {
     uint32_t bits = 0;
     size_t count = digits.bytes;
@@ -74,15 +87,15 @@ static void put_text(struct cs_buffer *out, const char *text, size_t bytes)
 static bool put_base64(struct cs_buffer *out, const json_t *digits, char *out_reason)
 {
     struct cs_buffer bytes = {0};
-    bool is_good =
-        decode(view_of(json_string_value(digits), json_string_length(digits)), &bytes);
+    bool is_good = in_json_decode_base64(
+        view_of(json_string_value(digits), json_string_length(digits)), &bytes);
     msgpack_packer packer = writer_over(out);
     writer_put_bytes(&packer, view_of_buffer(&bytes));
     buffer_fini(&bytes);
     return is_good || fail(out_reason, "the text of \"base64\" is not base64");
 }
 
-// is_too_deep() ends the recursion. NOLINTBEGIN(misc-no-recursion)
+// DEPTH_MAX ends the recursion. NOLINTBEGIN(misc-no-recursion)
 static bool put_object(struct cs_buffer *out, json_t *object, char *out_reason)
 {
     const json_t *digits = json_object_get(object, "base64");
@@ -146,54 +159,116 @@ static bool put_value(struct cs_buffer *out, json_t *value, char *out_reason)
 
 // NOLINTEND(misc-no-recursion)
 
-/* Brackets in strings do not count. */
-static bool is_too_deep(struct cs_view text)
+static struct shape measure(struct cs_view text)
 {
+    struct shape shape = {0};
     bool is_in_string = false;
     size_t depth = 0;
-    for (size_t i = 0; i < text.bytes && depth <= DEPTH_MAX; i++) {
-        switch (text.data[i]) {
-        case '"':
+    for (size_t i = 0; i < text.bytes; i++) {
+        uint8_t byte = text.data[i];
+        if (byte == '"') {
             is_in_string = !is_in_string;
-            break;
-        case '\\':
-            i += is_in_string ? 1 : 0;
-            break;
-        case '[':
-        case '{':
-            depth += is_in_string ? 0 : 1;
-            break;
-        case ']':
-        case '}':
-            depth -= is_in_string || depth == 0 ? 0 : 1;
-            break;
-        default:
-            break;
+        } else if (is_in_string) {
+            i += byte == '\\' ? 1 : 0;
+        } else if (byte == '[' || byte == '{') {
+            shape.brackets++;
+            depth++;
+            shape.depth = depth > shape.depth ? depth : shape.depth;
+        } else if (byte == ']' || byte == '}') {
+            depth -= depth > 0 ? 1 : 0;
+        } else if (byte == ',') {
+            shape.commas++;
         }
     }
-    return depth > DEPTH_MAX;
+    return shape;
+}
+
+/* False: *out_error says why if its line is not 0, else out_reason does. */
+static bool parse(struct cs_view text,
+                  size_t depth,
+                  struct cs_buffer *out,
+                  json_error_t *out_error,
+                  char *out_reason)
+{
+    out_error->line = 0;
+    if (depth > DEPTH_MAX) {
+        return fail(out_reason, "the JSON is nested too deeply");
+    }
+    const char *from = text.bytes == 0 ? "" : (const char *)text.data;
+    json_error_t error;
+    json_t *value =
+        json_loadb(from, text.bytes,
+                   JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
+    if (value == NULL) {
+        *out_error = error;
+        return false;
+    }
+    bool is_good = put_value(out, value, out_reason);
+    json_decref(value);
+    return is_good;
+}
+
+static void explain(const json_error_t *error, const char *place, char *out_reason)
+{
+    bool is_other_encoding = json_error_code(error) == json_error_invalid_utf8;
+    (void)snprintf(out_reason, IN_JSON_REASON_BYTES, "this is not JSON: %.48s%.100s%s",
+                   place, error->text, is_other_encoding ? "; save it as UTF-8" : "");
+}
+
+/* JSON begins with a character of ASCII, so UTF-16 without a byte-order mark has a zero there. */
+bool in_json_is_utf16(struct cs_view text)
+{
+    const uint8_t *at = text.data;
+    return text.bytes >= 2 &&
+           ((at[0] == 0xff && at[1] == 0xfe) || (at[0] == 0xfe && at[1] == 0xff) ||
+            (at[0] == 0) != (at[1] == 0));
+}
+
+size_t in_json_mark_bytes(struct cs_view text)
+{
+    struct cs_view mark = view_of_text("\xef\xbb\xbf");
+    return view_begins_with(text, mark) ? mark.bytes : 0;
 }
 
 bool in_json_read(struct cs_view text,
                   struct cs_buffer *out,
                   char out_reason[IN_JSON_REASON_BYTES])
 {
+    size_t mark_bytes = in_json_mark_bytes(text);
+    struct shape shape = measure(text);
     json_error_t error;
-    if (is_too_deep(text)) {
-        return fail(out_reason, "the JSON is nested too deeply");
+    if (in_json_is_utf16(text)) {
+        return fail(out_reason, IN_JSON_UTF16);
     }
-    const char *from = text.bytes == 0 ? "" : (const char *)text.data;
-    json_t *value =
-        json_loadb(from, text.bytes,
-                   JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
-    if (value == NULL) {
-        (void)snprintf(out_reason, IN_JSON_REASON_BYTES,
-                       "this is not JSON: line %d, column %d: %.100s", error.line,
-                       error.column, error.text);
-        return false;
+    if (shape.depth <= DEPTH_MAX &&
+        (shape.brackets > BRACKETS_MAX || shape.commas > COMMAS_MAX)) {
+        return fail(out_reason, "the JSON has too many parts: a txn has at most 1024 "
+                                "conditions and 1024 operations");
     }
-    bool is_good = put_value(out, value, out_reason);
-    json_decref(value);
+    if (mark_bytes > 0) {
+        text = view_of(text.data + mark_bytes, text.bytes - mark_bytes);
+    }
+    bool is_good = parse(text, shape.depth, out, &error, out_reason);
+    if (error.line != 0) {
+        char place[48];
+        (void)snprintf(place, sizeof place, "line %d, column %d: ", error.line,
+                       error.column);
+        explain(&error, place, out_reason);
+    }
+    return is_good;
+}
+
+bool in_json_read_part(struct cs_view text,
+                       struct cs_buffer *out,
+                       uint32_t *out_line_index,
+                       char out_reason[IN_JSON_REASON_BYTES])
+{
+    json_error_t error;
+    bool is_good = parse(text, measure(text).depth, out, &error, out_reason);
+    *out_line_index = error.line > 0 ? (uint32_t)error.line - 1 : 0;
+    if (error.line != 0) {
+        explain(&error, "", out_reason);
+    }
     return is_good;
 }
 
@@ -218,12 +293,19 @@ static void put(struct cs_buffer *out, const char *text)
     buffer_append(out, text, strlen(text));
 }
 
-static void put_escaped(struct cs_buffer *out, uint8_t byte)
+/* Appends the first character as an escape, and returns its length: up to three bytes. */
+static size_t put_escaped(struct cs_buffer *out, struct cs_view text)
 {
-    char escape[8];
-    int bytes = snprintf(escape, sizeof escape,
-                         byte == '"' || byte == '\\' ? "\\%c" : "\\u%04x", byte);
-    buffer_append(out, escape, (size_t)bytes);
+    char escape[16];
+    size_t bytes = utf8_character_bytes(text);
+    uint32_t code = bytes == 1 ? text.data[0] : text.data[0] & 0x1fU;
+    for (size_t i = 1; i < bytes; i++) {
+        code = code << 6 | (text.data[i] & 0x3fU);
+    }
+    (void)snprintf(escape, sizeof escape,
+                   code == '"' || code == '\\' ? "\\%c" : "\\u%04x", code);
+    put(out, escape);
+    return bytes;
 }
 
 void in_json_put(struct cs_buffer *out, struct cs_view bytes)
@@ -234,17 +316,23 @@ void in_json_put(struct cs_buffer *out, struct cs_view bytes)
         put(out, "\"}");
         return;
     }
-    size_t from = 0; // not appended yet
+    size_t from = 0;   // not appended yet
+    size_t unsafe = 0; // the next character that a terminal must not see
     put(out, "\"");
-    for (size_t i = 0; i < bytes.bytes; i++) {
-        uint8_t byte = bytes.data[i];
-        if (byte < 0x20 || byte == 0x7f || byte == '"' || byte == '\\') {
-            buffer_append(out, bytes.data + from, i - from);
-            put_escaped(out, byte);
-            from = i + 1;
+    while (from < bytes.bytes) {
+        size_t to = from;
+        if (unsafe <= from) {
+            unsafe =
+                from + shown_safe_bytes(view_of(bytes.data + from, bytes.bytes - from));
         }
+        while (to < unsafe && bytes.data[to] != '"' && bytes.data[to] != '\\') {
+            to++;
+        }
+        buffer_append(out, bytes.data + from, to - from);
+        from = to < bytes.bytes
+                   ? to + put_escaped(out, view_of(bytes.data + to, bytes.bytes - to))
+                   : to;
     }
-    buffer_append(out, bytes.data + from, bytes.bytes - from);
     put(out, "\"");
 }
 

@@ -38,6 +38,7 @@ static void json_becomes_msgpack(void **state)
          8},
         {"{\"base64\":\"AP8=\"}", "\xc4\x02\x00\xff", 4},
         {"{\"base64\":\"AP8\"}", "\xc4\x02\x00\xff", 4},
+        {"\xef\xbb\xbf\r\n[]\r\n", "\x90", 1},
         {"{\"base64\":\"\"}", "\xc4\x00", 2},
         {"{\"base64\":1}",
          "\x81\xa6"
@@ -57,6 +58,8 @@ static void what_is_wrong_is_said(void **state)
     static const char *const rows[][2] = {
         {"", "line 1"},
         {"{\"a\":1,\"a\":2}", "duplicate"},
+        {"\xff\xfe[", "UTF-16"},
+        {"\"gr\xfcn\"", "save it as UTF-8"},
         {"[1] x", "column 5"},
         {"{\"base64\":\"A\"}", "base64"},
         {"{\"base64\":\"A=BC\"}", "base64"},
@@ -76,6 +79,52 @@ static void what_is_wrong_is_said(void **state)
     assert_non_null(strstr(reason, "too deeply"));
     assert_true(read("[\"\\\\\",\"\\\"[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[["
                      "[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[[\"]")); // in a text
+}
+
+static void
+append_list(struct cs_buffer *text, const char *head, const char *element, int count)
+{
+    buffer_append(text, head, strlen(head));
+    for (int i = 0; i < count; i++) {
+        buffer_append(text, ",", i > 0);
+        buffer_append(text, element, strlen(element));
+    }
+    buffer_append(text, "]", 1);
+}
+
+static void more_parts_than_in_the_largest_txn_are_not_parsed(void **state)
+{
+    (void)state;
+#define BYTES "{\"base64\":\"/w==\"}"
+    struct cs_buffer text = {0};
+    for (int i = 0; i < 16; i++) {
+        append_list(&text, i == 0 ? "{\"if\":[" : ",\"else\":{\"if\":[",
+                    "[\"value\"," BYTES ",\"=\"," BYTES "]", 64);
+        append_list(&text, ",\"then\":[",
+                    "[\"put\"," BYTES "," BYTES ",{\"ttl_ms\":1,\"owner\":" BYTES
+                    ",\"keep\":true,\"prev\":true}]",
+                    64);
+    }
+    buffer_append(&text, "}}}}}}}}}}}}}}}}", 16);
+    assert_true(in_json_read(view_of_buffer(&text), &out, reason));
+    for (int i = 0; i < 2; i++) {
+        text.bytes = 0;
+        out.bytes = 0;
+        append_list(&text, "[", i == 0 ? "{}" : "0", i == 0 ? 10000 : 13000);
+        assert_false(in_json_read(view_of_buffer(&text), &out, reason));
+        assert_non_null(strstr(reason, "at most 1024"));
+        assert_int_equal(out.bytes, 0);
+    }
+    buffer_fini(&text);
+}
+
+static void json_has_no_character_that_a_terminal_obeys(void **state)
+{
+    (void)state;
+    out.bytes = 0;
+    in_json_put(&out, view_of_text("\xc2\x9b\"\xe2\x80\xa8\xc3\x9b\x1b"));
+    assert_true(
+        view_is_text(view_of_buffer(&out), "\"\\u009b\\\"\\u2028\xc3\x9b\\u001b\""));
 }
 
 static void *read_brackets(void *unused)
@@ -208,6 +257,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(json_becomes_msgpack),
         cmocka_unit_test(what_is_wrong_is_said),
+        cmocka_unit_test(more_parts_than_in_the_largest_txn_are_not_parsed),
+        cmocka_unit_test(json_has_no_character_that_a_terminal_obeys),
         cmocka_unit_test(deep_json_does_not_end_a_small_stack),
         cmocka_unit_test(bytes_come_back_as_they_were),
         cmocka_unit_test(text_stays_text),
