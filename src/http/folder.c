@@ -135,22 +135,24 @@ static void put_line(struct cs_buffer *out, const struct client_item *item)
     }
 }
 
-// The same request, but behind the last key.
+// The same request, but behind the last key. The path is written anew: the client's own could end
+// the link, or begin with two slashes and so name another host.
 static void put_next(struct exchange *exchange, struct cs_view last)
 {
     struct cs_buffer *next = &exchange->worker->notes;
+    const struct route *route = &exchange->route;
+    struct cs_view folder =
+        view_of(route->key, route->key_bytes - exchange->options.prefix.bytes);
     struct cs_view query = exchange->query;
     struct cs_view part = {0};
+    bool has_path = paths_has_folder(folder);
     next->bytes = 0;
-    buffer_append(next, exchange->path.data, exchange->path.bytes);
-    text_append(next, "?");
+    paths_put_folder(next, has_path ? folder : view_of(route->key, route->key_bytes));
+    text_append(next, has_path ? "?" : "&");
     while (text_take_part(&query, '&', &part)) {
-        if (part.bytes > 0 && !text_has_option(part, "after")) {
-            for (size_t i = 0; i < part.bytes; i++) {
-                bool is_end = part.data[i] == '>'; // it would end the link
-                buffer_append(next, is_end ? "%3E" : (const char *)part.data + i,
-                              is_end ? 3 : 1);
-            }
+        if (part.bytes > 0 && !text_has_option(part, "after") &&
+            (has_path || !text_has_option(part, "prefix"))) {
+            paths_put_option(next, part);
             text_append(next, "&");
         }
     }

@@ -51,13 +51,23 @@ void paths_put_key(struct cs_buffer *out, struct cs_view key)
 
 void paths_put_folder(struct cs_buffer *out, struct cs_view prefix)
 {
-    if (ends_in_slash(prefix) && !is_rewritten(prefix)) {
+    if (paths_has_folder(prefix)) {
         text_append(out, "/");
         put_encoded(out, prefix, "-._~:@,=/");
         return;
     }
     text_append(out, "/?prefix=");
     paths_put_value(out, prefix);
+}
+
+bool paths_has_folder(struct cs_view prefix)
+{
+    return prefix.bytes == 0 || (ends_in_slash(prefix) && !is_rewritten(prefix));
+}
+
+void paths_put_option(struct cs_buffer *out, struct cs_view option)
+{
+    put_encoded(out, option, "-._~:@,/=%");
 }
 
 void paths_put_value(struct cs_buffer *out, struct cs_view value)

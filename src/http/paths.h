@@ -13,6 +13,10 @@
 void paths_put_key(struct cs_buffer *out, struct cs_view key);
 /* For all keys that begin so: "/dir/", or "/?prefix=dir:". */
 void paths_put_folder(struct cs_buffer *out, struct cs_view prefix);
+/* Whether that is a path without a query. */
+bool paths_has_folder(struct cs_view prefix);
+/* An option of a query as a client has sent it: its escapes stay, and it gets those it lacks. */
+void paths_put_option(struct cs_buffer *out, struct cs_view option);
 /* A value in a query. */
 void paths_put_value(struct cs_buffer *out, struct cs_view value);
 
