@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/shown.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -262,6 +263,10 @@ void log_sentence(const char *format, ...)
     va_start(arguments, format);
     (void)pthread_mutex_lock(&lock);
     append_list(format, arguments);
+    for (size_t at = 0, bytes = 0; at < line_bytes; at += bytes + 1) {
+        bytes = strcspn(line + at, "\n\t");
+        shown_mask(line + at, bytes);
+    }
     queue_line(LOG_QUEUE_BYTES - NOTE_BYTES);
     (void)pthread_mutex_unlock(&lock);
     va_end(arguments);

@@ -42,7 +42,8 @@ void log_flush(void);
 void log_line(enum log_level level, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 
-/* Prints a sentence for a person, without time stamp and level: start-up errors. */
+/* Prints a sentence for a person, without time stamp and level: start-up errors. It may
+ * quote untrusted text: unsafe bytes (shown.h) other than line ends and tabs become '?'. */
 void log_sentence(const char *format, ...) __attribute__((format(printf, 1, 2)));
 
 #endif

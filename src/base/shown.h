@@ -1,8 +1,8 @@
 /*
  * shown.h - prints untrusted bytes so that a terminal takes them as text.
  *
- * Unsafe are control characters (C0, DEL, C1), Unicode's line separators and bidirectional
- * overrides, and bytes that are not UTF-8.
+ * Unsafe are control characters (up to U+001F, and U+007F to U+009F), Unicode's line separators
+ * and bidirectional overrides, and bytes that are not UTF-8.
  *
  * Thread: any.
  */
@@ -17,7 +17,7 @@ size_t shown_safe_bytes(struct cs_view bytes);
 /* Appends one line as printf '%b' reads it: \n, \t, \\, and \xNN for other unsafe bytes. */
 void shown_append(struct cs_buffer *out, struct cs_view bytes);
 
-/* Appends text of several lines: only line ends and tabs stay of the unsafe bytes, others are \xNN. */
+/* Appends several lines: line ends and tabs stay, other unsafe bytes become \xNN. */
 void shown_append_lines(struct cs_buffer *out, struct cs_view bytes);
 
 /* Replaces each unsafe byte by '?'. */

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/shown.h"
 #include "cli/commands.h"
 #include "cli/json.h"
 #include "config/environment.h"
@@ -168,10 +169,7 @@ static void explain_slash(const char *key, char *out, size_t bytes)
 
 void ask_clean(char *text)
 {
-    for (char *at = text; *at != '\0'; at++) {
-        unsigned char byte = (unsigned char)*at;
-        *at = byte < 0x20 || byte == 0x7f ? '?' : *at;
-    }
+    shown_mask(text, strlen(text));
 }
 
 static void say_error(const struct ask *ask, const struct consens_answer *answer)

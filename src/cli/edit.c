@@ -75,7 +75,17 @@ static int write_file(struct edit *edit)
     return is_written ? CLI_OK : fail(edit, "written", errno);
 }
 
-/* Editors end a text with a line end. If the value had none, it gets none. */
+/* The number of carriage returns at the end. */
+static size_t count_returns(const struct cs_buffer *text)
+{
+    size_t count = 0;
+    while (count < text->bytes && text->data[text->bytes - 1 - count] == '\r') {
+        count++;
+    }
+    return count;
+}
+
+/* Editors end a text with LF or CRLF. If the value had no line end, it gets none. */
 static void drop_line_end(struct edit *edit)
 {
     const struct cs_buffer *before = &edit->before;
@@ -83,12 +93,13 @@ static void drop_line_end(struct edit *edit)
     bool had_one = before->bytes > 0 && before->data[before->bytes - 1] == '\n';
     if (!had_one && after->bytes > 0 && after->data[after->bytes - 1] == '\n') {
         after->bytes--;
+        after->bytes -= count_returns(after) > count_returns(before) ? 1 : 0;
     }
 }
 
 static int read_file(struct edit *edit)
 {
-    enum { ROOM_BYTES = CONSENS_VALUE_BYTES_MAX + 2 }; // shows a value as too large
+    enum { ROOM_BYTES = CONSENS_VALUE_BYTES_MAX + 3 }; // too large, even without CRLF
     FILE *file = fopen(edit->path, "rbe");
     uint8_t *to = buffer_extend(&edit->after, ROOM_BYTES);
     edit->after.bytes = file != NULL ? fread(to, 1, ROOM_BYTES, file) : 0;

@@ -4,6 +4,7 @@
  */
 #include "base/check.h"
 #include "base/log.h"
+#include "base/shown.h"
 #include "cli/ask.h"
 #include "cli/commands.h"
 #include "client/request.h"
@@ -12,6 +13,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     ROOM_BYTES = CONSENS_VALUE_BYTES_MAX + 1
@@ -60,7 +62,8 @@ static bool read_value(const struct ask *ask, struct cs_buffer *out)
     return is_read;
 }
 
-/* Prints a value that somebody has put as it is, a number or the answer's word with a line end. */
+/* Prints a stored value as it is, except to a terminal; a number or the answer's word with a line
+ * end. */
 static bool
 print(const struct ask *ask, uint32_t operation, const struct consens_answer *answer)
 {
@@ -68,7 +71,14 @@ print(const struct ask *ask, uint32_t operation, const struct consens_answer *an
     bool has_value = is_stored || (answer->value != NULL && operation != OP_TOUCH);
     const void *bytes = has_value ? answer->value : answer->word;
     size_t count = has_value ? answer->value_bytes : strlen(answer->word);
+    struct cs_buffer shown = {0};
+    if (isatty(STDOUT_FILENO) != 0) {
+        shown_append_lines(&shown, view_of(bytes, count));
+        bytes = shown.data;
+        count = shown.bytes;
+    }
     bool is_written = count == 0 || fwrite(bytes, 1, count, stdout) == count;
+    buffer_fini(&shown);
     is_written = is_written && (is_stored || putchar('\n') != EOF);
     return fflush(stdout) == 0 && is_written;
 }

@@ -3,6 +3,7 @@
  * needs to make them again.
  */
 #include "base/log.h"
+#include "base/shown.h"
 #include "cli/commands.h"
 #include "cli/pages.h"
 #include "cli/progress.h"
@@ -25,9 +26,8 @@ static void put_name(struct listed *listed, const struct consens_item *item)
 {
     size_t from = listed->out.bytes;
     buffer_append(&listed->out, item->key, item->key_bytes);
-    for (size_t at = from; listed->is_terminal && at < listed->out.bytes; at++) {
-        uint8_t byte = listed->out.data[at];
-        listed->out.data[at] = byte < 0x20 || byte == 0x7f ? '?' : byte;
+    if (listed->is_terminal) {
+        shown_mask(listed->out.data + from, item->key_bytes);
     }
 }
 

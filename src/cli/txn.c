@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/shown.h"
 #include "cli/commands.h"
 #include "cli/input.h"
 #include "cli/json.h"
@@ -140,18 +141,23 @@ static bool print_json(const struct consens_answer *answer)
 /* A line for each operation: what was done, then the value if there is one. */
 static bool print_text(const struct consens_answer *answer)
 {
-    bool is_written = true;
+    struct cs_buffer out = {0};
     for (uint32_t i = 0; i < answer->result_count; i++) {
         const struct consens_result *result = answer->results[i];
-        is_written = fputs(consens_code_word(result->code), stdout) >= 0 && is_written;
-        if (result->value != NULL) {
-            is_written = putchar(' ') != EOF &&
-                         fwrite(result->value, 1, result->value_bytes, stdout) ==
-                             result->value_bytes &&
-                         is_written;
+        const char *word = consens_code_word(result->code);
+        struct cs_view value = view_of(result->value, result->value_bytes);
+        buffer_append(&out, word, strlen(word));
+        buffer_append(&out, " ", result->value != NULL);
+        if (shown_safe_bytes(value) == value.bytes) {
+            buffer_append(&out, value.data, value.bytes); // with its backslashes
+        } else {
+            shown_append(&out, value);
         }
-        is_written = putchar('\n') != EOF && is_written;
+        buffer_append(&out, "\n", 1);
     }
+    bool is_written =
+        out.bytes == 0 || fwrite(out.data, 1, out.bytes, stdout) == out.bytes;
+    buffer_fini(&out);
     return fflush(stdout) == 0 && is_written;
 }
 
