@@ -318,9 +318,11 @@ static const struct cli_command COMMANDS[] = {
         .usage =
             "usage: consens import [FILE] [OPTIONS]\n"
             "\n" ASK_OPTIONS GUARD_OPTIONS "\n"
-            "Reads lines of JSON from FILE, or from stdin. Keys that exist are\n"
-            "replaced, life times start anew. If it fails it says how far it came, and\n"
-            "can be repeated.\n",
+            "Reads JSON from FILE, or from stdin: the output of consens export, of a\n"
+            "list over HTTP, of etcdctl get -w json or of consul kv export. Keys that\n"
+            "exist are replaced, TTLs start anew. Keys whose owner is missing are\n"
+            "skipped (exit code 3). If it fails it says how far it came, and can be\n"
+            "repeated.\n",
         .words = ASK_WORDS " --fence=",
         .run = cli_run_import,
     },

@@ -1,23 +1,19 @@
 /*
- * import.c - `consens import FILE`: writes keys from lines of JSON, as `consens export` and HTTP's
- * lists have them.
+ * import.c - `consens import FILE`: writes the keys that import_file.c and import_fields.c read.
  *
  * Many keys go into one request, and the next one is read while a node carries that out. Only one
  * is under way at a time: so of two lines with the same key the later one counts. A request that is
  * refused for certain is sent again key by key, which finds the one that is wrong. Keys with an
- * owner come last, as the owner must exist.
+ * owner come last, as the owner must exist; if it does not, they are skipped.
  */
 #include "base/digest.h"
 #include "base/log.h"
 #include "cli/commands.h"
-#include "cli/input.h"
+#include "cli/import_owned.h"
 #include "cli/json.h"
 #include "cli/progress.h"
 #include "wal/files.h"
-#include "wire/in_json.h"
-#include "wire/reader.h"
 
-#include <errno.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <string.h>
@@ -27,8 +23,8 @@ enum {
     PUTS_MAX = CONSENS_TXN_PARTS_MAX,
     BATCH_BYTES = 256 * 1024, // about so much: a node applies it in a few milliseconds
     PLACES = 2 * PUTS_MAX,    // a power of two
-    FIELDS_MAX = 16,          // of a line
-    FIELD_BYTES_MAX = 64,     // of their names
+    OWNED_AT_ONCE = 64,       // single puts under way, where a batch has lost an owner
+    SKIPPED_SHOWN = 10,       // keys without their owner that are named
     PUT_BYTES = 32,           // for the form of one in the request
 };
 
@@ -43,72 +39,23 @@ struct import {
     const struct ask *ask;
     consens_client_t *client;
     struct input input;
-    FILE
-        *owned; // lines of keys with an owner, in a file that has no name; NULL: none yet
-    struct cs_buffer packed;
+    struct import_file file;
+    struct import_fields fields;
+    struct import_owned owned;
     struct batch batches[2]; // one is read while the other one is written
     uint32_t reading;
     consens_future_t *future; // of the other one
     uint64_t keys;            // that are written
+    uint64_t skipped;         // keys that could not get their owner
     bool is_refused;          // by a node: no more is sent
     bool is_unknown;          // whether the last request was applied
+    bool is_complete;         // but for the keys that were skipped
     const char *word;         // of what went wrong; NULL: nothing did
     struct sentence reason;
     struct progress_line progress;
 };
 
 static volatile sig_atomic_t interrupt; // the signal that shall end it; 0: none
-
-/* ---- lines -------------------------------------------------------------------------- */
-
-struct line {
-    bool has_key;
-    struct cs_view key;
-    bool has_value;
-    struct cs_view value;
-    uint64_t ttl_ms;
-    struct cs_view owner;
-};
-
-static bool take_field(struct reader *reader, struct line *out)
-{
-    struct cs_view name = reader_take_bytes(reader, FIELD_BYTES_MAX);
-    if (view_is_text(name, "key")) {
-        out->has_key = true;
-        out->key = reader_take_bytes(reader, SIZE_MAX);
-    } else if (view_is_text(name, "value")) {
-        out->has_value = true;
-        out->value = reader_take_bytes(reader, SIZE_MAX);
-    } else if (view_is_text(name, "ttl_ms")) {
-        out->ttl_ms = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(name, "owner")) {
-        out->owner = reader_take_bytes(reader, SIZE_MAX);
-    } else {
-        reader_skip(reader); // revisions are made anew
-    }
-    return !reader->has_failed;
-}
-
-static bool
-read_line(struct import *import, struct cs_view text, struct line *out, char *out_reason)
-{
-    *out = (struct line){0};
-    import->packed.bytes = 0;
-    if (!in_json_read(text, &import->packed, out_reason)) {
-        return false;
-    }
-    struct reader reader = reader_over(view_of_buffer(&import->packed), false);
-    uint32_t fields = reader_take_map(&reader, FIELDS_MAX);
-    for (uint32_t i = 0; i < fields && take_field(&reader, out); i++) {
-    }
-    if (reader.has_failed || !out->has_key || !out->has_value) {
-        (void)snprintf(out_reason, IN_JSON_REASON_BYTES,
-                       "a line is {\"key\": ..., \"value\": ...}, with \"ttl_ms\" and "
-                       "\"owner\" if it has them");
-        return false;
-    }
-    return true;
-}
 
 /* ---- writing ------------------------------------------------------------------------ */
 
@@ -161,7 +108,7 @@ static int fail_answer(struct import *import,
 {
     char shown[256] = "";
     import->is_refused = true;
-    import->is_unknown = answer->applied == CONSENS_APPLIED_UNKNOWN;
+    import->is_unknown |= answer->applied == CONSENS_APPLIED_UNKNOWN;
     if (put != NULL) {
         (void)consens_request_format(put, shown, sizeof shown);
     }
@@ -170,20 +117,44 @@ static int fail_answer(struct import *import,
     return ask_exit_code(answer);
 }
 
-/* Returns the exit code. The first put that fails ends it. */
-static int write_singly(struct import *import, const struct batch *batch)
+static void skip(struct import *import, const consens_request_t *put)
 {
+    struct sentence text;
+    size_t bytes = 0;
+    const char *key = consens_request_key(put, &bytes);
+    if (import->skipped++ < SKIPPED_SHOWN) {
+        (void)sentence_set(&text, "\"%.*s\" is skipped: it cannot get its owner",
+                           (int)bytes, key);
+        progress_line_end(&import->progress);
+        log_sentence("consens import: %s", text.text);
+    }
+}
+
+/* Sends `at_once` puts at a time. Returns the exit code: no more is sent after a failure. */
+static int
+write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
+{
+    consens_future_t *futures[OWNED_AT_ONCE];
     int code = CLI_OK;
-    for (uint32_t i = 0; i < batch->count && code == CLI_OK; i++) {
-        (void)ask_set_options(import->ask, batch->puts[i]);
-        consens_future_t *future = consens_send(import->client, batch->puts[i]);
-        const struct consens_answer *answer = consens_future_get(future);
-        if (answer->applied == CONSENS_APPLIED_YES) {
-            import->keys++;
-        } else {
-            code = fail_answer(import, answer, batch->puts[i]);
+    for (uint32_t from = 0; from < batch->count && code == CLI_OK; from += at_once) {
+        consens_request_t *const *puts = batch->puts + from;
+        uint32_t count = batch->count - from < at_once ? batch->count - from : at_once;
+        for (uint32_t i = 0; i < count; i++) {
+            (void)ask_set_options(import->ask, puts[i]);
+            futures[i] = consens_send(import->client, puts[i]);
         }
-        consens_future_destroy(&future);
+        for (uint32_t i = 0; i < count; i++) {
+            const struct consens_answer *answer = consens_future_get(futures[i]);
+            if (answer->applied == CONSENS_APPLIED_YES) {
+                import->keys++;
+            } else if (answer->code == CONSENS_NO_OWNER) {
+                skip(import, puts[i]);
+            } else {
+                int put_code = fail_answer(import, answer, puts[i]);
+                code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
+            }
+            consens_future_destroy(&futures[i]);
+        }
     }
     return code;
 }
@@ -201,7 +172,8 @@ static int finish(struct import *import)
     if (answer->applied == CONSENS_APPLIED_YES) {
         import->keys += batch->count;
     } else if (is_refused && answer->code != CONSENS_PRECONDITION_FAILED) {
-        code = write_singly(import, batch);
+        code = write_singly(import, batch,
+                            answer->code == CONSENS_NO_OWNER ? OWNED_AT_ONCE : 1);
     } else {
         code = fail_answer(import, answer, NULL);
     }
@@ -232,7 +204,8 @@ static int flush(struct import *import)
     return code;
 }
 
-static int add(struct import *import, const struct line *line)
+/* Returns CLI_GO_ON, or the exit code of a failure. */
+static int add(struct import *import, const struct import_key *line)
 {
     struct batch *batch = &import->batches[import->reading];
     size_t bytes = line->key.bytes + line->value.bytes + line->owner.bytes + PUT_BYTES;
@@ -260,28 +233,16 @@ static int add(struct import *import, const struct line *line)
     }
     batch->puts[*place - 1] = put;
     batch->bytes += bytes;
-    return CLI_OK;
+    return CLI_GO_ON;
 }
 
 /* ---- reading ------------------------------------------------------------------------ */
 
 static int fail_owned(struct import *import)
 {
-    fail(import, "failed", "no file can be made for keys with an owner: %s",
-         files_strerror(errno).text);
+    fail(import, "failed", "the temporary file for keys with an owner failed: %s",
+         files_strerror(import->owned.error).text);
     return CLI_IO_ERROR;
-}
-
-/* They are written once all others are. */
-static int set_aside(struct import *import, struct cs_view text)
-{
-    if (import->owned == NULL) {
-        import->owned = tmpfile();
-    }
-    bool is_written = import->owned != NULL &&
-                      fwrite(text.data, 1, text.bytes, import->owned) == text.bytes &&
-                      fputc('\n', import->owned) != EOF;
-    return is_written ? CLI_OK : fail_owned(import);
 }
 
 static void show_progress(struct import *import)
@@ -292,20 +253,41 @@ static void show_progress(struct import *import)
     progress_line_show(&import->progress, import->keys, percent);
 }
 
-static int take_line(struct import *import, struct cs_view text, bool is_owned)
+/* Returns the exit code, or CLI_GO_ON. */
+static int read_from_file(struct import *import)
 {
-    struct line line;
-    char reason[IN_JSON_REASON_BYTES] = "";
-    if (text.bytes == 0) {
+    struct import_key key;
+    struct sentence error;
+    enum import_found found = import_file_take(&import->file, &error);
+    if (found == IMPORT_END || interrupt != 0) {
         return CLI_OK;
     }
-    if (!read_line(import, text, &line, reason)) {
-        fail(import, "malformed", "line %llu of %s: %s",
-             (unsigned long long)import->input.line, import->input.name, reason);
+    if (found == IMPORT_UNREADABLE) {
+        fail(import, "failed", "%s cannot be read: %s", import->input.name,
+             files_strerror(import->input.error).text);
         return CLI_USAGE;
     }
-    return line.owner.bytes > 0 && !is_owned ? set_aside(import, text)
-                                             : add(import, &line);
+    if (found == IMPORT_MALFORMED ||
+        !import_fields_read(&import->fields, &import->file, &key, &error)) {
+        fail(import, "malformed", "line %llu of %s: %s",
+             (unsigned long long)import->file.line, import->input.name, error.text);
+        return CLI_USAGE;
+    }
+    if (key.owner.bytes > 0) {
+        return import_owned_add(&import->owned, &key) ? CLI_GO_ON : fail_owned(import);
+    }
+    import_owned_drop(&import->owned, key.key);
+    return add(import, &key);
+}
+
+/* Likewise. */
+static int read_from_owned(struct import *import)
+{
+    struct import_key key;
+    if (import_owned_take(&import->owned, &key)) {
+        return add(import, &key);
+    }
+    return import->owned.error == 0 ? CLI_OK : fail_owned(import);
 }
 
 static void note_interrupt(int number)
@@ -324,22 +306,16 @@ static void take_interrupts(void)
     (void)sigaction(SIGTERM, &action, NULL);
 }
 
-static int read_lines(struct import *import, bool is_owned)
+static int write_all(struct import *import, int (*read_one)(struct import *import))
 {
-    struct cs_view text = {0};
-    bool has_failed = false;
-    int code = CLI_OK;
-    while (code == CLI_OK && interrupt == 0 &&
-           input_take_line(&import->input, import->ask, &text, &has_failed)) {
-        code = take_line(import, text, is_owned);
+    int code = CLI_GO_ON;
+    while (code == CLI_GO_ON && interrupt == 0) {
+        code = read_one(import);
         show_progress(import);
     }
     if (interrupt != 0) {
         fail(import, "interrupted", "interrupted");
         code = EXIT_BY_SIGNAL + interrupt;
-    } else if (has_failed) {
-        fail(import, "failed", "%s cannot be read further", import->input.name);
-        code = CLI_USAGE;
     }
     // What stands before a line that is of no use is written.
     int last_code = flush(import);
@@ -348,19 +324,25 @@ static int read_lines(struct import *import, bool is_owned)
     return code == CLI_OK ? end_code : code;
 }
 
-static int read_owned(struct import *import)
+/* Returns the exit code. */
+static int run(struct import *import)
 {
-    if (import->owned == NULL) {
-        return CLI_OK;
+    int code = write_all(import, read_from_file);
+    code = code == CLI_OK ? write_all(import, read_from_owned) : code;
+    progress_line_end(&import->progress);
+    if (import->file.is_partial) {
+        log_sentence("consens import: %s lacks keys of etcd; export them without --limit",
+                     import->input.name);
     }
-    if (fflush(import->owned) != 0 || fseek(import->owned, 0, SEEK_SET) != 0) {
-        return fail_owned(import);
+    if (code == CLI_OK && import->skipped > 0) {
+        import->is_complete = true;
+        fail(import, consens_code_word(CONSENS_NO_OWNER),
+             "no_owner: %llu keys were skipped: their owner does not exist, has expired "
+             "or has an owner itself, or they own keys",
+             (unsigned long long)import->skipped);
+        return CLI_CONFLICT;
     }
-    input_close(&import->input);
-    import->input =
-        (struct input){.name = "the keys with an owner", .file = import->owned};
-    import->owned = NULL;
-    return read_lines(import, true);
+    return code;
 }
 
 /* ---- all ---------------------------------------------------------------------------- */
@@ -371,6 +353,9 @@ static bool print_json(const struct import *import)
     json_begin(&json);
     json_text(&json, "code", import->word != NULL ? import->word : "ok");
     json_number(&json, "keys", import->keys);
+    if (import->skipped > 0) {
+        json_number(&json, "skipped", import->skipped);
+    }
     if (import->word != NULL) {
         json_text(&json, "detail", import->reason.text);
     }
@@ -389,7 +374,9 @@ static bool print_end(const struct import *import)
         return printf("%llu keys\n", keys) > 0 && fflush(stdout) == 0;
     }
     log_sentence("consens import: %s", import->reason.text);
-    if (keys > 0 || import->is_unknown) {
+    if (import->is_complete) {
+        log_sentence("consens import: all other %llu keys were written", keys);
+    } else if (keys > 0 || import->is_unknown) {
         log_sentence("consens import: %llu keys were written before that%s; the same "
                      "import can be repeated",
                      keys, import->is_unknown ? ", and perhaps more" : "");
@@ -412,7 +399,10 @@ int cli_run_import(int argc, char **argv)
                      ask.arguments.values[1]);
         return CLI_USAGE;
     }
-    import = (struct import){.ask = &ask, .progress = progress_line_open(false)};
+    import = (struct import){.ask = &ask,
+                             .file.input = &import.input,
+                             .fields.progress = &import.progress,
+                             .progress = progress_line_open(false)};
     code = CLI_USAGE;
     if (input_open(&import.input, &ask)) {
         import.client = ask_open(&ask);
@@ -420,18 +410,15 @@ int cli_run_import(int argc, char **argv)
     if (import.client != NULL) {
         ask.arguments.count = 0; // a file is no key
         take_interrupts();
-        code = read_lines(&import, false);
-        code = code == CLI_OK ? read_owned(&import) : code;
-        progress_line_end(&import.progress);
+        code = run(&import);
         code = ask_end(NULL, code, print_end(&import));
     }
     consens_client_destroy(&import.client);
     input_close(&import.input);
-    if (import.owned != NULL) {
-        (void)fclose(import.owned);
-    }
+    import_owned_fini(&import.owned);
+    import_fields_fini(&import.fields);
     clear(&import.batches[0]);
     clear(&import.batches[1]);
-    buffer_fini(&import.packed);
+    buffer_fini(&import.file.packed);
     return code;
 }

@@ -15,9 +15,10 @@ struct input {
     FILE *file;
     struct cs_buffer bytes; // read and not yet taken: from `at` on
     size_t at;
-    uint64_t line;        // number of the last one that was taken
-    uint64_t taken_bytes; // of all lines
-    uint64_t file_bytes;  // 0: nobody knows
+    uint64_t line_ends; // among the bytes that were taken
+    uint64_t taken_bytes;
+    uint64_t file_bytes; // 0: unknown
+    int error;           // errno of a read that failed; 0: none
 };
 
 /* The file that the first argument names; "-", or no argument: stdin, unless that is a terminal and
@@ -30,11 +31,10 @@ bool input_read_all(struct input *input,
                     const struct ask *ask,
                     size_t max,
                     struct cs_buffer *out);
-/* The next line, without its end; valid until the next call. False: none is left, or
- * *out_error: stderr says why it cannot be read. */
-bool input_take_line(struct input *input,
-                     const struct ask *ask,
-                     struct cs_view *out_line,
-                     bool *out_error);
+/* The bytes that were not taken yet: at least `bytes`, unless the file ends or input->error is
+ * set. Valid until a call has to read more. */
+struct cs_view input_peek(struct input *input, size_t bytes);
+/* Takes so many of them. */
+void input_take(struct input *input, size_t bytes);
 
 #endif

@@ -1,0 +1,40 @@
+/*
+ * import_fields.h - reads a key from an object of the file of `consens import`, and warns on
+ * stderr of everything that is not imported.
+ *
+ * An object in a list is Consul's if it has "flags", and etcd's if it has "mod_revision". Their
+ * base64 is decoded. Outside a list, strings are always text: a script may have decoded them.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_IMPORT_FIELDS_H
+#define CONSENS_CLI_IMPORT_FIELDS_H
+
+#include "cli/import_file.h"
+#include "cli/progress.h"
+
+enum { IMPORT_WARNINGS_MAX = 32 };
+
+struct import_key {
+    struct cs_view key;
+    struct cs_view value;
+    struct cs_view owner; // empty: none
+    uint64_t ttl_ms;      // 0: none
+};
+
+struct import_fields {              // zero but for `progress`
+    struct progress_line *progress; // gives way to a warning
+    struct cs_buffer key;           // this and the next: decoded from base64
+    struct cs_buffer value;
+    uint64_t warned[IMPORT_WARNINGS_MAX]; // digests of the warnings: each is given once
+    uint32_t warned_count;
+};
+
+/* Reads the file's last object; views are valid until the next one. False: see out_error. */
+bool import_fields_read(struct import_fields *fields,
+                        const struct import_file *file,
+                        struct import_key *out_key,
+                        struct sentence *out_error);
+void import_fields_fini(struct import_fields *fields);
+
+#endif

@@ -1,0 +1,174 @@
+/* The file of `consens import`: cli/import_file.c and cli/import_fields.c together. */
+#include "cli/import_fields.h"
+#include "unit/support/scratch.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define A    "{\"key\":\"a\",\"value\":\"1\"}"
+#define B    "{\"key\":\"b\",\"value\":\"}]\\\"\\\\\"}"
+#define BOTH "a=1;b=}]\"\\;"
+#define MARK "\xef\xbb\xbf"
+#define ETCD "{\"header\":{\"cluster_id\":14841639068965178418}"
+
+struct result {
+    struct cs_buffer text; // KEY=VALUE; for each key, then LINE: ERROR
+    uint32_t warnings;
+    bool is_partial;
+    size_t memory_bytes;
+};
+
+static struct result read_all(const char *text)
+{
+    static char name[] = "keys";
+    static char *words[] = {name, NULL};
+    const struct ask ask = {.command = "import", .arguments = {1, words}};
+    struct input input;
+    struct progress_line progress = {0};
+    struct import_file file = {.input = &input};
+    struct import_fields fields = {.progress = &progress};
+    struct import_key key;
+    struct sentence error = {0};
+    struct result result = {0};
+    scratch_write(name, text);
+    assert_true(input_open(&input, &ask));
+    while (import_file_take(&file, &error) == IMPORT_OBJECT &&
+           import_fields_read(&fields, &file, &key, &error)) {
+        buffer_append(&result.text, key.key.data, key.key.bytes);
+        buffer_append(&result.text, "=", 1);
+        buffer_append(&result.text, key.value.data, key.value.bytes);
+        buffer_append(&result.text, ";", 1);
+    }
+    struct sentence end = {0};
+    if (error.text[0] != '\0') {
+        (void)sentence_set(&end, "%u: %s", (unsigned)file.line, error.text);
+    }
+    buffer_append(&result.text, end.text, strlen(end.text) + 1);
+    result.warnings = fields.warned_count;
+    result.is_partial = file.is_partial;
+    result.memory_bytes = input.bytes.capacity_bytes;
+    import_fields_fini(&fields);
+    buffer_fini(&file.packed);
+    input_close(&input);
+    return result;
+}
+
+static void each_layout_and_each_store_gives_its_keys(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *text;
+        const char *keys;
+        uint32_t warnings;
+    } rows[] = {
+        {"", "", 0},
+        {MARK A "\r\n\r\n \t\r\n" MARK B, BOTH, 0},
+        {"[" A ",\n" B "]\n[]\n[" A "]", BOTH "a=1;", 0},
+        {"{\n \"key\": \"a\",\n \"value\": \"1\",\n \"owner\": null\n}" B, BOTH, 0},
+        {"{\"code\":\"ok\",\"key\":\"a\",\"value_base64\":\"/w==\"}", "a=\xff;", 0},
+        {"{\"key\":\"a\",\"value\":\"1\",\"ttl\":3}"
+         "{\"key\":\"a\",\"value\":\"2\",\"ttl\":3}",
+         "a=1;a=2;", 1},
+        {"{\"header\":{},\"key\":\"a\",\"value\":\"1\",\"kvs\":[]}", "a=1;", 2},
+        {ETCD "}", "", 0},
+        {ETCD ",\"kvs\":[{\"key\":\"YQ==\",\"create_revision\":2,\"mod_revision\":2,"
+              "\"version\":1,\"value\":\"MQ==\"}],\"count\":1}\n" B,
+         BOTH, 0},
+        {ETCD ",\n \"kvs\" : [{\"key\":\"YQ==\",\"lease\":7587869165355128000}]}", "a=;",
+         2},
+        {"[{\"key\":\"YQ==\",\"mod_revision\":2,\"value\":\"MQ==\"}]", "a=1;", 0},
+        {"[{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"},"
+         "{\"key\":\"d/\",\"flags\":0,\"value\":null}]",
+         "a=1;d/=;", 0},
+        {"[{\"key\":\"a\",\"flags\":null,\"value\":\"MQ==\"}]", "a=1;", 0},
+        {"[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "a=1;", 1},
+        {"{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"}", "a=MQ==;", 2},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct result result = read_all(rows[i].text);
+        assert_string_equal((const char *)result.text.data, rows[i].keys);
+        assert_int_equal(result.warnings, rows[i].warnings);
+        assert_false(result.is_partial);
+        buffer_fini(&result.text);
+    }
+}
+
+static void an_error_names_its_line_and_its_cause(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"\xff\xfe{", "1: the text is UTF-16"},
+        {A "\n\n{\"key\":\"b\",\n\"value\" 1}", "a=1;4: this is not JSON"},
+        {"{\"key\":\"b\n" A, "1: this is not JSON"},
+        {"{\"key\":\"b\",\"value\":\"\"\n" A, "2: this is not JSON: '}' expected"},
+        {"[" A ",\n", "a=1;2: the file ends inside a list"},
+        {"[" A A "]", "a=1;1: this is not JSON: a comma"},
+        {ETCD ",\"kvs\":[]", "1: the export of etcd does not end"},
+        {"key,value", "1: an object like"},
+        {"{\"key\":\"port\",\"value\":8080}", "1: \"value\" is not a string"},
+        {"{\"key\":\"a\"}", "1: \"value\" is missing"},
+        {"{\"a\":\"1\"}", "1: \"key\" is missing"},
+        {"[{\"prefix\":\"d/\"}]", "1: this is a folder"},
+        {"{\"key\":\"a\",\"value\":\"\",\"ttl_ms\":\"3s\"}", "1: \"ttl_ms\" is not"},
+        {"[{\"key\":\"a\",\"flags\":0,\"value\":\"a b\"}]", "1: \"value\" is not base64"},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct result result = read_all(rows[i][0]);
+        if (!view_begins_with(view_of_buffer(&result.text), view_of_text(rows[i][1]))) {
+            fail_msg("\"%s\" for \"%s\"", (const char *)result.text.data, rows[i][1]);
+        }
+        buffer_fini(&result.text);
+    }
+}
+
+static void a_large_export_on_one_line_is_not_held_in_memory(void **state)
+{
+    (void)state;
+    enum { KEYS = 40000 };
+    static const char head[] = ETCD ",\"kvs\":[";
+    static const char item[] = "{\"key\":\"YQ==\",\"value\":\"MQ==\"},";
+    static const char tail[] = "],\"more\":true}";
+    struct cs_buffer text = {0};
+    buffer_append(&text, head, sizeof head - 1);
+    for (int i = 0; i < KEYS; i++) {
+        buffer_append(&text, item, sizeof item - 1);
+    }
+    text.bytes--;
+    buffer_append(&text, tail, sizeof tail);
+    struct result result = read_all((const char *)text.data);
+    assert_int_equal(result.text.bytes, KEYS * strlen("a=1;") + 1);
+    assert_true(result.is_partial);
+    assert_in_range(result.memory_bytes, 0, text.bytes / 2);
+    buffer_fini(&result.text);
+    buffer_fini(&text);
+}
+
+static void an_object_without_an_end_does_not_fill_the_memory(void **state)
+{
+    (void)state;
+    enum { BYTES = 17 * 1024 * 1024 };
+    char *text = calloc(1, BYTES + 1);
+    assert_non_null(text);
+    memset(text, 'a', BYTES);
+    text[0] = '{';
+    text[1] = '"';
+    struct result result = read_all(text);
+    assert_non_null(strstr((const char *)result.text.data, "more than 8388608 bytes"));
+    assert_in_range(result.memory_bytes, 0, BYTES);
+    buffer_fini(&result.text);
+    free(text);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(each_layout_and_each_store_gives_its_keys),
+        cmocka_unit_test(an_error_names_its_line_and_its_cause),
+        cmocka_unit_test(a_large_export_on_one_line_is_not_held_in_memory),
+        cmocka_unit_test(an_object_without_an_end_does_not_fill_the_memory),
+    };
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
+}
