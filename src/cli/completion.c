@@ -35,8 +35,8 @@ static void print_bash(void)
 {
     (void)printf(
         "# bash completion of consens\n"
-        "# Offers the lines of stdin for the word $1. Bash quotes $ and ` only in names of\n"
-        "# files that exist, and @FILE is none.\n"
+        "# Offers the lines of stdin for the word $1. Bash quotes $ and ` only if\n"
+        "# a file has that name, and none is named @FILE.\n"
         "_consens_quoted() {\n"
         "    local name before=${COMP_LINE-}\n"
         "    before=${before:0:${COMP_POINT-0}}\n"
