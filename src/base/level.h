@@ -18,6 +18,8 @@ enum {
 enum {
     // Owned keys count among removed ones; an owner's limit holds for whole requests.
     LEVEL_QUOTA = 2,
+    // The idempotency keys of libconsens are kept apart, one answer for each slot (X6).
+    LEVEL_SLOT_KEYS = 2,
 };
 
 /* The first release that supports a level from 2 on; printf() takes the level as %u. */

@@ -21,7 +21,8 @@ struct agent {
     uint32_t free_count;
     struct future_queue active; // by call.links
     uint64_t last_number;       // given to a call
-    uint64_t once_name[2]; // random: begins the idempotency keys that the client makes
+    uint64_t once_name[2];      // random: names the client in its idempotency keys
+    uint64_t call_count;
     struct session session;
     uint64_t opener_patience_ms; // of the most impatient write that waits for a session;
                                  // 0: the last scan found none

@@ -49,6 +49,7 @@ void calls_take(struct agent *agent, struct consens_future *future)
     CHECK(agent->free_count > 0);
     call->slot = agent->free_slots[--agent->free_count];
     call->number = tries_number(agent);
+    call->once_number = ++agent->call_count;
     call->state = CALL_WAITING;
     call->hold_until_ms = holds_end_of(future);
     call->place = future->request->watching;

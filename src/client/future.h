@@ -46,8 +46,9 @@ struct call { // the I/O thread's
     TAILQ_ENTRY(consens_future) links;
     enum call_state state;
     uint64_t due_ms;
-    uint64_t sent_ms; // the last try
-    uint64_t number;  // unique among the last 2^37 calls
+    uint64_t sent_ms;     // the last try
+    uint64_t number;      // unique among the last 2^37 calls
+    uint64_t once_number; // in its idempotency key; unlike `number` it never wraps
     uint32_t slot;
     uint32_t try_count;
     uint32_t link;          // of the last try

@@ -1,5 +1,7 @@
 #include "client/tries.h"
 
+#include "wire/slot_key.h"
+
 enum { SLOT_BITS = 11, TRY_BITS = 16, NUMBER_BITS = 64 - TRY_BITS - SLOT_BITS };
 
 _Static_assert(AGENT_SLOTS <= 1 << SLOT_BITS, "a slot's number fits");
@@ -45,14 +47,15 @@ bool tries_send(struct agent *agent,
                 uint64_t hold_ms)
 {
     const struct call *call = &future->call;
-    const uint64_t once[] = {agent->once_name[0], agent->once_name[1], call->number};
+    const struct slot_key once =
+        slot_key_of(agent->once_name, (uint16_t)call->slot, call->once_number);
     struct request wire = request_for_wire(future->request);
     wire.ticket = tries_id(call);
     wire.timeout_ms = timeout_ms;
     wire.wait_ms = op_takes(wire.command.operation, TAKES_WAIT) ? hold_ms : 0;
     wire.watching = call->place;
     if (request_needs_once(future->request)) {
-        wire.command.once = view_of(once, sizeof once);
+        wire.command.once = view_of(once.bytes, sizeof once.bytes);
     }
     if (call->sequence != 0) {
         wire.command.session = call->session;

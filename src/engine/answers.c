@@ -182,6 +182,10 @@ bool answers_lack_room(const struct replica *replica, const struct command *comm
 
 /* ---- writes ---- */
 
+static const char ANSWERS_FULL[] =
+    "the table of idempotency keys is full, so this write was not applied. Each answer "
+    "stays there for 5 minutes: try again later, and use such keys for fewer writes";
+
 void answers_finish_write(struct replica *replica,
                           uint64_t request_id,
                           const struct kv_result *result)
@@ -189,6 +193,10 @@ void answers_finish_write(struct replica *replica,
     struct waiter *waiter = waiters_find(&replica->waiters, request_id);
     if (waiter == NULL) {
         return; // answered at its deadline
+    }
+    if (result->status == CS_OVERLOADED) {
+        answers_finish_text(replica, waiter, CS_OVERLOADED, ANSWERS_FULL);
+        return;
     }
     if (result->status == CS_PRECONDITION && waits_hold_write(replica, waiter)) {
         return;

@@ -363,6 +363,17 @@ static void warn_growth(const struct replica *replica, struct json *json)
     }
 }
 
+static void warn_answers(const struct replica *replica, struct json *json)
+{
+    if (kv_has_many_answers(replica->kv)) {
+        json_text(
+            json, NULL,
+            "the table of idempotency keys is more than 90 % full: once it is full, "
+            "writes with a new key get 429. Each answer stays there for 5 minutes: "
+            "use such keys for fewer writes");
+    }
+}
+
 static void write_warnings(const struct replica *replica, struct json *json)
 {
     json_open(json, "warnings", "[");
@@ -392,6 +403,7 @@ static void write_warnings(const struct replica *replica, struct json *json)
     warn_volume(replica, json);
     warn_snapshot(replica, json);
     warn_growth(replica, json);
+    warn_answers(replica, json);
     if (replica->is_stopping) {
         json_text(json, NULL, "this node is shutting down");
     }

@@ -121,14 +121,14 @@ static void apply_once(struct kv *kv,
                        uint64_t time_ms,
                        struct kv_result *out_result)
 {
-    switch (once_find(&kv->once, command, out_result)) {
+    switch (once_find(&kv->once, kv_level(kv), command, out_result)) {
     case ONCE_NEW:
         requests_apply(kv, command->cases, time_ms, out_result);
         if (out_result->status != CS_PRECONDITION) {
-            once_keep(&kv->once, command, time_ms, out_result);
+            once_keep(&kv->once, kv_level(kv), command, time_ms, out_result);
         } else if (!command->is_patient) {
             requests_tell_failure(kv, command->cases, out_result);
-            once_keep(&kv->once, command, time_ms, out_result);
+            once_keep(&kv->once, kv_level(kv), command, time_ms, out_result);
         }
         return;
     case ONCE_REPLAY:
@@ -259,7 +259,8 @@ void kv_explain(const struct kv *kv, const struct command *command, struct cs_bu
 bool kv_is_answered(const struct kv *kv, const struct command *command)
 {
     struct kv_result ignored = {0};
-    return command->once.bytes > 0 && once_find(&kv->once, command, &ignored) != ONCE_NEW;
+    return command->once.bytes > 0 &&
+           once_find(&kv->once, kv_level(kv), command, &ignored) != ONCE_NEW;
 }
 
 uint32_t kv_level(const struct kv *kv)
@@ -306,7 +307,9 @@ void kv_observe(struct kv *kv,
 uint64_t kv_next_deadline(const struct kv *kv)
 {
     const struct life *life = lives_first(&kv->items.lives);
-    return life == NULL ? UINT64_MAX : life->deadline_ms;
+    uint64_t answers_ms = once_next_deadline(&kv->once);
+    return life != NULL && life->deadline_ms < answers_ms ? life->deadline_ms
+                                                          : answers_ms;
 }
 
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item)
@@ -393,6 +396,11 @@ uint64_t kv_bytes(const struct kv *kv)
 uint64_t kv_answer_bytes(const struct kv *kv)
 {
     return kv->once.bytes;
+}
+
+bool kv_has_many_answers(const struct kv *kv)
+{
+    return once_fullest_bytes(&kv->once, kv_level(kv)) >= ONCE_WARNING_BYTES;
 }
 
 uint64_t kv_deletion_bytes(const struct kv *kv)

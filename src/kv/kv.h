@@ -90,7 +90,7 @@ void kv_apply(struct kv *kv,
  * revision, before the entry's commands are applied (K1).
  */
 void kv_pass_time(struct kv *kv, uint64_t time_ms);
-/* When the next key goes, in log time; UINT64_MAX: none will. */
+/* When the next key expires, or the next of many answers, in log time; UINT64_MAX: never. */
 uint64_t kv_next_deadline(const struct kv *kv);
 
 struct kv_deletion {    // a key that was removed of late
@@ -169,6 +169,8 @@ void kv_walk_behind(const struct kv *kv,
 int kv_compare_keys(struct cs_view left, struct cs_view right);
 
 uint64_t kv_revision(const struct kv *kv);
+/* True if the table of idempotency keys is full, or nearly. */
+bool kv_has_many_answers(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
 uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // memory of all items, bookkeeping included

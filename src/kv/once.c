@@ -5,12 +5,23 @@
 #include "kv/once.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "base/limits.h"
 #include "kv/items.h"
 #include "kv/record.h"
 #include "wire/cases.h"
+#include "wire/slot_key.h"
 
 #include <stdlib.h>
+
+enum {
+    // These three decide what the table keeps and refuses, so a change needs a level.
+    HEAD_BYTES = 120,          // that an answer counts beside its key and results
+    LARGE_RESULTS_BYTES = 256, // results up to this size are never dropped early
+    LARGE_BYTES_MAX = LIMIT_ONCE_BYTES / 4,
+    MANY_ANSWERS = 20000, // expire in about 10 ms
+    EXPIRE_STEP_MS = 100, // between the slots of an idle leader that expire them
+};
 
 enum word {
     WORD_TIME,         // log time (ms) of the request
@@ -27,7 +38,8 @@ enum word {
 
 struct answer {
     RB_ENTRY(answer) links;
-    STAILQ_ENTRY(answer) by_time;
+    TAILQ_ENTRY(answer) by_time;
+    TAILQ_ENTRY(answer) in_large;
     uint64_t words[WORDS];
     size_t bytes; // of what follows
     uint8_t data[];
@@ -76,51 +88,89 @@ void once_init(struct once *once)
 {
     *once = (struct once){0};
     RB_INIT(&once->tree);
-    STAILQ_INIT(&once->queue);
+    TAILQ_INIT(&once->queue);
+    TAILQ_INIT(&once->large);
 }
 
-static void remove_first(struct once *once)
+static bool is_large(const struct answer *answer)
 {
-    struct answer *answer = STAILQ_FIRST(&once->queue);
+    return slot_key_is(key_of(answer)) &&
+           answer->bytes > SLOT_KEY_BYTES + LARGE_RESULTS_BYTES;
+}
+
+static void remove_answer(struct once *once, struct answer *answer)
+{
+    uint64_t bytes = HEAD_BYTES + answer->bytes;
     digest_subtract(&once->sum, digest_answer(answer));
-    STAILQ_REMOVE_HEAD(&once->queue, by_time);
+    TAILQ_REMOVE(&once->queue, answer, by_time);
     (void)RB_REMOVE(answer_tree, &once->tree, answer);
     once->count--;
-    once->bytes -= sizeof *answer + answer->bytes;
+    once->bytes -= bytes;
+    once->slot_bytes -= slot_key_is(key_of(answer)) ? bytes : 0;
+    if (is_large(answer)) {
+        TAILQ_REMOVE(&once->large, answer, in_large);
+        once->large_bytes -= bytes;
+    }
     free(answer);
 }
 
 void once_fini(struct once *once)
 {
-    while (!STAILQ_EMPTY(&once->queue)) {
-        remove_first(once);
+    struct answer *answer = TAILQ_FIRST(&once->queue);
+    while (answer != NULL) {
+        struct answer *next = TAILQ_NEXT(answer, by_time);
+        remove_answer(once, answer);
+        answer = next;
     }
 }
 
 void once_expire(struct once *once, uint64_t time_ms)
 {
-    const struct answer *first = NULL;
-    while ((first = STAILQ_FIRST(&once->queue)) != NULL &&
-           time_ms - first->words[WORD_TIME] > LIMIT_ONCE_MS) {
-        remove_first(once);
+    struct answer *first = TAILQ_FIRST(&once->queue);
+    while (first != NULL && time_ms - first->words[WORD_TIME] > LIMIT_ONCE_MS) {
+        struct answer *next = TAILQ_NEXT(first, by_time);
+        remove_answer(once, first);
+        first = next;
     }
 }
 
-static struct answer *find(const struct once *once, struct cs_view key)
+/* Answers expire only with a slot. Without one the warning of a full table would stay, and the next
+ * write would have to remove all answers at once. */
+uint64_t once_next_deadline(const struct once *once)
 {
-    struct answer *answer = RB_ROOT(&once->tree);
+    if (once->count < MANY_ANSWERS && once->bytes < ONCE_WARNING_BYTES) {
+        return UINT64_MAX;
+    }
+    return TAILQ_FIRST(&once->queue)->words[WORD_TIME] + LIMIT_ONCE_MS + EXPIRE_STEP_MS;
+}
+
+uint64_t once_fullest_bytes(const struct once *once, uint32_t level)
+{
+    uint64_t user_bytes = once->bytes - once->slot_bytes;
+    if (level < LEVEL_SLOT_KEYS) {
+        return once->bytes;
+    }
+    return user_bytes > once->slot_bytes ? user_bytes : once->slot_bytes;
+}
+
+/* The answer with this key, else that with the next one; NULL: there is none. */
+static const struct answer *find_from(const struct once *once, struct cs_view key)
+{
+    const struct answer *next = NULL;
+    const struct answer *answer = RB_ROOT(&once->tree);
     while (answer != NULL) {
         int order = item_compare_keys(key, key_of(answer));
         if (order == 0) {
             return answer;
         }
+        next = order < 0 ? answer : next;
         answer = order < 0 ? RB_LEFT(answer, links) : RB_RIGHT(answer, links);
     }
-    return NULL;
+    return next;
 }
 
-/* False: the key is there. */
-static bool
+/* NULL: the key is there. */
+static struct answer *
 add(struct once *once, const uint64_t *words, struct cs_view key, struct cs_view results)
 {
     struct answer *answer = malloc(sizeof *answer + key.bytes + results.bytes);
@@ -133,22 +183,47 @@ add(struct once *once, const uint64_t *words, struct cs_view key, struct cs_view
     }
     if (RB_INSERT(answer_tree, &once->tree, answer) != NULL) {
         free(answer);
-        return false;
+        return NULL;
     }
-    STAILQ_INSERT_TAIL(&once->queue, answer, by_time);
+    uint64_t bytes = HEAD_BYTES + answer->bytes;
+    TAILQ_INSERT_TAIL(&once->queue, answer, by_time);
     digest_add(&once->sum, digest_answer(answer));
     once->count++;
-    once->bytes += sizeof *answer + answer->bytes;
-    return true;
+    once->bytes += bytes;
+    once->slot_bytes += slot_key_is(key) ? bytes : 0;
+    if (is_large(answer)) {
+        TAILQ_INSERT_TAIL(&once->large, answer, in_large);
+        once->large_bytes += bytes;
+    }
+    return answer;
+}
+
+/* For a key without an answer. `next`: the answer with the next key, or NULL. */
+static enum once_verdict judge_new(const struct once *once,
+                                   uint32_t level,
+                                   struct cs_view key,
+                                   const struct answer *next,
+                                   struct kv_result *out_result)
+{
+    if (level < LEVEL_SLOT_KEYS) {
+        return once->bytes < LIMIT_ONCE_BYTES ? ONCE_NEW : ONCE_FULL;
+    }
+    if (next != NULL && slot_key_shares_slot(key, key_of(next))) {
+        out_result->status = CS_SESSION_STALE; // a late copy of a call that is over (X6)
+        return ONCE_REPLAY;
+    }
+    uint64_t bytes = slot_key_is(key) ? once->slot_bytes : once->bytes - once->slot_bytes;
+    return bytes < LIMIT_ONCE_BYTES ? ONCE_NEW : ONCE_FULL;
 }
 
 enum once_verdict once_find(const struct once *once,
+                            uint32_t level,
                             const struct command *command,
                             struct kv_result *out_result)
 {
-    const struct answer *answer = find(once, command->once);
-    if (answer == NULL) {
-        return once->bytes < LIMIT_ONCE_BYTES ? ONCE_NEW : ONCE_FULL;
+    const struct answer *answer = find_from(once, command->once);
+    if (answer == NULL || item_compare_keys(command->once, key_of(answer)) != 0) {
+        return judge_new(once, level, command->once, answer, out_result);
     }
     const uint64_t *words = answer->words;
     struct cs_digest request = digest_request(command);
@@ -179,7 +254,46 @@ static void leave_out_values(struct cs_view results, struct cs_buffer *out)
     }
 }
 
+/* The key stays, so a retry is not applied again; it learns that its result is unknown (X6). */
+static void drop_results(struct once *once, struct answer *answer)
+{
+    struct slot_key key;
+    const uint64_t words[WORDS] = {
+        [WORD_TIME] = answer->words[WORD_TIME],
+        [WORD_REQUEST_HIGH] = answer->words[WORD_REQUEST_HIGH],
+        [WORD_REQUEST_LOW] = answer->words[WORD_REQUEST_LOW],
+        [WORD_STATUS] = CS_SESSION_STALE,
+        [WORD_KEY_BYTES] = sizeof key.bytes,
+    };
+    struct answer *next = TAILQ_NEXT(answer, by_time);
+    memcpy(key.bytes, answer->data, sizeof key.bytes);
+    remove_answer(once, answer);
+    struct answer *rest =
+        add(once, words, view_of(key.bytes, sizeof key.bytes), view_of(NULL, 0));
+    CHECK(rest != NULL && next != NULL); // the newest answer always fits
+    TAILQ_REMOVE(&once->queue, rest, by_time);
+    TAILQ_INSERT_BEFORE(next, rest, by_time);
+}
+
+/* Removes the previous answer of the slot, and as many large results as the new answer adds. */
+static void make_room(struct once *once, struct answer *answer)
+{
+    struct answer *previous = RB_PREV(answer_tree, &once->tree, answer);
+    if (previous != NULL && slot_key_shares_slot(key_of(previous), key_of(answer))) {
+        remove_answer(once, previous);
+    }
+    uint64_t before =
+        once->large_bytes - (is_large(answer) ? HEAD_BYTES + answer->bytes : 0);
+    struct answer *oldest = TAILQ_FIRST(&once->large);
+    while (once->large_bytes > LARGE_BYTES_MAX && once->large_bytes > before) {
+        struct answer *next = TAILQ_NEXT(oldest, in_large);
+        drop_results(once, oldest);
+        oldest = next;
+    }
+}
+
 void once_keep(struct once *once,
+               uint32_t level,
                const struct command *command,
                uint64_t time_ms,
                const struct kv_result *result)
@@ -202,8 +316,11 @@ void once_keep(struct once *once,
         leave_out_values(results, &small);
         results = view_of_buffer(&small);
     }
-    bool is_new = add(once, words, command->once, results);
-    CHECK(is_new); // once_find()
+    struct answer *answer = add(once, words, command->once, results);
+    CHECK(answer != NULL); // once_find()
+    if (level >= LEVEL_SLOT_KEYS) {
+        make_room(once, answer);
+    }
     buffer_fini(&small);
 }
 
@@ -212,7 +329,7 @@ void once_keep(struct once *once,
 void once_save(const struct once *once, struct cs_buffer *out)
 {
     const struct answer *answer = NULL;
-    STAILQ_FOREACH(answer, &once->queue, by_time)
+    TAILQ_FOREACH(answer, &once->queue, by_time)
     {
         kv_record_put_mixed(out, KV_RECORD_ANSWER, answer->words, WORDS,
                             view_of(answer->data, answer->bytes));
@@ -239,5 +356,5 @@ bool once_load(struct once *once, struct cs_view fields)
     }
     size_t key_bytes = words[WORD_KEY_BYTES];
     return add(once, words, view_of(data.data, key_bytes),
-               view_of(data.data + key_bytes, data.bytes - key_bytes));
+               view_of(data.data + key_bytes, data.bytes - key_bytes)) != NULL;
 }

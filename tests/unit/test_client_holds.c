@@ -2,6 +2,7 @@
 #include "client/holds.h"
 
 #include "unit/support/client_hand.h"
+#include "wire/slot_key.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -222,6 +223,32 @@ static void each_write_is_made_safe_to_send_again(void **state)
     client_hand_pass(hand, 0);
 }
 
+static struct slot_key send_incr(struct client_hand *hand, consens_future_t **out)
+{
+    struct slot_key key;
+    *out = client_hand_send(hand, consens_request_incr("n", 1, 1));
+    struct cs_view once = client_hand_take(hand, 0).command.once;
+    assert_true(slot_key_is(once));
+    memcpy(key.bytes, once.data, sizeof key.bytes);
+    return key;
+}
+
+static void only_a_write_that_is_over_hands_its_slot_on(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_future_t *futures[2];
+    const struct slot_key first = send_incr(hand, &futures[0]);
+    const struct slot_key second = send_incr(hand, &futures[1]);
+    assert_memory_not_equal(first.bytes, second.bytes, SLOT_KEY_NUMBER_AT);
+    consens_future_destroy(&futures[0]);
+    client_hand_pass(hand, 0);
+    const struct slot_key third = send_incr(hand, &futures[0]);
+    assert_memory_equal(first.bytes, third.bytes, SLOT_KEY_NUMBER_AT);
+    assert_true(memcmp(first.bytes, third.bytes, SLOT_KEY_BYTES) < 0);
+    consens_future_destroy(&futures[0]);
+    consens_future_destroy(&futures[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -234,6 +261,7 @@ int main(void)
         CLIENT_HAND_TEST(the_time_out_begins_when_the_wait_is_over),
         CLIENT_HAND_TEST(a_wait_at_most_once_has_one_node_only),
         CLIENT_HAND_TEST(each_write_is_made_safe_to_send_again),
+        CLIENT_HAND_TEST(only_a_write_that_is_over_hands_its_slot_on),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
