@@ -384,7 +384,8 @@ CONSENS_API void consens_request_set_timeout(consens_request_t *request,
  * Of put, delete, touch, incr and txn: while its conditions do not hold, the answer is held
  * back, for so long at most. Of get and head: while the key does not exist; with
  * consens_request_set_unless_revision(), while it has that revision. 0 to CONSENS_WAIT_MAX_MS.
- * A future that is cancelled or destroyed ends the wait: no lock is taken for it.
+ * A future that is cancelled or destroyed ends the wait: no lock is taken for it. To wait longer,
+ * send the same write again at once: it keeps its place in the queue.
  */
 CONSENS_API void consens_request_set_wait(consens_request_t *request, uint32_t wait_ms);
 /* Of put, add, touch and incr: the key goes when it was neither written nor touched for so long:
@@ -398,7 +399,7 @@ CONSENS_API void consens_request_set_keep(consens_request_t *request);
 /* Of put and delete: the answer's value is the one before. */
 CONSENS_API void consens_request_set_prev(consens_request_t *request);
 /* Of all writes: only while that key has this created revision. Who holds a lock so changes
- * nothing once it is lost. */
+ * nothing once it is lost. 0 never holds. */
 CONSENS_API void consens_request_set_fence(consens_request_t *request,
                                            const void *key,
                                            size_t key_bytes,

@@ -70,7 +70,7 @@ answers_await(struct replica *replica, uint64_t client, const struct request *re
     }
     struct waiter *waiter =
         waiters_add(&replica->waiters, client, request, replica->now_ms);
-    if (request->wait_ms > 0) {
+    if (request_needs_client(request)) {
         waits_begin(replica, waiter);
     }
     return waiter;

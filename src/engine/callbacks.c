@@ -1,5 +1,6 @@
 #include "engine/callbacks.h"
 
+#include "base/hung_up.h"
 #include "base/log.h"
 
 static void send_peer(void *context, uint32_t seat, struct cs_view frame)
@@ -128,6 +129,7 @@ struct replica_callbacks callbacks_of(struct engine *engine)
         .answer = answer,
         .tell = tell,
         .has_read = has_read,
+        .has_hung_up = has_hung_up,
         .trace = trace,
         .begun = is_traced ? step_begun : NULL,
         .stepped = is_traced ? stepped : NULL,

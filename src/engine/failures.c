@@ -1,6 +1,8 @@
 /*
  * failures.c - what a client is told if a condition of its write does not hold. A failed write
  * has changed nothing, so the state still is as the write has found it.
+ *
+ * The created revision of a key is the fencing token of its holder, so a refusal has none (K6).
  */
 #include "engine/parts.h"
 #include "wire/cases.h"
@@ -26,19 +28,30 @@ static void tell_nothing(struct failure *failure)
                    "the condition did not hold in time");
 }
 
-static void tell_fence(struct failure *failure,
-                       const struct kv_obstacle *obstacle,
-                       uint64_t created_revision)
+static void tell_fence(struct failure *failure, bool has_key)
 {
-    if (created_revision == 0) {
-        (void)snprintf(failure->sentence, sizeof failure->sentence,
-                       "the fence does not hold: its key does not exist");
-    } else {
-        (void)snprintf(
-            failure->sentence, sizeof failure->sentence,
-            "the fence does not hold: its key was created at revision %llu, not %llu",
-            (unsigned long long)created_revision, (unsigned long long)obstacle->number);
+    (void)snprintf(failure->sentence, sizeof failure->sentence,
+                   "the fence does not hold: its key %s",
+                   has_key ? "was created at another revision" : "does not exist");
+}
+
+/* Only a condition on the created revision is told the one that it has found. */
+static struct cs_view
+hide_created(struct failure *failure, const struct command *command, struct cs_view found)
+{
+    struct cases cases;
+    struct operation_result result;
+    const char *reason = NULL;
+    failure->results.bytes = 0;
+    bool is_read = cases_unpack(command->cases, &failure->room, &cases, &reason);
+    for (uint32_t i = 0; is_read && i < LIMIT_CASE_PARTS && result_take(&found, &result);
+         i++) {
+        if (cases.conditions[i].what != CONDITION_CREATED) {
+            result.created_revision = 0;
+        }
+        result_pack(&failure->results, &result);
     }
+    return view_of_buffer(&failure->results);
 }
 
 /* Of all conditions, as the client has listed them; a repeated request has its first answer. */
@@ -50,10 +63,11 @@ tell_txn(struct replica *replica, const struct command *command, struct reply *r
     uint32_t count = 0;
     uint32_t first = 0; // that does not hold, from 1
     if (!reply->is_replay) {
-        failure->results.bytes = 0;
-        kv_explain(replica->kv, command, &failure->results);
-        reply->results = view_of_buffer(&failure->results);
+        failure->found.bytes = 0;
+        kv_explain(replica->kv, command, &failure->found);
+        reply->results = view_of_buffer(&failure->found);
     }
+    reply->results = hide_created(failure, command, reply->results);
     for (struct cs_view rest = reply->results; result_take(&rest, &result);) {
         count++;
         first = first == 0 && result.status == CS_PRECONDITION ? count : first;
@@ -72,6 +86,7 @@ void failures_tell(struct replica *replica,
     const struct command command = write_item_command(waiter->item);
     struct kv_obstacle obstacle = {0};
     struct kv_item item = {0};
+    reply->created_revision = 0;
     tell_nothing(failure);
     if (waiter->operation == OP_TXN) {
         tell_txn(replica, &command, reply);
@@ -85,11 +100,10 @@ void failures_tell(struct replica *replica,
         (void)kv_get(replica->kv, obstacle.key, &item);
         bool is_fence = obstacle.what == CONDITION_CREATED;
         reply->item_revision = is_fence ? 0 : item.modified_revision;
-        reply->created_revision = is_fence ? 0 : item.created_revision;
         reply->version = is_fence ? 0 : item.version;
         tell_key(failure, reply);
         if (is_fence) {
-            tell_fence(failure, &obstacle, item.created_revision);
+            tell_fence(failure, item.version > 0);
         }
     }
     reply->value = view_of_text(failure->sentence);

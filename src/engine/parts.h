@@ -228,7 +228,9 @@ void lists_answer(struct replica *replica,
 
 struct failure { // told last
     char sentence[160];
-    struct cs_buffer results;
+    struct cs_buffer found;   // by the conditions of a txn
+    struct cs_buffer results; // as much of that as the client is told
+    struct cases_room room;
 };
 
 /* Adds to the reply what was found instead. Its views are valid until the next call. */

@@ -89,6 +89,10 @@ void queries_confirm(struct replica *replica, uint64_t read_id, cs_slot slot)
 
 static void finish_or_await(struct replica *replica, struct waiter *waiter)
 {
+    if (op_is_write(waiter->operation)) {
+        waits_conclude(replica, waiter);
+        return;
+    }
     if (waiter->operation == OP_SNAPSHOT) {
         backups_confirm(replica, waiter);
         return;

@@ -91,8 +91,7 @@ void replica_destroy(struct replica **replica_slot)
     for (uint32_t i = 0; i < replica->waiters.used; i++) {
         struct waiter *waiter = &replica->waiters.table[i];
         waits_end(replica, waiter);
-        if (waiter->state == WAITER_SENT || waiter->state == WAITER_PROPOSED ||
-            waiter->state == WAITER_HELD) {
+        if (waiter->state != WAITER_PENDING) { // else the queue has the item
             write_item_destroy(&waiter->item);
         }
     }
@@ -104,6 +103,7 @@ void replica_destroy(struct replica **replica_slot)
     kv_destroy(&replica->kv);
     buffer_fini(&replica->saving.records);
     buffer_fini(&replica->listed);
+    buffer_fini(&replica->failure.found);
     buffer_fini(&replica->failure.results);
     output_fini(&replica->output);
     free(replica->core_memory);

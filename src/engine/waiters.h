@@ -6,7 +6,7 @@
  *           -> PENDING again, if it was refused or is certainly not applied (settle.h)
  *   read:   NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION]   answered from the state
  *   order:  HANDOVER                                  answered once the named node leads
- *   a write whose condition fails, or a read: HELD while it may wait (waits.c)
+ *   a write whose condition fails, or a read: HELD while it may wait (waits.c), then as a read
  *   file:   BACKUP                                    answered with a part of a snapshot
  *
  * The state also says what a client is told at its deadline (answers.c).
@@ -20,8 +20,10 @@
 #include "engine/interests.h"
 #include "wire/request.h"
 
+#include <bsd/sys/tree.h>
 #include <consens/paxos.h>
 
+struct group;
 struct write_item;
 
 enum waiter_state {
@@ -59,13 +61,15 @@ struct waiter {
     struct write_item *item;    // writes; PENDING: in the queue, else kept aside
     uint64_t timeout_ms;
     uint64_t wait_until_ms;   // it may be held so long; 0: not at all
-    struct interest interest; // HELD: for a change of this key
-    struct interest name;     // if it may wait: found by client and ticket
+    struct interest interest; // HELD reads: for a change of this key
+    struct interest name;     // if it can be cancelled: found by client and ticket
     struct interest once;     // HELD writes: found by their idempotency key
-    uint64_t obstacle;        // ... and the digest of the condition that they wait for
-    uint64_t yield_until_ms;  // the oldest write of a queue: other nodes try first; 0: no
-    bool is_untried;          // writes: held without having been proposed
-    bool has_queue; // writes: `key` names the one that it stands in, or stood in last
+    struct group *group;      // ... and in their queue (queues.h),
+    RB_ENTRY(waiter) by_place;
+    uint64_t place;  // the lowest is served first
+    int descriptor;  // as in the request
+    bool is_untried; // writes: held without having been proposed
+    bool has_turn;   // writes: the queue of `key` waits for its outcome
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
@@ -75,7 +79,7 @@ struct waiter {
     struct listing listing;   // LIST
     struct waiter *next;      // in its hash chain, or in the free list
     uint32_t heir;            // HANDOVER: seat
-    struct waiter_list *list; // reads, orders and files; NULL: in none
+    struct waiter_list *list; // NULL: in none
     struct waiter *list_next;
     struct waiter *list_previous;
     uint32_t state;     // enum waiter_state

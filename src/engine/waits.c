@@ -11,6 +11,9 @@
  * The leader learns of a release first, so its clients would always win. The revision of the change
  * therefore picks one node, and the others yield to it for a moment.
  *
+ * The answer to a wait that ends in vain says that nothing has happened. A node that is cut off
+ * cannot know that, so a quorum confirms its state first, as for a read.
+ *
  * A client that has gone cancels its request: it must not be given what it waited for.
  */
 #include "base/check.h"
@@ -18,20 +21,26 @@
 #include "engine/parts.h"
 
 enum {
-    OBSTACLES_DIFFER = 1, // as the number of a queue, which else is its only obstacle
-    YIELD_MS = 5, // a follower learns of a decision (A6) and forwards a write sooner
+    YIELD_MS = 5,     // a follower learns of a decision (A6) and forwards a write sooner
+    TURN_STEPS = 256, // conditions of so many groups or writes are judged in one turn
 };
 
 void waits_init(struct waits *waits)
 {
-    interests_init(&waits->interests);
+    queues_init(&waits->queues);
+    places_init(&waits->places);
+    interests_init(&waits->reads);
     interests_init(&waits->names);
     interests_init(&waits->onces);
+    TAILQ_INIT(&waits->due);
+    TAILQ_INIT(&waits->yielding);
 }
 
 void waits_fini(struct waits *waits)
 {
-    interests_fini(&waits->interests);
+    queues_fini(&waits->queues);
+    places_fini(&waits->places);
+    interests_fini(&waits->reads);
     interests_fini(&waits->names);
     interests_fini(&waits->onces);
 }
@@ -41,82 +50,74 @@ static bool is_write(const struct waiter *waiter)
     return waiter->item != NULL;
 }
 
-static void
-enter(struct replica *replica, struct waiter *waiter, struct cs_view key, bool is_prefix)
+static void hold(struct replica *replica, struct waiter *waiter)
 {
     waiter->state = WAITER_HELD;
-    waiter->interest.owner = waiter;
-    waiter->interest.age = is_write(waiter) ? waiter->id : 0; // reads stand before writes
-    interests_add(&replica->waits.interests, &waiter->interest, key, is_prefix);
     waiters_set_deadline(&replica->waiters, waiter, waiter->wait_until_ms);
 }
 
 static void leave(struct waits *waits, struct waiter *waiter)
 {
-    interests_remove(&waits->interests, &waiter->interest);
+    queues_remove(&waits->queues, waiter);
+    interests_remove(&waits->reads, &waiter->interest);
     interests_remove(&waits->onces, &waiter->once);
     waiter_list_remove(waiter);
-    waiter->yield_until_ms = 0;
 }
 
-static void wake(struct waits *waits, struct waiter *waiter)
+/* Ends the hold. The request has its time-out for the next step, but only once after its wait. */
+static void
+resume(struct replica *replica, struct waiter *waiter, enum waiter_state state)
 {
+    uint64_t from_ms =
+        replica->now_ms < waiter->wait_until_ms ? replica->now_ms : waiter->wait_until_ms;
+    leave(&replica->waits, waiter);
+    waiter->state = state;
+    waiters_set_deadline(&replica->waiters, waiter, from_ms + waiter->timeout_ms);
+}
+
+/* ---- changes ---- */
+
+/* Wakes the first request of the list. The list is freed with its last one. */
+static void wake_first(struct waits *waits, const struct interest_list *list)
+{
+    struct waiter *waiter = TAILQ_FIRST(list)->owner;
     leave(waits, waiter);
     waiter_list_push(&waits->woken, waiter);
 }
 
-/* NULL: there is no list, or only reads wait. */
-static struct waiter *find_oldest_write(const struct interest_list *list)
+static void wake_queue(struct waits *waits, struct queue *queue)
 {
-    struct interest *interest = list == NULL ? NULL : TAILQ_FIRST(list);
-    while (interest != NULL && !is_write(interest->owner)) {
-        interest = TAILQ_NEXT(interest, links);
-    }
-    return interest == NULL ? NULL : interest->owner;
-}
-
-/* The oldest write stays in its queue, and stands for all of it among the woken ones. */
-static void wake_queue(struct waits *waits, struct waiter *oldest)
-{
-    if (oldest != NULL && oldest->list != &waits->woken) {
-        waiter_list_remove(oldest);
-        waiter_list_push(&waits->woken, oldest);
+    if (queue != NULL && queue->list != &waits->due) {
+        queue_move(queue, &waits->due);
     }
 }
 
 /* By a digest, as the revisions of releases may rise in steps of the number of nodes. */
-static void plan_yield(const struct replica *replica, struct waiter *oldest)
+static void plan_yield(const struct replica *replica, struct queue *queue)
 {
     const struct paxos_settings *self = &replica->settings.core;
     uint64_t revision = kv_revision(replica->kv);
     if (digest_words(&revision, 1).low % self->member_count == self->seat) {
-        oldest->yield_until_ms = 0;
-    } else if (oldest->yield_until_ms == 0) {
-        oldest->yield_until_ms = replica->now_ms + YIELD_MS;
-    }
-}
-
-static void wake_reads(struct waits *waits, const struct interest_list *list)
-{
-    struct interest *interest = TAILQ_FIRST(list);
-    while (interest != NULL && !is_write(interest->owner)) {
-        struct waiter *waiter = interest->owner;
-        interest = TAILQ_NEXT(interest, links);
-        wake(waits, waiter); // frees the list if it is the last one
+        queue->yield_until_ms = 0;
+    } else if (queue->yield_until_ms == 0) {
+        queue->yield_until_ms = replica->now_ms + YIELD_MS;
     }
 }
 
 void waits_note_change(struct replica *replica, struct cs_view key)
 {
+    struct waits *waits = &replica->waits;
     uint32_t length = INTEREST_KEY;
-    struct interest_list *list = NULL;
-    while ((list = interests_find(&replica->waits.interests, key, &length)) != NULL) {
-        struct waiter *oldest = find_oldest_write(list);
-        if (oldest != NULL) {
-            plan_yield(replica, oldest);
-            wake_queue(&replica->waits, oldest);
-        }
-        wake_reads(&replica->waits, list);
+    const struct interest_list *list = NULL;
+    while ((list = interests_find(&waits->queues.keys, key, &length)) != NULL) {
+        struct queue *queue = TAILQ_FIRST(list)->owner;
+        plan_yield(replica, queue);
+        queue_note_change(queue);
+        wake_queue(waits, queue);
+    }
+    while (waits->reads.count > 0 &&
+           (list = interests_of(&waits->reads, key, false)) != NULL) {
+        wake_first(waits, list);
     }
 }
 
@@ -128,7 +129,7 @@ void waits_note_applied(struct replica *replica, const struct command *command)
         return;
     }
     while ((copies = interests_of(&waits->onces, command->once, false)) != NULL) {
-        wake(waits, TAILQ_FIRST(copies)->owner);
+        wake_first(waits, copies);
     }
 }
 
@@ -144,14 +145,13 @@ static bool is_held_up(const struct replica *replica,
 }
 
 /* The change that has taken this write out of its queue may serve the next one, too. */
-static void pass_turn(struct waits *waits, const struct waiter *waiter)
+static void pass_turn(struct waits *waits, struct waiter *waiter)
 {
-    if (!waiter->has_queue) {
-        return;
+    if (waiter->has_turn) {
+        waiter->has_turn = false;
+        wake_queue(waits, queues_find(&waits->queues, view_of_buffer(&waiter->key),
+                                      waiter->waits_for_prefix));
     }
-    const struct interest_list *list = interests_of(
-        &waits->interests, view_of_buffer(&waiter->key), waiter->waits_for_prefix);
-    wake_queue(waits, find_oldest_write(list));
 }
 
 static void enqueue(struct replica *replica,
@@ -161,15 +161,8 @@ static void enqueue(struct replica *replica,
 {
     pass_turn(&replica->waits, waiter);
     settle_forget(&replica->settling, waiter);
-    waiter->has_queue = true;
-    waiter->key.bytes = 0;
-    buffer_append(&waiter->key, obstacle->key.data, obstacle->key.bytes);
-    waiter->waits_for_prefix = obstacle->is_prefix;
-    waiter->obstacle = obstacle->digest;
-    enter(replica, waiter, obstacle->key, obstacle->is_prefix);
-    uint64_t *common = interest_list_number(interest_list_of(&waiter->interest));
-    *common =
-        *common == 0 || *common == obstacle->digest ? obstacle->digest : OBSTACLES_DIFFER;
+    hold(replica, waiter);
+    queues_add(&replica->waits.queues, waiter, obstacle);
     if (once.bytes > 0) {
         waiter->once.owner = waiter;
         interests_add(&replica->waits.onces, &waiter->once, once, false);
@@ -178,29 +171,43 @@ static void enqueue(struct replica *replica,
 
 bool waits_join_queue(struct replica *replica, struct waiter *waiter)
 {
+    struct waits *waits = &replica->waits;
     const struct command command = write_item_command(waiter->item);
+    if (!places_take(&waits->places, &command, replica->now_ms, &waiter->place)) {
+        waiter->place = waiter->id;
+    }
     struct kv_obstacle obstacle;
     bool is_free = !kv_find_obstacle(replica->kv, &command, &obstacle);
     if (obstacle.is_final || kv_is_answered(replica->kv, &command) ||
         !answers_hear_quorum(replica)) {
         return false;
     }
-    struct waiter *oldest = find_oldest_write(
-        interests_of(&replica->waits.interests, obstacle.key, obstacle.is_prefix));
-    if (oldest == NULL) {
+    struct queue *queue = queues_find(&waits->queues, obstacle.key, obstacle.is_prefix);
+    if (queue == NULL) {
         return false;
     }
     waiter->is_untried = true;
     enqueue(replica, waiter, command.once, &obstacle);
     if (is_free) {
-        wake_queue(&replica->waits, oldest);
+        queue_note_change(queue);
+        wake_queue(waits, queue);
     }
     return true;
 }
 
+static void keep_place(struct replica *replica, const struct waiter *waiter)
+{
+    const struct command command = write_item_command(waiter->item);
+    places_keep(&replica->waits.places, &command, waiter->place, replica->now_ms);
+}
+
 bool waits_hold_write(struct replica *replica, struct waiter *waiter)
 {
-    if (replica->now_ms >= waiter->wait_until_ms || replica->is_stopping) {
+    if (waiter->wait_until_ms == 0 || replica->is_stopping) {
+        return false;
+    }
+    if (replica->now_ms >= waiter->wait_until_ms) {
+        keep_place(replica, waiter);
         return false;
     }
     const struct command command = write_item_command(waiter->item);
@@ -214,65 +221,66 @@ bool waits_hold_write(struct replica *replica, struct waiter *waiter)
     return true;
 }
 
+static void refuse_gone(struct replica *replica, struct waiter *waiter)
+{
+    answers_finish_text(replica, waiter, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+}
+
+/* The client's cancel may still be on its way, above all after this process has stood still. */
 static void propose(struct replica *replica, struct waiter *waiter)
 {
-    leave(&replica->waits, waiter);
-    waiter->state = WAITER_PENDING;
+    const struct replica_callbacks *callbacks = &replica->callbacks;
+    if (callbacks->has_hung_up != NULL && callbacks->has_hung_up(waiter->descriptor)) {
+        refuse_gone(replica, waiter);
+        return;
+    }
+    resume(replica, waiter, WAITER_PENDING);
     waiter->is_untried = false;
-    waiters_set_deadline(&replica->waiters, waiter, replica->now_ms + waiter->timeout_ms);
     write_queue_push(&replica->writes, waiter->item);
 }
 
-/*
- * The oldest write that can be done, or NULL. Older ones that need another key now go to its queue.
- * An untried write is never refused here: this node's state may be older than the request.
- */
-static struct waiter *find_next(struct replica *replica, struct interest_list *list)
+/* The write's conditions hold. The queue sleeps until the write has its outcome. */
+static void give_turn(struct replica *replica, struct queue *queue, struct waiter *waiter)
 {
-    uint64_t common = *interest_list_number(list);
-    uint64_t standing = 0; // an obstacle that is still there
-    struct interest *next = TAILQ_FIRST(list);
-    while (next != NULL && standing != common) {
-        struct waiter *waiter = next->owner;
-        next = TAILQ_NEXT(next, links);
-        if (!is_write(waiter) || waiter->obstacle == standing) {
-            continue;
-        }
-        const struct command command = write_item_command(waiter->item);
-        struct kv_obstacle obstacle;
-        if (!is_held_up(replica, &command, &obstacle) ||
-            (obstacle.is_final && waiter->is_untried)) {
-            return waiter;
-        }
-        if (!obstacle.is_final && obstacle.digest == waiter->obstacle) {
-            standing = obstacle.digest;
-            continue;
-        }
-        leave(&replica->waits, waiter);
-        waiter->has_queue = false; // this loop goes on to the next one
-        if (obstacle.is_final) {
-            answers_finish_held(replica, waiter);
-        } else {
-            enqueue(replica, waiter, command.once, &obstacle);
-        }
+    if (replica->now_ms < queue->yield_until_ms) {
+        queue_move(queue, &replica->waits.yielding);
+        return;
     }
-    return NULL;
+    queue->yield_until_ms = 0;
+    queue_move(queue, NULL);
+    waiter->has_turn = true;
+    waiter->key.bytes = 0;
+    buffer_append(&waiter->key, queue->key, queue->key_bytes);
+    waiter->waits_for_prefix = queue->is_prefix;
+    propose(replica, waiter);
 }
 
-/* `woken` stands for its queue. */
-static void serve_queue(struct replica *replica, struct waiter *woken)
+/*
+ * One step towards the oldest write that can be done; it may free the queue. Older ones that need
+ * another key now go to its queue. An untried write is never refused here: this node's state may
+ * be older than the request.
+ */
+static void serve_queue(struct replica *replica, struct queue *queue)
 {
-    uint64_t yield_until_ms = woken->yield_until_ms;
-    woken->yield_until_ms = 0;
-    struct waiter *next = find_next(replica, interest_list_of(&woken->interest));
-    if (next != NULL && replica->now_ms >= yield_until_ms) {
-        propose(replica, next);
-    } else if (next != NULL) {
-        struct waiter *oldest = find_oldest_write(interest_list_of(&next->interest));
-        CHECK(oldest != NULL);
-        oldest->yield_until_ms = yield_until_ms;
-        waiter_list_remove(oldest);
-        waiter_list_push(&replica->waits.yielding, oldest);
+    if (queue_unblock(queue, replica->kv)) {
+        return;
+    }
+    struct waiter *waiter = queue_first_ready(queue);
+    if (waiter == NULL) {
+        queue->yield_until_ms = 0;
+        queue_move(queue, NULL);
+        return;
+    }
+    const struct command command = write_item_command(waiter->item);
+    struct kv_obstacle obstacle;
+    if (!is_held_up(replica, &command, &obstacle) ||
+        (obstacle.is_final && waiter->is_untried)) {
+        give_turn(replica, queue, waiter);
+    } else if (obstacle.is_final) {
+        answers_finish_held(replica, waiter);
+    } else if (!queue_block(waiter, &obstacle)) {
+        leave(&replica->waits, waiter);
+        enqueue(replica, waiter, command.once, &obstacle);
     }
 }
 
@@ -291,36 +299,79 @@ bool waits_hold_read(struct replica *replica, struct waiter *waiter)
         return false;
     }
     waiter_list_remove(waiter);
-    enter(replica, waiter, key, false);
+    waiter->interest.owner = waiter;
+    interests_add(&replica->waits.reads, &waiter->interest, key, false);
+    hold(replica, waiter);
     return true;
 }
 
 /* ---- end of a turn ---- */
 
+static void refuse_held(struct replica *replica, enum cs_status status)
+{
+    for (uint32_t i = 0; i < replica->waiters.used; i++) {
+        struct waiter *waiter = &replica->waiters.table[i];
+        if (waiter->state == WAITER_HELD) {
+            answers_finish_error(replica, waiter, status);
+        }
+    }
+}
+
+/* A write comes back if the leader has refused it, or has gone without deciding it. */
+static void refuse_returned(struct replica *replica)
+{
+    struct waiter *next = replica->waits.cancelled.first;
+    while (next != NULL && replica->writes.own_count > 0) {
+        struct waiter *waiter = next;
+        next = waiter->list_next;
+        if (waiter->state == WAITER_PENDING) {
+            refuse_gone(replica, waiter);
+        }
+    }
+}
+
+static void serve_queues(struct replica *replica)
+{
+    struct waits *waits = &replica->waits;
+    struct queue *queue = NULL;
+    // The list is in order of time, give or take YIELD_MS.
+    while ((queue = TAILQ_FIRST(&waits->yielding)) != NULL &&
+           replica->now_ms >= queue->yield_until_ms) {
+        wake_queue(waits, queue);
+    }
+    for (uint32_t steps = 0;
+         steps < TURN_STEPS && (queue = TAILQ_FIRST(&waits->due)) != NULL; steps++) {
+        queue_move(queue, &waits->due); // the others come next
+        serve_queue(replica, queue);
+    }
+}
+
 void waits_flush(struct replica *replica)
 {
+    struct waits *waits = &replica->waits;
     struct waiter *waiter = NULL;
-    // The list is in order of time, give or take YIELD_MS.
-    while ((waiter = replica->waits.yielding.first) != NULL &&
-           replica->now_ms >= waiter->yield_until_ms) {
-        wake_queue(&replica->waits, waiter);
+    if (waits->reads.count + waits->queues.keys.count > 0 &&
+        answers_lack_quorum(replica) &&
+        replica->now_ms >= replica->quorum_ms + WAITS_CUT_OFF_MS) {
+        refuse_held(replica, CS_NO_QUORUM);
     }
-    while ((waiter = replica->waits.woken.first) != NULL) {
+    refuse_returned(replica);
+    while ((waiter = waits->woken.first) != NULL) {
         waiter_list_remove(waiter);
-        if (waiter->interest.topic != NULL) {
-            serve_queue(replica, waiter);
-        } else if (is_write(waiter)) {
+        if (is_write(waiter)) {
             propose(replica, waiter); // gets the answer to its copy (K5)
         } else if (!waits_hold_read(replica, waiter)) {
             answers_finish_item(replica, waiter);
         }
     }
+    serve_queues(replica);
 }
 
 uint64_t waits_next_ms(const struct replica *replica)
 {
-    const struct waiter *first = replica->waits.yielding.first;
-    if (replica->waits.woken.first != NULL) {
+    const struct waits *waits = &replica->waits;
+    const struct queue *first = TAILQ_FIRST(&waits->yielding);
+    if (waits->woken.first != NULL || !TAILQ_EMPTY(&waits->due)) {
         return replica->now_ms;
     }
     return first == NULL ? UINT64_MAX : first->yield_until_ms;
@@ -344,15 +395,12 @@ void waits_begin(struct replica *replica, struct waiter *waiter)
 
 void waits_end(struct replica *replica, struct waiter *waiter)
 {
-    bool has_turn = waiter->interest.topic == NULL || waiter->list != NULL;
     leave(&replica->waits, waiter);
     interests_remove(&replica->waits.names, &waiter->name);
-    if (has_turn) {
-        pass_turn(&replica->waits, waiter);
-    }
+    pass_turn(&replica->waits, waiter);
 }
 
-/* True if this node can tell by itself that the held request has waited in vain. */
+/* True if, by this node's state, the held request has waited in vain. */
 static bool is_in_vain(const struct replica *replica, const struct waiter *waiter)
 {
     if (!is_write(waiter)) {
@@ -366,6 +414,17 @@ static bool is_in_vain(const struct replica *replica, const struct waiter *waite
 void waits_expire(struct replica *replica, struct waiter *waiter)
 {
     if (is_in_vain(replica, waiter)) {
+        resume(replica, waiter, WAITER_NEW);
+        waiter_list_push(&replica->queries.new, waiter);
+    } else {
+        propose(replica, waiter);
+    }
+}
+
+void waits_conclude(struct replica *replica, struct waiter *waiter)
+{
+    if (is_in_vain(replica, waiter)) {
+        keep_place(replica, waiter);
         answers_finish_held(replica, waiter);
     } else {
         propose(replica, waiter);
@@ -381,20 +440,18 @@ void waits_cancel(struct replica *replica, uint64_t client, uint64_t ticket)
         return;
     }
     struct waiter *waiter = TAILQ_FIRST(list)->owner;
-    waiter->wait_until_ms = 0; // if it was handed on, and comes back
-    if (waiter->state == WAITER_HELD && is_in_vain(replica, waiter)) {
+    waiter->wait_until_ms = 0; // it is not held again
+    if (waiter->state == WAITER_SENT || waiter->state == WAITER_PROPOSED) {
+        waiter_list_remove(waiter);
+        waiter_list_push(&replica->waits.cancelled, waiter);
+    } else if (waiter->state == WAITER_HELD && is_in_vain(replica, waiter)) {
         answers_finish_held(replica, waiter);
-    } else if (waiter->state == WAITER_HELD || waiter->state == WAITER_PENDING) {
-        answers_finish_error(replica, waiter, CS_TIMED_OUT);
+    } else if (is_write(waiter)) {
+        refuse_gone(replica, waiter);
     }
 }
 
 void waits_stop(struct replica *replica)
 {
-    for (uint32_t i = 0; i < replica->waiters.used; i++) {
-        struct waiter *waiter = &replica->waiters.table[i];
-        if (waiter->state == WAITER_HELD) {
-            answers_finish_error(replica, waiter, CS_STOPPING);
-        }
-    }
+    refuse_held(replica, CS_STOPPING);
 }

@@ -23,7 +23,8 @@ struct engine_client {
     uint64_t last_id;               // ids begin at 1: 0 answers what could not be read
     uint32_t unanswered_count;      // <= ENGINE_UNANSWERED_MAX
     int receive_timeout_ms;         // as set on the socket
-    int connection;                 // watched while a call waits; -1: none
+    uint64_t last_ticket;           // last_id, as the engine was told it
+    struct hangup *hangup;          // watched while a call waits, or NULL
     zmq_msg_t received;             // what out_reply looks into
     struct cs_buffer packed;
 };
@@ -55,7 +56,6 @@ struct engine_client *engine_client_open(void *zmq_context)
     struct engine_client *client = calloc(1, sizeof(*client));
     CHECK(client != NULL);
     client->socket = socket;
-    client->connection = -1;
     set_receive_timeout(client, ENGINE_SLICE_MS);
     (void)zmq_msg_init(&client->received);
     return client;
@@ -79,9 +79,9 @@ void engine_client_stop_with(struct engine_client *client, const atomic_bool *is
     client->is_stopping = is_stopping;
 }
 
-void engine_client_watch(struct engine_client *client, int connection)
+void engine_client_watch(struct engine_client *client, struct hangup *hangup)
 {
-    client->connection = connection;
+    client->hangup = hangup;
 }
 
 bool engine_client_call(struct engine_client *client,
@@ -103,12 +103,18 @@ bool engine_client_call(struct engine_client *client,
         // A late answer to a call that ran out of time: its caller has been told
         // "unknown".
     }
+    if (client->hangup != NULL) {
+        send_cancel(client); // nobody would learn of the lock
+    }
     return false;
 }
 
 bool engine_client_send(struct engine_client *client, struct request *request)
 {
-    request->ticket = client->last_id + 1;
+    const struct hangup *hangup = client->hangup;
+    bool is_named = hangup != NULL && !hangup->may_half_close && hangup->descriptor > 0;
+    uint64_t descriptor = is_named ? (uint64_t)hangup->descriptor : 0;
+    request->ticket = descriptor << CLIENT_INNER_ID_BITS | (client->last_id + 1);
     struct cs_buffer *packed = &client->packed;
     packed->bytes = 0;
     client_request_pack(packed, request);
@@ -118,6 +124,7 @@ bool engine_client_send(struct engine_client *client, struct request *request)
         buffer_fini(packed);
     }
     client->last_id += is_sent ? 1 : 0;
+    client->last_ticket = is_sent ? request->ticket : client->last_ticket;
     client->unanswered_count += is_sent ? 1 : 0;
     return is_sent;
 }
@@ -188,7 +195,7 @@ static bool receive_before(struct engine_client *client, uint64_t deadline_ms)
 static int receive(struct engine_client *client)
 {
     int bytes = -1;
-    if (client->connection < 0) {
+    if (client->hangup == NULL) {
         return zmq_msg_recv(&client->received, client->socket, 0);
     }
     bytes = zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT);
@@ -203,17 +210,19 @@ static int receive(struct engine_client *client)
 static void await(struct engine_client *client)
 {
     struct pollfd polled[] = {{.fd = engine_client_descriptor(client), .events = POLLIN},
-                              {.fd = client->connection, .events = POLLRDHUP}};
+                              {.fd = client->hangup->descriptor, .events = POLLRDHUP}};
     int ready = poll(polled, 2, client->receive_timeout_ms);
     if (ready > 0 && polled[1].revents != 0) {
-        send_cancel(client);
-        client->connection = -1;
+        if (hangup_has_gone(client->hangup)) {
+            send_cancel(client);
+        }
+        client->hangup = NULL;
     }
 }
 
 static void send_cancel(struct engine_client *client)
 {
-    const struct request cancel = {.ticket = client->last_id,
+    const struct request cancel = {.ticket = client->last_ticket,
                                    .command = {.operation = OP_CANCEL},
                                    .timeout_ms = 1};
     client->packed.bytes = 0;
@@ -242,7 +251,7 @@ static void take_reply(struct engine_client *client, struct client_reply *out_re
     bool is_reply = client_reply_unpack(bytes, out_reply);
     CHECK(is_reply);
     CHECK(out_reply->id >= 1); // 0: the engine could not read what was packed here
-    CHECK(out_reply->id <= client->last_id);
+    CHECK(out_reply->id % ((uint64_t)1 << CLIENT_INNER_ID_BITS) <= client->last_id);
     CHECK(client->unanswered_count > 0);
     if (out_reply->event == CLIENT_EVENT_NONE) { // else more answers follow
         client->unanswered_count--;

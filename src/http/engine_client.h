@@ -13,6 +13,7 @@
 #ifndef CONSENS_HTTP_ENGINE_CLIENT_H
 #define CONSENS_HTTP_ENGINE_CLIENT_H
 
+#include "http/hangup.h"
 #include "wire/client_answer.h"
 #include "wire/client_request.h"
 
@@ -37,10 +38,10 @@ void engine_client_close(struct engine_client **client);
 void engine_client_stop_with(struct engine_client *client,
                              const atomic_bool *is_stopping);
 /*
- * While a later call waits, the client behind this connection may hang up: then the engine is told
- * to end that wait, and its answer comes soon. -1: no connection is watched.
+ * While a later call waits, its client may hang up: then the engine is told to cancel the request,
+ * and its answer comes soon. `hangup` must last as long as such calls; NULL: nobody is watched.
  */
-void engine_client_watch(struct engine_client *client, int connection);
+void engine_client_watch(struct engine_client *client, struct hangup *hangup);
 /*
  * Sends the request (its ticket is set here) and waits for the answer, at most wait_ms. False:
  * none came (the outcome of a write is unknown). Views in out_reply are valid until the next

@@ -2,20 +2,26 @@
 #include "http/hangup.h"
 
 #include "base/bytes.h"
+#include "base/hung_up.h"
 
 #include <arpa/inet.h>
 #include <fcntl.h>
 #include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
-enum { DESCRIPTORS_MAX = 1 << 20 };
+enum {
+    DESCRIPTORS_MAX = 1 << 20,
+    RESET_MS = 100, // a round trip to the client
+};
 
 static bool is_connection(int descriptor, const struct mg_request_info *info);
 
-// The kernel gives each new descriptor the lowest free number, so this ends soon.
-int hangup_find(const struct mg_request_info *info)
+// For a civetweb that keeps its descriptor elsewhere: the time grows with the open files.
+static int search_all(const struct mg_request_info *info)
 {
     struct rlimit limit = {0};
     int found = 0;
@@ -25,6 +31,50 @@ int hangup_find(const struct mg_request_info *info)
         found++;
     }
     return found < end ? found : -1;
+}
+
+int hangup_find(const struct mg_request_info *info)
+{
+    const struct hangup_info *whole = (const void *)info;
+    for (size_t i = 0; i < sizeof whole->numbers / sizeof whole->numbers[0]; i++) {
+        int number = whole->numbers[i];
+        if (number > 0 && number < DESCRIPTORS_MAX && is_connection(number, info)) {
+            return number;
+        }
+    }
+    return search_all(info);
+}
+
+// The times are those of the client port (base/socket.h).
+void hangup_keep_alive(int descriptor)
+{
+    static const int options[][3] = {{SOL_SOCKET, SO_KEEPALIVE, 1},
+                                     {IPPROTO_TCP, TCP_KEEPIDLE, 10},
+                                     {IPPROTO_TCP, TCP_KEEPINTVL, 5},
+                                     {IPPROTO_TCP, TCP_KEEPCNT, 3}};
+    for (size_t i = 0; i < sizeof options / sizeof options[0]; i++) {
+        (void)setsockopt(descriptor, options[i][0], options[i][1], &options[i][2],
+                         sizeof(int));
+    }
+}
+
+bool hangup_has_gone(struct hangup *hangup)
+{
+    struct pollfd reset = {.fd = hangup->descriptor}; // errors are reported unasked
+    if (hangup->descriptor >= 0 && !has_hung_up(hangup->descriptor)) {
+        return false;
+    }
+    if (hangup->descriptor < 0 || !hangup->may_half_close) {
+        return true;
+    }
+    if (hangup->sent_bytes > 0) {
+        return poll(&reset, 1, 0) > 0;
+    }
+    // Every reply begins with "HTTP/".
+    if (send(hangup->descriptor, "H", 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1) {
+        hangup->sent_bytes = 1;
+    }
+    return poll(&reset, 1, RESET_MS) > 0;
 }
 
 int hangup_take(const struct mg_request_info *info)
@@ -52,7 +102,8 @@ static bool is_connection(int descriptor, const struct mg_request_info *info)
     socklen_t own_bytes = sizeof own;
     socklen_t peer_bytes = sizeof peer;
     char address[INET_ADDRSTRLEN] = "";
-    return getpeername(descriptor, (void *)&peer, &peer_bytes) == 0 &&
+    // getpeername() fails once the connection is reset.
+    return getsockopt(descriptor, SOL_SOCKET, SO_PEERNAME, &peer, &peer_bytes) == 0 &&
            peer.sin_family == AF_INET && ntohs(peer.sin_port) == info->remote_port &&
            getsockname(descriptor, (void *)&own, &own_bytes) == 0 &&
            ntohs(own.sin_port) == info->server_port &&

@@ -3,7 +3,6 @@
 #include "base/clock.h"
 #include "http/backup.h"
 #include "http/folder.h"
-#include "http/hangup.h"
 #include "http/limits.h"
 #include "http/metrics.h"
 #include "http/text.h"
@@ -30,6 +29,7 @@ static void put_json(struct exchange *exchange, const char *name, const char *va
 static bool is_starting(const struct exchange *exchange);
 static void refuse_starting(struct exchange *exchange);
 static bool has_client(struct exchange *exchange);
+static bool watch_connection(struct exchange *exchange, const struct request *request);
 static void refuse_unanswered(struct exchange *exchange, const struct request *request);
 static bool refuse_as_told(struct exchange *exchange, const struct client_reply *reply);
 static bool refuse_precondition(struct exchange *exchange,
@@ -364,12 +364,14 @@ bool serve_call(struct exchange *exchange,
                      "this node has no socket left to handle the request");
         return false;
     }
+    if (!watch_connection(exchange, request)) {
+        return refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+    }
     request->timeout_ms = exchange->options.timeout_ms;
     request->wants_leader = true;
     // Behind its wait the request may take its usual time.
     uint64_t wait_ms = request->wait_ms + request->timeout_ms + WAIT_MARGIN_MS;
     struct engine_client *client = exchange->worker->client;
-    engine_client_watch(client, request->wait_ms > 0 ? hangup_find(exchange->info) : -1);
     bool is_answered = engine_client_call(client, request, wait_ms, out_reply);
     exchange->is_answered = is_answered;
     if (!is_answered) {
@@ -388,6 +390,23 @@ static bool has_client(struct exchange *exchange)
         }
     }
     return worker->client != NULL;
+}
+
+// False: the request is a write whose client has gone already.
+static bool watch_connection(struct exchange *exchange, const struct request *request)
+{
+    struct hangup *hangup = &exchange->hangup;
+    if (!request_needs_client(request)) {
+        engine_client_watch(exchange->worker->client, NULL);
+        return true;
+    }
+    hangup->descriptor = hangup_find(exchange->info);
+    hangup->may_half_close = request->wait_ms == 0;
+    if (request->wait_ms > 0) {
+        hangup_keep_alive(hangup->descriptor);
+    }
+    engine_client_watch(exchange->worker->client, hangup);
+    return !op_is_write(request->command.operation) || !hangup_has_gone(hangup);
 }
 
 // The engine answers in time even without a quorum. No answer means that this node is stopping, or

@@ -164,11 +164,12 @@ static int serve(struct exchange *exchange)
 static void serve_unrouted(struct worker *worker, struct mg_connection *conn)
 {
     struct exchange exchange;
-    struct mg_request_info info = *mg_get_request_info(conn);
-    info.local_uri_raw = NULL; // these two may be of an earlier request
-    info.query_string = NULL;
+    struct hangup_info info;
+    memcpy(&info, mg_get_request_info(conn), sizeof info);
+    info.request.local_uri_raw = NULL; // these two may be of an earlier request
+    info.request.query_string = NULL;
     exchange_begin(&exchange, worker, conn);
-    exchange.info = &info;
+    exchange.info = &info.request;
     (void)serve(&exchange);
 }
 
@@ -362,9 +363,10 @@ static void send_answer(struct exchange *exchange)
     }
     exchange->answer.date = date_text(&exchange->worker->date, clock_wall_s());
     answer_render(out, &exchange->answer);
-    int written = mg_write(exchange->conn, out->data, out->bytes);
-    bool is_written =
-        written >= 0 && (size_t)written == out->bytes && backup_send_rest(exchange);
+    size_t sent = exchange->hangup.sent_bytes;
+    int written = mg_write(exchange->conn, out->data + sent, out->bytes - sent);
+    bool is_written = written >= 0 && sent + (size_t)written == out->bytes &&
+                      backup_send_rest(exchange);
     if (is_written && exchange->answer.is_keep_alive) {
         return;
     }

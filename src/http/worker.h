@@ -14,6 +14,7 @@
 #include "http/connections.h"
 #include "http/date.h"
 #include "http/engine_client.h"
+#include "http/hangup.h"
 #include "http/head.h"
 #include "http/interrupt.h"
 #include "http/options.h"
@@ -74,6 +75,7 @@ struct exchange {
     struct options options;
     struct refusal refusal;
     struct answer answer;
+    struct hangup hangup; // of a request that needs its client
     bool has_unread_body;
     struct reserve *entered; // has a place there; NULL: needs none
     bool is_answered;        // by the engine

@@ -113,7 +113,9 @@ void kv_observe(struct kv *kv,
 
 struct kv_obstacle { // the first condition that does not hold now
     uint32_t what;   // enum condition_what
+    uint32_t relation;
     uint64_t number; // that it asks for
+    struct cs_view text;
     struct cs_view key;
     uint64_t digest; // equal for equal conditions
     bool is_prefix;  // it depends on all keys that begin so
@@ -124,6 +126,9 @@ struct kv_obstacle { // the first condition that does not hold now
 bool kv_find_obstacle(const struct kv *kv,
                       const struct command *command,
                       struct kv_obstacle *out_obstacle);
+
+struct condition;
+bool kv_holds(const struct kv *kv, const struct condition *condition);
 
 /*
  * For each condition of a TXN appends a result (wire/cases.h): CS_OK or CS_PRECONDITION, and what

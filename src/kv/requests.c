@@ -110,6 +110,11 @@ static bool holds(const struct kv *kv, const struct condition *condition)
     }
 }
 
+bool kv_holds(const struct kv *kv, const struct condition *condition)
+{
+    return holds(kv, condition);
+}
+
 /* ---- keys ---------------------------------------------------------------------------- */
 
 static int compare_written(const void *left, const void *right)
@@ -391,7 +396,9 @@ bool requests_find_failing(const struct kv *kv,
     const struct condition *condition = &conditions[first < count ? first : 0];
     *out_obstacle = (struct kv_obstacle){
         .what = condition->what,
+        .relation = condition->relation,
         .number = condition->number,
+        .text = condition->text,
         .key = condition->key,
         .digest = digest_condition(condition),
         .is_prefix = condition->what == CONDITION_COUNT,

@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/hung_up.h"
 #include "port/parts.h"
 
 #include <stdio.h>
@@ -131,6 +132,24 @@ static uint64_t connection_of(const struct port *port, const struct call *call)
     return digest_64(call->envelope.data, call->envelope.bytes, name);
 }
 
+/* libzmq hands over a message before it reads the end of its connection: so the kernel is asked. */
+static bool has_gone(struct port *port,
+                     struct call *call,
+                     struct request *request,
+                     const struct port_taker *taker)
+{
+    const struct client *client = call->client;
+    if (call->is_batch) { // port->message may be a later one
+        return !port->settings.is_inner &&
+               (!client->is_placed || has_hung_up((int)client->descriptor));
+    }
+    request->descriptor = port->settings.is_inner
+                              ? (int)(request->ticket >> CLIENT_INNER_ID_BITS)
+                              : zmq_msg_get(&port->message, ZMQ_SRCFD);
+    return !port_has_sender(port, call->client, taker) ||
+           (op_is_write(request->command.operation) && has_hung_up(request->descriptor));
+}
+
 static void hand_over(struct port *port,
                       struct call *call,
                       uint32_t place,
@@ -139,7 +158,7 @@ static void hand_over(struct port *port,
 {
     const struct command *command = &request->command;
     bool is_watch = command->operation == OP_WATCH;
-    bool may_wait = is_watch || request->wait_ms > 0;
+    bool may_wait = is_watch || request_needs_client(request);
     struct part *part = &call->parts[place];
     *part = (struct part){
         .id = request->ticket,
@@ -157,10 +176,8 @@ static void hand_over(struct port *port,
     call->client->load.bytes += part->held_bytes;
     port->clients.load.bytes += part->held_bytes;
     struct refusal refusal = find_refusal(port, call->client, command);
-    if (refusal.status == CS_OK && may_wait &&
-        !port_has_sender(port, call->client, taker)) {
-        refusal =
-            (struct refusal){.status = CS_TIMED_OUT, .reason = "its client has gone"};
+    if (refusal.status == CS_OK && may_wait && has_gone(port, call, request, taker)) {
+        refusal = (struct refusal){.status = CS_TIMED_OUT, .reason = REQUEST_CLIENT_GONE};
     }
     if (refusal.status == CS_OK && command->operation == OP_TXN) {
         refusal = convert_txn(port, &request->command);
@@ -169,7 +186,7 @@ static void hand_over(struct port *port,
         replies_refuse(port, call, place, &refusal);
         return;
     }
-    if (may_wait) {
+    if (may_wait && !call->is_batch) {
         calls_note_waiting(call);
     }
     if (is_watch) { // LIMIT_WATCHES bounds them

@@ -64,13 +64,14 @@ static void take_if_revision(struct reader *reader, struct request *out)
     set_condition(reader, out, revision == 0 ? COMMAND_IF_ABSENT : COMMAND_IF_REVISION);
 }
 
-/* [key, created_revision] */
+/* [key, created_revision]. 0 means "no lock", but a missing key would match it (K6). */
 static void take_fence(struct reader *reader, struct request *out)
 {
     struct command *command = &out->command;
     (void)reader_take_array(reader, 2, 2);
     command->fence = reader_take_bytes(reader, LIMIT_KEY_BYTES);
-    command->fence_created = reader_take_u64(reader, UINT64_MAX);
+    uint64_t created = reader_take_u64(reader, UINT64_MAX);
+    command->fence_created = created == 0 ? UINT64_MAX : created;
     reader->has_failed = reader->has_failed || command->fence.bytes == 0;
 }
 

@@ -15,6 +15,8 @@
 
 /* Where a node's own threads reach it, over the ZeroMQ context that they share. */
 #define CLIENT_INNER_ENDPOINT "inproc://consens-clients"
+/* There, the bits of an id above these are the request's `descriptor`. */
+#define CLIENT_INNER_ID_BITS 40
 
 enum {
     CLIENT_BATCH_REQUESTS_MAX = 1024, // bounds the work that one message asks for

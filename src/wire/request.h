@@ -48,6 +48,7 @@ struct request {
     uint64_t connection;    // snapshots: the port gives all of one sender the same number
     uint64_t timeout_ms;    // from the arrival at the node
     uint64_t wait_ms;       // for a condition that fails or a missing key; 0: not at all
+    int descriptor;         // of the client's connection, set by the port; 0: not known
     struct listing listing;
     struct watching watching;
     // The port applies these options to the reply.
@@ -55,6 +56,19 @@ struct request {
     uint64_t unless_revision;
     bool wants_leader; // named in any answer, not only in errors
 };
+
+/* True if the request waits or takes a lock: it is cancelled when its client has gone (K4). */
+static inline bool request_needs_client(const struct request *request)
+{
+    const struct command *command = &request->command;
+    bool is_leased = command->ttl_ms > 0 || command->owner.bytes > 0;
+    return request->wait_ms > 0 || (command->operation == OP_PUT && is_leased &&
+                                    command->condition == COMMAND_IF_ABSENT);
+}
+
+#define REQUEST_CLIENT_GONE                                                              \
+    "the write was not applied: its client has cancelled it or closed the connection. "  \
+    "Keep the connection open in both directions until the answer has come"
 
 #define REPLY_LAG_UNKNOWN UINT64_MAX // the node has not been up to date since its start
 

@@ -69,10 +69,10 @@ void engine_client_release(struct engine_client *client)
     CHECK(client != NULL);
 }
 
-void engine_client_watch(struct engine_client *client, int connection)
+void engine_client_watch(struct engine_client *client, struct hangup *hangup)
 {
     CHECK(client != NULL);
-    CHECK(connection == -1); // this connection has no socket
+    CHECK(hangup == NULL || hangup->descriptor == -1); // this connection has no socket
 }
 
 static void see(const struct command *command)

@@ -215,7 +215,7 @@ def holds_alone(state, request):
 
 
 def holds_fence(state, request):
-    return "fence" not in request or look_up(state, "created", request["fence"][0]) == request["fence"][1]
+    return "fence" not in request or 0 < request["fence"][1] == look_up(state, "created", request["fence"][0])
 
 
 # ---- requests ----------------------------------------------------------------------------------
@@ -231,7 +231,8 @@ def run_txn(state, request, moment):
     while case is not None:
         if isinstance(case, list):
             case = {"then": case}
-        here = [(condition, *judge(state, condition)) for condition in case.get("if", []) + fence]
+        here = [(condition, *judge(state, condition)) for condition in case.get("if", [])]
+        here += [(condition, holds_fence(state, request), judge(state, condition)[1]) for condition in fence]
         if all(holds for _, holds, _ in here):
             break
         judged += here
@@ -248,8 +249,8 @@ def run_write(state, request, moment):
         if request["op"] == "txn":
             return run_txn(state, request, moment)
         if not holds_alone(state, request):
-            return state, Answer("precondition_failed", state.revision,
-                                 *seen(state.items.get(request["key"])), None, None)
+            modified, _, version = seen(state.items.get(request["key"]))
+            return state, Answer("precondition_failed", state.revision, modified, 0, version, None, None)
         if not holds_fence(state, request):
             return state, Answer("precondition_failed", state.revision, 0, 0, 0, None, None)
         options = {name: request[name] for name in OPTIONS if name in request}

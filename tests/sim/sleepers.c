@@ -5,12 +5,12 @@
 bool sleepers_has_any(const struct replica *replica)
 {
     bool has_sleeper = false;
-    if (replica->waits.interests.count == 0 || waits_next_ms(replica) != UINT64_MAX) {
+    if (replica->waits.queues.keys.count == 0 || waits_next_ms(replica) != UINT64_MAX) {
         return false;
     }
     for (uint32_t i = 0; i < replica->waiters.used; i++) {
         const struct waiter *waiter = &replica->waiters.table[i];
-        if (waiter->state == WAITER_FREE || !waiter->has_queue) {
+        if (waiter->group == NULL && !waiter->has_turn) {
             continue;
         }
         if (waiter->state != WAITER_HELD) {

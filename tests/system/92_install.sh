@@ -43,7 +43,9 @@ is 'and so does C++' 0 $?
 like 'the shared one wants libconsens.so.0' 'NEEDED +libconsens.so.0' "$(objdump -p "$work/shared")"
 is 'the static one does not' '' "$(objdump -p "$work/static" | grep libconsens)"
 
-free_ports 1
+free_ports 2
+dead=tcp://127.0.0.1:$((ports[1] + 20000))
+unset 'ports[1]'
 start_all
 until_true 20 all_ready
 endpoint=tcp://127.0.0.1:$((ports[0] + 20000))
@@ -57,7 +59,7 @@ sed -n '/^ \*     txn = /,/^ \*\//s/^ \*     //p' "$to/include/consens/client.h"
 ${CC:-gcc} -std=c11 -Wall -Wextra -Werror "${flags[@]}" -I "$work" "$here/recipes.c" -o "$work/recipes" \
     "${shared[@]}"
 is 'the recipes compile' 0 $?
-is 'and do what they say' 'all work' "$("$work/recipes" "$endpoint")"
+is 'and do what they say' 'all work' "$("$work/recipes" "$endpoint" "$dead")"
 
 # ---- what the libraries show
 for library in so.0 a; do

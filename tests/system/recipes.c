@@ -1,7 +1,25 @@
-/* Uses each function of include/consens/recipes.md as its text says: prints the first that fails */
-#include "recipes.h" // the page's C parts, one behind the other
-
+/*
+ * recipes LIVE DEAD: uses each function of include/consens/recipes.md as its text says, then where
+ * it cannot succeed, and at an endpoint without a node. Prints the first check that fails.
+ */
+#include <consens/client.h>
 #include <stdlib.h>
+
+enum { BRIEF_MS = 50 };
+
+static uint32_t timeout_ms = 10 * 1000;
+
+static consens_future_t *send_in_time(consens_client_t *client,
+                                      consens_request_t *request)
+{
+    consens_request_set_timeout(request, timeout_ms);
+    return consens_send(client, request);
+}
+
+#define consens_send send_in_time
+#define consens_request_set_wait(request, wait_ms)                                       \
+    consens_request_set_wait(request, (wait_ms) < BRIEF_MS ? (wait_ms) : BRIEF_MS)
+#include "recipes.h" // the page's C parts, one behind the other
 
 #define MUST(condition)                                                                  \
     do {                                                                                 \
@@ -90,6 +108,82 @@ static void write_two_keys(consens_client_t *client)
     MUST(ask_txn_of_the_header(client).code == CONSENS_PRECONDITION_FAILED);
 }
 
+/* ---- where they cannot succeed ---- */
+
+static consens_request_t *put(const char *key)
+{
+    return consens_request_put(key, strlen(key), "text", 4);
+}
+
+static bool is_there(consens_client_t *client, const char *key)
+{
+    return get(client, key).code == CONSENS_OK;
+}
+
+static void lose_lock_and_election(consens_client_t *client)
+{
+    uint64_t fence = take_lock(client, "lock");
+    MUST(fence != 0);
+    uint64_t none = take_lock(client, "lock");
+    MUST(none == 0);
+    MUST(!do_behind(client, "lock", none, put("guarded")));
+    MUST(!do_behind(client, "lock", none, consens_request_delete("lock", 4)));
+    MUST(do_behind(client, "lock", fence, consens_request_delete("lock", 4)));
+    MUST(!do_behind(client, "lock", none, put("guarded"))); // nobody has the lock now
+    MUST(!do_behind(client, "lock", fence, put("guarded")));
+    MUST(!is_there(client, "guarded"));
+    MUST(is_done(ask(client, put("leader"))));
+    MUST(become_leader(client, "10.0.0.9:80") == 0);
+}
+
+static void lose_owners(consens_client_t *client)
+{
+    MUST(register_service(client, "host", "service", "10.0.0.9:25"));
+    MUST(!register_service(client, "other", "host", "an owner cannot be owned"));
+    MUST(!keep_page(client, "page", "no article", "text"));
+    MUST(!is_there(client, "page"));
+}
+
+static void lose_slots_and_jobs(consens_client_t *client)
+{
+    char job[1100];
+    char claim[1110];
+    (void)ask(client, consens_request_clear("slots/", 6));
+    MUST(take_slot(client, "slots/1", 0) && take_slot(client, "slots/2", 0));
+    MUST(take_slot(client, "slots/3", 0) && !take_slot(client, "slots/4", BRIEF_MS));
+    (void)ask(client, consens_request_clear("tasks/", 6));
+    MUST(take_job(client, job) == 0);
+    MUST(is_done(ask(client, consens_request_add("tasks/", 6, "one", 3))));
+    uint64_t fence = take_job(client, job);
+    MUST(fence != 0 && take_job(client, job) == 0);
+    (void)snprintf(claim, sizeof claim, "claims/%s", job);
+    delete (client, claim); // as if it had expired
+    MUST(take_job(client, job) > fence);
+    MUST(!do_behind(client, claim, fence, consens_request_delete(job, strlen(job))));
+    MUST(is_there(client, job));
+}
+
+static void exceed_limits(consens_client_t *client)
+{
+    MUST(may_call(client, "calls", 1) && !may_call(client, "calls", 1));
+    MUST(is_done(ask(client, put("no number"))));
+    MUST(!may_call(client, "no number", 100));
+}
+
+static void reach_no_node(consens_client_t *client)
+{
+    char job[1100];
+    timeout_ms = BRIEF_MS;
+    MUST(take_lock(client, "lock") == 0);
+    MUST(!do_behind(client, "lock", 1, consens_request_touch("lock", 4)));
+    MUST(become_leader(client, "10.0.0.9:80") == 0);
+    MUST(!register_service(client, "host", "service", "10.0.0.9:25"));
+    MUST(!take_slot(client, "slots/1", 0));
+    MUST(take_job(client, job) == 0);
+    MUST(!keep_page(client, "page", "article", "text"));
+    MUST(!may_call(client, "calls", 100));
+}
+
 int main(int argc, char **argv)
 {
     char error[256];
@@ -103,6 +197,14 @@ int main(int argc, char **argv)
     MUST(may_call(client, "calls/c", 2));
     MUST(may_call(client, "calls/c", 2));
     MUST(!may_call(client, "calls/c", 2));
+    lose_lock_and_election(client);
+    lose_owners(client);
+    lose_slots_and_jobs(client);
+    exceed_limits(client);
+    consens_client_destroy(&client);
+    MUST(argc == 3);
+    MUST((client = consens_client_new(argv[2], error, sizeof error)) != NULL);
+    reach_no_node(client);
     consens_client_destroy(&client);
     puts("all work");
 }

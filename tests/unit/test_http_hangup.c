@@ -1,0 +1,128 @@
+// The socket of a request, before a real civetweb.
+#include "http/hangup.h"
+
+#include "base/hung_up.h"
+#include "http/listen.h"
+#include "unit/support/http_rig.h"
+
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+static struct rig rig;
+
+static void await_seen(uint32_t count)
+{
+    for (int i = 0; i < RIG_PATIENCE_MS && rig_seen_count(&rig) < count; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    assert_int_equal(rig_seen_count(&rig), count);
+}
+
+/* Returns the connection, once the engine has the request. */
+static int ask_for_lock(const char *line)
+{
+    uint32_t before = rig_seen_count(&rig);
+    int connection = rig_connect(&rig);
+    rig_send_text(connection, line);
+    rig_send_text(connection, " HTTP/1.1\r\nHost: localhost\r\nIf-None-Match: *\r\n\r\n");
+    await_seen(before + 1);
+    return connection;
+}
+
+static void close_and_expect_cancel(int connection)
+{
+    uint32_t before = rig_seen_count(&rig);
+    (void)close(connection);
+    await_seen(before + 1);
+    assert_int_equal(rig_seen(&rig)->request.command.operation, OP_CANCEL);
+}
+
+static void the_engine_learns_the_connection_of_a_wait(void **state)
+{
+    (void)state;
+    int connection = ask_for_lock("PUT /k?wait=60s");
+    int descriptor = rig_seen(&rig)->request.descriptor;
+    int idle_s = 0;
+    socklen_t bytes = sizeof idle_s;
+    assert_int_equal(getsockopt(descriptor, IPPROTO_TCP, TCP_KEEPIDLE, &idle_s, &bytes),
+                     0);
+    assert_int_equal(idle_s, 10); // so TCP finds a dead machine
+    assert_false(has_hung_up(descriptor));
+    close_and_expect_cancel(connection);
+    assert_true(has_hung_up(descriptor));
+}
+
+static void a_lock_without_wait_is_cancelled_too(void **state)
+{
+    (void)state;
+    close_and_expect_cancel(ask_for_lock("PUT /k?ttl=30s&timeout=60s"));
+}
+
+static void a_fence_of_0_names_no_revision(void **state)
+{
+    (void)state;
+    int connection = ask_for_lock("PUT /k?ttl=30s&fence=lock=0");
+    assert_true(rig_seen(&rig)->request.command.fence_created == UINT64_MAX);
+    close_and_expect_cancel(connection);
+}
+
+/* Answers 200 if the descriptor is where hangup_find() looks first. */
+static int look_at_numbers(struct mg_connection *conn)
+{
+    const struct mg_request_info *info = mg_get_request_info(conn);
+    const struct hangup_info *whole = (const void *)info;
+    int descriptor = hangup_find(info);
+    int status = 404;
+    for (size_t i = 0; i < sizeof whole->numbers / sizeof whole->numbers[0]; i++) {
+        status = descriptor > 0 && whole->numbers[i] == descriptor ? 200 : status;
+    }
+    (void)mg_printf(conn, "HTTP/1.1 %d X\r\nDate: now\r\nCache-Control: no-store\r\n\r\n",
+                    status);
+    return status;
+}
+
+static void the_socket_is_found_without_a_search_of_all_open_files(void **state)
+{
+    (void)state;
+    const char *options[] = {"listening_ports", "127.0.0.1:0", "num_threads", "1", NULL};
+    const struct mg_callbacks callbacks = {.begin_request = look_at_numbers};
+    struct mg_context *context = mg_start(&callbacks, NULL, options);
+    struct mg_server_port port = {0};
+    struct response response = {0};
+    assert_int_equal(mg_get_server_ports(context, 1, &port), 1);
+    const struct sockaddr_in address = {.sin_family = AF_INET,
+                                        .sin_port = htons((uint16_t)port.port),
+                                        .sin_addr = {htonl(INADDR_LOOPBACK)}};
+    int connection = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(connect(connection, (const void *)&address, sizeof address), 0);
+    rig_send_text(connection, "GET / HTTP/1.1\r\nHost: localhost\r\n\r\n");
+    rig_receive(connection, &response, true);
+    assert_int_equal(response.status, 200);
+    response_fini(&response);
+    (void)close(connection);
+    listen_end(listen_find((uint32_t)port.port)); // else mg_stop() takes 2 s
+    mg_stop(context);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(the_engine_learns_the_connection_of_a_wait),
+        cmocka_unit_test(a_lock_without_wait_is_cancelled_too),
+        cmocka_unit_test(a_fence_of_0_names_no_revision),
+        cmocka_unit_test(the_socket_is_found_without_a_search_of_all_open_files),
+    };
+    rig_start(&rig);
+    rig_set_silent(&rig, true);
+    int failed = cmocka_run_group_tests(tests, NULL, NULL);
+    rig_stop(&rig);
+    return failed;
+}
