@@ -417,7 +417,9 @@ static int hold(struct lock *lock)
     if (lock->standing == HELD) {
         return job->code;
     }
-    job_end(job, lock->standing == LOST ? LOST_GRACE_MS : lock->ttl_ms);
+    if (lock->standing == LOST) { // else the deadline has come
+        job_end(job, LOST_GRACE_MS);
+    }
     say(lock, lock->standing == LOST
                   ? "is lost; its command is ended"
                   : "could not be renewed in time; its command is ended");

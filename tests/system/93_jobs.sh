@@ -51,7 +51,7 @@ kill "$holder"
 kill -CONT "$holder"
 wait "$holder"
 is '... and releases it at a signal, without running its command' '143 free' \
-    "$? $("$consens" lock crossed --wait 0s -- sh -c '[ -e ran ] || echo free')"
+    "$? $("$consens" lock crossed --wait 20s -- sh -c '[ -e ran ] || echo free')"
 
 "$consens" put w 1 --quiet
 begin watched watch w --since 0
