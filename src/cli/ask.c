@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "base/shown.h"
 #include "cli/commands.h"
+#include "cli/fences.h"
 #include "cli/json.h"
 #include "config/environment.h"
 #include "config/members.h"
@@ -201,8 +202,8 @@ consens_future_t *ask_over(const struct ask *ask,
     consens_future_t *future = NULL;
     *out_code = CLI_USAGE;
     if (ask_set_options(ask, *request)) {
-        future = consens_send(client, *request);
-        *out_code = ask_judge(ask, consens_future_get(future));
+        future = fences_send(ask->fence, client, *request);
+        *out_code = ask_judge(ask, fences_get(ask->fence, future, *request));
     }
     consens_request_destroy(request);
     return future;

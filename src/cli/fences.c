@@ -83,6 +83,12 @@ void fences_add_outer(const char *innermost, consens_request_t *txn)
     }
 }
 
+static bool needs_txn(const char *innermost, const consens_request_t *request)
+{
+    return outer_of(innermost).bytes > 0 && request->operation != OP_TXN &&
+           request->texts[REQUEST_FENCE].bytes > 0;
+}
+
 /* A txn with this write as its operation, and with the options that only a txn can have. */
 static consens_request_t *wrap(const consens_request_t *write)
 {
@@ -115,8 +121,7 @@ consens_future_t *fences_send(const char *innermost,
                               consens_client_t *client,
                               const consens_request_t *request)
 {
-    if (outer_of(innermost).bytes == 0 || request->operation == OP_TXN ||
-        request->texts[REQUEST_FENCE].bytes == 0) {
+    if (!needs_txn(innermost, request)) {
         return consens_send(client, request);
     }
     consens_request_t *txn = wrap(request);
@@ -126,13 +131,22 @@ consens_future_t *fences_send(const char *innermost,
     return future;
 }
 
-const struct consens_answer *fences_get(consens_future_t *future,
+const struct consens_answer *fences_get(const char *innermost,
+                                        consens_future_t *future,
                                         const consens_request_t *request)
 {
     (void)consens_future_get(future);
     struct consens_answer *answer = &future->outcome.answer;
-    if (request->operation == OP_TXN || answer->code != CONSENS_OK ||
-        answer->result_count != 1) {
+    if (!needs_txn(innermost, request)) {
+        return answer;
+    }
+    if (answer->code == CONSENS_PRECONDITION_FAILED) {
+        answer->detail =
+            request->condition == CONSENS_ALWAYS
+                ? "a fence does not hold: one of the nested locks is lost"
+                : "the condition does not hold, or one of the nested locks is lost";
+    }
+    if (answer->code != CONSENS_OK || answer->result_count != 1) {
         return answer;
     }
     const struct consens_result *result = answer->results[0];

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/fences.h"
 #include "cli/import_owned.h"
 #include "cli/json.h"
 #include "cli/progress.h"
@@ -141,7 +142,7 @@ write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
         uint32_t count = batch->count - from < at_once ? batch->count - from : at_once;
         for (uint32_t i = 0; i < count; i++) {
             (void)ask_set_options(import->ask, puts[i]);
-            futures[i] = consens_send(import->client, puts[i]);
+            futures[i] = fences_send(import->ask->fence, import->client, puts[i]);
         }
         for (uint32_t i = 0; i < count; i++) {
             const struct consens_answer *answer = consens_future_get(futures[i]);
@@ -191,6 +192,7 @@ static int flush(struct import *import)
         return code;
     }
     consens_request_t *txn = consens_request_txn();
+    fences_add_outer(import->ask->fence, txn);
     for (uint32_t i = 0; i < batch->count; i++) {
         consens_txn_then(txn, batch->puts[i]);
     }

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "base/shown.h"
 #include "cli/commands.h"
+#include "cli/fences.h"
 #include "cli/input.h"
 #include "cli/json.h"
 #include "client/request.h"
@@ -58,7 +59,7 @@ static void add_operation(consens_request_t *txn, const struct operation *operat
 }
 
 /* Each further case is the `else` of the one before. */
-static consens_request_t *build(const struct cases *cases)
+static consens_request_t *build(const struct ask *ask, const struct cases *cases)
 {
     const struct condition *condition = cases->conditions;
     const struct operation *operation = cases->operations;
@@ -68,6 +69,7 @@ static consens_request_t *build(const struct cases *cases)
         for (uint32_t k = 0; k < cases->sizes[i].condition_count; k++) {
             add_condition(parts[i], condition++);
         }
+        fences_add_outer(ask->fence, parts[i]);
         for (uint32_t k = 0; k < cases->sizes[i].operation_count; k++) {
             add_operation(parts[i], operation++);
         }
@@ -80,7 +82,7 @@ static consens_request_t *build(const struct cases *cases)
 }
 
 /* NULL: stderr says what is wrong with the text. */
-static consens_request_t *read_txn(struct cs_view text)
+static consens_request_t *read_txn(const struct ask *ask, struct cs_view text)
 {
     struct cases_room *room = malloc(sizeof *room);
     struct cs_buffer packed = {0};
@@ -91,7 +93,7 @@ static consens_request_t *read_txn(struct cs_view text)
     _Static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), room, &cases, reason)) {
-        request = build(&cases);
+        request = build(ask, &cases);
     } else {
         log_sentence("consens txn: %s", reason);
     }
@@ -173,7 +175,7 @@ int cli_run_txn(int argc, char **argv)
     bool is_read =
         input_open(&input, &ask) && input_read_all(&input, &ask, TEXT_BYTES_MAX, &text);
     input_close(&input);
-    consens_request_t *request = is_read ? read_txn(view_of_buffer(&text)) : NULL;
+    consens_request_t *request = is_read ? read_txn(&ask, view_of_buffer(&text)) : NULL;
     buffer_fini(&text);
     if (request == NULL) {
         return CLI_USAGE;

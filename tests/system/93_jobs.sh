@@ -96,3 +96,42 @@ like 'the command of nested locks has all fences' '^(a%20=[0-9]+) b=[0-9]+ (c=[0
 like '... except those of another cluster' '^b=[0-9]+$' \
     "$(CONSENS_ENDPOINTS=tcp://127.0.0.1:${ports[0]} CONSENS_FENCE=a=1 "$consens" lock b \
         --endpoints "tcp://127.0.0.1:$((ports[0] + 20000))" -- sh -c 'echo "$CONSENS_FENCES"')"
+
+# Keys stand in for three locks, so that no `lock` ends the commands when the outermost is lost.
+fence_of() { echo "$1=$("$consens" put "$1" held --json | sed 's/.*"created_revision":\([0-9]*\).*/\1/')"; }
+fences="$(fence_of outer) $(fence_of middle) $(fence_of inner)"
+# writes PREFIX: all kinds. Prints the output and the exit code of each.
+writes() {
+    local words
+    while read -r -a words; do
+        "$consens" "${words[@]}" 2>/dev/null </dev/null | sed 's/^.*[0-9]\{20\}$/added/'
+        echo "=${PIPESTATUS[0]}"
+    done <<END | xargs
+put $1/k 1 --if-exists
+put $1/k 1 --if-absent --ttl 1h
+put $1/k 2 --if-absent
+put $1/k 2 --if-revision 1
+put $1/k 2 --prev --keep
+incr $1/k 5 --once $1
+incr $1/k 5 --once $1
+touch $1/k
+touch $1/none
+del $1/none
+del $1/k --if-exists
+add $1/ job
+txn txn.json
+import import.json
+clear $1/
+END
+}
+echo '{"if": [["exists", "none"]], "then": [["delete", "t"]], "else": [["touch", "w"]]}' >txn.json
+echo '{"key": "imported", "value": "1"}' >import.json
+nested() { CONSENS_FENCES=$fences CONSENS_FENCE=${fences##* } "$@"; }
+is 'writes under nested locks answer as others do' "$(writes plain)" "$(nested writes held)"
+EDITOR='sed -i s/1/2/' nested "$consens" edit w >out
+is '... and so does edit' '0 updated' "$? $(cat out)"
+"$consens" del outer --quiet
+like 'all are refused once the outermost lock is lost' '^(=3 ){14}=3$' "$(nested writes lost)"
+like '... in words' 'one of the nested locks is lost' "$(nested "$consens" put k 1 2>&1)"
+is '... unless --fence names another' created \
+    "$(nested "$consens" put other 1 --fence "$(fence_of another)")"

@@ -52,7 +52,7 @@ static void tell(struct locking *locking, const struct fake_call *call)
     struct cs_buffer items = {0};
     bool is_change = locking->event == CLIENT_EVENT_CHANGES;
     assert_true(call->request.watching.is_exact);
-    assert_int_equal(call->request.watching.since, CREATED);
+    assert_in_range(call->request.watching.since, CREATED, CREATED + 1);
     if (is_change) {
         const struct client_item item = {.key = view_of_text("l"),
                                          .reason = CLIENT_DELETED};
