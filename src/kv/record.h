@@ -31,15 +31,17 @@
 #include "kv/kv.h"
 
 enum kv_record_type {
-    KV_RECORD_TOTALS = 1,
+    // Release d24b885 checks a backup by its highest type, and loads no unknown type. With this
+    // number its `snapshot save` goes on working, while its nodes refuse the state.
+    KV_RECORD_LEVEL = 0,
+    KV_RECORD_TOTALS,
     KV_RECORD_SESSION,
     KV_RECORD_ITEM,
     KV_RECORD_LIVING,
     KV_RECORD_ANSWER,
     KV_RECORD_DELETION,
     KV_RECORD_CASES,
-    KV_RECORD_LEVEL,
-    KV_RECORD_NEWEST = KV_RECORD_LEVEL, // the last type that this release knows
+    KV_RECORD_NEWEST = KV_RECORD_CASES, // the last type that this release knows
 };
 
 enum kv_total { // the fields of TOTALS

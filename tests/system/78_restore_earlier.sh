@@ -47,8 +47,8 @@ serves "the cluster forms with the restored directory"
 
 kill_nine 2
 rm -r d/n2
-consens=$earlier begin 2 --join
-serves "a node of d24b885 joins it"
+begin 2 --join
+serves "an empty node joins it"
 revision=$(write 2 key joined)
 until_true 20 same_digests
 is "with the same state" 0 $?
