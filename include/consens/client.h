@@ -20,7 +20,10 @@
  *     and the write may have been applied in it, that is the answer (SESSION_EXPIRED, applied
  *     UNKNOWN): it is not done again under another session. Writes that wait or whose answer
  *     has a value get an idempotency key instead (consens_request_set_once()). The nodes keep
- *     those for 5 minutes, and refuse further ones with OVERLOADED past some 1000 a second;
+ *     one such answer for each request that is under way at once, apart from users' keys. A
+ *     retry whose large result was dropped meanwhile is SESSION_STALE, applied UNKNOWN. Until
+ *     all nodes run release 0.2.0, they keep each answer for 5 minutes, and refuse further
+ *     ones with OVERLOADED past some 1000 a second;
  *   - a write that asks for CONSENS_AT_MOST_ONCE has neither, which saves the round trip
  *     that opens a session. It is sent again only when it was certainly not applied, and is
  *     OUTCOME_UNKNOWN when its answer is lost;
@@ -376,7 +379,8 @@ CONSENS_API void consens_request_set_unless_revision(consens_request_t *request,
 /*
  * 1 to CONSENS_TIMEOUT_MAX_MS, from consens_send() on; all tries together. The time that a
  * request waits (consens_request_set_wait()) comes on top. Meanwhile, and for a watch, it says
- * how long the node may be silent or without a quorum: then another one is asked.
+ * how long the node may be silent or without a quorum: then another one is asked. A write with
+ * CONSENS_AT_MOST_ONCE stays with its node.
  */
 CONSENS_API void consens_request_set_timeout(consens_request_t *request,
                                              uint32_t timeout_ms);
