@@ -14,7 +14,7 @@ static void put_next(struct exchange *exchange, struct cs_view last);
 
 bool folder_serve(struct exchange *exchange)
 {
-    bool has_values = exchange->head.wants_json || exchange->head.wants_lines;
+    bool has_values = accept_choose_list(&exchange->head.accept) != ACCEPT_TEXT;
     struct client_reply reply;
     if (!folder_add_prefix(exchange)) {
         return false;
@@ -102,8 +102,9 @@ static bool count_keys(struct exchange *exchange, struct request *request)
 static void put_items(struct exchange *exchange, struct cs_view items)
 {
     struct cs_buffer *body = &exchange->worker->body;
-    bool is_json = exchange->head.wants_json;
-    bool has_objects = is_json || exchange->head.wants_lines;
+    enum accept_type form = accept_choose_list(&exchange->head.accept);
+    bool is_json = form == ACCEPT_JSON;
+    bool has_objects = form != ACCEPT_TEXT;
     struct client_item item;
     const char *separator = "";
     body->bytes = 0;

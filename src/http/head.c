@@ -67,7 +67,6 @@ static bool take_framing(struct head *head, bool is_http_1_0, struct refusal *re
 static bool take_expect(struct head *head, bool is_http_1_0, struct refusal *refusal);
 static void note_connection(struct head *head);
 static bool list_has(struct cs_view list, const char *word);
-static bool accepts(struct cs_view accept, const char *wanted);
 
 void head_allow_tabs(void)
 {
@@ -226,12 +225,7 @@ static bool take_field(const struct mg_header *field,
         }
         head->fields[i] = value;
         if (i == HEAD_ACCEPT) {
-            head->wants_json = head->wants_json || accepts(value, "application/json") ||
-                               accepts(value, "application/problem+json");
-            head->wants_lines =
-                head->wants_lines || accepts(value, "application/x-ndjson");
-            head->wants_events =
-                head->wants_events || accepts(value, "text/event-stream");
+            accept_add(&head->accept, value);
         }
         return true;
     }
@@ -315,25 +309,6 @@ static bool list_has(struct cs_view list, const char *word)
     struct cs_view item = {0};
     while (text_take_part(&list, ',', &item)) {
         if (text_equals_any_case(text_trim(item), word)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-// True if a media range names the type. Of the weights only "q=0" counts.
-static bool accepts(struct cs_view accept, const char *wanted)
-{
-    struct cs_view range = {0};
-    while (text_take_part(&accept, ',', &range)) {
-        struct cs_view type = {0};
-        if (!text_take_part(&range, ';', &type)) {
-            continue;
-        }
-        type = text_trim(type);
-        struct cs_view weight = text_trim(range);
-        bool is_none = view_is_text(weight, "q=0") || view_is_text(weight, "q=0.0");
-        if (!is_none && text_equals_any_case(type, wanted)) {
             return true;
         }
     }

@@ -9,6 +9,7 @@
 #ifndef CONSENS_HTTP_HEAD_H
 #define CONSENS_HTTP_HEAD_H
 
+#include "http/accept.h"
 #include "http/refusal.h"
 
 #include <civetweb.h>
@@ -44,10 +45,8 @@ enum head_field {
 
 struct head {
     struct cs_view fields[HEAD_FIELDS]; // trimmed; data is NULL if not given
-    bool wants_json;                    // the Accept field names JSON
-    bool wants_lines;                   // ... or JSON objects, one a line (x-ndjson)
-    bool wants_events;                  // ... or Server-Sent Events
-    bool is_keep_alive;                 // the client allows it
+    struct accept accept;
+    bool is_keep_alive; // the client allows it
     bool expects_continue;
     bool is_chunked;
     uint64_t content_bytes; // 0 if chunked

@@ -6,7 +6,7 @@
 bool watch_serve(struct exchange *exchange)
 {
     struct streams *streams = exchange->worker->shared->streams;
-    bool is_browser = exchange->head.wants_events;
+    bool is_browser = accept_wants_events(&exchange->head.accept);
     // A browser waits while the node starts. Others can ask another one.
     if (!folder_add_prefix(exchange) || (!serve_check_start(exchange) && !is_browser)) {
         return false;
@@ -21,7 +21,7 @@ bool watch_serve(struct exchange *exchange)
         .request = &request,
         .lines = {.is_events = is_browser,
                   .is_chunked = strcmp(exchange->info->http_version, "1.0") != 0},
-        .wants_json = exchange->head.wants_json,
+        .wants_json = accept_wants_problem(&exchange->head.accept),
         .answer = answer,
     };
     serve_put_body(exchange, is_browser ? ANSWER_EVENTS : ANSWER_CHANGES,

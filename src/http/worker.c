@@ -332,12 +332,14 @@ static void settle_unread_body(struct exchange *exchange)
 static void put_refusal(struct exchange *exchange)
 {
     const struct lines lines = {.is_events = exchange->route.operation == OP_WATCH &&
-                                             exchange->head.wants_events};
+                                             accept_wants_events(&exchange->head.accept)};
     if (!exchange->is_answered) {
         struct worker_shared *shared = exchange->worker->shared;
         (void)atomic_fetch_add(&shared->refusals[exchange->refusal.status], 1);
     }
-    lines_refuse(&lines, exchange->head.wants_json || route_is_server(exchange->path),
+    lines_refuse(&lines,
+                 accept_wants_problem(&exchange->head.accept) ||
+                     route_is_server(exchange->path),
                  &exchange->refusal, &exchange->worker->body, &exchange->answer);
 }
 

@@ -84,7 +84,8 @@ static void a_head_has_one_host_and_may_have_no_more(void **state)
     split("", "1.0");
     assert_true(head_read(&info, buffer, &head, &refusal) && !head.is_keep_alive);
     assert_true(read_head(""));
-    assert_false(head.wants_json || head.is_chunked || head.expects_continue);
+    assert_false(accept_wants_problem(&head.accept) || head.is_chunked ||
+                 head.expects_continue);
     assert_int_equal(head.content_bytes, 0);
     for (int i = HEAD_HOST + 1; i < HEAD_FIELDS; i++) {
         assert_null(head.fields[i].data);
@@ -116,10 +117,10 @@ static void json_is_wanted_if_accept_names_it(void **state)
         "Accept: */*\r\n", "Accept: application/jsonp\r\n",
         "Accept: application/json;q=0\r\n", "Accept:\r\n", "Accept: ,;,\r\n"};
     for (size_t i = 0; i < sizeof(wanted) / sizeof(wanted[0]); i++) {
-        assert_true(read_head(wanted[i]) && head.wants_json);
+        assert_true(read_head(wanted[i]) && accept_wants_problem(&head.accept));
     }
     for (size_t i = 0; i < sizeof(not_wanted) / sizeof(not_wanted[0]); i++) {
-        assert_true(read_head(not_wanted[i]) && !head.wants_json);
+        assert_true(read_head(not_wanted[i]) && !accept_wants_problem(&head.accept));
     }
 }
 
