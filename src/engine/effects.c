@@ -53,6 +53,7 @@ void effects_step(struct replica *replica,
     }
     queries_confirm(replica, effects->read_ready_id, effects->read_ready_slot);
     queries_answer(replica);
+    admission_note_step(replica, event);
     if (effects->serve.wanted) {
         serve_fetch(replica, &effects->serve);
     }

@@ -1,7 +1,6 @@
 #include "engine/news.h"
 
 #include "base/check.h"
-#include "base/limits.h"
 
 #include <stdlib.h>
 
@@ -13,8 +12,6 @@ struct head { // the item's bytes lie behind it
 };
 
 enum { WORD_BYTES = sizeof(uint64_t) }; // entries begin at multiples of it
-_Static_assert(LIMIT_NEWS_BYTES >= 4 * LIMIT_COMMAND_BYTES,
-               "large values can be watched");
 
 void news_fini(struct news *news)
 {
@@ -25,12 +22,12 @@ void news_fini(struct news *news)
 /* An entry's number is the place where it begins among all bytes that were ever written. */
 static struct head *head_at(const struct news *news, uint64_t number)
 {
-    return (struct head *)(news->ring + number % LIMIT_NEWS_BYTES / WORD_BYTES);
+    return (struct head *)(news->ring + number % news->ring_bytes / WORD_BYTES);
 }
 
 static bool is_kept(const struct news *news, uint64_t number)
 {
-    return number != 0 && number + LIMIT_NEWS_BYTES >= news->end;
+    return number != 0 && number + news->ring_bytes >= news->end;
 }
 
 uint64_t
@@ -38,13 +35,13 @@ news_add(struct news *news, uint64_t last, uint64_t revision, struct cs_view ite
 {
     uint64_t bytes = sizeof(struct head) + item.bytes;
     bytes = (bytes + WORD_BYTES - 1) / WORD_BYTES * WORD_BYTES;
-    CHECK(bytes <= LIMIT_NEWS_BYTES / 2);
+    CHECK(bytes <= news->ring_bytes / 2);
     if (news->ring == NULL) {
-        news->ring = malloc(LIMIT_NEWS_BYTES);
+        news->ring = malloc(news->ring_bytes);
         CHECK(news->ring != NULL);
         news->end = WORD_BYTES; // 0 is no number
     }
-    uint64_t left = LIMIT_NEWS_BYTES - news->end % LIMIT_NEWS_BYTES;
+    uint64_t left = news->ring_bytes - news->end % news->ring_bytes;
     uint64_t number = news->end + (bytes > left ? left : 0); // it lies in one piece
     news->end = number + bytes;
     if (is_kept(news, last)) {
@@ -68,4 +65,20 @@ bool news_get(const struct news *news, uint64_t number, struct news_entry *out_e
                                      .previous = head->previous,
                                      .item = view_of(head + 1, head->item_bytes)};
     return true;
+}
+
+bool news_get_linked(const struct news *news,
+                     const struct news *links,
+                     uint64_t link,
+                     struct news_entry *out_entry)
+{
+    struct news_entry entry;
+    uint64_t number = 0;
+    if (!news_get(links, link, &entry)) {
+        return false;
+    }
+    memcpy(&number, entry.item.data, sizeof number);
+    bool is_kept = news_get(news, number, out_entry);
+    out_entry->next = entry.next;
+    return is_kept;
 }

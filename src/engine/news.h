@@ -1,5 +1,5 @@
 /*
- * news.h - the last changes of keys that are watched, in memory of a fixed size: new ones take the
+ * news.h - the last changes of keys, in memory of a fixed size: new ones take the
  * place of the oldest. They form chains, so that a watcher reads only what is meant for it.
  *
  * Thread: engine only.
@@ -13,8 +13,9 @@
 #include <stdint.h>
 
 struct news {
-    uint64_t *ring; // LIMIT_NEWS_BYTES; NULL until the first one is added
-    uint64_t end;   // bytes that were ever written
+    uint64_t ring_bytes; // a multiple of 8, and at least twice the largest entry
+    uint64_t *ring;      // NULL until the first one is added
+    uint64_t end;        // bytes that were ever written
 };
 
 struct news_entry {
@@ -32,5 +33,13 @@ uint64_t
 news_add(struct news *news, uint64_t last, uint64_t revision, struct cs_view item);
 /* False: others have taken its place. */
 bool news_get(const struct news *news, uint64_t number, struct news_entry *out_entry);
+/*
+ * For a chain in `links` whose items are numbers of `news`: the change that the link names, with
+ * the link's `next`. False: either is overwritten.
+ */
+bool news_get_linked(const struct news *news,
+                     const struct news *links,
+                     uint64_t link,
+                     struct news_entry *out_entry);
 
 #endif

@@ -4,8 +4,8 @@
  *
  * One section a file, in the order of calls: apart from the accessors of replica.h, a file calls
  * only files of sections below its own. A section begins with the state that belongs to the
- * file. Some have headers of their own: waits.h and watches.h, and those that do not need the whole
- * replica: batch.h, bodies.h, news.h, settle.h, waiters.h.
+ * file. Some have headers of their own: admission.h, waits.h and watches.h, and those that do not
+ * need the whole replica: batch.h, bodies.h, news.h, settle.h, waiters.h.
  *
  * Thread: engine only.
  */
@@ -13,6 +13,7 @@
 #define CONSENS_ENGINE_PARTS_H
 
 #include "config/sentence.h"
+#include "engine/admission.h"
 #include "engine/batch.h"
 #include "engine/bodies.h"
 #include "engine/checkpoints.h"
@@ -459,6 +460,7 @@ struct replica {
     struct handovers handovers;
     struct waits waits;
     struct watches watches;
+    struct admission admission;
     struct forwarding forwarding;
     struct settling settling;
     struct mend mend;

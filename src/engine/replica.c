@@ -401,7 +401,7 @@ take_request(struct replica *replica, uint64_t client, const struct request *req
         backups_add(replica, client, request);
         return;
     case OP_IS_WATCH:
-        watches_add(replica, client, request);
+        admission_add(replica, client, request);
         return;
     case OP_IS_END:
         return; // has no answer: replica_on_request()
@@ -477,7 +477,8 @@ void replica_flush(struct replica *replica, uint64_t now_ms)
         return;
     }
     // Reads first: the Accepts of the writes then carry their question to the followers.
-    if (queries_flush(replica)) {
+    bool has_barrier = admission_flush(replica);
+    if (queries_flush(replica) || has_barrier) {
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_READ}, now_ms);
     }
     backups_flush(replica);
@@ -504,6 +505,8 @@ uint64_t replica_next_tick_ms(const struct replica *replica)
     next_ms = save_ms < next_ms ? save_ms : next_ms;
     uint64_t watch_ms = watches_next_ms(replica);
     next_ms = watch_ms < next_ms ? watch_ms : next_ms;
+    uint64_t admit_ms = admission_next_ms(replica);
+    next_ms = admit_ms < next_ms ? admit_ms : next_ms;
     uint64_t wait_ms = waits_next_ms(replica);
     next_ms = wait_ms < next_ms ? wait_ms : next_ms;
     uint64_t deadline_ms = waiters_next_deadline(&replica->waiters);

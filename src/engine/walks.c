@@ -60,10 +60,16 @@ static uint64_t find_since(struct watches *watches, uint64_t since)
 
 bool walks_spare(struct replica *replica, struct watcher *watcher)
 {
-    if (watcher->watching.is_every || has_many_keys(replica, watcher)) {
-        watcher->news = find_since(&replica->watches, watcher->watching.since);
+    if (!watcher->watching.is_every && !has_many_keys(replica, watcher)) {
+        return false;
     }
-    return watcher->news != 0;
+    watcher->news = find_since(&replica->watches, watcher->told);
+    if (watcher->news == 0) {
+        return false;
+    }
+    watcher->reads_all = true;
+    interests_remove(&replica->watches.interests, &watcher->interest);
+    return true;
 }
 
 /* ---- walks ---- */

@@ -1,7 +1,7 @@
 /*
  * watches.c - tells clients of changes: who is served, when, and of what.
  *
- * A change is packed once, and waits in the news for all who watch its key (news.h). At the end
+ * A change is packed once into the news (news.h), and linked for all who watch its key. At the end
  * of a turn the watchers with news are served, one after another and some of them a turn, so that
  * thousands do not hold up requests. One that finds its next change overwritten walks through its
  * keys (walks.c).
@@ -27,6 +27,12 @@ enum {
     QUIET_SYNC_MS = 15000,        // ... and while it does not
     SLOW_MS = 10,     // between two looks at clients with too many unread lines
     SLOW_LOOKS = 256, // each at so many of their watches
+    // Beside the changes that it promises, the ring holds the change before them, and a gap where
+    // a change did not fit before the ring's end.
+    NEWS_RING_BYTES = LIMIT_NEWS_BYTES + 2 * LIMIT_COMMAND_BYTES,
+    LINKS_RING_BYTES = LIMIT_NEWS_BYTES / 2, // about 100,000 links
+    LINE_BYTES_MAX =
+        LIMIT_CLIENT_ANSWER_BYTES - 4096, // libconsens takes no larger message
 };
 
 _Static_assert((int)KV_DELETED == (int)CLIENT_DELETED &&
@@ -36,6 +42,9 @@ _Static_assert((int)KV_DELETED == (int)CLIENT_DELETED &&
 
 void watches_init(struct watches *watches)
 {
+    watches->news.ring_bytes = NEWS_RING_BYTES;
+    watches->links.ring_bytes = LINKS_RING_BYTES;
+    TAILQ_INIT(&watches->pending);
     TAILQ_INIT(&watches->due);
     TAILQ_INIT(&watches->walking);
     TAILQ_INIT(&watches->slow);
@@ -64,8 +73,7 @@ static void forget(struct watches *watches, struct watcher *watcher)
     watches->count--;
 }
 
-/* NULL: there is none. */
-static struct watcher *find_any(const struct watches *watches)
+struct watcher *watches_find_served(const struct watches *watches)
 {
     const struct watcher_queue *const queues[] = {&watches->due, &watches->walking,
                                                   &watches->slow, &watches->resting};
@@ -74,6 +82,13 @@ static struct watcher *find_any(const struct watches *watches)
         watcher = TAILQ_FIRST(queues[i]);
     }
     return watcher;
+}
+
+/* NULL: there is none. */
+static struct watcher *find_any(const struct watches *watches)
+{
+    struct watcher *pending = TAILQ_FIRST(&watches->pending);
+    return pending != NULL ? pending : watches_find_served(watches);
 }
 
 void watches_fini(struct watches *watches)
@@ -85,6 +100,7 @@ void watches_fini(struct watches *watches)
     interests_fini(&watches->interests);
     interests_fini(&watches->names);
     news_fini(&watches->news);
+    news_fini(&watches->links);
     buffer_fini(&watches->item);
     buffer_fini(&watches->line);
 }
@@ -96,39 +112,11 @@ struct name { // of a watch
     uint64_t ticket;
 };
 
-/* False: the watch was refused. */
-static bool
-may_begin(struct replica *replica, uint64_t client, const struct request *request)
-{
-    struct sentence why = {0};
-    struct reply reply = {.ticket = request->ticket, .status = CS_OK};
-    if (replica->is_stopping) {
-        reply.status = CS_STOPPING;
-        sentences_set_status(replica, CS_STOPPING, NULL, &why);
-    } else if (request->watching.is_exact && request->command.key.bytes == 0) {
-        reply.status = CS_MALFORMED;
-        sentence_add(&why, "exact needs a key: an empty one stands for all keys");
-    } else if (replica->watches.count >= LIMIT_WATCHES) {
-        reply.status = CS_OVERLOADED;
-        sentence_add(&why,
-                     "%s serves %u watches, as many as a node may; ask another node",
-                     own_name(replica), replica->watches.count);
-    }
-    if (reply.status != CS_OK) {
-        reply.value = view_of_text(why.text);
-        replica->stats.requests_refused++;
-        answers_send(replica, client, &reply);
-    }
-    return reply.status == CS_OK;
-}
-
-void watches_add(struct replica *replica, uint64_t client, const struct request *request)
+struct watcher *
+watches_add(struct replica *replica, uint64_t client, const struct request *request)
 {
     struct watches *watches = &replica->watches;
     struct cs_view key = request->command.key;
-    if (!may_begin(replica, client, request)) {
-        return;
-    }
     const struct name name = {client, request->ticket};
     struct watcher *watcher = calloc(1, sizeof *watcher + key.bytes);
     CHECK(watcher != NULL);
@@ -137,6 +125,8 @@ void watches_add(struct replica *replica, uint64_t client, const struct request 
     watcher->watching = request->watching;
     watcher->keys_only = request->listing.keys_only;
     watcher->told = request->watching.since;
+    watcher->deadline_ms = replica->now_ms + request->timeout_ms;
+    watcher->read_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     if (key.bytes > 0) {
         memcpy(watcher->key, key.data, key.bytes);
@@ -144,22 +134,27 @@ void watches_add(struct replica *replica, uint64_t client, const struct request 
     watcher->name.owner = watcher;
     watcher->interest.owner = watcher;
     interests_add(&watches->names, &watcher->name, view_of(&name, sizeof name), false);
-    move(watcher, &watches->due, replica->now_ms);
+    move(watcher, &watches->pending, replica->now_ms);
     watches->count++;
+    return watcher;
 }
 
-static void end(struct replica *replica, struct watcher *watcher, enum cs_status status)
+void watches_admit(struct replica *replica, struct watcher *watcher)
 {
-    struct sentence sentence = {0};
-    if (status != CS_OK) {
-        sentences_set_status(replica, status, NULL, &sentence);
-    }
+    move(watcher, &replica->watches.due, replica->now_ms);
+}
+
+void watches_end(struct replica *replica,
+                 struct watcher *watcher,
+                 enum cs_status status,
+                 const char *sentence)
+{
     const struct reply reply = {
         .ticket = watcher->ticket,
         .status = status,
         .revision = watcher->is_walking ? watcher->since : watcher->told,
         .leader_seat = replica->view.leader_seat,
-        .value = view_of_text(sentence.text),
+        .value = view_of_text(sentence),
     };
     uint64_t client = watcher->client;
     forget(&replica->watches, watcher);
@@ -172,15 +167,17 @@ void watches_cancel(struct replica *replica, uint64_t client, uint64_t ticket)
     const struct interest_list *list =
         interests_of(&replica->watches.names, view_of(&name, sizeof name), false);
     if (list != NULL) {
-        end(replica, TAILQ_FIRST(list)->owner, CS_OK);
+        watches_end(replica, TAILQ_FIRST(list)->owner, CS_OK, "");
     }
 }
 
 void watches_stop(struct replica *replica)
 {
     struct watcher *watcher = NULL;
+    struct sentence why = {0};
+    sentences_set_status(replica, CS_STOPPING, NULL, &why);
     while ((watcher = find_any(&replica->watches)) != NULL) {
-        end(replica, watcher, CS_STOPPING);
+        watches_end(replica, watcher, CS_STOPPING, why.text);
     }
 }
 
@@ -217,21 +214,17 @@ void watches_note_change(struct replica *replica, const struct kv_change *change
     struct watches *watches = &replica->watches;
     struct interest_list *list = NULL;
     uint32_t length = INTEREST_KEY;
-    bool is_packed = watches->keeps_all;
-    if (watches->keeps_all) {
-        pack(watches, change);
-        watches->last_of_all = news_add(&watches->news, watches->last_of_all,
-                                        change->revision, view_of_buffer(&watches->item));
+    if (watches->last_of_all == 0) {
+        watches->all_since = change->revision - 1;
     }
+    pack(watches, change);
+    watches->last_of_all = news_add(&watches->news, watches->last_of_all,
+                                    change->revision, view_of_buffer(&watches->item));
+    struct cs_view link = view_of(&watches->last_of_all, sizeof watches->last_of_all);
     while ((list = interests_find(&watches->interests, change->item.key, &length)) !=
            NULL) {
         uint64_t *last = interest_list_number(list);
-        if (!is_packed) {
-            pack(watches, change);
-            is_packed = true;
-        }
-        *last = news_add(&watches->news, *last, change->revision,
-                         view_of_buffer(&watches->item));
+        *last = news_add(&watches->links, *last, change->revision, link);
         wake(replica, list, *last, change->revision - 1);
     }
 }
@@ -267,11 +260,13 @@ bool watches_tell(struct replica *replica,
         .event = event,
         .is_list = event == CLIENT_EVENT_CHANGES,
         .list_count = watches->line_count,
+        .has_more = watches->is_line_full,
         .value = view_of_buffer(&watches->line),
     };
     watches->work -= LINE_WORK + (int64_t)(watches->line.bytes / WORK_BYTES);
     watches->line.bytes = 0;
     watches->line_count = 0;
+    watches->is_line_full = false;
     return replica->callbacks.tell(replica->callbacks.context, watcher->client, &reply);
 }
 
@@ -290,12 +285,16 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
     uint64_t known = watcher->told;
     uint64_t revision = 0;
     while (watcher->news != 0) {
-        if (!news_get(&watches->news, watcher->news, &entry) ||
-            watches->line.bytes >= LIMIT_LIST_BYTES) {
+        if (watcher->reads_all ? !news_get(&watches->news, watcher->news, &entry)
+                               : !news_get_linked(&watches->news, &watches->links,
+                                                  watcher->news, &entry)) {
             return false;
         }
         if (revision != 0 && entry.revision != revision) {
             break;
+        }
+        if (watches->line.bytes >= LIMIT_LIST_BYTES && !watcher->watching.is_every) {
+            return false; // a walk tells of them in smaller lines
         }
         revision = entry.revision;
         watches->work--;
@@ -303,6 +302,10 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
         struct client_item item;
         CHECK(client_item_take(&rest, &item));
         if (revision > known && is_for(watcher, item.key)) {
+            if (watches->line.bytes + entry.item.bytes > LINE_BYTES_MAX) {
+                watches->is_line_full = true;
+                return true; // `told` stays below this revision
+            }
             watches_add_item(watches, watcher, &item);
         }
         watcher->news = entry.next;
@@ -350,7 +353,10 @@ static bool tell_news(struct replica *replica, struct watcher *watcher)
         if (!take_revision(watches, watcher)) {
             watches->line.bytes = 0;
             watches->line_count = 0;
-            fall_behind(replica, watcher);
+            // The chain of all may reach further back than the watcher's links.
+            if (watcher->reads_all || !walks_spare(replica, watcher)) {
+                fall_behind(replica, watcher);
+            }
             return true;
         }
         uint64_t known = watcher->is_walking ? watcher->since : watcher->told;
@@ -397,18 +403,13 @@ static void begin(struct replica *replica, struct watcher *watcher)
     uint64_t revision = kv_revision(replica->kv);
     watcher->has_begun = true;
     watcher->owes_sync = true;
-    if (!watches->keeps_all) {
-        watches->keeps_all = true;
-        watches->all_since = revision;
-    }
     if (!watching->has_since) {
         watcher->told = revision;
     }
     bool has_missed =
         watching->has_since && (watching->since == 0 || watching->since < revision);
     if (has_missed && watching->since != 0) {
-        watcher->reads_all = walks_spare(replica, watcher);
-        watcher->is_lost = watching->is_every && !watcher->reads_all;
+        watcher->is_lost = !walks_spare(replica, watcher) && watching->is_every;
         if (watcher->reads_all || watcher->is_lost) {
             return;
         }
@@ -451,7 +452,7 @@ static void serve(struct replica *replica, struct watcher *watcher)
     }
     bool can_read = watcher->is_lost || go_on(replica, watcher);
     if (watcher->is_lost) {
-        end(replica, watcher, CS_CHANGES_LOST);
+        watches_end(replica, watcher, CS_CHANGES_LOST, status_text(CS_CHANGES_LOST));
     } else if (!can_read) {
         move(watcher, &watches->slow, replica->now_ms);
     } else if (watcher->news != 0 || watcher->opening != CLIENT_EVENT_NONE) {
@@ -493,8 +494,7 @@ static void call_slow(struct replica *replica)
     }
 }
 
-/* A node that has just started may know less than its clients. */
-static bool is_ready(const struct replica *replica)
+bool watches_can_serve(const struct replica *replica)
 {
     return has_state(replica) && !is_pulling(replica) && !is_behind(replica) &&
            answers_lag_ms(replica) != REPLY_LAG_UNKNOWN;
@@ -543,7 +543,7 @@ static void serve_due(struct replica *replica)
 void watches_flush(struct replica *replica)
 {
     struct watches *watches = &replica->watches;
-    if (watches->count == 0 || !is_ready(replica)) {
+    if (watches->count == 0 || !watches_can_serve(replica)) {
         return;
     }
     call_slow(replica);
@@ -560,7 +560,7 @@ uint64_t watches_next_ms(const struct replica *replica)
 {
     const struct watches *watches = &replica->watches;
     const struct watcher *resting = TAILQ_FIRST(&watches->resting);
-    if (watches->count == 0 || !is_ready(replica)) {
+    if (watches->count == 0 || !watches_can_serve(replica)) {
         return UINT64_MAX;
     }
     if (!TAILQ_EMPTY(&watches->due) && replica->now_ms >= watches->serve_ms) {

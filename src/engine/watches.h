@@ -1,9 +1,9 @@
 /*
  * watches.h - watchers, and how far each has been told of changes.
  *
- *   new --> walking through its keys, if it has missed changes --> up to date: told of the news
- *                 ^                                                     |
- *                 +--------------- it was too slow for them ------------+
+ *  admitted --> walking through its keys, if it has missed changes --> up to date: told of the news
+ *                     ^                                                     |
+ *                     +--------------- it was too slow for them ------------+
  *
  * A watcher is a prefix or a key with a revision up to which it knows all. Nothing else is kept
  * for it, however slowly it reads.
@@ -18,6 +18,8 @@
 #include "kv/kv.h"
 #include "wire/client_answer.h"
 #include "wire/request.h"
+
+#include <consens/paxos.h>
 
 struct replica;
 
@@ -35,12 +37,17 @@ struct watcher {
     bool is_lost;             // it wants every change, and one is no longer there
     struct interest interest; // in its keys; a list has those without news first
     struct interest name;     // found by client and ticket
-    uint64_t news;  // the first change that it was not told of; 0: there is none
-    bool reads_all; // ... in the chain of all changes
+    uint64_t news;  // the link to the first change that it was not told of; 0: none
+    bool reads_all; // `news` is the change itself, in the chain of all
     uint64_t told;  // it knows all up to this revision, but for what a walk tells
     bool owes_sync;
     uint64_t synced; // revision of the last sync
     uint64_t synced_ms;
+    // While it is pending (admission.c).
+    uint64_t deadline_ms;
+    uint64_t read_id;  // of a read barrier that began after it came; UINT64_MAX: none yet
+    bool is_confirmed; // the barrier is passed once read_slot is applied
+    cs_slot read_slot;
     // The walk (walks.c).
     bool is_walking;
     enum client_event opening; // line that must go before all others; 0: none
@@ -53,6 +60,7 @@ struct watcher {
 
 struct watches {
     uint32_t count;
+    struct watcher_queue pending; // not admitted yet
     struct watcher_queue due;     // to be served
     struct watcher_queue walking; // likewise, if there is time for walks
     struct watcher_queue slow;    // their clients have too many unread lines
@@ -60,9 +68,9 @@ struct watches {
     struct watcher_queue resting; // they know all
     struct interests interests;
     struct interests names;
-    struct news news;
-    bool keeps_all;       // also changes that nobody watches: since the first watch
-    uint64_t all_since;   // ... which began at this revision
+    struct news news;     // one chain of all changes, also of keys that nobody watches
+    struct news links;    // a chain for each watched key or prefix: numbers of its news
+    uint64_t all_since;   // the chain of all began behind this revision
     uint64_t last_of_all; // the end of the chain of all changes
     int64_t work;         // left to do in this turn, in units of about 0.1 us
     int64_t walk_work;    // ... for walks; below 0: the last one took too long
@@ -73,13 +81,13 @@ struct watches {
     struct cs_buffer item; // scratch: a change
     struct cs_buffer line; // scratch: items
     uint32_t line_count;
+    bool is_line_full; // its revision goes on in the next line
 };
 
 /* ---- watches.c ---- */
 
 void watches_init(struct watches *watches);
 void watches_fini(struct watches *watches);
-void watches_add(struct replica *replica, uint64_t client, const struct request *request);
 /* The client watches no longer. Does nothing if that watch has ended. */
 void watches_cancel(struct replica *replica, uint64_t client, uint64_t ticket);
 /* The node stops: they can go on at another one. */
@@ -90,6 +98,20 @@ void watches_note_change(struct replica *replica, const struct kv_change *change
 void watches_flush(struct replica *replica);
 /* When the next turn has watchers to serve; UINT64_MAX: not before something else happens. */
 uint64_t watches_next_ms(const struct replica *replica);
+
+/* These are for admission.c. A new watcher is pending until it is admitted or ended. */
+struct watcher *
+watches_add(struct replica *replica, uint64_t client, const struct request *request);
+void watches_admit(struct replica *replica, struct watcher *watcher);
+/* Sends the last answer, and frees the watcher. */
+void watches_end(struct replica *replica,
+                 struct watcher *watcher,
+                 enum cs_status status,
+                 const char *sentence);
+/* Any watcher that was admitted. NULL: there is none. */
+struct watcher *watches_find_served(const struct watches *watches);
+/* False while the node starts, reads its log or gets a snapshot. */
+bool watches_can_serve(const struct replica *replica);
 
 /* These are for walks.c. Items are added to a line, which is then sent. */
 bool watcher_has_key(const struct watcher *watcher, struct cs_view key);
@@ -105,8 +127,8 @@ bool watches_tell(struct replica *replica,
 /* ---- walks.c ---- */
 
 /*
- * Finds all that the client has missed among the news. False: some are missing, or a walk takes
- * less time.
+ * Lets the watcher read the chain of all changes from behind `told`. False: some are missing, or a
+ * walk takes less time.
  */
 bool walks_spare(struct replica *replica, struct watcher *watcher);
 /* The watcher is to be told of all changes behind `since`. `event`: the line before them. */

@@ -62,15 +62,27 @@ void lines_put(const struct lines *lines,
     }
 }
 
+// As a comment: a browser connects again without its page seeing an event.
+static void put_reason(const struct refusal *refusal, struct cs_buffer *out)
+{
+    text_append(out, ": ");
+    text_append(out, refusal_detail(refusal));
+    text_append(out, "\n\n");
+}
+
 void lines_put_end(const struct lines *lines,
                    const struct client_reply *reply,
                    struct cs_buffer *out)
 {
     struct refusal refusal = {.status = reply->status};
-    if (reply->status == CS_OK || reply->is_retryable) {
+    if (reply->status == CS_OK || reply->status == CS_STOPPING) {
         return;
     }
     refusal_take_detail(&refusal, reply->detail);
+    if (lines->is_events && reply->is_retryable) {
+        put_reason(&refusal, out);
+        return;
+    }
     text_append(out, lines->is_events ? "data: " : "");
     refusal_render_json(out, &refusal);
     text_append(out, lines->is_events ? "\n" : "");
@@ -88,9 +100,7 @@ void lines_refuse(const struct lines *lines,
     }
     body->bytes = 0;
     lines_put_retry(lines, body);
-    text_append(body, ": ");
-    text_append(body, refusal_detail(refusal));
-    text_append(body, "\n\n");
+    put_reason(refusal, body);
     answer->http_status = status_http(CS_OK);
     answer->body_kind = ANSWER_RETRY;
     answer->body = view_of_buffer(body);

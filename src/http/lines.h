@@ -37,8 +37,8 @@ void lines_put(const struct lines *lines,
                const struct client_reply *reply,
                struct cs_buffer *out);
 /*
- * The last answer. An error that connecting again cannot mend is the last line. Behind this, no
- * other chunk may follow.
+ * The last answer. An error is the last line, unless the node just stops. Among events, one that
+ * connecting again can mend is a comment. Behind this, no other chunk may follow.
  */
 void lines_put_end(const struct lines *lines,
                    const struct client_reply *reply,

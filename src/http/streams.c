@@ -21,9 +21,10 @@
 #include <bsd/sys/queue.h>
 
 enum {
-    LOOK_MS = 250,        // between two looks at all streams
-    FIRST_MS = 200,       // the head waits so long for the engine's first answer
-    QUIET_MS = 20 * 1000, // then a comment; an engine with a quorum sends lines sooner
+    LOOK_MS = 250,    // between two looks at all streams
+    FIRST_MS = 200,   // the head of events waits so long for the engine's first answer
+    MARGIN_MS = 1000, // other heads: so much longer than the request's time-out
+    QUIET_MS = 20 * 1000, // then a comment: the node still reads its log
     EVENTS_MAX = 64,
     BATCH_BYTES = 64 * 1024, // of lines, then other streams have their turn
     KEPT_BYTES_MAX = 4096,   // a larger buffer is freed once it is sent
@@ -82,7 +83,7 @@ static void look_at(struct stream *stream, uint64_t now_ms);
 static void advance(struct stream *stream);
 static bool take_lines(struct stream *stream);
 static void put_head(struct stream *stream, const struct client_reply *refused);
-static void refuse_late(struct stream *stream, enum cs_status status);
+static void refuse_late(struct stream *stream, enum cs_status status, const char *why);
 static void put_comment(struct stream *stream);
 static void put_end(struct stream *stream);
 static size_t count_unsent(const struct stream *stream);
@@ -217,7 +218,7 @@ static void *run(void *context)
     take_arrived(all);
     struct stream *stream = NULL;
     while ((stream = LIST_FIRST(&all->running)) != NULL) {
-        refuse_late(stream, CS_STOPPING);
+        refuse_late(stream, CS_STOPPING, "");
         (void)send_unsent(stream);
         end(stream);
     }
@@ -280,7 +281,7 @@ static void ask(struct stream *stream)
     struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = stream};
     stream->client = engine_client_open(stream->all->zmq_context);
     if (stream->client == NULL || !engine_client_send(stream->client, &stream->request)) {
-        refuse_late(stream, CS_OVERLOADED);
+        refuse_late(stream, CS_OVERLOADED, "");
         return;
     }
     CHECK(epoll_ctl(stream->all->poll, EPOLL_CTL_ADD,
@@ -300,11 +301,16 @@ static void look_at_all(struct streams *all, uint64_t now_ms)
 static void look_at(struct stream *stream, uint64_t now_ms)
 {
     bool has_started = atomic_load(&stream->all->progress->is_over);
+    bool is_events = stream->lines.is_events;
+    uint64_t head_ms = is_events ? FIRST_MS : stream->request.timeout_ms + MARGIN_MS;
+    bool is_head_due = !stream->has_head && now_ms >= stream->moved_ms + head_ms;
     if (stream->client == NULL && has_started && !stream->is_last) {
         ask(stream);
-    } else if (!stream->has_head && now_ms >= stream->moved_ms + FIRST_MS) {
+    } else if (is_head_due && is_events) {
         put_head(stream, NULL);
-    } else if (stream->lines.is_events && count_unsent(stream) == 0 &&
+    } else if (is_head_due) { // a 200 would say that the watch has begun (K9)
+        refuse_late(stream, CS_TIMED_OUT, "this node gave no answer in time");
+    } else if (is_events && count_unsent(stream) == 0 &&
                now_ms >= stream->moved_ms + QUIET_MS) {
         put_comment(stream);
     } else {
@@ -385,9 +391,9 @@ static void put_head(struct stream *stream, const struct client_reply *refused)
 }
 
 // Once there is a head, the stream just ends, and its client may come again.
-static void refuse_late(struct stream *stream, enum cs_status status)
+static void refuse_late(struct stream *stream, enum cs_status status, const char *why)
 {
-    const struct client_reply refused = {.status = status};
+    const struct client_reply refused = {.status = status, .detail = view_of_text(why)};
     if (!stream->has_head) {
         put_head(stream, &refused);
     } else if (!stream->is_last) {

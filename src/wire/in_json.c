@@ -385,7 +385,7 @@ static void put_changes(struct cs_buffer *out, const struct client_reply *reply)
         in_json_put_item(out, &item);
         separator = ",";
     }
-    put(out, "]}");
+    put(out, reply->has_more ? "],\"more\":true}" : "]}");
 }
 
 bool in_json_put_event(struct cs_buffer *out, const struct client_reply *reply)

@@ -500,6 +500,7 @@ void node_turn(struct world *world, struct node *node)
     judge_notes(world, node);
     liveness_note(world);
     readiness_note_turn(world, node);
+    watchers_judge_turn(world, node);
     if (replica_halt(node->replica) != PAXOS_HALT_NONE) {
         end_halted(world, node);
         return;

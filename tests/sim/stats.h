@@ -34,9 +34,11 @@ struct stats {
     uint64_t operations_read;    // linearizable, answered
     uint64_t operations_unknown;
     uint64_t local_reads;
-    uint64_t syncs;  // of watchers
-    uint64_t skips;  // ... changes of which they were told only the last
-    uint64_t resets; // ... the whole state
+    uint64_t syncs;            // of watchers
+    uint64_t skips;            // ... changes of which they were told only the last
+    uint64_t resets;           // ... the whole state
+    uint64_t watches_unserved; // ended or refused by a node that was out of date
+    uint64_t watches_void;     // told that the store has not reached their revision
     uint64_t condition_held;
     uint64_t condition_failed;
     uint64_t frames_sent;

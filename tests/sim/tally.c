@@ -44,6 +44,10 @@ static void print_pairs(const struct stats *workload_stats)
     line("watch", "sync", workload_stats->syncs, "must", "a copy was the state");
     line("watch", "skipped", workload_stats->skips, "must", "it had missed changes");
     line("watch", "reset", workload_stats->resets, "must", "it had missed too many");
+    line("watch", "unserved", workload_stats->watches_unserved, "must",
+         "its node was out of date");
+    line("watch", "void", workload_stats->watches_void, "must",
+         "the store lacked its revision");
     line("work", "read-over-change", workload->reads_over_change, "must",
          "reads that a change of leader overtook");
     line("work", "write-over-change", workload->writes_over_change, "must",

@@ -4,15 +4,20 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "engine/admission.h"
 #include "sim/forms.h"
 
 #include <stdio.h>
 #include <stdlib.h>
 
-#define FIRST_CLIENT (UINT64_MAX / 2) // no operation has such a number
+#define FIRST_CLIENT  (UINT64_MAX / 2) // no operation has such a number
+#define VOID_REVISION (UINT64_MAX / 4)
 
 enum {
-    STAY_MAX_MS = 6000, // with one node
+    STAY_MAX_MS = 12000, // with one node
+    TIMEOUT_MS = 1000,
+    VOID_PERMILLE = 30,   // of the watches
+    KEPT_REVISIONS = 500, // so many of the simulator's fit in LIMIT_NEWS_BYTES
     SLOW_PERMILLE_MAX = 500,
 };
 
@@ -32,6 +37,9 @@ void watchers_reset(struct world *world)
 {
     static const char *const prefixes[] = {"", "", "k", "k1", "f/", "o"};
     struct random *random = &world->watch_random;
+    for (uint32_t i = 0; i < PROCESSES_MAX; i++) {
+        world->nodes[i].watched = (struct watched_node){.life = UINT64_MAX};
+    }
     for (uint32_t i = 0; i < WATCHERS_MAX; i++) {
         struct sim_watcher *watcher = &world->watchers[i];
         struct watched *items = watcher->items;
@@ -78,13 +86,21 @@ void watchers_act(struct world *world, uint32_t index)
         watcher->node = node->seat;
         watcher->life = node->life;
         watcher->number++;
+        watcher->asked_ms = 0;
+        watcher->is_answered = false;
+        if (random_permille(random, VOID_PERMILLE)) {
+            watcher->is_void = true;
+            watcher->known = VOID_REVISION;
+        }
     }
 }
 
 void watchers_deliver(struct world *world, struct node *node, uint32_t index)
 {
-    const struct sim_watcher *watcher = &world->watchers[index];
+    struct sim_watcher *watcher = &world->watchers[index];
+    watcher->asked_ms = clock_own_ms(world, node);
     const struct request request = {
+        .timeout_ms = TIMEOUT_MS,
         .ticket = watcher->number,
         .command = {.operation = OP_WATCH, .key = view_of_text(watcher->prefix)},
         .listing = {.keys_only = watcher->keys_only},
@@ -272,6 +288,65 @@ static void take_sync(struct world *world,
     }
 }
 
+/* ---- silence, and needless losses (K9) ---- */
+
+static void
+fail_dark(struct world *world, const struct node *node, uint64_t client, const char *what)
+{
+    report_fail(world, "K9", node, 0, NO_BALLOT, "watcher %llu, at revision %llu: %s",
+                (unsigned long long)(client - FIRST_CLIENT),
+                (unsigned long long)world->watchers[client - FIRST_CLIENT].known, what);
+}
+
+void watchers_judge_turn(struct world *world, struct node *node)
+{
+    struct watched_node *own = &node->watched;
+    uint64_t now_ms = clock_own_ms(world, node);
+    if (own->life != node->life) {
+        *own = (struct watched_node){.life = node->life,
+                                     .first_revision =
+                                         kv_revision(replica_state(node->replica))};
+    }
+    if (!replica_lacks_quorum(node->replica)) {
+        own->cut_off_ms = 0;
+    } else if (own->cut_off_ms == 0) {
+        own->cut_off_ms = now_ms;
+    }
+    for (uint32_t i = 0; i < world->swarm.watcher_count; i++) {
+        const struct sim_watcher *watcher = &world->watchers[i];
+        if (!watcher->is_watching || &world->nodes[watcher->node] != node ||
+            watcher->asked_ms == 0 || replica_halt(node->replica) != PAXOS_HALT_NONE) {
+            continue;
+        }
+        if (own->cut_off_ms != 0 && now_ms > own->cut_off_ms + ADMISSION_PATIENCE_MS) {
+            fail_dark(world, node, FIRST_CLIENT + i,
+                      "its watch goes on without a quorum");
+        }
+        if (watcher->is_void && !watcher->is_answered &&
+            now_ms > watcher->asked_ms + TIMEOUT_MS + ADMISSION_PATIENCE_MS) {
+            fail_dark(world, node, FIRST_CLIENT + i, "it has no answer");
+        }
+    }
+}
+
+/* The node has sent a reset, or changes_lost. */
+static void judge_loss(struct world *world, const struct node *node, uint64_t client)
+{
+    struct sim_watcher *watcher = &world->watchers[client - FIRST_CLIENT];
+    uint64_t revision = kv_revision(replica_state(node->replica));
+    bool is_kept = node->watched.life == node->life && watcher->known != 0 &&
+                   watcher->known >= node->watched.first_revision &&
+                   revision <= watcher->known + KEPT_REVISIONS;
+    if (watcher->is_void) {
+        watcher->is_void = false;
+        world->stats->watches_void++;
+    } else if (watcher->known > revision) {
+        fail_dark(world, node, client, "it loses its copy, only as its node lags");
+    } else if (watcher->is_every && is_kept) {
+        fail_dark(world, node, client, "it loses changes that its node must have");
+    }
+}
+
 /* ---- what its node tells ------------------------------------------------------------- */
 
 bool watchers_is_one(uint64_t client)
@@ -300,6 +375,7 @@ bool watchers_take_line(struct world *world,
              reply->revision);
         return true;
     }
+    watcher->is_answered = true;
     if (random_permille(&world->watch_random, watcher->slow_permille)) {
         return false;
     }
@@ -307,6 +383,11 @@ bool watchers_take_line(struct world *world,
     TRACE(world, node, "tells watcher %llu: event %u, revision %llu, %u items",
           (unsigned long long)(client - FIRST_CLIENT), reply->event,
           (unsigned long long)reply->revision, reply->list_count);
+    if (reply->event == CLIENT_EVENT_RESET) {
+        judge_loss(world, node, client);
+    } else if (watcher->is_void) {
+        fail_dark(world, node, client, "a line goes on from a revision that never was");
+    }
     if (reply->event == CLIENT_EVENT_SYNC) {
         take_sync(world, node, client, reply->revision);
     } else if (reply->event != CLIENT_EVENT_CHANGES) {
@@ -335,15 +416,19 @@ void watchers_take_end(struct world *world,
     struct sim_watcher *watcher = &world->watchers[client - FIRST_CLIENT];
     enum cs_status status = reply->status;
     bool is_lost = status == CS_CHANGES_LOST && watcher->is_every;
+    bool is_unserved = status == CS_NO_QUORUM || status == CS_NO_LEADER ||
+                       status == CS_STARTING || status == CS_TIMED_OUT;
     TRACE(world, node, "ends watcher %llu: %s, revision %llu",
           (unsigned long long)(client - FIRST_CLIENT), status_word(status),
           (unsigned long long)reply->revision);
     if (!is_current(watcher, node, reply) ||
-        (status != CS_OK && status != CS_STOPPING && !is_lost)) {
+        (status != CS_OK && status != CS_STOPPING && !is_lost && !is_unserved)) {
         fail(world, node, client, status_word(status), view_of_text(""), reply->revision);
     }
     watcher->is_watching = false;
+    world->stats->watches_unserved += is_unserved;
     if (is_lost) { // it begins anew, with the whole state
+        judge_loss(world, node, client);
         watcher->known = 0;
     }
 }

@@ -184,6 +184,7 @@ struct node {
     uint64_t stop_until_ms;    // by its clock, while it stops; then it ends
     struct sim_clock clock;
     struct readiness readiness;
+    struct watched_node watched;
     struct shadow shadow;
     struct paxos_id incarnation;
     struct log_read reads[LOG_READS_MAX_SIM];

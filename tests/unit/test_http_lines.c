@@ -40,6 +40,11 @@ static void each_line_is_one_object(void **state)
     tell(&lines, CLIENT_EVENT_SYNC, 60);
     lines_end(&lines, &out);
     expect("{\"revision\":52,\"changes\":[]}\n{\"sync\":60}\n");
+    const struct client_reply part = {.event = CLIENT_EVENT_CHANGES,
+                                      .revision = 60,
+                                      .has_more = true};
+    lines_put(&lines, &part, &out);
+    expect("{\"revision\":60,\"changes\":[],\"more\":true}\n");
 }
 
 static void an_event_says_where_to_go_on(void **state)
@@ -73,7 +78,7 @@ static void a_chunk_has_its_size(void **state)
     expect("00000019\r\n{\"sync\":1234}\n{\"sync\":5}\n\r\n0\r\n\r\n");
 }
 
-static void only_an_error_that_lasts_is_told(void **state)
+static void a_stop_is_not_told_but_an_error_that_lasts_is(void **state)
 {
     (void)state;
     struct lines lines = {0};
@@ -93,13 +98,28 @@ static void only_an_error_that_lasts_is_told(void **state)
     expect(LOST "data: " LOST "\n");
 }
 
+static void a_node_without_a_quorum_says_so(void **state)
+{
+    (void)state;
+    const struct client_reply cut_off = {.status = CS_NO_QUORUM,
+                                         .is_retryable = true,
+                                         .detail = view_of_text("n1 is alone")};
+    lines_put_end(&(struct lines){0}, &cut_off, &out);
+    expect("{\"type\":\"about:blank\",\"title\":\"Service Unavailable\",\"status\":503,"
+           "\"code\":\"no_quorum\",\"detail\":\"n1 is alone\",\"applied\":\"no\","
+           "\"retryable\":true}\n");
+    lines_put_end(&(struct lines){.is_events = true}, &cut_off, &out);
+    expect(": n1 is alone\n\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_line_is_one_object),
         cmocka_unit_test(an_event_says_where_to_go_on),
         cmocka_unit_test(a_chunk_has_its_size),
-        cmocka_unit_test(only_an_error_that_lasts_is_told),
+        cmocka_unit_test(a_stop_is_not_told_but_an_error_that_lasts_is),
+        cmocka_unit_test(a_node_without_a_quorum_says_so),
     };
     return cmocka_run_group_tests(tests, NULL, forget);
 }

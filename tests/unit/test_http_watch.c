@@ -140,11 +140,24 @@ static void a_browser_goes_on_behind_its_last_event(void **state)
 static void a_client_that_hangs_up_watches_no_longer(void **state)
 {
     (void)state;
-    rig_set_silent(&rig, true); // no first line: the stream begins all the same
-    int connection = begin("GET /k?watch" HOST "\r\n");
+    uint32_t before = rig_seen_count(&rig);
+    rig_set_silent(&rig, true); // no first line: events begin all the same
+    int connection = begin("GET /k?watch" HOST EVENTS "\r\n");
     assert_int_equal(response.status, 200);
+    await_seen(before + 1);
     hang_up(connection);
     assert_int_equal(rig_seen(&rig)->request.command.operation, OP_CANCEL);
+}
+
+static void a_watch_that_does_not_begin_gets_no_200(void **state)
+{
+    (void)state;
+    uint32_t before = rig_seen_count(&rig);
+    rig_set_silent(&rig, true);
+    rig_ask(&rig, "GET /k?watch&timeout=1ms" HOST "\r\n", &response);
+    assert_int_equal(response.status, 503);
+    assert_string_equal(response_text(&response), "this node gave no answer in time\n");
+    await_seen(before + 2); // the watch, and its cancel
 }
 
 // An EventSource gives up at any other status than 200.
@@ -269,6 +282,7 @@ int main(void)
         cmocka_unit_test(an_error_at_once_is_an_answer),
         cmocka_unit_test(a_browser_goes_on_behind_its_last_event),
         cmocka_unit_test(a_client_that_hangs_up_watches_no_longer),
+        cmocka_unit_test(a_watch_that_does_not_begin_gets_no_200),
         cmocka_unit_test(a_browser_waits_while_the_node_starts_or_stops),
         cmocka_unit_test(a_client_that_does_not_read_holds_up_nobody),
         cmocka_unit_test(past_the_limit_clients_come_again_later),

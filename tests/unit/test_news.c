@@ -15,7 +15,7 @@
 static void a_chain_is_read_from_any_of_its_changes_on(void **state)
 {
     (void)state;
-    struct news news = {0};
+    struct news news = {.ring_bytes = LIMIT_NEWS_BYTES};
     struct news_entry entry;
     uint64_t first = news_add(&news, 0, 7, view_of_text("one"));
     uint64_t other = news_add(&news, 0, 8, view_of_text("of another chain"));
@@ -41,7 +41,7 @@ static void new_changes_take_the_place_of_the_oldest(void **state)
     enum { BYTES = 100 * 1000 + 1, COUNT = 200 };
     static uint8_t item[BYTES];
     uint64_t numbers[COUNT + 1] = {0};
-    struct news news = {0};
+    struct news news = {.ring_bytes = LIMIT_NEWS_BYTES};
     struct news_entry entry;
     for (uint64_t i = 1; i <= COUNT; i++) {
         item[0] = (uint8_t)i;
@@ -82,6 +82,7 @@ static uint64_t watch(struct nodes *nodes, uint64_t since)
 {
     const struct request request = {.ticket = ++nodes->last_ticket,
                                     .command = {.operation = OP_WATCH},
+                                    .timeout_ms = PATIENCE_MS,
                                     .watching = {.has_since = true, .since = since}};
     memset(events, 0, sizeof events);
     nodes_request(nodes, 0, &request);
@@ -118,7 +119,12 @@ static void among_many_keys_a_short_break_goes_unnoticed(void **state)
     (void)watch(nodes, KEYS);
     assert_int_equal(events[CLIENT_EVENT_SKIPPED], 0);
     assert_int_equal(events[CLIENT_EVENT_CHANGES], 2);
-    (void)watch(nodes, KEYS - 1); // longer ago than the first watch
+    static uint8_t junk[LIMIT_VALUE_BYTES];
+    struct news *news = &nodes->node[0].replica->watches.news;
+    for (size_t i = 0; i <= news->ring_bytes / sizeof junk; i++) {
+        (void)news_add(news, 0, 0, view_of(junk, sizeof junk));
+    }
+    (void)watch(nodes, KEYS); // the break was too long
     assert_int_equal(events[CLIENT_EVENT_SKIPPED], 1);
     nodes_free(&nodes);
 }

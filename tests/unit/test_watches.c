@@ -46,6 +46,7 @@ watch(uint32_t seat, const char *prefix, const struct watching *watching)
     const struct request request = {
         .ticket = ++nodes->last_ticket,
         .command = {.operation = OP_WATCH, .key = view_of_text(prefix)},
+        .timeout_ms = PATIENCE_MS,
         .watching = *watching};
     struct copy *copy = &copies[copy_count++];
     *copy = (struct copy){.ticket = request.ticket,
@@ -77,6 +78,7 @@ static void resume(struct copy *copy, uint32_t seat, bool is_every)
     const struct request request = {
         .ticket = ++nodes->last_ticket,
         .command = {.operation = OP_WATCH, .key = view_of_text(copy->prefix)},
+        .timeout_ms = PATIENCE_MS,
         .watching = {.has_since = true, .since = copy->revision, .is_every = is_every}};
     if (nodes->node[copy->seat].replica != NULL &&
         nodes_answer_to(nodes, copy->ticket) == NULL) {
@@ -165,7 +167,7 @@ static void overwrite_news(uint32_t seat)
 {
     static uint8_t junk[LIMIT_VALUE_BYTES];
     struct news *news = &nodes->node[seat].replica->watches.news;
-    for (size_t i = 0; i <= LIMIT_NEWS_BYTES / sizeof junk + 1; i++) {
+    for (size_t i = 0; i <= news->ring_bytes / sizeof junk + 1; i++) {
         (void)news_add(news, 0, 0, view_of(junk, sizeof junk));
     }
 }
@@ -305,21 +307,6 @@ static void a_client_goes_on_at_another_node(void **state)
     resume(copy, 0, false);
     await_sync(copy);
     assert_int_equal(copy->events[CLIENT_EVENT_SKIPPED], 1);
-}
-
-static void a_client_that_knows_more_than_the_node_is_told_nothing_twice(void **state)
-{
-    (void)state;
-    struct copy *copy = watch(1, "", &ALL);
-    await_sync(copy);
-    copy->revision = kv_revision(replica_state(nodes->node[1].replica)) + 2;
-    copy->is_whole = false;
-    resume(copy, 1, false);
-    write_keys("ab");
-    assert_int_equal(copy->events[CLIENT_EVENT_CHANGES], 0);
-    write_key("c");
-    await_sync(copy);
-    assert_int_equal(copy->items, 1);
 }
 
 static void where_removed_keys_are_forgotten_the_state_comes_anew(void **state)
@@ -472,9 +459,6 @@ static void who_wants_every_change_gets_it_or_learns_that_it_is_lost(void **stat
     await_sync(copy);
     assert_int_equal(copy->events[CLIENT_EVENT_CHANGES], lines + 3);
     assert_int_equal(copy->events[CLIENT_EVENT_SKIPPED], 0);
-    copy->revision = 1; // changes were not kept yet then
-    resume(copy, 1, true);
-    assert_lost(copy);
     overwrite_news(1);
     copy->revision = from;
     resume(copy, 1, true);
@@ -486,8 +470,9 @@ static void who_wants_every_change_gets_it_or_learns_that_it_is_lost(void **stat
     write_key("a");
     overwrite_news(1);
     assert_lost(copy);
-    resume(copy, 2, true); // nobody has asked this node for every change before
-    assert_lost(copy);
+    resume(copy, 2, true); // nobody has watched at this node before
+    await_sync(copy);
+    assert_int_equal(copy->events[CLIENT_EVENT_CHANGES], lines + 4);
 }
 
 /* ---- beginning and end ------------------------------------------------------------- */
@@ -553,7 +538,6 @@ int main(void)
         ON_NODES(syncs_come_while_there_is_a_quorum),
         ON_NODES(since_0_begins_with_the_whole_state),
         ON_NODES(a_client_goes_on_at_another_node),
-        ON_NODES(a_client_that_knows_more_than_the_node_is_told_nothing_twice),
         ON_NODES(where_removed_keys_are_forgotten_the_state_comes_anew),
         ON_NODES(a_slow_client_skips_and_ends_with_the_same_state),
         ON_NODES(changes_behind_a_walk_are_told_or_walked_to_again),
