@@ -121,6 +121,8 @@ static void append_labels(struct cs_buffer *out, const struct answer *answer)
     }
     if (answer->created_revision != 0) {
         append_number(out, "Consens-Created", answer->created_revision);
+    }
+    if (answer->version != 0) {
         append_number(out, "Consens-Version", answer->version);
     }
     append_rare(out, answer);
