@@ -458,6 +458,7 @@ static consens_request_t *request_watch(const struct watch *watch)
     const struct ask *ask = watch->ask;
     consens_request_t *request =
         consens_request_watch(watch->prefix, strlen(watch->prefix));
+    (void)ask_set_options(ask, request); // --timeout; begin() has checked it
     consens_request_set_since(request, watch->since);
     if (ask->is_exact) {
         consens_request_set_exact(request);
