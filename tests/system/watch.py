@@ -8,7 +8,7 @@ import msgpack
 import zmq
 
 VALUE = bytes(500 * 1000)
-PUTS = 16
+PUTS = 32
 context = zmq.Context()
 
 
@@ -87,7 +87,7 @@ while copy.revision < revision:
 check("after kill -9 it goes on where it was", {b"w/b": b"2", b"w/c": b"4"}, copy.items)
 
 # More than the node keeps for a client that does not read, and than it keeps of the last changes. Each
-# change counts six times, once for each watch.
+# change is sent six times, once for each watch.
 slow = Copy("slow/")
 slow.watch(connect(endpoints[2], unread_max=1))
 slow.sync()
