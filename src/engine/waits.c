@@ -18,11 +18,14 @@
  */
 #include "base/check.h"
 #include "base/digest.h"
+#include "base/work.h"
 #include "engine/parts.h"
+#include "kv/pace.h"
 
 enum {
-    YIELD_MS = 5,     // a follower learns of a decision (A6) and forwards a write sooner
-    TURN_STEPS = 256, // conditions of so many groups or writes are judged in one turn
+    YIELD_MS = 5, // a follower learns of a decision (A6) and forwards a write sooner
+    STEP_WORK = 5 * WORK_OF_STEP, // a search among the groups of a queue
+    JUDGED_BYTES = 2, // of a command, for one unit of work: a condition has six or more
 };
 
 void waits_init(struct waits *waits)
@@ -258,19 +261,20 @@ static void give_turn(struct replica *replica, struct queue *queue, struct waite
 /*
  * One step towards the oldest write that can be done; it may free the queue. Older ones that need
  * another key now go to its queue. An untried write is never refused here: this node's state may
- * be older than the request.
+ * be older than the request. Returns the work of judging the write, but not of counting keys.
  */
-static void serve_queue(struct replica *replica, struct queue *queue)
+static uint64_t serve_queue(struct replica *replica, struct queue *queue)
 {
     if (queue_unblock(queue, replica->kv)) {
-        return;
+        return 0;
     }
     struct waiter *waiter = queue_first_ready(queue);
     if (waiter == NULL) {
         queue->yield_until_ms = 0;
         queue_move(queue, NULL);
-        return;
+        return 0;
     }
+    uint64_t work = waiter->item->command_bytes / JUDGED_BYTES;
     const struct command command = write_item_command(waiter->item);
     struct kv_obstacle obstacle;
     if (!is_held_up(replica, &command, &obstacle) ||
@@ -282,6 +286,7 @@ static void serve_queue(struct replica *replica, struct queue *queue)
         leave(&replica->waits, waiter);
         enqueue(replica, waiter, command.once, &obstacle);
     }
+    return work;
 }
 
 /* ---- reads ---- */
@@ -339,10 +344,11 @@ static void serve_queues(struct replica *replica)
            replica->now_ms >= queue->yield_until_ms) {
         wake_queue(waits, queue);
     }
-    for (uint32_t steps = 0;
-         steps < TURN_STEPS && (queue = TAILQ_FIRST(&waits->due)) != NULL; steps++) {
+    uint64_t end = kv_work(replica->kv) + WORK_OF_TURN;
+    for (uint64_t work = 0; work + kv_work(replica->kv) < end &&
+                            (queue = TAILQ_FIRST(&waits->due)) != NULL;) {
         queue_move(queue, &waits->due); // the others come next
-        serve_queue(replica, queue);
+        work += STEP_WORK + serve_queue(replica, queue);
     }
 }
 

@@ -227,6 +227,44 @@ static void a_fence_that_is_lost_meanwhile_is_told_at_the_next_change(void **sta
     assert_int_equal(status_within(ticket, 100), CS_PRECONDITION);
 }
 
+static void one_turn_judges_only_some_of_many_waiting_writes(void **state)
+{
+    (void)state;
+    enum { WRITES = 40 };
+    static struct condition conditions[LIMIT_CASE_PARTS];
+    const struct case_size size = {LIMIT_CASE_PARTS, 0};
+    const struct replica *replica = nodes->node[follower].replica;
+    struct cs_buffer bytes = {0};
+    for (size_t i = 0; i < LIMIT_CASE_PARTS;
+         i++) { // all hold after unlock(), but the last
+        conditions[i] = (struct condition){
+            .what = CONDITION_VERSION,
+            .relation = i + 1 < LIMIT_CASE_PARTS ? RELATION_EQUAL : RELATION_GREATER,
+            .key = view_of_text(i + 1 < LIMIT_CASE_PARTS ? "lock" : "none")};
+    }
+    cases_pack(&bytes,
+               &(struct cases){.count = 1, .sizes = &size, .conditions = conditions});
+    for (size_t i = 0; i < WRITES; i++) {
+        (void)send((struct request){
+            .command = {.operation = OP_TXN, .cases = view_of_buffer(&bytes)},
+            .wait_ms = 60000});
+        nodes_run(nodes, 10);
+    }
+    buffer_fini(&bytes);
+    // Not through the log, so that the test makes each turn.
+    const struct command release = {.operation = OP_DELETE, .key = view_of_text("lock")};
+    struct kv_result result;
+    kv_apply(replica->kv, &release, 0, &result);
+    uint32_t turns = 0;
+    while (turns <= WRITES &&
+           queues_find(&replica->waits.queues, release.key, false) != NULL) {
+        assert_int_equal(waits_next_ms(replica), nodes->now_ms);
+        nodes_flush(nodes, follower);
+        turns++;
+    }
+    assert_in_range(turns, 2, WRITES);
+}
+
 int main(void)
 {
 #define ON_NODES(test) cmocka_unit_test_setup_teardown(test, start, stop)
@@ -240,6 +278,7 @@ int main(void)
         ON_NODES(a_client_whose_cancel_is_late_takes_no_lock),
         ON_NODES(a_cancelled_write_is_not_sent_to_the_next_leader),
         ON_NODES(a_fence_that_is_lost_meanwhile_is_told_at_the_next_change),
+        ON_NODES(one_turn_judges_only_some_of_many_waiting_writes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
