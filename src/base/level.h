@@ -20,6 +20,10 @@ enum {
     LEVEL_QUOTA = 2,
     // The idempotency keys of libconsens are kept apart, one answer for each slot (X6).
     LEVEL_SLOT_KEYS = 2,
+    // Later adds of a request to one prefix get a suffix.
+    LEVEL_SEVERAL_ADDS = 2,
+    // The answer to an idempotency key keeps the branch and the cause of a refusal.
+    LEVEL_STORED_COURSE = 2,
 };
 
 /* The first release that supports a level from 2 on; printf() takes the level as %u. */

@@ -261,7 +261,8 @@ static const struct cli_command COMMANDS[] = {
             "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", "
             "\"b\"]],\n"
             "   \"else\": [[\"incr\", \"failures\", 1]]}\n"
-            "Prints a line for each operation. Exit codes as of put.\n",
+            "Prints a line for each operation. Exit codes as of put. If \"else\" ran,\n"
+            "stderr says so; with --json, \"branch\" does.\n",
         .words = ASK_WORDS " --fence= --once= --wait=",
         .run = cli_run_txn,
     },

@@ -132,6 +132,9 @@ static bool print_json(const struct consens_answer *answer)
     json_begin(&json);
     json_text(&json, "code", answer->word);
     json_number(&json, "revision", answer->revision);
+    if (answer->branch != NULL) {
+        json_text(&json, "branch", answer->branch);
+    }
     json_raw(&json, "results", view_of_buffer(&results));
     bool is_written = json_end(&json);
     buffer_fini(&results);
@@ -163,6 +166,15 @@ static bool print_text(const struct consens_answer *answer)
     return fflush(stdout) == 0 && is_written;
 }
 
+/* On stderr: scripts take each line of stdout for an operation. */
+static void tell_branch(const struct consens_answer *answer)
+{
+    if (answer->branch != NULL && strcmp(answer->branch, "then") != 0) {
+        log_sentence("consens txn: a condition does not hold: branch %s ran",
+                     answer->branch);
+    }
+}
+
 int cli_run_txn(int argc, char **argv)
 {
     struct ask ask;
@@ -190,6 +202,7 @@ int cli_run_txn(int argc, char **argv)
     if (ask.is_json) {
         is_written = code == CLI_OK ? print_json(answer) : ask_print_json(&ask, answer);
     } else if (code == CLI_OK) {
+        tell_branch(answer);
         is_written = print_text(answer);
     }
     return ask_end(&future, code, is_written);

@@ -7,7 +7,7 @@
  */
 #include "base/check.h"
 #include "engine/parts.h"
-#include "wire/cases.h"
+#include "wire/txn.h"
 
 void answers_send(struct replica *replica, uint64_t client, struct reply *reply)
 {
@@ -186,6 +186,17 @@ static const char ANSWERS_FULL[] =
     "the table of idempotency keys is full, so this write was not applied. Each answer "
     "stays there for 5 minutes: try again later, and use such keys for fewer writes";
 
+static void
+tell_cause(const struct waiter *waiter, struct kv_course course, struct sentence *out)
+{
+    (void)sentence_set(out, "%s", cause_text(course.cause));
+    if (waiter->operation == OP_TXN && course.operation > 0) {
+        struct cs_view branch = txn_branch_name(course.branch);
+        sentence_add(out, " (operation %u of branch %.*s)", (unsigned)course.operation,
+                     (int)branch.bytes, (const char *)branch.data);
+    }
+}
+
 void answers_finish_write(struct replica *replica,
                           uint64_t request_id,
                           const struct kv_result *result)
@@ -217,14 +228,19 @@ void answers_finish_write(struct replica *replica,
         reply.status = is_done ? CS_OK : result->status;
         reply.item_revision = reply.created_revision = reply.version = 0;
         reply.results = result->results;
+        reply.branch = is_done ? result->course.branch : 0;
     } else {
         struct cs_view rest = result->results;
         struct operation_result only = {0};
         reply.has_result = result_take(&rest, &only) && only.has_value;
         reply.value = only.value;
     }
+    struct sentence sentence;
     if (result->status == CS_PRECONDITION) {
         failures_tell(replica, waiter, &reply);
+    } else if (result->course.cause != CAUSE_NONE) {
+        tell_cause(waiter, result->course, &sentence);
+        reply.value = view_of_text(sentence.text);
     }
     finish(replica, waiter, &reply);
 }

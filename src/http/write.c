@@ -66,8 +66,8 @@ static bool refuse_with_limit(struct exchange *exchange, const struct client_rep
         refusal->limit = refusal->actual = LIMIT_CLEARED_KEYS;
         return refuse(
             refusal, reply->status,
-            "more than %d keys begin so, the limit of one request: delete them in "
-            "parts",
+            "more than %d keys begin so or belong to such keys, the limit of one "
+            "request: delete them in parts",
             LIMIT_CLEARED_KEYS);
     }
     refusal->limit = refusal->actual = LIMIT_OWNED_KEYS;

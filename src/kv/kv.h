@@ -17,6 +17,7 @@
 #include "base/digest.h"
 #include "base/level.h"
 #include "base/status.h"
+#include "kv/cause.h"
 #include "wire/command.h"
 
 struct kv;
@@ -39,8 +40,9 @@ struct kv_result {
     uint64_t item_revision; // modified_revision of the key, after it; 0: no such key
     uint64_t created_revision;
     uint64_t version;
-    uint64_t session;       // number of the opened session
-    bool is_replay;         // the write was applied before; this is its first result
+    uint64_t session; // number of the opened session
+    bool is_replay;   // the write was applied before; this is its first result
+    struct kv_course course;
     struct cs_view results; // of the operations (wire/cases.h); until the next apply
 };
 

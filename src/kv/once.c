@@ -27,7 +27,7 @@ enum word {
     WORD_TIME,         // log time (ms) of the request
     WORD_REQUEST_HIGH, // digest of the request
     WORD_REQUEST_LOW,
-    WORD_STATUS,
+    WORD_STATUS, // bits from 0: status 32, branch 8, cause 8, operation 16
     WORD_REVISION,
     WORD_ITEM_REVISION,
     WORD_CREATED_REVISION,
@@ -80,6 +80,28 @@ static struct cs_digest digest_answer(const struct answer *answer)
 static struct cs_digest digest_request(const struct command *command)
 {
     return digest_128(command->cases.data, command->cases.bytes, 0);
+}
+
+static uint64_t pack_status(uint32_t level, const struct kv_result *result)
+{
+    const struct kv_course *course = &result->course;
+    if (level < LEVEL_STORED_COURSE) {
+        return result->status;
+    }
+    return (uint64_t)result->status | (uint64_t)course->branch << 32 |
+           (uint64_t)course->cause << 40 | (uint64_t)course->operation << 48;
+}
+
+/* False: a number is out of its range. */
+static bool unpack_status(uint64_t word, struct kv_result *out_result)
+{
+    struct kv_course course = {.branch = (uint8_t)(word >> 32),
+                               .cause = (uint8_t)(word >> 40),
+                               .operation = (uint16_t)(word >> 48)};
+    out_result->status = (enum cs_status)(uint32_t)word;
+    out_result->course = course;
+    return (uint32_t)word < CS_STATUS_COUNT && course.branch <= LIMIT_CASES &&
+           course.cause < CAUSES && (course.branch > 0 || course.operation == 0);
 }
 
 /* ---- the table ----------------------------------------------------------------------- */
@@ -232,7 +254,7 @@ enum once_verdict once_find(const struct once *once,
         return ONCE_DIFFERS;
     }
     size_t key_bytes = command->once.bytes;
-    out_result->status = (enum cs_status)words[WORD_STATUS];
+    (void)unpack_status(words[WORD_STATUS], out_result); // once_load() has checked it
     out_result->revision = words[WORD_REVISION];
     out_result->item_revision = words[WORD_ITEM_REVISION];
     out_result->created_revision = words[WORD_CREATED_REVISION];
@@ -303,7 +325,7 @@ void once_keep(struct once *once,
         [WORD_TIME] = time_ms,
         [WORD_REQUEST_HIGH] = request.high,
         [WORD_REQUEST_LOW] = request.low,
-        [WORD_STATUS] = result->status,
+        [WORD_STATUS] = pack_status(level, result),
         [WORD_REVISION] = result->revision,
         [WORD_ITEM_REVISION] = result->item_revision,
         [WORD_CREATED_REVISION] = result->created_revision,
@@ -349,9 +371,11 @@ bool once_load(struct once *once, struct cs_view fields)
 {
     uint64_t words[WORDS];
     struct cs_view data = {0};
+    struct kv_result ignored;
     if (!kv_record_take_mixed(fields, words, WORDS, &data) || words[WORD_KEY_BYTES] < 1 ||
         words[WORD_KEY_BYTES] > LIMIT_ONCE_KEY_BYTES ||
-        words[WORD_KEY_BYTES] > data.bytes || words[WORD_STATUS] >= CS_STATUS_COUNT) {
+        words[WORD_KEY_BYTES] > data.bytes ||
+        !unpack_status(words[WORD_STATUS], &ignored)) {
         return false;
     }
     size_t key_bytes = words[WORD_KEY_BYTES];

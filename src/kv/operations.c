@@ -17,8 +17,7 @@ struct change { // one operation under way
 
 /* ---- numbers ------------------------------------------------------------------------- */
 
-/* A decimal number in int64_t, without anything around it. */
-static bool read_number(struct cs_view text, int64_t *out_number)
+bool operation_read_number(struct cs_view text, int64_t *out_number)
 {
     bool is_negative = text.bytes > 0 && text.data[0] == '-';
     size_t at = is_negative ? 1 : 0;
@@ -38,14 +37,15 @@ static bool read_number(struct cs_view text, int64_t *out_number)
     return true;
 }
 
-static bool
+static enum kv_cause
 add_amount(const struct item *item, const struct operation *operation, int64_t *out_sum)
 {
     int64_t number = 0;
-    if (item != NULL && !read_number(item_show(item).value, &number)) {
-        return false;
+    if (item != NULL && !operation_read_number(item_show(item).value, &number)) {
+        return CAUSE_NO_NUMBER;
     }
-    return !__builtin_add_overflow(number, operation->amount, out_sum);
+    return __builtin_add_overflow(number, operation->amount, out_sum) ? CAUSE_OVERFLOW
+                                                                      : CAUSE_NONE;
 }
 
 /* ---- checks -------------------------------------------------------------------------- */
@@ -99,6 +99,16 @@ is_free_after(const struct kv *kv, struct cs_view key, const struct operation *l
     }
 }
 
+/* Whether the key will be there at all. */
+static bool
+is_there_after(const struct kv *kv, struct cs_view key, const struct operation *last)
+{
+    if (last == NULL || last->number == OP_TOUCH) {
+        return items_find(&kv->items, key) != NULL;
+    }
+    return operation_stores(last);
+}
+
 /* A key that owns others cannot get an owner. */
 static bool is_owning(const struct kv *kv, struct cs_view key)
 {
@@ -113,29 +123,31 @@ static bool is_owner_full(const struct kv *kv, struct cs_view key)
     return owner != NULL && owner->owned_count >= LIMIT_OWNED_KEYS;
 }
 
-enum cs_status operation_check(const struct kv *kv,
-                               const struct operation *operation,
-                               const struct operation *(*find)(const void *request,
-                                                               struct cs_view key),
-                               const void *request)
+enum kv_cause operation_check(const struct kv *kv,
+                              const struct operation *operation,
+                              const struct operation *(*find)(const void *request,
+                                                              struct cs_view key),
+                              const void *request)
 {
     int64_t sum = 0;
     bool keeps = (operation->flags & OPERATION_KEEPS) != 0 &&
                  items_find(&kv->items, operation->key) != NULL;
     if (operation->owner.bytes > 0 && !keeps) {
         const struct operation *last = find(request, operation->owner);
-        if (is_owning(kv, operation->key) || !is_free_after(kv, operation->owner, last)) {
-            return CS_NO_OWNER;
+        if (!is_free_after(kv, operation->owner, last)) {
+            return is_there_after(kv, operation->owner, last) ? CAUSE_OWNER_IS_OWNED
+                                                              : CAUSE_OWNER_MISSING;
+        }
+        if (is_owning(kv, operation->key)) {
+            return CAUSE_KEY_IS_OWNER;
         }
         if (kv->level < LEVEL_QUOTA && is_owner_full(kv, operation->owner)) {
-            return CS_TOO_MANY;
+            return CAUSE_OWNER_FULL;
         }
     }
-    if (operation->number == OP_INCR &&
-        !add_amount(items_find(&kv->items, operation->key), operation, &sum)) {
-        return CS_NO_NUMBER;
-    }
-    return CS_OK;
+    return operation->number == OP_INCR
+               ? add_amount(items_find(&kv->items, operation->key), operation, &sum)
+               : CAUSE_NONE;
 }
 
 /* ---- operations ---------------------------------------------------------------------- */
@@ -256,8 +268,8 @@ static enum cs_status apply_touch(struct kv *kv, struct change *change)
 static enum cs_status apply_incr(struct kv *kv, struct change *change)
 {
     int64_t sum = 0;
-    bool is_number = add_amount(change->item, change->operation, &sum);
-    CHECK(is_number); // operation_check()
+    enum kv_cause cause = add_amount(change->item, change->operation, &sum);
+    CHECK(cause == CAUSE_NONE); // operation_check()
     tell_number(change, sum);
     struct kv_item to = {.key = change->operation->key, .value = change->result->value};
     if (change->item == NULL) {
@@ -276,43 +288,6 @@ static enum cs_status (*const APPLY[OP_NUMBERS])(struct kv *, struct change *) =
     KEY_OPS(X)
 #undef X
 };
-
-/* The highest number that a name in the folder begins with; 0: the last one begins with none. */
-static uint64_t find_highest(const struct kv *kv, struct cs_view folder)
-{
-    uint8_t behind[LIMIT_KEY_BYTES + 1];
-    memcpy(behind, folder.data, folder.bytes);
-    behind[folder.bytes] = '9' + 1;
-    const struct item *last =
-        items_find_before(&kv->items, view_of(behind, folder.bytes + 1));
-    if (last == NULL || !item_begins_with(last, folder) ||
-        last->key_bytes < folder.bytes + ADDED_NAME_BYTES) {
-        return 0;
-    }
-    int64_t number = 0;
-    bool is_number =
-        read_number(view_of(last->bytes + folder.bytes, ADDED_NAME_BYTES), &number);
-    return is_number && number > 0 && number < INT64_MAX ? (uint64_t)number : 0;
-}
-
-void operation_name_added(const struct kv *kv,
-                          struct cs_view folder,
-                          uint64_t revision,
-                          struct cs_buffer *out)
-{
-    uint64_t highest = find_highest(kv, folder);
-    uint64_t number = highest >= revision ? highest + 1 : revision;
-    size_t at = out->bytes;
-    do {
-        char digits[ADDED_NAME_BYTES + 1];
-        int bytes =
-            snprintf(digits, sizeof digits, "%0*" PRIu64, ADDED_NAME_BYTES, number++);
-        CHECK(bytes == ADDED_NAME_BYTES);
-        out->bytes = at;
-        buffer_append(out, folder.data, folder.bytes);
-        buffer_append(out, digits, ADDED_NAME_BYTES);
-    } while (items_find(&kv->items, view_of(out->data + at, out->bytes - at)) != NULL);
-}
 
 size_t operation_result_bytes(const struct kv *kv, const struct operation *operation)
 {

@@ -124,7 +124,7 @@ static void count_cleared(struct tally *tally, struct cs_view prefix)
     }
 }
 
-enum quota_verdict
+enum kv_cause
 quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *work)
 {
     struct tally tally; // not all of it is cleared: most requests use no gain
@@ -148,7 +148,7 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     }
     *work += tally.visited * WORK_OF_VISIT;
     if (removes_too_many(&tally)) {
-        return QUOTA_REMOVES_TOO_MANY;
+        return CAUSE_REMOVES_TOO_MANY;
     }
-    return fills_an_owner(&tally) ? QUOTA_OWNER_FULL : QUOTA_KEPT;
+    return fills_an_owner(&tally) ? CAUSE_OWNER_FULL : CAUSE_NONE;
 }

@@ -10,12 +10,6 @@
 #include "kv/state.h"
 #include "wire/cases.h"
 
-enum quota_verdict {
-    QUOTA_KEPT = 0,
-    QUOTA_REMOVES_TOO_MANY, // by prefixes and with their owners
-    QUOTA_OWNER_FULL,
-};
-
 struct quota_request { // no key is written twice in it
     const struct operation *operations;
     uint32_t count;
@@ -24,8 +18,8 @@ struct quota_request { // no key is written twice in it
     const void *context;
 };
 
-/* Adds its effort to *work (base/work.h). */
-enum quota_verdict
+/* The limit that is passed, or CAUSE_NONE. Adds its effort to *work (base/work.h). */
+enum kv_cause
 quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *work);
 
 #endif

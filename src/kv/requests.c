@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/work.h"
+#include "kv/added.h"
 #include "kv/operations.h"
 #include "kv/pace.h"
 #include "kv/quota.h"
@@ -117,10 +118,13 @@ bool kv_holds(const struct kv *kv, const struct condition *condition)
 
 /* ---- keys ---------------------------------------------------------------------------- */
 
-static int compare_written(const void *left, const void *right)
+/* A total order: the operation that is refused must not depend on the qsort() of a node. */
+static int compare_written(const void *left_written, const void *right_written)
 {
-    return item_compare_keys(((const struct written *)left)->key,
-                             ((const struct written *)right)->key);
+    const struct written *left = left_written;
+    const struct written *right = right_written;
+    int order = item_compare_keys(left->key, right->key);
+    return order != 0 ? order : (int)(left->operation - right->operation);
 }
 
 /* Notes the keys and prefixes that the operations write, and names the keys that ADDs make. */
@@ -129,19 +133,10 @@ note_written(const struct kv *kv, struct operation *operations, uint32_t count)
 {
     struct requests *requests = kv->requests;
     requests->written_count = count;
-    requests->names.bytes = 0;
-    // Their views must not move while more names follow.
-    (void)buffer_extend(&requests->names,
-                        (size_t)count * (LIMIT_KEY_BYTES + ADDED_NAME_BYTES));
-    requests->names.bytes = 0;
+    added_name_keys(kv, operations, count, &requests->names);
     for (uint32_t i = 0; i < count; i++) {
-        struct cs_view *key = &operations[i].key;
-        if (operations[i].number == OP_ADD) {
-            size_t at = requests->names.bytes;
-            operation_name_added(kv, *key, kv->revision + 1, &requests->names);
-            *key = view_of(requests->names.data + at, requests->names.bytes - at);
-        }
-        requests->written[i] = (struct written){.key = *key, .operation = &operations[i]};
+        requests->written[i] =
+            (struct written){.key = operations[i].key, .operation = &operations[i]};
     }
     qsort(requests->written, requests->written_count, sizeof *requests->written,
           compare_written);
@@ -154,15 +149,29 @@ static bool covers(const struct written *written, struct cs_view key)
                : item_compare_keys(written->key, key) == 0;
 }
 
-/* The keys under a prefix follow it, so only neighbours need to be compared. */
-static bool is_written_twice(const struct requests *requests)
+static struct kv_course refuse(enum kv_cause cause, ptrdiff_t index)
+{
+    return (struct kv_course){.cause = (uint8_t)cause,
+                              .operation = (uint16_t)(index + 1)};
+}
+
+/*
+ * Refuses the later of two operations that write one key. The keys under a prefix follow it, so
+ * only neighbours need to be compared.
+ */
+static struct kv_course find_written_twice(const struct requests *requests,
+                                           const struct operation *operations)
 {
     for (uint32_t i = 1; i < requests->written_count; i++) {
         if (covers(&requests->written[i - 1], requests->written[i].key)) {
-            return true;
+            const struct operation *one = requests->written[i - 1].operation;
+            const struct operation *other = requests->written[i].operation;
+            bool are_adds = one->number == OP_ADD && other->number == OP_ADD;
+            return refuse(are_adds ? CAUSE_ADDED_TWICE : CAUSE_WRITTEN_TWICE,
+                          (one > other ? one : other) - operations);
         }
     }
-    return false;
+    return (struct kv_course){0};
 }
 
 /* For the checks. No key is written twice, so only the last entry up to the key can cover it. */
@@ -197,34 +206,38 @@ clears_too_many(const struct kv *kv, const struct operation *operations, uint32_
     return left == 0;
 }
 
-static enum cs_status
+/* The cause is CAUSE_NONE if all operations can be done. */
+static struct kv_course
 check_all(const struct kv *kv, struct operation *operations, uint32_t count)
 {
     struct requests *requests = kv->requests;
     bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
     note_written(kv, operations, count);
-    if (is_written_twice(requests)) {
-        return CS_WRITTEN_TWICE;
+    struct kv_course twice = find_written_twice(requests, operations);
+    if (twice.cause != CAUSE_NONE) {
+        return twice;
     }
     for (uint32_t i = 0; i < count; i++) {
         bytes += operation_result_bytes(kv, &operations[i]);
     }
-    if (bytes > LIMIT_RESULTS_BYTES ||
-        (!has_quota && clears_too_many(kv, operations, count))) {
-        return CS_TOO_MANY;
+    if (bytes > LIMIT_RESULTS_BYTES) {
+        return (struct kv_course){.cause = CAUSE_RESULTS_TOO_LARGE};
+    }
+    if (!has_quota && clears_too_many(kv, operations, count)) {
+        return (struct kv_course){.cause = CAUSE_REMOVES_TOO_MANY};
     }
     for (uint32_t i = 0; i < count; i++) {
-        enum cs_status status =
+        enum kv_cause cause =
             operation_check(kv, &operations[i], find_operation, requests);
-        if (status != CS_OK) {
-            return status;
+        if (cause != CAUSE_NONE) {
+            return refuse(cause, i);
         }
     }
     const struct quota_request request = {operations, count, find_operation, requests};
-    return has_quota && quota_check(kv, &request, &requests->work) != QUOTA_KEPT
-               ? CS_TOO_MANY
-               : CS_OK;
+    enum kv_cause limit =
+        has_quota ? quota_check(kv, &request, &requests->work) : CAUSE_NONE;
+    return (struct kv_course){.cause = (uint8_t)limit};
 }
 
 static void carry_out(struct kv *kv,
@@ -235,7 +248,8 @@ static void carry_out(struct kv *kv,
 {
     struct requests *requests = kv->requests;
     struct operation_result result = {0};
-    out_result->status = check_all(kv, operations, count);
+    out_result->course = check_all(kv, operations, count);
+    out_result->status = cause_status(out_result->course.cause);
     if (out_result->status != CS_OK) {
         return;
     }
@@ -290,6 +304,7 @@ void requests_apply(struct kv *kv,
         const struct case_size *size = &cases.sizes[i];
         if (do_all_hold(kv, conditions, size->condition_count)) {
             carry_out(kv, operations, size->operation_count, time_ms, out_result);
+            out_result->course.branch = (uint8_t)(i + 1);
             break;
         }
         conditions += size->condition_count;

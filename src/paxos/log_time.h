@@ -6,7 +6,7 @@
 #ifndef CONSENS_PAXOS_LOG_TIME_H
 #define CONSENS_PAXOS_LOG_TIME_H
 
-#include "consens/paxos.h"
+#include <consens/paxos.h>
 
 /*
  * The log time between the leader's last entry and the last answer of a quorum. The next leader

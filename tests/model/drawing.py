@@ -213,6 +213,8 @@ class Drawing:
         for op in ops:
             arguments, options = self.operation(op)
             drawn.append([op, *arguments, options])
+            if op == "add" and self.chance(0.5):  # another one to the same folder
+                drawn.append([op, arguments[0], self.value(), {}])
         return drawn
 
     def txn(self, depth=0):

@@ -217,7 +217,7 @@ class Http:
         elif request["op"] == "list":
             self.expect_list(request, more, expected)
         elif request["op"] == "txn":
-            expected["body"] = {"revision": answer.revision,
+            expected["body"] = {"revision": answer.revision, "branch": more["branch"],
                                 "results": [self.expect_result(result) for result in more["results"]]}
         elif request["op"] in ("get", "head") or request.get("prev"):
             expected["body"] = answer.value or b""
@@ -326,6 +326,8 @@ class ZeroMq:
             info.update(applied="no", retryable=STATUS[answer.code] == 503)
         if "replay" in more:
             info["replay"] = True
+        if "branch" in more:
+            info["branch"] = more["branch"]
         if more.get("results"):
             info["results"] = [list(result[:1] + result[2:6]) for result in more["results"]]
         if more.get("judged"):

@@ -12,7 +12,7 @@ import re
 Item = collections.namedtuple("Item", "value modified created version ttl owner ends")
 #   ttl: milliseconds, 0 for ever; owner: b"" for none; ends: (not before, surely after), in seconds
 Answer = collections.namedtuple("Answer", "code revision modified created version value more")
-#   more: what only some answers have: items, next, results, judged, replay
+#   more: what only some answers have: items, next, results, branch, judged, replay
 
 NUMBER = re.compile(rb"-?[0-9]+")
 NUMBER_MAX = 2**63 - 1
@@ -78,6 +78,7 @@ class Change:
 
     def run(self, operations):
         """Each is [word, key, value or amount if it has one, options]."""
+        operations = self.name_adds(operations)
         self.check_names(operations)
         results, refusals = [], []
         for at, (op, *arguments, options) in enumerate(operations):
@@ -94,10 +95,20 @@ class Change:
             self.state.revision = self.revision
         return self.state, results
 
+    def name_adds(self, operations):
+        """Each add gets the name of its key in place of the folder. Later ones have a suffix."""
+        named, counts = [], collections.Counter()
+        for op, key, *rest in operations:
+            name = key
+            if op == "add":
+                name = self.name_added(key) + (b"-%04d" % counts[key] if counts[key] else b"")
+                counts[key] += 1
+            named.append([op, name, *rest])
+        return named
+
     def check_names(self, operations):
         """No two operations may name a key, whether it is there or not."""
-        names = [(self.name_added(key) if op == "add" else key, op == "clear")
-                 for op, key, *_ in operations]
+        names = [(key, op == "clear") for op, key, *_ in operations]
         for (one, is_prefix), (other, is_other_prefix) in itertools.combinations(names, 2):
             if one == other or (is_prefix and other.startswith(one)) or \
                     (is_other_prefix and one.startswith(other)):
@@ -155,8 +166,7 @@ class Change:
         return self.result("deleted", None, b"%d" % len(keys))
 
     def add(self, key, value, ttl_ms=0, owner=b""):
-        name = self.name_added(key)
-        return self.put(name, value, ttl_ms, owner)._replace(value=name)
+        return self.put(key, value, ttl_ms, owner)._replace(value=key)
 
     def touch(self, key, ttl_ms=0):
         old = self.state.items.get(key)
@@ -226,7 +236,7 @@ SENDING = ("front", "node", "timeout_ms", "wait_ms", "json", "plain")  # no part
 
 def run_txn(state, request, moment):
     """The fence is a condition of each case."""
-    judged, case = [], request["txn"]
+    judged, case, elses = [], request["txn"], []
     fence = [["created", request["fence"][0], "=", request["fence"][1]]] if "fence" in request else []
     while case is not None:
         if isinstance(case, list):
@@ -237,10 +247,12 @@ def run_txn(state, request, moment):
             break
         judged += here
         case = case.get("else")
+        elses.append("else")
     if case is None:
         return state, Answer("precondition_failed", state.revision, 0, 0, 0, None, {"judged": judged})
     after, results = Change(state, moment).run(case.get("then", []))
-    return after, Answer("ok", after.revision, 0, 0, 0, None, {"results": results})
+    return after, Answer("ok", after.revision, 0, 0, 0, None,
+                         {"results": results, "branch": ".".join(elses) or "then"})
 
 
 def run_write(state, request, moment):

@@ -65,6 +65,16 @@ echo '{"if": [["exists", "e"]], "then": [["put", "e", "2", {"prev": true}], ["in
 answers 'txn prints a line for each operation' 0 $'updated e\nupdated 0' txn "$work/txn"
 answers 'a condition that fails is 3' 3 '' txn - <<<'{"if": [["absent", "e"]], "then": [["delete", "e"]]}'
 like 'and is named' 'condition 1 of 1' "$err"
+branches='{"if": [["absent", "q"]], "then": [["put", "q", ""]], "else": [["add", "q/", "1"], ["add", "q/", "2"]]}'
+run txn --json --once first - <<<"$branches"
+like 'the branch is named' '"branch":"then"' "$out"
+run txn --json --once first - <<<"$branches"
+like '... also in a repeated answer' '"branch":"then"' "$out"
+run txn - <<<"$branches"
+like 'else is named on stderr' 'branch else ran' "$err"
+like 'two adds make two keys' '^created q/[0-9]{20}-0001$' "$(tail -n 1 <<<"$out")"
+answers 'a refused operation is 3' 3 '' txn - <<<'{"then": [["touch", "e"], ["incr", "q", 1]]}'
+like 'and is named with its cause' 'not a decimal number.*operation 2 of branch then' "$err"
 answers 'a lost fence stops both branches' 3 '' txn --fence gone=1 - <<<'{"if": [["absent", "e"]], "else": []}'
 like 'and is the cause' 'the fence does not hold' "$err"
 answers 'a txn of no sense is 2' 2 '' txn - <<<'{"then": [["putt", "e", "2"]]}'

@@ -1,0 +1,48 @@
+#include "kv/cause.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+
+_Static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000,
+               "in the texts");
+
+static const struct {
+    enum cs_status status;
+    const char *text;
+} ROWS[CAUSES] = {
+    [CAUSE_NONE] = {CS_OK, ""},
+    [CAUSE_OWNER_MISSING] = {CS_NO_OWNER, "there is no key of the owner's name, or this "
+                                          "request deletes it"},
+    [CAUSE_OWNER_IS_OWNED] = {CS_NO_OWNER,
+                              "the owner has an owner itself: name a key without one"},
+    [CAUSE_KEY_IS_OWNER] = {CS_NO_OWNER,
+                            "the key owns other keys, so it cannot get an owner"},
+    [CAUSE_OWNER_FULL] = {CS_TOO_MANY,
+                          "the owner would have more than 100000 keys, the limit"},
+    [CAUSE_NO_NUMBER] = {CS_NO_NUMBER, "the value is not a decimal number of 64 bits"},
+    [CAUSE_OVERFLOW] = {CS_NO_NUMBER, "the sum does not fit into 64 bits"},
+    [CAUSE_RESULTS_TOO_LARGE] = {CS_TOO_MANY,
+                                 "the values of prev and the names of added keys would "
+                                 "have more than 1 MiB together: ask for fewer"},
+    [CAUSE_REMOVES_TOO_MANY] = {CS_TOO_MANY,
+                                "the request would delete more than 100000 keys, owned "
+                                "ones included: delete them in parts"},
+    [CAUSE_WRITTEN_TWICE] = {CS_WRITTEN_TWICE,
+                             "the request would write a key twice: another operation "
+                             "names the same key, or clears it"},
+    [CAUSE_ADDED_TWICE] = {CS_WRITTEN_TWICE,
+                           "several adds to one prefix need a prefix of at most 999 "
+                           "bytes, and all nodes on release 0.2.0 or later"},
+};
+
+enum cs_status cause_status(enum kv_cause cause)
+{
+    CHECK(cause < CAUSES);
+    return ROWS[cause].status;
+}
+
+const char *cause_text(enum kv_cause cause)
+{
+    CHECK(cause < CAUSES);
+    return ROWS[cause].text;
+}

@@ -1,0 +1,40 @@
+/*
+ * cause.h - why the state machine refuses operations. A status stands for several causes.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_KV_CAUSE_H
+#define CONSENS_KV_CAUSE_H
+
+#include "base/status.h"
+
+#include <stdint.h>
+
+enum kv_cause { // new ones go to the end: stored answers have the numbers
+    CAUSE_NONE = 0,
+    CAUSE_OWNER_MISSING,
+    CAUSE_OWNER_IS_OWNED,
+    CAUSE_KEY_IS_OWNER,
+    CAUSE_OWNER_FULL,
+    CAUSE_NO_NUMBER,
+    CAUSE_OVERFLOW,
+    CAUSE_RESULTS_TOO_LARGE,
+    CAUSE_REMOVES_TOO_MANY,
+    CAUSE_WRITTEN_TWICE,
+    CAUSE_ADDED_TWICE,
+    CAUSES,
+};
+
+/* The course of a request in the form of cases. All 0: not known. */
+struct kv_course {
+    uint8_t branch;     // the case whose conditions held, from 1
+    uint8_t cause;      // enum kv_cause: why its operations were refused
+    uint16_t operation; // the one that was refused, from 1; 0: all together
+};
+
+/* CS_OK for CAUSE_NONE. */
+enum cs_status cause_status(enum kv_cause cause);
+/* The cause in words, and what to do. */
+const char *cause_text(enum kv_cause cause);
+
+#endif

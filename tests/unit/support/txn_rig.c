@@ -1,0 +1,38 @@
+#include "unit/support/txn_rig.h"
+
+#include "base/check.h"
+#include "wire/in_json.h"
+#include "wire/txn.h"
+
+struct kv *txn_rig_new(uint32_t level)
+{
+    struct kv *kv = kv_new();
+    kv_raise_level(kv, level);
+    return kv;
+}
+
+struct kv_result txn_rig_apply(struct kv *kv, const char *json, const char *once)
+{
+    static struct cases_room room;
+    struct cs_buffer text = {0};
+    struct cs_buffer words = {0};
+    struct cs_buffer bytes = {0};
+    struct cases cases;
+    struct kv_result result;
+    char reason[TXN_REASON_BYTES];
+    for (const char *at = json; *at != '\0'; at++) {
+        buffer_append(&text, *at == '\'' ? "\"" : at, 1);
+    }
+    bool is_read = in_json_read(view_of_buffer(&text), &words, reason) &&
+                   txn_unpack(view_of_buffer(&words), &room, &cases, reason);
+    CHECK(is_read);
+    cases_pack(&bytes, &cases);
+    const struct command command = {.operation = OP_TXN,
+                                    .cases = view_of_buffer(&bytes),
+                                    .once = view_of_text(once)};
+    kv_apply(kv, &command, 0, &result);
+    buffer_fini(&text);
+    buffer_fini(&words);
+    buffer_fini(&bytes);
+    return result;
+}
