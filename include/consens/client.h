@@ -287,7 +287,7 @@ CONSENS_API consens_request_t *consens_request_touch(const void *key, size_t key
 CONSENS_API consens_request_t *
 consens_request_incr(const void *key, size_t key_bytes, int64_t amount);
 /* Creates a key: the folder ("jobs/") and 20 digits, unique and in order. The answer's value
- * is that key. */
+ * is that key. Further adds of a txn to one folder get that name and "-0001", "-0002" etc. */
 CONSENS_API consens_request_t *consens_request_add(const void *folder,
                                                    size_t folder_bytes,
                                                    const void *value,
