@@ -270,10 +270,13 @@ static void syncs_come_while_there_is_a_quorum(void **state)
     write_key("b"); // of others, but it raises the revision
     nodes_run(nodes, 2500);
     assert_int_equal(copy->events[CLIENT_EVENT_SYNC], 3);
+    (void)nodes_put(nodes, 0, "b", "v");
+    await_sync(copy);
+    nodes_run(nodes, 13000); // the next one is due before the watch ends
     nodes_kill(nodes, 1);
     nodes_kill(nodes, 2);
     nodes_run(nodes, 20000);
-    assert_int_equal(copy->events[CLIENT_EVENT_SYNC], 3);
+    assert_int_equal(copy->events[CLIENT_EVENT_SYNC], 4);
 }
 
 /* ---- behind ------------------------------------------------------------------------ */
