@@ -525,8 +525,10 @@ CONSENS_API void consens_request_set_exact(consens_request_t *request);
  * CONSENS_CHANGES_LOST instead of skipping some. */
 CONSENS_API void consens_request_set_every(consens_request_t *request);
 
-enum consens_event_kind {      // numbers are for ever; ignore those that you do not know
-    CONSENS_EVENT_CHANGES = 1, // `items`: all of one revision, or see below
+enum consens_event_kind { // numbers are for ever; ignore those that you do not know
+    /* `items`: all of one revision, or see below. With consens_request_set_every() a revision of
+     * more than 4 MiB takes several events; all but the last have an earlier `revision`. */
+    CONSENS_EVENT_CHANGES = 1,
     /* The watch fell behind: until the next SYNC each changed key comes at its latest state, in
      * the order of keys. */
     CONSENS_EVENT_SKIPPED = 2,
