@@ -517,12 +517,14 @@ CONSENS_API void consens_future_destroy(consens_future_t **future);
 CONSENS_API consens_request_t *consens_request_watch(const void *prefix,
                                                      size_t prefix_bytes);
 /* The changes behind this revision, of an answer or an event. 0: first the whole state. Not
- * set: from now on, which is the first event. */
+ * set: from now on, which is the first event. A revision that the store has not reached gives a
+ * RESET, or CONSENS_CHANGES_LOST with every change. */
 CONSENS_API void consens_request_set_since(consens_request_t *request, uint64_t revision);
 /* Only of the key that the prefix is. */
 CONSENS_API void consens_request_set_exact(consens_request_t *request);
 /* Every change: when a node no longer has all of them, the watch ends with
- * CONSENS_CHANGES_LOST instead of skipping some. */
+ * CONSENS_CHANGES_LOST instead of skipping some. A revision of more than 4 MiB comes in several
+ * events; all but the last have an earlier `revision`. */
 CONSENS_API void consens_request_set_every(consens_request_t *request);
 
 enum consens_event_kind { // numbers are for ever; ignore those that you do not know
