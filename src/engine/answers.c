@@ -7,6 +7,7 @@
  */
 #include "base/check.h"
 #include "engine/parts.h"
+#include "kv/pace.h"
 #include "wire/txn.h"
 
 void answers_send(struct replica *replica, uint64_t client, struct reply *reply)
@@ -102,7 +103,7 @@ static enum cs_status status_at_deadline(const struct replica *replica,
         return CS_UNKNOWN;
     }
     uint32_t role = replica->view.role;
-    if (waiter->state == WAITER_REVISION ||
+    if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||
         (waiter->state == WAITER_BACKUP && role != PAXOS_FORMING &&
          !is_pulling(replica))) {
         return CS_TIMED_OUT;
@@ -247,6 +248,14 @@ void answers_finish_write(struct replica *replica,
 
 /* ---- reads ---- */
 
+static void
+count_read(struct replica *replica, const struct reply *reply, uint64_t walk_work)
+{
+    replica->stats.reads_answered++;
+    replica->reading_work -=
+        (int64_t)(WORK_OF_STEP + walk_work + reply->value.bytes / WORK_COPIED_BYTES);
+}
+
 static struct reply read_item(struct replica *replica,
                               uint32_t operation,
                               struct cs_view key,
@@ -256,7 +265,11 @@ static struct reply read_item(struct replica *replica,
     struct reply reply = {.revision = kv_revision(replica->kv)};
     if (operation == OP_LIST) {
         lists_answer(replica, key, listing, &reply);
-        replica->stats.reads_answered++;
+        // A page also passes marked keys, and searches anew after each folded prefix.
+        uint64_t each = listing->delimiter != 0 ? WORK_OF_STEP : WORK_OF_VISIT;
+        count_read(replica, &reply,
+                   reply.list_count * each +
+                       kv_marked_count(replica->kv) * WORK_OF_VISIT);
         return reply;
     }
     reply.status = kv_get(replica->kv, key, &item);
@@ -266,7 +279,7 @@ static struct reply read_item(struct replica *replica,
         reply.version = item.version;
         reply.value = op_row_of(operation)->has_value ? item.value : view_of(NULL, 0);
     }
-    replica->stats.reads_answered++;
+    count_read(replica, &reply, 0);
     return reply;
 }
 

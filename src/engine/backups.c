@@ -120,7 +120,9 @@ void backups_add(struct replica *replica, uint64_t client, const struct request 
     if (waiter == NULL) {
         return;
     }
-    waiter->min_slot = is_repeated ? start->slot : replica->applied;
+    // Writes of a slot that is begun may be acknowledged already.
+    cs_slot newest = replica->applied + (replica->backlog.is_begun ? 1 : 0);
+    waiter->min_slot = is_repeated ? start->slot : newest;
     waiter->slot = request->snapshot_slot;
     waiter->offset = request->offset;
     enqueue(replica, waiter, is_local);

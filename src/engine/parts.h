@@ -12,8 +12,10 @@
 #ifndef CONSENS_ENGINE_PARTS_H
 #define CONSENS_ENGINE_PARTS_H
 
+#include "base/work.h"
 #include "config/sentence.h"
 #include "engine/admission.h"
+#include "engine/apply.h"
 #include "engine/batch.h"
 #include "engine/bodies.h"
 #include "engine/checkpoints.h"
@@ -186,23 +188,21 @@ void serve_fetch(struct replica *replica, const struct paxos_serve *serve);
 /* A read that serve_fetch() asked for. NULL: the log could not be read. */
 void serve_slice(struct replica *replica, uint64_t cookie, const struct wal_slice *slice);
 
-/* ---- apply.c: decided slots into the state machine ---- */
-
-/* Applies the slot after `applied`. False: its commands do not decode, and the node halts. */
-bool apply_entry(struct replica *replica,
-                 const struct paxos_entry *entry,
-                 struct cs_view payload);
-/* Applies all decided slots, unless the node is behind. */
-void apply_decided(struct replica *replica);
-/* Gives a restored state its first revision, as soon as there is a Config (C10). */
-void apply_enter_cluster(struct replica *replica);
+/* ---- apply.c: apply.h ---- */
 
 /* ---- queries.c: GET and HEAD ---- */
 
-struct queries { // linearizable reads
+enum { READ_LANES = 1024 }; // two connections seldom share one
+
+struct queries {
+    // Linearizable reads.
     struct waiter_list new;
     struct waiter_list asked;     // read_id never falls
     struct waiter_list confirmed; // slot never falls
+    // Reads that wait only for a turn with work left.
+    struct waiter_list ready[READ_LANES];
+    bool has_ready; // false: all lanes are empty
+    uint32_t next_lane;
 };
 
 void queries_add(struct replica *replica, uint64_t client, const struct request *request);
@@ -214,6 +214,10 @@ void queries_note_id(struct replica *replica, uint64_t read_id);
 void queries_confirm(struct replica *replica, uint64_t read_id, cs_slot slot);
 /* Answers the reads whose slot or revision has been applied. */
 void queries_answer(struct replica *replica);
+/* The state is new enough for this read: it is answered, held, or left to a later turn. */
+void queries_serve(struct replica *replica, struct waiter *waiter);
+/* End of a turn: renews the budget of work, and serves the reads that were left. */
+void queries_resume(struct replica *replica);
 
 /* ---- lists.c: pages of keys ---- */
 
@@ -453,6 +457,8 @@ struct replica {
     struct kv *kv;                // the state machine
     cs_slot applied;
     uint64_t applied_time_ms; // log time of that slot
+    struct backlog backlog;
+    int64_t reading_work; // left of this turn, for answers to reads
 
     struct waiters waiters;    // clients' requests that wait for an answer
     struct write_queue writes; // not proposed or forwarded yet
@@ -486,6 +492,11 @@ static inline void set_halt(struct replica *replica, uint32_t reason, uint32_t p
 {
     replica->halt = reason;
     replica->halt_peer = peer;
+}
+
+static inline int64_t turn_work(const struct replica *replica)
+{
+    return replica->settings.turn_work > 0 ? replica->settings.turn_work : WORK_OF_TURN;
 }
 
 /* True if the state machine waits for decided slots that are not in memory (mend.c). */

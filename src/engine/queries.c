@@ -1,6 +1,9 @@
 /*
  * queries.c - GET, HEAD and the start of a backup. All linearizable reads of a turn share one
  * question to the core; local ones are answered at once, unless they wait for a minimum revision.
+ *
+ * Reads that come when the turn's work is spent wait in lanes, by a hash of their connection. The
+ * lanes take turns, so a client's thousand lists delay another client by one of them (Q1).
  */
 #include "base/marks.h"
 #include "engine/parts.h"
@@ -8,7 +11,8 @@
 void queries_add(struct replica *replica, uint64_t client, const struct request *request)
 {
     bool is_local = request->consistency == REQUEST_LOCAL;
-    if (is_local && kv_revision(replica->kv) >= request->min_revision) {
+    bool is_ready = is_local && kv_revision(replica->kv) >= request->min_revision;
+    if (is_ready && replica->reading_work > 0) {
         answers_item(replica, client, request);
         return;
     }
@@ -22,7 +26,10 @@ void queries_add(struct replica *replica, uint64_t client, const struct request 
     buffer_append(&waiter->key, after.data, after.bytes);
     waiter->key_bytes = key.bytes;
     waiter->listing = request->listing;
-    if (is_local) {
+    if (is_ready) {
+        waiter->wait_until_ms = 0; // a local read does not wait for its key
+        queries_serve(replica, waiter);
+    } else if (is_local) {
         waiters_await_revision(&replica->waiters, waiter);
     } else {
         waiter->state = WAITER_NEW;
@@ -87,6 +94,24 @@ void queries_confirm(struct replica *replica, uint64_t read_id, cs_slot slot)
     }
 }
 
+void queries_serve(struct replica *replica, struct waiter *waiter)
+{
+    if (replica->reading_work > 0) {
+        if (!waits_hold_read(replica, waiter)) {
+            answers_finish_item(replica, waiter);
+        }
+        return;
+    }
+    if (waiter->state == WAITER_HELD) { // its wait may be nearly over
+        waiters_set_deadline(&replica->waiters, waiter,
+                             replica->now_ms + waiter->timeout_ms);
+    }
+    waiter->state = WAITER_READY;
+    waiter_list_remove(waiter);
+    waiter_list_push(&replica->queries.ready[waiter->connection % READ_LANES], waiter);
+    replica->queries.has_ready = true;
+}
+
 static void finish_or_await(struct replica *replica, struct waiter *waiter)
 {
     if (op_is_write(waiter->operation)) {
@@ -98,9 +123,7 @@ static void finish_or_await(struct replica *replica, struct waiter *waiter)
         return;
     }
     if (kv_revision(replica->kv) >= waiter->min_revision) {
-        if (!waits_hold_read(replica, waiter)) {
-            answers_finish_item(replica, waiter);
-        }
+        queries_serve(replica, waiter);
         return;
     }
     MARK(R4);
@@ -117,9 +140,23 @@ void queries_answer(struct replica *replica)
         waiter = next;
     }
     uint64_t revision = kv_revision(replica->kv);
-    waiter = waiters_first_reached(&replica->waiters, revision);
-    while (waiter != NULL) {
-        answers_finish_item(replica, waiter);
-        waiter = waiters_first_reached(&replica->waiters, revision);
+    while ((waiter = waiters_take_reached(&replica->waiters, revision)) != NULL) {
+        waiter->wait_until_ms = 0; // it has waited for its revision instead
+        queries_serve(replica, waiter);
+    }
+}
+
+void queries_resume(struct replica *replica)
+{
+    struct queries *queries = &replica->queries;
+    replica->reading_work = turn_work(replica);
+    uint32_t empty_count = 0; // of lanes in a row
+    while (queries->has_ready && replica->reading_work > 0) {
+        struct waiter *waiter = queries->ready[queries->next_lane++ % READ_LANES].first;
+        empty_count = waiter == NULL ? empty_count + 1 : 0;
+        queries->has_ready = empty_count < READ_LANES;
+        if (waiter != NULL) {
+            queries_serve(replica, waiter);
+        }
     }
 }

@@ -2,13 +2,12 @@
 
 #include "base/check.h"
 #include "engine/parts.h"
+#include "kv/pace.h"
 #include "wal/fields.h"
 #include "wal/superblock.h"
 
 #include <stdio.h>
 #include <stdlib.h>
-
-enum { OTHER_RELEASE_MS = 10 * 1000 }; // how long a refused frame is warned of
 
 static void check_settings(const struct replica_settings *settings)
 {
@@ -68,6 +67,8 @@ struct replica *replica_new(const struct replica_settings *settings,
     replica->waiters.last_id = settings->core.nonce >> 2;
     replica->kv = kv_new();
     CHECK(replica->kv != NULL);
+    apply_init(replica);
+    replica->reading_work = turn_work(replica);
     waits_init(&replica->waits);
     watches_init(&replica->watches);
     kv_observe(replica->kv, note_change, replica);
@@ -99,6 +100,7 @@ void replica_destroy(struct replica **replica_slot)
     waiters_fini(&replica->waiters);
     waits_fini(&replica->waits);
     watches_fini(&replica->watches);
+    apply_fini(replica);
     bodies_fini(&replica->bodies);
     kv_destroy(&replica->kv);
     buffer_fini(&replica->saving.records);
@@ -469,26 +471,39 @@ void replica_stop(struct replica *replica, uint64_t now_ms)
     }
 }
 
+/* False: waits and watches have heard of only a part of the revision's removals (Q2). */
+static bool is_revision_told(const struct replica *replica)
+{
+    return kv_marked_count(replica->kv) == 0;
+}
+
 void replica_flush(struct replica *replica, uint64_t now_ms)
 {
     replica->now_ms = now_ms;
     maybe_tell_sync(replica, now_ms);
+    apply_flush(replica);
     if (replica->halt != PAXOS_HALT_NONE) {
         return;
     }
+    queries_resume(replica);
+    queries_answer(replica);
     // Reads first: the Accepts of the writes then carry their question to the followers.
     bool has_barrier = admission_flush(replica);
     if (queries_flush(replica) || has_barrier) {
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_READ}, now_ms);
     }
     backups_flush(replica);
-    waits_flush(replica);
+    if (is_revision_told(replica)) {
+        waits_flush(replica);
+    }
     writes_flush(replica);
     handover_flush(replica);
     saves_flush(replica);
     room_flush(replica);
     reports_flush(replica);
-    watches_flush(replica);
+    if (is_revision_told(replica)) {
+        watches_flush(replica);
+    }
 }
 
 bool replica_is_drained(const struct replica *replica)
@@ -500,6 +515,9 @@ bool replica_is_drained(const struct replica *replica)
 
 uint64_t replica_next_tick_ms(const struct replica *replica)
 {
+    if (replica->backlog.count > 0 || replica->queries.has_ready) {
+        return replica->now_ms;
+    }
     uint64_t next_ms = replica->view.next_tick_ms;
     uint64_t save_ms = saves_next_ms(replica);
     next_ms = save_ms < next_ms ? save_ms : next_ms;
@@ -523,70 +541,4 @@ uint64_t replica_next_tick_ms(const struct replica *replica)
         next_ms = refuse_ms;
     }
     return next_ms;
-}
-
-const char *replica_other_release(const struct replica *replica)
-{
-    bool is_now = replica->other_release != WIRE_OK &&
-                  replica->now_ms <= replica->other_release_ms + OTHER_RELEASE_MS;
-    return is_now ? wire_status_text(replica->other_release) : NULL;
-}
-
-const char *replica_snapshot_lack(const struct replica *replica)
-{
-    return replica->snapshot_lack[0] != '\0' ? replica->snapshot_lack : NULL;
-}
-
-uint32_t replica_halt(const struct replica *replica)
-{
-    return replica->halt;
-}
-
-uint32_t replica_halt_peer(const struct replica *replica)
-{
-    return replica->halt_peer;
-}
-
-void replica_lost_slots(const struct replica *replica,
-                        cs_slot *out_first,
-                        cs_slot *out_last)
-{
-    const struct wal_fault *fault = &replica->mend.fault;
-    bool is_decided = fault->first != 0;
-    *out_first = is_decided ? fault->first : replica->view.lost_first;
-    *out_last = is_decided ? fault->last : replica->view.lost_last;
-}
-
-struct paxos_view replica_view(const struct replica *replica)
-{
-    return replica->view;
-}
-
-cs_slot replica_applied(const struct replica *replica)
-{
-    return replica->applied;
-}
-
-const struct kv *replica_state(const struct replica *replica)
-{
-    return replica->kv;
-}
-
-const struct paxos_core *replica_core(const struct replica *replica)
-{
-    return replica->core;
-}
-
-bool replica_lacks_quorum(const struct replica *replica)
-{
-    return answers_lack_quorum(replica);
-}
-
-struct replica_stats replica_stats_of(const struct replica *replica)
-{
-    struct replica_stats stats = replica->stats;
-    stats.requests_waiting = replica->waiters.count;
-    stats.snapshot_slot = replica->saving.base.slot;
-    stats.snapshot_bytes = replica->saving.base_bytes;
-    return stats;
 }

@@ -88,8 +88,9 @@ struct replica_settings {
     uint32_t batch_commands_max;
     uint64_t batch_bytes_max;     // unless it has one command; at most LIMIT_ENTRY_BYTES
     uint32_t slots_in_flight_max; // proposed, not decided; 0: the core's window alone
-    uint64_t sessions_max;        // of the state machine; 0: LIMIT_SESSIONS
-    uint64_t session_idle_ms;     // ... and with it this one
+    uint32_t turn_work;       // for decided commands, and for reads (Q1); 0: WORK_OF_TURN
+    uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS
+    uint64_t session_idle_ms; // ... and with it this one
     // A snapshot is made when the log behind the last one has more than these bytes and half
     // of the state's, or more than these slots. 0: no limit.
     uint64_t snapshot_log_bytes;
@@ -195,7 +196,10 @@ void replica_on_disk_slow(struct replica *replica, uint64_t sync_us, uint64_t no
 /* Hands leadership over, refuses new requests with 503 stopping. */
 void replica_stop(struct replica *replica, uint64_t now_ms);
 
-/* End of a turn: proposes or forwards the writes that have come, and asks for the reads. */
+/*
+ * End of a turn: goes on with slots and reads that earlier turns have left, proposes or forwards
+ * the writes that have come, and asks for the reads.
+ */
 void replica_flush(struct replica *replica, uint64_t now_ms);
 
 /* True if no request waits, and no leadership is left to hand to another node. */
@@ -247,6 +251,8 @@ void replica_lost_slots(const struct replica *replica,
                         cs_slot *out_last);
 struct paxos_view replica_view(const struct replica *replica);
 cs_slot replica_applied(const struct replica *replica);
+/* Of the state after that slot. The state itself may have a part of the next one (Q1). */
+struct cs_digest replica_digest(const struct replica *replica);
 const struct kv *replica_state(const struct replica *replica);
 const struct paxos_core *replica_core(const struct replica *replica);
 struct replica_stats replica_stats_of(const struct replica *replica);

@@ -69,7 +69,7 @@ static bool has_log_grown(const struct replica *replica)
 static bool is_time(const struct replica *replica)
 {
     return replica->callbacks.order_snapshot != NULL && !replica->is_stopping &&
-           !is_pulling(replica) && !is_behind(replica) &&
+           !is_pulling(replica) && !is_behind(replica) && !replica->backlog.is_begun &&
            replica->applied > replica->saving.base.slot &&
            replica->now_ms >= replica->saving.retry_at_ms &&
            (replica->saving.is_wanted || replica->room.budget.wants_snapshot ||

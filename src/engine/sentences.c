@@ -160,6 +160,12 @@ static void add_timed_out(const struct replica *replica,
                      "another node, wait longer, or ask without a minimum revision",
                      own_name(replica), (unsigned long long)kv_revision(replica->kv),
                      (unsigned long long)waiter->min_revision);
+    } else if (waiter != NULL && waiter->state == WAITER_READY) {
+        sentence_add(
+            out,
+            "%s was busy with other large reads until the time-out. Ask for fewer "
+            "pages at once, wait longer, or ask another node",
+            own_name(replica));
     } else if (waiter != NULL && waiter->state == WAITER_BACKUP) {
         sentence_add(out,
                      "the snapshot of %s was not ready in time. It is still being made: "

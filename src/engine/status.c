@@ -166,7 +166,7 @@ static void write_identity(const struct replica *replica, struct json *json)
 static void write_progress(const struct replica *replica, struct json *json)
 {
     const struct paxos_view *view = &replica->view;
-    struct cs_digest digest = kv_digest(replica->kv);
+    struct cs_digest digest = replica_digest(replica);
     char text[64];
     (void)snprintf(text, sizeof text, "%u.%u.%u", view->promised.epoch,
                    view->promised.round, view->promised.node);

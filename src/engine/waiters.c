@@ -159,9 +159,13 @@ void waiters_await_revision(struct waiters *waiters, struct waiter *waiter)
     heap_add(&waiters->revisions, index_of(waiters, waiter), waiter->min_revision);
 }
 
-struct waiter *waiters_first_reached(const struct waiters *waiters, uint64_t revision)
+struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision)
 {
-    return first_up_to(waiters, &waiters->revisions, revision);
+    struct waiter *waiter = first_up_to(waiters, &waiters->revisions, revision);
+    if (waiter != NULL) {
+        heap_remove(&waiters->revisions, index_of(waiters, waiter));
+    }
+    return waiter;
 }
 
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter)

@@ -5,6 +5,7 @@
  *   write:  PENDING -> PROPOSED (here) or SENT (to the leader)         answered by its apply
  *           -> PENDING again, if it was refused or is certainly not applied (settle.h)
  *   read:   NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION]   answered from the state
+ *           -> READY, while the turn has no work left
  *   order:  HANDOVER                                  answered once the named node leads
  *   a write whose condition fails, or a read: HELD while it may wait (waits.c), then as a read
  *   file:   BACKUP                                    answered with a part of a snapshot
@@ -35,6 +36,7 @@ enum waiter_state {
     WAITER_ASKED,
     WAITER_CONFIRMED,
     WAITER_REVISION,
+    WAITER_READY,
     WAITER_HANDOVER,
     WAITER_HELD,
     WAITER_BACKUP,
@@ -54,7 +56,7 @@ struct waiter {
     uint64_t read_id;           // ASKED
     cs_slot slot;               // CONFIRMED: answered once this slot is applied
                                 // BACKUP: of the snapshot; 0: it is not there yet
-    uint64_t connection;        // backups: as in the request
+    uint64_t connection;        // reads and backups: as in the request
     cs_slot min_slot;           // BACKUP: the snapshot is of this slot or a later one
     uint64_t offset;            // BACKUP: of the part
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that it was handed to
@@ -126,8 +128,8 @@ struct waiter *waiters_first_due(const struct waiters *waiters, uint64_t now_ms)
 
 /* The waiter waits until its minimum revision is applied. */
 void waiters_await_revision(struct waiters *waiters, struct waiter *waiter);
-/* The waiter for the lowest revision, if that is reached; else NULL. */
-struct waiter *waiters_first_reached(const struct waiters *waiters, uint64_t revision);
+/* The waiter for the lowest revision, if that is reached: it waits for it no more. Else NULL. */
+struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision);
 
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter);
 /* Does nothing if the waiter is in no list. */

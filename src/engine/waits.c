@@ -366,8 +366,8 @@ void waits_flush(struct replica *replica)
         waiter_list_remove(waiter);
         if (is_write(waiter)) {
             propose(replica, waiter); // gets the answer to its copy (K5)
-        } else if (!waits_hold_read(replica, waiter)) {
-            answers_finish_item(replica, waiter);
+        } else {
+            queries_serve(replica, waiter);
         }
     }
     serve_queues(replica);

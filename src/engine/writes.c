@@ -79,7 +79,7 @@ static void propose_queue(struct replica *replica)
 {
     uint32_t in_flight_max = replica->settings.slots_in_flight_max;
     while ((replica->writes.first != NULL || replica->settling.slot_seats != 0) &&
-           replica->view.can_propose) {
+           replica->view.can_propose && replica->backlog.count == 0) {
         uint64_t in_flight = replica->view.length - replica->view.decided;
         bool is_full = in_flight_max > 0 && in_flight >= in_flight_max;
         if (is_full || !propose_batch(replica)) {

@@ -192,7 +192,7 @@ static void hand_over(struct port *port,
     if (is_watch) { // LIMIT_WATCHES bounds them
         replies_release_share(port, call, part);
     }
-    if (command->operation == OP_SNAPSHOT) {
+    if (op_takes(command->operation, TAKES_REVISION)) { // reads and backups
         request->connection = connection_of(port, call);
     }
     request->ticket = place;

@@ -405,7 +405,7 @@ judge_state(struct world *world, struct node *node, const struct paxos_view *vie
                (capacity - judge->state_capacity) * sizeof *judge->state_digest);
         judge->state_capacity = capacity;
     }
-    struct cs_digest digest = kv_digest(replica_state(node->replica));
+    struct cs_digest digest = replica_digest(node->replica);
     struct cs_digest *known = &judge->state_digest[applied];
     if (known->high == 0 && known->low == 0) {
         *known = digest;
@@ -450,7 +450,7 @@ void judge_end(struct world *world)
         if (applied == 0 || applied >= world->judge.state_capacity) {
             continue;
         }
-        struct cs_digest digest = kv_digest(replica_state(node->replica));
+        struct cs_digest digest = replica_digest(node->replica);
         struct cs_digest known = world->judge.state_digest[applied];
         if (digest.high != known.high || digest.low != known.low) {
             report_fail(world, "I8", node, applied, no_ballot,

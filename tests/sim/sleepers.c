@@ -1,11 +1,13 @@
 #include "sim/sleepers.h"
 
 #include "engine/parts.h"
+#include "kv/pace.h"
 
 bool sleepers_has_any(const struct replica *replica)
 {
     bool has_sleeper = false;
-    if (replica->waits.queues.keys.count == 0 || waits_next_ms(replica) != UINT64_MAX) {
+    if (replica->waits.queues.keys.count == 0 || waits_next_ms(replica) != UINT64_MAX ||
+        kv_marked_count(replica->kv) > 0) {
         return false;
     }
     for (uint32_t i = 0; i < replica->waiters.used; i++) {

@@ -166,6 +166,8 @@ static void draw_tight(struct swarm *swarm, uint64_t seed)
     bool writes_singly = random_permille(&random, TIGHT_PERMILLE);
     bool seals_at_once = random_permille(&random, TIGHT_PERMILLE);
     bool seals_late = random_permille(&random, TIGHT_PERMILLE);
+    bool pauses_often = random_permille(&random, TIGHT_PERMILLE);
+    swarm->turn_work = pauses_often ? (uint32_t)random_skewed(&random, 1, 200) : 0;
     core->ring_bytes = forgets_soon ? 0 : core->ring_bytes;
     core->resend_ms = repeats_soon ? 30 : core->resend_ms;
     core->read_retry_ms = asks_soon ? 30 : core->read_retry_ms;

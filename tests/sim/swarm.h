@@ -121,6 +121,7 @@ struct swarm {
     bool is_buffered;       // no direct I/O: through the page cache
     // Core and replica.
     struct paxos_settings core;
+    uint32_t turn_work; // 0: the server's
     uint32_t batch_commands_max;
     uint32_t batch_bytes_max;
     uint32_t requests_waiting_max;

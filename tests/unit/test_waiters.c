@@ -115,12 +115,10 @@ static void waiters_come_out_when_their_revision_is_reached(void **state)
         waiter->min_revision = revisions[i];
         waiters_await_revision(&waiters, waiter);
     }
-    assert_null(waiters_first_reached(&waiters, 4));
-    assert_int_equal(waiters_first_reached(&waiters, 8)->min_revision, 5);
-    waiters_remove(&waiters, waiters_first_reached(&waiters, 8));
-    assert_int_equal(waiters_first_reached(&waiters, 8)->min_revision, 7);
-    waiters_remove(&waiters, waiters_first_reached(&waiters, 8));
-    assert_null(waiters_first_reached(&waiters, 8));
+    assert_null(waiters_take_reached(&waiters, 4));
+    assert_int_equal(waiters_take_reached(&waiters, 8)->min_revision, 5);
+    assert_int_equal(waiters_take_reached(&waiters, 8)->min_revision, 7);
+    assert_null(waiters_take_reached(&waiters, 8));
     waiters_fini(&waiters);
 }
 

@@ -1,0 +1,217 @@
+/* A turn ends after an amount of work (Q1): slots, large removals (Q2) and reads go on later. */
+#include "engine/apply.h"
+
+#include "engine/parts.h"
+#include "kv/pace.h"
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+enum { KEYS = 16, TURN_WORK = 2 * WORK_OF_STEP }; // a slot has all keys, a turn one put
+
+static struct nodes *nodes;
+static struct replica *replica;
+
+static int start(void **state)
+{
+    (void)state;
+    nodes = nodes_new_saving(1, 1000, 0);
+    replica = nodes->node[nodes_run_until_led(nodes)].replica;
+    (void)nodes_await(nodes, nodes_put(nodes, 0, "owner", "up"), 1000);
+    replica->settings.turn_work = TURN_WORK;
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    nodes_free(&nodes);
+    return 0;
+}
+
+static uint64_t ask(struct request request)
+{
+    request.ticket = ++nodes->last_ticket;
+    request.timeout_ms = request.timeout_ms > 0 ? request.timeout_ms : 1000;
+    nodes_request(nodes, 0, &request);
+    return request.ticket;
+}
+
+/* Returns the ticket of the last one. */
+static uint64_t put_keys(void)
+{
+    for (uint32_t i = 0; i < KEYS; i++) {
+        char key[8];
+        (void)snprintf(key, sizeof key, "k/%02u", i);
+        (void)ask((struct request){.command = {.operation = OP_PUT,
+                                               .key = view_of_text(key),
+                                               .owner = view_of_text("owner")}});
+    }
+    return nodes->last_ticket;
+}
+
+static uint64_t list(uint64_t connection, uint32_t consistency, uint64_t timeout_ms)
+{
+    return ask(
+        (struct request){.command = {.operation = OP_LIST, .key = view_of_text("k/")},
+                         .listing = {.limit = KEYS},
+                         .connection = connection,
+                         .consistency = consistency,
+                         .timeout_ms = timeout_ms});
+}
+
+static void run_into_a_slot(void)
+{
+    uint64_t revision = kv_revision(replica->kv);
+    for (int i = 0; i < 100 && kv_revision(replica->kv) == revision; i++) {
+        nodes_run(nodes, 1);
+    }
+    assert_true(replica->backlog.is_begun);
+}
+
+/* ---- slots ---- */
+
+static void a_slot_pauses_between_commands(void **state)
+{
+    (void)state;
+    struct cs_digest before = kv_digest(replica->kv);
+    uint64_t last = put_keys();
+    run_into_a_slot();
+    cs_slot length = replica->view.length;
+    uint64_t later = nodes_put(nodes, 0, "later", "");
+    while (nodes_answer_to(nodes, last) == NULL) {
+        uint64_t revision = kv_revision(replica->kv);
+        assert_int_equal(replica_next_tick_ms(replica), nodes->now_ms);
+        assert_int_equal(replica_digest(replica).low, before.low);
+        uint64_t read = nodes_get(nodes, 0, "k/00", REQUEST_LOCAL, 0);
+        assert_int_equal(nodes_status_of(nodes, read), CS_OK);
+        nodes_flush(nodes, 0);
+        assert_int_equal(kv_revision(replica->kv), revision + 1);
+        assert_int_equal(replica->view.length, length); // the leader waits
+    }
+    assert_int_equal(nodes_await(nodes, later, 1000)->reply.status, CS_CREATED);
+}
+
+static void a_snapshot_begins_between_slots(void **state)
+{
+    (void)state;
+    uint64_t revision = kv_revision(replica->kv);
+    cs_slot applied = replica->applied;
+    (void)put_keys();
+    (void)put_keys();
+    run_into_a_slot();
+    saves_want(replica);
+    nodes_run(nodes, 100);
+    assert_int_equal(replica->saving.base.slot, applied + 1);
+    assert_int_equal(replica->saving.base_revision, revision + KEYS);
+}
+
+static void a_local_backup_has_the_acknowledged_writes_of_a_paused_slot(void **state)
+{
+    (void)state;
+    saves_want(replica);
+    nodes_run(nodes, 100);
+    assert_int_equal(replica->saving.base.slot, replica->applied);
+    (void)put_keys();
+    run_into_a_slot();
+    uint64_t revision = kv_revision(replica->kv);
+    uint64_t backup = ask((struct request){.command = {.operation = OP_SNAPSHOT},
+                                           .consistency = REQUEST_LOCAL});
+    const struct reply *reply = &nodes_await(nodes, backup, 1000)->reply;
+    assert_int_equal(reply->status, CS_OK);
+    assert_true(reply->revision >= revision);
+}
+
+/* ---- removals ---- */
+
+static bool note_line(void *context, uint32_t seat, const struct reply *reply)
+{
+    (void)seat;
+    uint32_t *most = context;
+    *most = reply->list_count > *most ? reply->list_count : *most;
+    return true;
+}
+
+static void nobody_sees_half_of_a_large_removal(void **state)
+{
+    (void)state;
+    uint32_t most = 0; // changes in one line
+    (void)nodes_await(nodes, put_keys(), 1000);
+    nodes->tell = note_line;
+    nodes->context = &most;
+    (void)ask(
+        (struct request){.command = {.operation = OP_WATCH, .key = view_of_text("k/")}});
+    nodes_run(nodes, 100);
+    (void)nodes_delete(nodes, 0, "owner");
+    run_into_a_slot();
+    uint32_t turns = 0;
+    for (; kv_marked_count(replica->kv) > 0; turns++) {
+        uint64_t page = list(0, REQUEST_LOCAL, 0);
+        assert_int_equal(most, 0);
+        nodes_flush(nodes, 0);
+        assert_int_equal(nodes_status_of(nodes, page), CS_OK);
+        assert_int_equal(nodes_answer_to(nodes, page)->reply.list_count, 0);
+    }
+    assert_true(turns >= 2);
+    nodes_run(nodes, 100);
+    assert_int_equal(most, KEYS);
+}
+
+/* ---- reads ---- */
+
+static void lists_of_one_client_do_not_hold_up_another(void **state)
+{
+    (void)state;
+    enum { LISTS = 40 };
+    (void)nodes_await(nodes, put_keys(), 1000);
+    for (uint32_t i = 0; i < 2; i++) {
+        uint32_t consistency = i == 0 ? REQUEST_LOCAL : REQUEST_LINEARIZABLE;
+        uint64_t last = 0;
+        for (uint32_t k = 0; k < LISTS; k++) {
+            last = list(1, consistency, 0);
+        }
+        uint64_t other = list(2, consistency, 0);
+        uint64_t before = replica->stats.reads_answered;
+        assert_int_equal(nodes_await(nodes, other, 1000)->reply.list_count, KEYS);
+        assert_in_range(replica->stats.reads_answered - before, 1, LISTS / 4);
+        before = replica->stats.reads_answered;
+        nodes_flush(nodes, 0);
+        assert_int_equal(replica->stats.reads_answered, before + 1);
+        assert_int_equal(replica_next_tick_ms(replica), nodes->now_ms);
+        assert_int_equal(nodes_await(nodes, last, 1000)->reply.list_count, KEYS);
+    }
+    nodes_run(nodes, 1);
+    assert_true(replica_next_tick_ms(replica) > nodes->now_ms);
+}
+
+static void a_read_whose_turn_does_not_come_is_told_why(void **state)
+{
+    (void)state;
+    (void)nodes_await(nodes, put_keys(), 1000);
+    for (uint32_t k = 0; k < 40; k++) {
+        (void)list(1, REQUEST_LOCAL, 2);
+    }
+    const struct nodes_answer *answer = nodes_await(nodes, nodes->last_ticket, 1000);
+    assert_int_equal(answer->reply.status, CS_TIMED_OUT);
+    assert_non_null(
+        strstr((const char *)answer->value.data, "busy with other large reads"));
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_slot_pauses_between_commands),
+        TEST(a_snapshot_begins_between_slots),
+        TEST(a_local_backup_has_the_acknowledged_writes_of_a_paused_slot),
+        TEST(nobody_sees_half_of_a_large_removal),
+        TEST(lists_of_one_client_do_not_hold_up_another),
+        TEST(a_read_whose_turn_does_not_come_is_told_why),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
