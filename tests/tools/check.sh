@@ -81,6 +81,7 @@ tier_soak() {
     step sim-fixed counts "${make[@]}" SEEDS=3000 sim
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
     step sim counts "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
+    step client-sim counts build/release/tests/unit/test_client_simulation "$seed" 2000
     step lincheck counts "${make[@]}" SEED="$seed" lincheck
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
     step fuzz counts "${make[@]}" fuzz
