@@ -292,8 +292,8 @@ CONSENS_API consens_request_t *consens_request_add(const void *folder,
                                                    size_t folder_bytes,
                                                    const void *value,
                                                    size_t value_bytes);
-/* Deletes all keys that begin so, in one revision; 100000 at most. The answer's value is their
- * number. An empty prefix: all keys of the store. */
+/* Deletes all keys that begin so, in one revision; 100000 at most, with the keys that they own.
+ * The answer's value is their number. An empty prefix: all keys of the store. */
 CONSENS_API consens_request_t *consens_request_clear(const void *prefix,
                                                      size_t prefix_bytes);
 /* The keys that begin so, in the order of their bytes: `items` of the answer. An empty prefix:

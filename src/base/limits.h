@@ -31,7 +31,7 @@ enum {
     LIMIT_ONCE_VALUE_BYTES = 1024,           // of each value in an answer that is kept
     LIMIT_ONCE_BYTES =
         64 * 1024 * 1024,        // of users' answers, and of libconsens's: past it 429
-    LIMIT_CLEARED_KEYS = 100000, // deleted at once: takes 35 ms
+    LIMIT_CLEARED_KEYS = 100000, // deleted at once, owned ones included (Q3)
     LIMIT_COUNTED_KEYS = 10000,  // by the conditions of one request
     LIMIT_BATCH_COMMANDS = 4096, // in one slot: bounds the time that applying it takes
     LIMIT_MESSAGE_ENTRIES = 256, // in one message between nodes

@@ -198,8 +198,8 @@ static const struct cli_command COMMANDS[] = {
         .about = "delete all keys that begin with a prefix",
         .usage = "usage: consens clear PREFIX [OPTIONS]\n"
                  "\n" ASK_OPTIONS GUARD_OPTIONS "\n"
-                 "All at once, 100,000 at most. Prints how many there were. \"\" stands\n"
-                 "for all keys.\n",
+                 "All at once, 100,000 at most with the keys that they own. Prints how\n"
+                 "many there were. \"\" stands for all keys.\n",
         .words = ASK_WORDS " --fence=",
         .run = cli_run_key,
         .operation = OP_CLEAR,

@@ -14,6 +14,8 @@
 
 #include <stdlib.h>
 
+enum { BACKLOG_WINDOWS = 4 }; // of the core's: past so many bytes slots do not wait
+
 struct decided_slot {
     STAILQ_ENTRY(decided_slot) links;
     struct paxos_entry entry;
@@ -39,6 +41,7 @@ push(struct backlog *backlog, const struct paxos_entry *entry, struct cs_view pa
     }
     STAILQ_INSERT_TAIL(&backlog->slots, slot, links);
     backlog->count++;
+    backlog->bytes += sizeof *slot + slot->bytes;
 }
 
 static void pop(struct backlog *backlog)
@@ -46,6 +49,7 @@ static void pop(struct backlog *backlog)
     struct decided_slot *slot = STAILQ_FIRST(&backlog->slots);
     STAILQ_REMOVE_HEAD(&backlog->slots, links);
     backlog->count--;
+    backlog->bytes -= sizeof *slot + slot->bytes;
     free(slot);
 }
 
@@ -94,6 +98,7 @@ static void end_slot(struct replica *replica)
     replica->stats.batches_applied++;
     replica->applied++;
     replica->applied_time_ms = backlog->run.time_ms;
+    backlog->applied_chain = STAILQ_FIRST(&backlog->slots)->entry.chain;
     backlog->is_begun = false;
     if (backlog->spans_turns) {
         backlog->work =
@@ -153,13 +158,13 @@ void apply_decided(struct replica *replica)
     struct backlog *backlog = &replica->backlog;
     apply_enter_cluster(replica);
     cs_slot last = replica->applied + backlog->count;
-    while (last >= replica->view.base && last < replica->view.decided) {
+    while (!is_behind(replica) && last < replica->view.decided) {
         const struct paxos_entry *entry = paxos_entry_at(replica->core, ++last);
         push(backlog, entry, bodies_get(&replica->bodies, entry));
     }
-    // Slots that the core has dropped do not wait: that bounds the backlog.
+    uint64_t bytes_max = BACKLOG_WINDOWS * replica->settings.core.window_bytes;
     while (backlog->count > 0 && replica->halt == PAXOS_HALT_NONE &&
-           (backlog->work > 0 || is_behind(replica))) {
+           (backlog->work > 0 || backlog->bytes > bytes_max)) {
         take_step(replica);
     }
     if (replica->applied == replica->view.decided) {

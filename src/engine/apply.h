@@ -17,7 +17,10 @@ struct
     backlog { // decided slots after `applied`, copied: the core may drop them at any step
     STAILQ_HEAD(, decided_slot) slots;
     cs_slot count;
-    int64_t work; // left of this turn
+    uint64_t bytes; // of their memory
+    struct paxos_digest
+        applied_chain; // of the slot before them, if this process applied it
+    int64_t work;      // left of this turn
     // The slot after `applied`.
     bool is_begun;
     bool spans_turns;

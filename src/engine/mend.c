@@ -66,7 +66,7 @@ void mend_begin(struct replica *replica, const struct wal_fault *fault)
         mend->fault.after_chain = paxos_chain_at(replica->core, decided);
         mend->fault.knows_after = true;
     }
-    if (replica->applied >= mend->fault.last) {
+    if (replica->applied + replica->backlog.count >= mend->fault.last) {
         // The others may have cut these slots, and a node that lags needs them from here. Behind
         // a new snapshot nobody does.
         saves_hurry(replica);
@@ -241,8 +241,9 @@ void mend_tick(struct replica *replica)
 {
     struct mend *mend = &replica->mend;
     tell_core(replica);
-    // A node that has applied the slots goes on without them.
-    bool is_needed = is_searching(replica) && replica->applied < mend->fault.first;
+    // A node that has applied the slots, or has them in its backlog, goes on without them.
+    bool is_needed = is_searching(replica) &&
+                     replica->applied + replica->backlog.count < mend->fault.first;
     if (is_needed && search_has_failed(&mend->search, replica->now_ms) &&
         replica->halt == PAXOS_HALT_NONE) {
         set_halt(replica, PAXOS_HALT_LOST, replica->settings.core.seat);

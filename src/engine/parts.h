@@ -502,7 +502,7 @@ static inline int64_t turn_work(const struct replica *replica)
 /* True if the state machine waits for decided slots that are not in memory (mend.c). */
 static inline bool is_behind(const struct replica *replica)
 {
-    return replica->applied < replica->view.base;
+    return replica->applied + replica->backlog.count < replica->view.base;
 }
 
 /* False: the snapshot was lost, and nothing can be said about any key. */

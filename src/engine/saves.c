@@ -91,7 +91,7 @@ static void begin(struct replica *replica)
     saving->head = (struct snapshot_head){
         .cluster_id = paxos_config_of(replica->core)->cluster_id,
         .slot = replica->applied,
-        .chain = paxos_chain_at(replica->core, replica->applied),
+        .chain = replica->backlog.applied_chain,
         .time_ms = replica->applied_time_ms,
         .revision = kv_revision(replica->kv),
         .state = kv_digest(replica->kv),

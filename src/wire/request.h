@@ -45,7 +45,7 @@ struct request {
     uint64_t min_revision;  // a read waits until this node has it; 0: any
     uint64_t snapshot_slot; // a part of this snapshot; 0: of a new one
     uint64_t offset;        // ... from this byte on
-    uint64_t connection;    // snapshots: the port gives all of one sender the same number
+    uint64_t connection;    // reads and snapshots: the same for all of one sender
     uint64_t timeout_ms;    // from the arrival at the node
     uint64_t wait_ms;       // for a condition that fails or a missing key; 0: not at all
     int descriptor;         // of the client's connection, set by the port; 0: not known

@@ -110,6 +110,30 @@ static void a_snapshot_begins_between_slots(void **state)
     assert_int_equal(replica->saving.base_revision, revision + KEYS);
 }
 
+static void slots_wait_although_the_core_has_dropped_them(void **state)
+{
+    (void)state;
+    enum { SLOTS = 8 };
+    static const uint8_t value[4000]; // fills a slot, and the core's memory
+    cs_slot applied = replica->applied;
+    replica->settings.turn_work = 1;
+    for (uint32_t i = 0; i < SLOTS; i++) {
+        (void)ask((struct request){.command = {.operation = OP_PUT,
+                                               .key = view_of_text("large"),
+                                               .value = view_of(value, sizeof value)}});
+    }
+    run_into_a_slot();
+    uint64_t read = nodes_get(nodes, 0, "large", REQUEST_LINEARIZABLE, 0);
+    struct paxos_digest chain = paxos_chain_at(replica->core, applied + SLOTS);
+    nodes_flush(nodes, 0);
+    assert_true(replica->applied + 1 < replica->view.base);
+    assert_true(replica_is_ready(replica));
+    assert_int_equal(nodes_await(nodes, read, 1000)->reply.version, SLOTS);
+    saves_want(replica);
+    nodes_run(nodes, 100);
+    assert_int_equal(replica->saving.base.chain.low, chain.low);
+}
+
 static void a_local_backup_has_the_acknowledged_writes_of_a_paused_slot(void **state)
 {
     (void)state;
@@ -208,6 +232,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_slot_pauses_between_commands),
         TEST(a_snapshot_begins_between_slots),
+        TEST(slots_wait_although_the_core_has_dropped_them),
         TEST(a_local_backup_has_the_acknowledged_writes_of_a_paused_slot),
         TEST(nobody_sees_half_of_a_large_removal),
         TEST(lists_of_one_client_do_not_hold_up_another),
