@@ -15,6 +15,12 @@ leads() {
     [ "$(code -XPOST "$(url "$1")/-/leader?to=$name")" = 200 ]
 }
 
+# Level 2 changes what this request does, and what is kept of its answer.
+add_twice() { # node, idempotency key
+    insist "$(url "$1")/-/txn" -H "Idempotency-Key: $2" \
+        -d '{"if":[["exists","no"]],"else":[["add","jobs/","a"],["add","jobs/","b"]]}'
+}
+
 for i in 0 1 2; do begin $i; done
 until_true 30 all_ready
 is "three nodes of d24b885 are ready" 0 $?
@@ -44,6 +50,7 @@ for i in 0 1 2; do
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
         is "the cluster stays at level 1" '2 1' "$(field $i level) $(field $i cluster_level)"
+        like "and two adds are refused as before" written_twice "$(add_twice $i "mixed-$i")"
         catch_up $i 2 "$((i + 1)) upgraded, this release leads"
         catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"
     fi
@@ -51,6 +58,8 @@ done
 is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 222 ]; }
 until_true 30 is_raised
 is "after the last upgrade all nodes are at level 2" 0 $?
+like "two adds are taken now" '"created".*"created"' "$(add_twice 0 raised)"
+like "and the answer from level 1 is repeated" written_twice "$(add_twice 0 mixed-1)"
 kill "$writing"
 wait "$writing" 2>/dev/null
 like "every acknowledged write is there, and no refused one" ' 0 wrong$' \
