@@ -18,20 +18,32 @@ enum { KILLING_MS = 20 }; // between rounds of SIGKILL
 
 /* ---- signals ------------------------------------------------------------------------ */
 
+/* False for those that report a fault of this process, and for most of job control. */
+static bool is_taken(int number)
+{
+    static const int TAKEN[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGTERM, SIGUSR1,
+                                SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGPOLL,
+                                SIGPWR,  SIGTSTP, SIGWINCH,  SIGPIPE, SIGCHLD};
+    bool is_named = false;
+    for (size_t i = 0; i < sizeof TAKEN / sizeof TAKEN[0]; i++) {
+        is_named = is_named || number == TAKEN[i];
+    }
+    return is_named || number >= SIGRTMIN;
+}
+
 void job_open(struct job *job)
 {
-    static const int TAKEN[] = {SIGHUP,  SIGINT,  SIGQUIT,  SIGTERM, SIGUSR1,
-                                SIGUSR2, SIGTSTP, SIGWINCH, SIGPIPE, SIGCHLD};
     struct sigaction action;
     sigset_t taken;
     *job = (struct job){.socket = -1};
     job_set_deadline(job, UINT64_MAX, UINT64_MAX);
     (void)signal(SIGCHLD, SIG_DFL); // ignored, it would not come
     (void)sigemptyset(&taken);
-    for (size_t i = 0; i < sizeof TAKEN / sizeof TAKEN[0]; i++) {
+    for (int number = 1; number <= SIGRTMAX; number++) {
         // One that is ignored (nohup) stays ignored.
-        if (sigaction(TAKEN[i], NULL, &action) == 0 && action.sa_handler != SIG_IGN) {
-            (void)sigaddset(&taken, TAKEN[i]);
+        if (is_taken(number) && sigaction(number, NULL, &action) == 0 &&
+            action.sa_handler != SIG_IGN) {
+            (void)sigaddset(&taken, number);
         }
     }
     (void)pthread_sigmask(SIG_BLOCK, &taken, &job->before);
@@ -83,7 +95,9 @@ static void pass_on(struct job *job, int number, bool is_from_terminal)
     }
     if (number != SIGTSTP && number != SIGWINCH) {
         job->signal = number;
-        job->is_interrupted |= number != SIGUSR1 && number != SIGUSR2;
+    }
+    if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) {
+        job->is_interrupted = true;
     }
 }
 

@@ -186,6 +186,7 @@ static struct shape measure(struct cs_view text)
 /* False: *out_error says why if its line is not 0, else out_reason does. */
 static bool parse(struct cs_view text,
                   size_t depth,
+                  size_t flags,
                   struct cs_buffer *out,
                   json_error_t *out_error,
                   char *out_reason)
@@ -196,9 +197,9 @@ static bool parse(struct cs_view text,
     }
     const char *from = text.bytes == 0 ? "" : (const char *)text.data;
     json_error_t error;
-    json_t *value =
-        json_loadb(from, text.bytes,
-                   JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY, &error);
+    json_t *value = json_loadb(
+        from, text.bytes,
+        JSON_REJECT_DUPLICATES | JSON_ALLOW_NUL | JSON_DECODE_ANY | flags, &error);
     if (value == NULL) {
         *out_error = error;
         return false;
@@ -248,7 +249,7 @@ bool in_json_read(struct cs_view text,
     if (mark_bytes > 0) {
         text = view_of(text.data + mark_bytes, text.bytes - mark_bytes);
     }
-    bool is_good = parse(text, shape.depth, out, &error, out_reason);
+    bool is_good = parse(text, shape.depth, 0, out, &error, out_reason);
     if (error.line != 0) {
         char place[48];
         (void)snprintf(place, sizeof place, "line %d, column %d: ", error.line,
@@ -264,7 +265,12 @@ bool in_json_read_part(struct cs_view text,
                        char out_reason[IN_JSON_REASON_BYTES])
 {
     json_error_t error;
-    bool is_good = parse(text, measure(text).depth, out, &error, out_reason);
+    size_t depth = measure(text).depth;
+    bool is_good = parse(text, depth, 0, out, &error, out_reason);
+    if (error.line != 0 && json_error_code(&error) == json_error_numeric_overflow) {
+        // Other stores export unsigned numbers of 64 bits, such as Consul's flags.
+        is_good = parse(text, depth, JSON_DECODE_INT_AS_REAL, out, &error, out_reason);
+    }
     *out_line_index = error.line > 0 ? (uint32_t)error.line - 1 : 0;
     if (error.line != 0) {
         explain(&error, "", out_reason);

@@ -85,6 +85,8 @@ static void each_layout_and_each_store_gives_its_keys(void **state)
          "a=1;d/=;", 0},
         {"[{\"key\":\"a\",\"flags\":null,\"value\":\"MQ==\"}]", "a=1;", 0},
         {"[{\"key\":\"a\",\"flags\":42,\"value\":\"MQ==\"}]", "a=1;", 1},
+        {"[{\"key\":\"a\",\"flags\":18446744073709551615,\"value\":\"MQ==\"}]", "a=1;",
+         1},
         {"{\"key\":\"a\",\"flags\":0,\"value\":\"MQ==\"}", "a=MQ==;", 2},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

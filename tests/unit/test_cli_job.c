@@ -103,6 +103,24 @@ static void nothing_stays_after_a_signal_even_if_the_command_exits(void **state)
     assert_int_equal(kill(worker, 0), -1);
 }
 
+static void timer_and_real_time_signals_reach_the_command(void **state)
+{
+    (void)state;
+    const int numbers[] = {SIGALRM, SIGPWR, SIGRTMIN + 3};
+    for (size_t i = 0; i < sizeof numbers / sizeof numbers[0]; i++) {
+        char script[128];
+        (void)snprintf(script, sizeof script, "trap 'exit 9' %d; " WORKER "wait",
+                       numbers[i]);
+        (void)unlink("worker");
+        assert_true(start(script));
+        pid_t worker = await_worker();
+        assert_int_equal(kill(getpid(), numbers[i]), 0);
+        await_end();
+        assert_int_equal(job.code, 9);
+        assert_int_equal(kill(worker, SIGKILL), 0);
+    }
+}
+
 static void nothing_stays_of_a_command_that_is_killed(void **state)
 {
     (void)state;
@@ -167,6 +185,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(daemons_stay_after_a_normal_exit),
         TEST(nothing_stays_after_a_signal_even_if_the_command_exits),
+        TEST(timer_and_real_time_signals_reach_the_command),
         TEST(nothing_stays_of_a_command_that_is_killed),
         TEST(sigkill_follows_the_grace),
         TEST(the_deadline_needs_no_help_of_the_owner),
