@@ -31,7 +31,8 @@ answers() { [ "$(field "$1" role)" != "?" ]; }
 revision_in() { "$now" snapshot verify "$1" | sed -n 's/^revision: //p'; }
 save() { "$now" snapshot save "$@" 2>>said; }
 
-for i in 0 1 2; do begin "$now" $i c.cfg; done
+for i in 0 1; do begin "$now" $i c.cfg; done
+begin "$earlier" 2 c.cfg # holds the cluster at level 1, so that d24b885 can open the first node's directory
 until_true 30 all_ready
 is "three nodes are ready" 0 $?
 head -c 700000 /dev/urandom | base64 -w0 >large

@@ -19,8 +19,8 @@ out=$(recover file d 2>&1)
 is "the directory of a running node is refused" 73 $?
 like "by name" 'in use by a running node' "$out"
 
+for i in "${lost[@]}"; do kill_nine "$i"; done # both first, or the other two would refill one
 for i in "${lost[@]}"; do
-    kill_nine "$i"
     rm -r "d/n$i"
     begin "$i" --join
 done

@@ -66,6 +66,8 @@ like "every acknowledged write is there, and no refused one" ' 0 wrong$' \
     "$(/usr/bin/python3 "$here/load.py" check "$work/acked" "${ports[0]}")"
 until_true 20 same_digests
 is "on all nodes" 0 $?
+"$earlier" snapshot save "$work/backup" --endpoints "tcp://127.0.0.1:$((ports[1] + 20000))" >/dev/null
+is "d24b885's command still saves a backup" 0 $?
 
 kill -TERM "${pids[0]}"
 wait "${pids[0]}"
