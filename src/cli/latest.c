@@ -173,7 +173,8 @@ bool latest_take(struct latest *latest, struct change *out_change)
 {
     forget_taken(latest);
     struct latest_key *key = TAILQ_FIRST(&latest->waiting);
-    if (key == NULL) {
+    // The last key of a reset waits for the sync, whose revision is the first to resume from.
+    if (key == NULL || (latest->is_reset && TAILQ_NEXT(key, links) == NULL)) {
         return false;
     }
     latest->waiting_bytes -= size_of(key);

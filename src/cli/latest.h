@@ -51,7 +51,8 @@ bool latest_reset(struct latest *latest);
 /* Those that were not went, up to this revision. */
 void latest_sync(struct latest *latest, uint64_t revision);
 
-/* The change that waits longest. Its views are valid until the next call. False: none waits. */
+/* The change that waits longest. Its views are valid until the next call. False: none waits,
+ * or only the last one of a reset before its sync. */
 bool latest_take(struct latest *latest, struct change *out_change);
 
 #endif

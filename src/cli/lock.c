@@ -27,6 +27,7 @@ enum {
     EXIT_BY_SIGNAL = 128,
     TURN_MS = 1000, // poll() does not count the time in which the machine is suspended
     LOST_GRACE_MS = 2000, // from SIGTERM to SIGKILL if the next holder may run already
+    WATCH_MS = 1500,      // then the watch leaves a node that hangs
     WITHDRAW_MS = 2000,   // so long a signal waits for a cluster that does not answer
     HOST_BYTES = 256,     // the most that POSIX allows
 };
@@ -47,7 +48,7 @@ struct lock {
     uint64_t touch_ms; // when it was sent
     consens_future_t *watch;
     atomic_bool is_gone;    // says the watch
-    atomic_bool is_doubted; // the watch has missed changes: a touch must tell
+    atomic_bool is_doubted; // the key was written, or may have been: touch it now
     enum standing standing;
     struct job job;
 };
@@ -281,7 +282,7 @@ static void note_event(const struct consens_event *event, void *context)
             atomic_store(&lock->is_gone, true);
         }
     }
-    if (event->kind == CONSENS_EVENT_RESET) {
+    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0) {
         atomic_store(&lock->is_doubted, true);
     }
     job_wake();
@@ -297,6 +298,7 @@ static void watch_key(struct lock *lock)
     consens_request_set_since(request, lock->created);
     consens_request_set_exact(request);
     consens_request_set_keys_only(request);
+    consens_request_set_timeout(request, WATCH_MS);
     consens_future_destroy(&lock->watch);
     lock->watch = consens_watch(lock->client, request, note_event, lock);
     consens_request_destroy(&request);
@@ -323,6 +325,7 @@ static void send_touch(struct lock *lock)
     uint64_t third_ms = lock->ttl_ms / 3;
     consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
     fence(lock, request);
+    consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
     consens_request_set_timeout(request, third_ms < CONSENS_TIMEOUT_MAX_MS
                                              ? (uint32_t)third_ms
                                              : CONSENS_TIMEOUT_MAX_MS);

@@ -315,7 +315,8 @@ static void go_on(struct watch *watch)
     struct client_reply event;
     struct change change;
     for (;;) {
-        while ((!watch->ask->is_every || watch->latest.waiting_bytes == 0) &&
+        while ((!watch->ask->is_every || watch->latest.waiting_bytes == 0 ||
+                watch->latest.is_reset) &&
                take_event(watch, &event)) {
             note_event(watch, &event);
         }

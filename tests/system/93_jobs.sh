@@ -36,6 +36,14 @@ wait "$holder" 2>/dev/null
 until_true 20 is_gone nine
 is 'so does kill -9 of lock' 0 $?
 
+begin plain lock plain --ttl 1h
+"$consens" put plain note --quiet
+has_ttl() { "$consens" ls plain --json | grep -q '"ttl_ms":3600000'; }
+until_true 20 has_ttl
+is 'a lock gets back the TTL that a put has removed' 0 $?
+kill "$holder"
+wait "$holder"
+
 is_waited_for() { [ "$(field 0 requests_waiting)" -gt 0 ]; }
 is_granted() { "$consens" get crossed 2>/dev/null | grep -q "process $holder\$"; }
 "$consens" put crossed other --quiet

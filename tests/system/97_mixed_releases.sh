@@ -72,8 +72,10 @@ is "d24b885's command still saves a backup" 0 $?
 kill -TERM "${pids[0]}"
 wait "${pids[0]}"
 consens=$earlier start 0
-wait "${pids[0]}"
-is "d24b885 halts at that level" 65 $?
+# It meets the level in the log or in a snapshot.
+until_true 30 grep -qE '(newer|later) release wrote' "$work/node-0.log"
+is "d24b885 refuses the state at that level" 0 $?
+kill_nine 0
 begin 0
 until_true 30 all_ready
 is "and this release starts again" 0 $?

@@ -119,6 +119,22 @@ static void resuming_behind_a_change_misses_none_that_waits(void **state)
     assert_int_equal(change.since, 8);
 }
 
+static void the_last_key_of_a_reset_has_the_revision_of_the_sync(void **state)
+{
+    (void)state;
+    struct change change;
+    latest_reset(&latest);
+    put("a", 4, "x");
+    put("b", 2, "y");
+    assert_true(latest_take(&latest, &change));
+    assert_int_equal(change.since, 0);
+    assert_false(latest_take(&latest, &change));
+    latest_sync(&latest, 9);
+    latest.complete = 9;
+    assert_true(latest_take(&latest, &change));
+    assert_int_equal(change.since, 9);
+}
+
 static void a_reset_says_whether_all_names_were_remembered(void **state)
 {
     (void)state;
@@ -144,6 +160,8 @@ int main(void)
             a_change_can_come_while_the_last_one_is_being_told, set_up, tear_down),
         cmocka_unit_test_setup_teardown(resuming_behind_a_change_misses_none_that_waits,
                                         set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            the_last_key_of_a_reset_has_the_revision_of_the_sync, set_up, tear_down),
         cmocka_unit_test_setup_teardown(a_reset_says_whether_all_names_were_remembered,
                                         set_up, tear_down),
     };
