@@ -20,6 +20,17 @@ static void put_found(struct cs_buffer *out,
                       const struct condition *condition,
                       const struct operation_result *found);
 
+static bool takes_lock(struct cs_view txn)
+{
+    struct cases_room *room = malloc(sizeof *room);
+    struct cases cases;
+    char reason[TXN_REASON_BYTES];
+    CHECK(room != NULL);
+    bool is_lock = txn_unpack(txn, room, &cases, reason) && txn_takes_lock(&cases);
+    free(room);
+    return is_lock;
+}
+
 bool txn_serve(struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
@@ -33,6 +44,7 @@ bool txn_serve(struct exchange *exchange)
         return false;
     }
     request.command.cases = view_of_buffer(&worker->notes);
+    request.is_lock_txn = takes_lock(request.command.cases);
     if (!serve_call(exchange, &request, &reply)) {
         return false;
     }

@@ -78,8 +78,9 @@ static uint32_t count_conditions(const struct cases *cases)
 }
 
 /* Gives a txn the form that the log has. A refusal's reason may be port->sentence. */
-static struct refusal convert_txn(struct port *port, struct command *command)
+static struct refusal convert_txn(struct port *port, struct request *request)
 {
+    struct command *command = &request->command;
     const char *reason = port->sentence;
     struct cases cases;
     if (port->room == NULL) {
@@ -89,6 +90,7 @@ static struct refusal convert_txn(struct port *port, struct command *command)
     if (!txn_unpack(command->cases, port->room, &cases, port->sentence)) {
         return (struct refusal){.status = CS_MALFORMED, .reason = reason};
     }
+    request->is_lock_txn = txn_takes_lock(&cases);
     size_t value_bytes = find_largest(&cases);
     if (value_bytes > port->settings.value_bytes_max) {
         return (struct refusal){CS_TOO_LARGE, "", port->settings.value_bytes_max,
@@ -158,7 +160,6 @@ static void hand_over(struct port *port,
 {
     const struct command *command = &request->command;
     bool is_watch = command->operation == OP_WATCH;
-    bool may_wait = is_watch || request_needs_client(request);
     struct part *part = &call->parts[place];
     *part = (struct part){
         .id = request->ticket,
@@ -176,11 +177,12 @@ static void hand_over(struct port *port,
     call->client->load.bytes += part->held_bytes;
     port->clients.load.bytes += part->held_bytes;
     struct refusal refusal = find_refusal(port, call->client, command);
+    if (refusal.status == CS_OK && command->operation == OP_TXN) {
+        refusal = convert_txn(port, request);
+    }
+    bool may_wait = is_watch || request_needs_client(request);
     if (refusal.status == CS_OK && may_wait && has_gone(port, call, request, taker)) {
         refusal = (struct refusal){.status = CS_TIMED_OUT, .reason = REQUEST_CLIENT_GONE};
-    }
-    if (refusal.status == CS_OK && command->operation == OP_TXN) {
-        refusal = convert_txn(port, &request->command);
     }
     if (refusal.status != CS_OK) {
         replies_refuse(port, call, place, &refusal);

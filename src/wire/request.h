@@ -49,6 +49,7 @@ struct request {
     uint64_t timeout_ms;    // from the arrival at the node
     uint64_t wait_ms;       // for a condition that fails or a missing key; 0: not at all
     int descriptor;         // of the client's connection, set by the port; 0: not known
+    bool is_lock_txn;       // txn_takes_lock()
     struct listing listing;
     struct watching watching;
     // The port applies these options to the reply.
@@ -62,8 +63,9 @@ static inline bool request_needs_client(const struct request *request)
 {
     const struct command *command = &request->command;
     bool is_leased = command->ttl_ms > 0 || command->owner.bytes > 0;
-    return request->wait_ms > 0 || (command->operation == OP_PUT && is_leased &&
-                                    command->condition == COMMAND_IF_ABSENT);
+    return request->wait_ms > 0 || request->is_lock_txn ||
+           (command->operation == OP_PUT && is_leased &&
+            command->condition == COMMAND_IF_ABSENT);
 }
 
 #define REQUEST_CLIENT_GONE                                                              \

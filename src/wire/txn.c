@@ -376,6 +376,21 @@ bool txn_unpack(struct cs_view bytes,
     return is_sound;
 }
 
+bool txn_takes_lock(const struct cases *cases)
+{
+    const struct operation *operation = cases->operations;
+    for (uint32_t i = 0; i < cases->count; i++) {
+        for (uint32_t k = 0; k < cases->sizes[i].operation_count; k++, operation++) {
+            bool is_leased = operation->ttl_ms > 0 || operation->owner.bytes > 0;
+            if (is_leased && cases->sizes[i].condition_count > 0 &&
+                op_takes(operation->number, TAKES_VALUE)) {
+                return true;
+            }
+        }
+    }
+    return false;
+}
+
 /* ---- packing --------------------------------------------------------------------------- */
 
 void txn_condition_pack(struct cs_buffer *out, const struct condition *condition)

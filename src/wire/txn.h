@@ -29,6 +29,9 @@ bool txn_unpack(struct cs_view bytes,
                 struct cases *out_cases,
                 char out_reason[TXN_REASON_BYTES]);
 
+/* True if a case with conditions writes a key with a TTL or an owner (K4). */
+bool txn_takes_lock(const struct cases *cases);
+
 /* Appends an element of "if", or of "then" and "else". Options that are 0 or empty are left out. */
 void txn_condition_pack(struct cs_buffer *out, const struct condition *condition);
 void txn_operation_pack(struct cs_buffer *out, const struct operation *operation);

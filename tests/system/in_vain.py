@@ -3,6 +3,7 @@
 Prints a line WHAT|EXPECTED|GOT for each check.
 """
 import contextlib
+import json
 import os
 import re
 import signal
@@ -16,6 +17,7 @@ import zmq
 
 PID, PORT = map(int, sys.argv[1:])
 LOCK = {"if_absent": True, "ttl_ms": 3600000}
+LOCK_TXN = {"if": [["absent", "free"]], "then": [["put", "free", "", {"ttl_ms": 3600000}]]}
 
 
 def check(what, expected, got):
@@ -80,6 +82,12 @@ def go_over_http(key, query, is_reset):
         connection.close()
 
 
+def go_with_txn():
+    body = json.dumps(LOCK_TXN).encode()
+    with node_stopped(), send_http("POST /-/txn", f"Content-Length: {len(body)}\r\n") as connection:
+        connection.sendall(body)
+
+
 def go_over_zeromq(message):
     context = zmq.Context()
     dealer = connect(context)
@@ -101,6 +109,8 @@ def check_those_that_have_gone():
     check_gone("HTTP, wait, reset", go_over_http, "free", "&wait=60s", True)
     check_gone("HTTP, closed", go_over_http, "free", "", False)
     check_gone("HTTP, reset", go_over_http, "free", "", True)
+    check_gone("HTTP, txn", go_with_txn)
+    check_gone("ZeroMQ, txn", go_over_zeromq, [2, "txn", LOCK_TXN])
     check_gone("ZeroMQ, wait", go_over_zeromq, [2, "put", "free", "", {**LOCK, "wait_ms": 60000}])
     check_gone("ZeroMQ", go_over_zeromq, [2, "put", "free", "", LOCK])
     check_gone("ZeroMQ, batch", go_over_zeromq, [[2, "put", "free", "", LOCK]])
