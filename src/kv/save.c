@@ -37,15 +37,16 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     save->item_sum = kv->items.sum;
     save->kept_sum = kv->sessions.sum;
     digest_add(&save->kept_sum, kv->once.sum);
+    // First, or an earlier release would take the records of this level for damaged.
+    if (kv->level > LEVEL_FIRST) {
+        const uint64_t level = kv->level;
+        kv_record_put_words(&save->kept, KV_RECORD_LEVEL, &level, 1);
+    }
     sessions_save(&kv->sessions, &save->kept);
     once_save(&kv->once, &save->kept);
     if (kv->level >= LEVEL_FIRST) {
         deletions_save(&kv->deletions, &save->kept);
         kv_record_put_words(&save->kept, KV_RECORD_CASES, &kv->deletions.forgotten, 1);
-    }
-    if (kv->level > LEVEL_FIRST) {
-        const uint64_t level = kv->level;
-        kv_record_put_words(&save->kept, KV_RECORD_LEVEL, &level, 1);
     }
     save->kept_left = view_of_buffer(&save->kept);
     kv->save = save;
