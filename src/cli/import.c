@@ -120,7 +120,7 @@ static int fail_answer(struct import *import,
 
 static void skip(struct import *import, const consens_request_t *put)
 {
-    struct sentence text;
+    struct sentence text = {0};
     size_t bytes = 0;
     const char *key = consens_request_key(put, &bytes);
     if (import->skipped++ < SKIPPED_SHOWN) {
@@ -259,7 +259,7 @@ static void show_progress(struct import *import)
 static int read_from_file(struct import *import)
 {
     struct import_key key;
-    struct sentence error;
+    struct sentence error = {0};
     enum import_found found = import_file_take(&import->file, &error);
     if (found == IMPORT_END || interrupt != 0) {
         return CLI_OK;

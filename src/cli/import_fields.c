@@ -81,7 +81,7 @@ static void warn(const struct object *object, const char *text)
 
 static void warn_of_name(const struct object *object, struct cs_view name)
 {
-    struct sentence text;
+    struct sentence text = {0};
     (void)sentence_set(&text,
                        "the field \"%.*s\" is unknown and ignored; import reads \"key\", "
                        "\"value\", \"ttl_ms\" and \"owner\"",

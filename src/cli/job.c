@@ -8,6 +8,7 @@
 
 #include <errno.h>
 #include <poll.h>
+#include <pthread.h>
 #include <stdio.h>
 #include <sys/signalfd.h>
 #include <sys/socket.h>
@@ -59,7 +60,7 @@ static void suffer(int number)
     (void)sigemptyset(&one);
     (void)sigaddset(&one, number);
     (void)signal(number, SIG_DFL);
-    (void)raise(number);
+    (void)pthread_kill(pthread_self(), number);
     (void)pthread_sigmask(SIG_UNBLOCK, &one, &before);
     (void)pthread_sigmask(SIG_SETMASK, &before, NULL);
 }

@@ -240,7 +240,7 @@ static int inherit_fences(struct lock *lock, bool may_be_foreign)
 
 /* ---- holding ------------------------------------------------------------------------ */
 
-static void fence(const struct lock *lock, consens_request_t *request)
+static void set_fence(const struct lock *lock, consens_request_t *request)
 {
     consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
 }
@@ -256,7 +256,7 @@ static bool release(struct lock *lock)
 {
     char text[128];
     consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
-    fence(lock, request);
+    set_fence(lock, request);
     consens_future_t *future = call(lock, &request);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_lost = says_lost(answer);
@@ -324,7 +324,7 @@ static void send_touch(struct lock *lock)
 {
     uint64_t third_ms = lock->ttl_ms / 3;
     consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
-    fence(lock, request);
+    set_fence(lock, request);
     consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
     consens_request_set_timeout(request, third_ms < CONSENS_TIMEOUT_MAX_MS
                                              ? (uint32_t)third_ms

@@ -13,9 +13,11 @@
 struct replica;
 struct decided_slot;
 
-struct
-    backlog { // decided slots after `applied`, copied: the core may drop them at any step
-    STAILQ_HEAD(, decided_slot) slots;
+STAILQ_HEAD(decided_slots, decided_slot);
+
+/* Decided slots after `applied`. They are copied: the core may drop them at any step. */
+struct backlog {
+    struct decided_slots slots;
     cs_slot count;
     uint64_t bytes; // of their memory
     struct paxos_digest

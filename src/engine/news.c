@@ -78,7 +78,7 @@ bool news_get_linked(const struct news *news,
         return false;
     }
     memcpy(&number, entry.item.data, sizeof number);
-    bool is_kept = news_get(news, number, out_entry);
+    bool is_found = news_get(news, number, out_entry);
     out_entry->next = entry.next;
-    return is_kept;
+    return is_found;
 }

@@ -18,9 +18,11 @@ enum {
     PLACES_MAX = LIMIT_REQUESTS_WAITING, // past it the oldest is forgotten
 };
 
+TAILQ_HEAD(kept_places, kept_place);
+
 struct places {
-    struct interests writes;       // by the digest of the write
-    TAILQ_HEAD(, kept_place) kept; // the oldest first
+    struct interests writes; // by the digest of the write
+    struct kept_places kept; // the oldest first
     uint64_t last_number;
 };
 

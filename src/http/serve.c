@@ -365,7 +365,8 @@ bool serve_call(struct exchange *exchange,
         return false;
     }
     if (!watch_connection(exchange, request)) {
-        return refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+        (void)refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
+        return false;
     }
     request->timeout_ms = exchange->options.timeout_ms;
     request->wants_leader = true;

@@ -129,6 +129,7 @@ void kv_sweep(struct kv *kv, uint64_t work)
     uint64_t until_work = kv->work + work;
     while (kv_marked_count(kv) > 0 && kv->work <= until_work) {
         struct item *item = NULL;
+        // cppcheck-suppress pointerSize ; the buffer holds pointers
         memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
         kv->swept_bytes += sizeof(struct item *);
         free_item(kv, item, (enum kv_reason)item->removal);

@@ -33,6 +33,8 @@ struct remainder { // of a batch that was too much work for one turn
     uint8_t bytes[];
 };
 
+STAILQ_HEAD(remainder_queue, remainder);
+
 struct port {
     struct port_settings settings;
     void *router;
@@ -43,7 +45,7 @@ struct port {
     struct cs_buffer envelope; // of that message
     struct clients clients;
     struct calls calls;
-    STAILQ_HEAD(, remainder) remainders; // the oldest first
+    struct remainder_queue remainders; // the oldest first
     struct cs_buffer answer; // scratch: the answer to a batch, a line of a watch
     struct cs_buffer cases;  // scratch: a txn as the log has it
     struct cases_room *room; // for txn_unpack(); NULL until one comes

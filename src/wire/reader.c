@@ -83,7 +83,8 @@ int64_t reader_take_i64(struct reader *reader)
     if (!reader->has_failed && (first == 0xca || first == 0xcb)) {
         reader->at++;
         double value = take_double(reader, first);
-        bool is_in_range = value >= -0x1p63 && value < 0x1p63; // false for NaN, too
+        bool is_in_range =
+            value >= (double)INT64_MIN && value < -(double)INT64_MIN; // not NaN
         int64_t whole = is_in_range ? (int64_t)value : 0;
         return is_in_range && (double)whole == value ? whole : (int64_t)fail(reader);
     }
