@@ -24,6 +24,8 @@ enum {
     LEVEL_SEVERAL_ADDS = 2,
     // The answer to an idempotency key keeps the branch and the cause of a refusal.
     LEVEL_STORED_COURSE = 2,
+    // A value above LIMIT_NUMBER_BYTES is no number for incr.
+    LEVEL_SHORT_NUMBERS = 2,
 };
 
 /* The first release that supports a level from 2 on; printf() takes the level as %u. */

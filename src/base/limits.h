@@ -22,7 +22,8 @@ enum {
     LIMIT_LIST_BYTES = 1024 * 1024, // ... and about so many bytes
     // In one request of conditions and operations: bounds the time that applying it takes.
     LIMIT_CASES = 16,
-    LIMIT_CASE_PARTS = 1024, // conditions, and operations, of all cases
+    LIMIT_NUMBER_BYTES = 1024, // that incr reads, with leading zeros
+    LIMIT_CASE_PARTS = 1024,   // conditions, and operations, of all cases
     // Values that a request's results may have: one record of a snapshot holds an answer.
     LIMIT_RESULTS_BYTES = LIMIT_VALUE_BYTES + 512,
     LIMIT_OWNED_KEYS = 100000,               // of one owner: they go with it

@@ -14,6 +14,7 @@ enum {
     WORK_OF_VISIT = 1,       // a key that a walk passes
     WORK_OF_STEP = 10,       // a command; a key that is looked up or changed
     WORK_COPIED_BYTES = 512, // so many bytes are copied or hashed for one unit
+    WORK_SAVED_BYTES = 128,  // ... or put into a snapshot: two copies into fresh pages
 };
 
 #endif

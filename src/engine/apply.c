@@ -111,7 +111,7 @@ static void end_slot(struct replica *replica)
 static void take_step(struct replica *replica)
 {
     struct backlog *backlog = &replica->backlog;
-    if (kv_marked_count(replica->kv) > 0) {
+    if (kv_needs_sweep(replica->kv)) {
         kv_sweep(replica->kv, (uint64_t)turn_work(replica));
         backlog->work = 0; // also after the last slice: watchers are served only then
         return;
@@ -120,6 +120,8 @@ static void take_step(struct replica *replica)
     kv_mark_after(replica->kv, (uint64_t)turn_work(replica));
     if (!backlog->is_begun) {
         begin_slot(replica);
+    } else if (slot_prepare(&backlog->run, (uint64_t)turn_work(replica))) {
+        backlog->work = 0;
     } else if (slot_next(&backlog->run)) {
         note_command(replica, &backlog->run);
     } else {

@@ -16,10 +16,11 @@ enum {
     WALK_PER_LOG_BYTE = 3,                 // so that the log does not outgrow the walk
     ORDER_BYTES = 1024 * 1024,             // of one order
     UNWRITTEN_BYTES_MAX = 4 * 1024 * 1024, // the walk waits for the disk
-    RETRY_MS = 10 * 1000,                  // after a full disk
-    RETRY_SOON_MS = 1000,         // ... if a peer or the log cannot go on without it
-    HOLD_MS = 30 * 1000,          // after a range was read
-    BACKUPS_MS_MAX = 3600 * 1000, // for backups that read the same snapshot
+    KEPT_BYTES_MAX = 8 * 1024 * 1024, // that writes save meanwhile; copied in one turn
+    RETRY_MS = 10 * 1000,             // after a full disk
+    RETRY_SOON_MS = 1000,             // ... if a peer or the log cannot go on without it
+    HOLD_MS = 30 * 1000,              // after a range was read
+    BACKUPS_MS_MAX = 3600 * 1000,     // for backups that read the same snapshot
     HELD_LOGS = 5,   // times the usual log may wait for a peer that catches up
     SEAT_SHARES = 8, // seat k waits k/8 longer than seat 0
     REST_MS = 1000,  // without a write the node is at rest
@@ -352,6 +353,8 @@ void saves_flush(struct replica *replica)
     size_t bytes = slice_bytes(replica);
     if (bytes > 0) {
         walk(replica, bytes);
+    } else if (replica->saving.records.bytes >= KEPT_BYTES_MAX) {
+        send_records(replica);
     }
     if (replica->saving.stage == SAVE_DURABLE) {
         cut_log(replica);

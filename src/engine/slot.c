@@ -1,6 +1,8 @@
 #include "engine/slot.h"
 
 #include "base/level.h"
+#include "kv/pace.h"
+#include "kv/save.h"
 
 void slot_begin(struct slot_run *run,
                 struct kv *kv,
@@ -20,6 +22,18 @@ void slot_begin(struct slot_run *run,
         kv_raise_level(kv, level);
         kv_pass_time(kv, entry->time_ms);
     }
+}
+
+bool slot_prepare(const struct slot_run *run, uint64_t work)
+{
+    if (run->left_count == 0 || !kv_is_saving(run->kv)) {
+        return false;
+    }
+    struct reader reader = run->reader;
+    struct command_origin origin;
+    struct command command;
+    return batch_take(&reader, &origin, &command) &&
+           kv_save_ahead(run->kv, &command, work);
 }
 
 bool slot_next(struct slot_run *run)

@@ -30,6 +30,8 @@ void slot_begin(struct slot_run *run,
                 struct kv *kv,
                 const struct paxos_entry *entry,
                 struct cs_view payload);
+/* Prepares the next command (kv_save_ahead()). True: so much work is spent; call it again. */
+bool slot_prepare(const struct slot_run *run, uint64_t work);
 /* Applies the next command. False: none is left, or this release cannot apply it. */
 bool slot_next(struct slot_run *run);
 /* False: this release cannot apply the slot, and the state may hold a part of it. */

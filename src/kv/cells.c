@@ -141,6 +141,12 @@ void *cells_take(struct cells *cells, size_t bytes)
 
 void cells_give(struct cells *cells, void *cell, size_t bytes)
 {
+    struct cell *given = cell;
+    if (cells->is_deferring && bytes > CELLS_BYTES_MAX) {
+        given->next = cells->deferred;
+        cells->deferred = given;
+        return;
+    }
     if (!USES_CELLS || bytes > CELLS_BYTES_MAX) {
         free(cell);
         return;
@@ -150,7 +156,6 @@ void cells_give(struct cells *cells, void *cell, size_t bytes)
     if (is_full(slab)) {
         open_slab(cells, slab);
     }
-    struct cell *given = cell;
     given->next = slab->free;
     slab->free = given;
     slab->used_count--;
@@ -161,8 +166,21 @@ void cells_give(struct cells *cells, void *cell, size_t bytes)
     }
 }
 
+bool cells_free_next(struct cells *cells)
+{
+    struct cell *cell = cells->deferred;
+    if (cell == NULL) {
+        return false;
+    }
+    cells->deferred = cell->next;
+    free(cell);
+    return true;
+}
+
 void cells_fini(struct cells *cells)
 {
+    while (cells_free_next(cells)) {
+    }
     while (cells->regions != NULL) {
         struct region *region = cells->regions;
         cells->regions = region->next;

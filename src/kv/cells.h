@@ -7,6 +7,7 @@
 #ifndef CONSENS_KV_CELLS_H
 #define CONSENS_KV_CELLS_H
 
+#include <stdbool.h>
 #include <stddef.h>
 #include <stdint.h>
 
@@ -16,6 +17,7 @@ enum {
     CELLS_SIZES = CELLS_BYTES_MAX / CELLS_STEP_BYTES + 1,
 };
 
+struct cell;
 struct slab;
 struct region;
 
@@ -23,12 +25,16 @@ struct cells {                      // all zero: empty
     struct slab *open[CELLS_SIZES]; // by size: slabs with free cells
     struct slab *empty;             // for any size
     struct region *regions;
+    bool is_deferring; // cells_give() leaves cells of malloc() to cells_free_next()
+    struct cell *deferred;
 };
 
 /* Aligned to 8 bytes. Aborts if there is none. */
 void *cells_take(struct cells *cells, size_t bytes);
 /* `bytes`: as they were asked for. */
 void cells_give(struct cells *cells, void *cell, size_t bytes);
+/* Frees one deferred cell. False: there is none. */
+bool cells_free_next(struct cells *cells);
 /* All that was taken must have been given back. */
 void cells_fini(struct cells *cells);
 

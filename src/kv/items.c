@@ -67,6 +67,11 @@ static size_t life_bytes(size_t value_bytes, bool has_life)
     return has_life || value_bytes > VERY_LARGE_BYTES ? sizeof(struct life) : 0;
 }
 
+bool item_has_life_space(const struct item *item)
+{
+    return life_bytes(item->value_bytes, item->has_life) > 0;
+}
+
 static size_t cell_bytes(size_t key_bytes, size_t value_bytes, bool has_life)
 {
     return life_bytes(value_bytes, has_life) + sizeof(struct item) + key_bytes +
@@ -285,6 +290,7 @@ allocate(struct items *items, size_t key_bytes, size_t value_bytes, bool has_lif
     CHECK(value_bytes <= LIMIT_VALUE_BYTES);
     uint8_t *memory =
         cells_take(&items->cells, cell_bytes(key_bytes, value_bytes, has_life));
+    memset(memory, 0, life_bytes(value_bytes, has_life));
     return (struct item *)(void *)(memory + life_bytes(value_bytes, has_life));
 }
 

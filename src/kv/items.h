@@ -53,6 +53,9 @@ static inline bool item_is_marked(const struct item *item)
     return item->removal != KV_WRITTEN;
 }
 
+/* True if a struct life lies before it: it has a TTL or an owner, or a very large value. */
+bool item_has_life_space(const struct item *item);
+
 void items_init(struct items *items);
 void items_fini(struct items *items);
 

@@ -145,9 +145,14 @@ enum kv_cause operation_check(const struct kv *kv,
             return CAUSE_OWNER_FULL;
         }
     }
-    return operation->number == OP_INCR
-               ? add_amount(items_find(&kv->items, operation->key), operation, &sum)
-               : CAUSE_NONE;
+    if (operation->number != OP_INCR) {
+        return CAUSE_NONE;
+    }
+    const struct item *item = items_find(&kv->items, operation->key);
+    bool is_long = item != NULL && item->value_bytes > LIMIT_NUMBER_BYTES;
+    return is_long && kv->level >= LEVEL_SHORT_NUMBERS
+               ? CAUSE_NO_NUMBER
+               : add_amount(item, operation, &sum);
 }
 
 /* ---- operations ---------------------------------------------------------------------- */

@@ -20,7 +20,15 @@ uint64_t kv_work(const struct kv *kv);
 /* After so much more work, removals only mark their keys. Without this call they never do. */
 void kv_mark_after(struct kv *kv, uint64_t work);
 uint64_t kv_marked_count(const struct kv *kv);
-/* Frees marked keys for about so much work, and at least one. */
+/* True while keys are marked, or values that were overwritten past that work are not freed. */
+bool kv_needs_sweep(const struct kv *kv);
+/* Frees them for about so much work, and at least one. */
 void kv_sweep(struct kv *kv, uint64_t work);
+
+/*
+ * While the state is being saved, a write saves the old values first. This does so ahead of the
+ * command, for its large values. True: the work is spent; call it again before the command.
+ */
+bool kv_save_ahead(struct kv *kv, const struct command *command, uint64_t work);
 
 #endif

@@ -322,6 +322,26 @@ uint32_t requests_level(const struct kv *kv, struct cs_view bytes)
     return cases.level;
 }
 
+bool kv_save_ahead(struct kv *kv, const struct command *command, uint64_t work)
+{
+    struct cases cases;
+    const char *reason = NULL;
+    uint64_t spent = 0;
+    if (kv->save == NULL || command->operation != OP_TXN ||
+        !cases_unpack(command->cases, &kv->requests->room, &cases, &reason)) {
+        return false;
+    }
+    const struct operation *operation = cases.operations;
+    for (uint32_t i = 0; i < cases.count; i++) {
+        for (uint32_t k = 0; k < cases.sizes[i].operation_count && spent <= work; k++) {
+            struct item *item = items_find(&kv->items, operation++->key);
+            spent += item == NULL ? 0 : save_ahead(kv, item) / WORK_SAVED_BYTES;
+        }
+    }
+    kv->work += spent;
+    return spent > work;
+}
+
 bool requests_store(const struct kv *kv, struct cs_view bytes)
 {
     struct cases cases;

@@ -5,7 +5,8 @@
  * that of the beginning is either new or appended already. So items need no mark, and a
  * save that is abandoned leaves nothing to clean up.
  *
- * A touch changes an item without a new revision. It leaves the number of the save in the item.
+ * A touch changes an item without a new revision. It leaves the number of the save in the item,
+ * and so does saving an item ahead of its change.
  */
 #include "kv/save.h"
 
@@ -73,8 +74,8 @@ static void append_item(struct save *save, const struct item *item)
 /* False: it is new or was changed since the beginning, so it is in `out` if it belongs there. */
 static bool is_as_before(const struct kv *kv, const struct item *item)
 {
-    bool is_touched =
-        item->has_life && ((const struct life *)item - 1)->saved == kv->save_count;
+    bool is_touched = item_has_life_space(item) &&
+                      ((const struct life *)item - 1)->saved == kv->save_count;
     return item->modified_revision <= kv->save->revision && !is_touched;
 }
 
@@ -87,6 +88,16 @@ void save_before_change(const struct kv *kv, const struct item *item)
     if (item_compare_keys(item_show(item).key, view_of(save->key, save->key_bytes)) > 0) {
         append_item(save, item);
     }
+}
+
+size_t save_ahead(const struct kv *kv, struct item *item)
+{
+    size_t before = kv->save->out->bytes;
+    if (item_has_life_space(item)) {
+        save_before_change(kv, item);
+        ((struct life *)item - 1)->saved = kv->save_count;
+    }
+    return kv->save->out->bytes - before;
 }
 
 /* Returns how many bytes that were. */

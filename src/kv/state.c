@@ -37,7 +37,10 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
         deletions_drop(&kv->deletions, to->key);
         item = items_create(&kv->items, to);
     } else {
+        // Freeing a value of 1 MiB takes a tenth of a millisecond or more.
+        kv->items.cells.is_deferring = kv->work >= kv->mark_at_work;
         item = change(kv, item, to);
+        kv->items.cells.is_deferring = false;
     }
     tell(kv, item_show(item), KV_WRITTEN);
     return item;
@@ -124,6 +127,11 @@ uint64_t kv_marked_count(const struct kv *kv)
     return (kv->marked.bytes - kv->swept_bytes) / sizeof(struct item *);
 }
 
+bool kv_needs_sweep(const struct kv *kv)
+{
+    return kv_marked_count(kv) > 0 || kv->items.cells.deferred != NULL;
+}
+
 void kv_sweep(struct kv *kv, uint64_t work)
 {
     uint64_t until_work = kv->work + work;
@@ -133,6 +141,9 @@ void kv_sweep(struct kv *kv, uint64_t work)
         memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
         kv->swept_bytes += sizeof(struct item *);
         free_item(kv, item, (enum kv_reason)item->removal);
+    }
+    while (kv->work <= until_work && cells_free_next(&kv->items.cells)) {
+        count_work(kv, LIMIT_VALUE_BYTES); // its size is not kept
     }
     if (kv_marked_count(kv) == 0) {
         buffer_fini(&kv->marked);

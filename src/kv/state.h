@@ -44,5 +44,7 @@ void state_count(const struct kv *kv, uint64_t out_totals[KV_TOTALS]);
 
 /* If the state is being saved, saves this item as it is, unless that is done. */
 void save_before_change(const struct kv *kv, const struct item *item);
+/* Likewise, although it may not change; a small item is left out. Returns the bytes saved. */
+size_t save_ahead(const struct kv *kv, struct item *item);
 
 #endif

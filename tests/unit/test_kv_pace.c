@@ -179,11 +179,70 @@ static void a_renewal_leaves_a_large_value_where_it_is(void **state)
     kv_destroy(&kv);
 }
 
+static void large_values_are_saved_before_and_freed_after_one_txn(void **state)
+{
+    (void)state;
+    enum { COUNT = 8, VALUE_WORK = sizeof large / WORK_COPIED_BYTES };
+    struct kv *kv = kv_new();
+    struct operation puts[COUNT];
+    for (uint32_t i = 0; i < COUNT; i++) {
+        struct operation put = puts[i] =
+            (struct operation){.number = OP_PUT, .key = key_of(i)};
+        put.value = view_of(large, sizeof large);
+        assert_int_equal(APPLY(kv, put), CS_OK);
+    }
+    const struct case_size size = {.operation_count = COUNT};
+    struct cs_buffer bytes = {0};
+    struct cs_buffer records = {0};
+    cases_pack(&bytes, &(struct cases){.count = 1, .sizes = &size, .operations = puts});
+    const struct command txn = {.operation = OP_TXN, .cases = view_of_buffer(&bytes)};
+    kv_save_begin(kv, &records);
+    uint32_t slices = 0;
+    while (kv_save_ahead(kv, &txn, VALUE_WORK / 2)) {
+        assert_in_range(++slices, 1, COUNT);
+    }
+    assert_int_equal(slices, COUNT);
+
+    size_t saved_bytes = records.bytes;
+    kv_mark_after(kv, 0);
+    assert_int_equal(cases_rig_apply(kv, puts, COUNT), CS_OK);
+    assert_int_equal(records.bytes, saved_bytes);
+    for (slices = 0; kv_needs_sweep(kv); slices++) {
+        kv_sweep(kv, VALUE_WORK / 2);
+    }
+    assert_int_equal(slices, COUNT);
+    assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE); // each value once
+    buffer_fini(&records);
+    buffer_fini(&bytes);
+    kv_destroy(&kv);
+}
+
+static void incr_reads_no_megabyte_of_zeros(void **state)
+{
+    (void)state;
+    static char zeros[LIMIT_NUMBER_BYTES + 1];
+    struct kv *kv = kv_new();
+    struct operation put = OPERATION(PUT, "k");
+    memset(zeros, '0', sizeof zeros);
+    put.value = view_of(zeros, sizeof zeros);
+    assert_int_equal(APPLY(kv, put), CS_OK);
+    assert_int_equal(APPLY(kv, OPERATION(INCR, "k")), CS_OK); // as old entries did
+    kv_raise_level(kv, LEVEL_SHORT_NUMBERS);
+    assert_int_equal(APPLY(kv, put), CS_OK);
+    assert_int_equal(APPLY(kv, OPERATION(INCR, "k")), CS_NO_NUMBER);
+    put.value.bytes--;
+    assert_int_equal(APPLY(kv, put), CS_OK);
+    assert_int_equal(APPLY(kv, OPERATION(INCR, "k")), CS_OK);
+    kv_destroy(&kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_pace_changes_nothing_that_can_be_seen),
         cmocka_unit_test(a_renewal_leaves_a_large_value_where_it_is),
+        cmocka_unit_test(large_values_are_saved_before_and_freed_after_one_txn),
+        cmocka_unit_test(incr_reads_no_megabyte_of_zeros),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
