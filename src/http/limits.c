@@ -33,6 +33,7 @@ void limits_write(struct cs_buffer *out, const struct settings *settings)
         {"case_parts", LIMIT_CASE_PARTS},
         {"counted_keys", LIMIT_COUNTED_KEYS},
         {"results_bytes", LIMIT_RESULTS_BYTES},
+        {"number_bytes", LIMIT_NUMBER_BYTES},
         {"http_threads", settings->http_threads},
         {"http_requests_with_wait", settings->http_threads},
         {"watches", LIMIT_WATCHES},
