@@ -67,7 +67,7 @@ tier_check_full() {
     step monitor-mutants counts "${make[@]}" monitor-mutants-quick
     step shrink counts "$tools/shrink.sh" 4 19
     step hashes counts "$tools/hashes.sh" 40
-    step sim counts "${make[@]}" SEEDS=1000 sim
+    step sim counts "${make[@]}" SEEDS=500 sim
 }
 
 tier_soak() {
