@@ -422,8 +422,9 @@ check-full: deps-check-full ## format, lint, sanitizers, chaos, and tests that n
 soak: deps-soak ## the long searches, before a release: mutants, models, fresh seeds, fuzzing
 	@tests/tools/check.sh soak
 
-unit: $(TESTS) ## unit and crash tests
-	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(TESTS) # they mostly wait
+UNIT_TESTS := $(filter-out $(addprefix %/test_,$(EXCEPT)),$(TESTS))
+unit: $(UNIT_TESTS) ## unit and crash tests; EXCEPT='NAME...' leaves some out
+	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
 
 scenarios: $(SCENARIOS) ## replay the transcripts of tests/scenarios
 	@$(if $(TRANSCRIPTS),$(SCENARIOS) $(TRANSCRIPTS),echo "no transcripts"; exit 1)

@@ -16,7 +16,7 @@ limit_s=${STEP_TIMEOUT:-900}
 make=(make --no-print-directory -j"${JOBS:-$(nproc)}")
 # The seed of soak. The other tiers run the same seeds every time.
 seed=${SEED:-$((RANDOM * 32768 + RANDOM))}
-unset MAKEFLAGS MAKELEVEL CONSENS MUTANT SEED SEEDS FIRST_SEED
+unset MAKEFLAGS MAKELEVEL CONSENS EXCEPT MUTANT SEED SEEDS FIRST_SEED
 [ "$tier" = test ] || unset CC VARIANT # system tests run build/consens
 
 tier_test() {
@@ -56,17 +56,16 @@ tier_check_full() {
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step liars counts "${make[@]}" chaos-liars
     wait
-    step unit-asan counts "${make[@]}" VARIANT=asan unit
+    # These take longest under ASan. `make check` runs them without it, and soak with it.
+    step unit-asan counts "${make[@]}" VARIANT=asan unit \
+        EXCEPT='paxos_catch_up wal_crash lincheck lincheck_twin'
     step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=100 sim
     step system-asan counts "${make[@]}" asan-system
     step tsan counts "${make[@]}" tsan-system
     step fuzz-corpus counts "${make[@]}" fuzz-corpus
-    step fuzz-mutants counts "${make[@]}" fuzz-mutants
     step mutants counts "${make[@]}" mutants-quick
-    step monitor-mutants counts "${make[@]}" monitor-mutants-quick
-    step shrink counts "$tools/shrink.sh" 4 19
-    step hashes counts "$tools/hashes.sh" 40
+    step hashes counts "$tools/hashes.sh" 15
     step sim counts "${make[@]}" SEEDS=500 sim
 }
 
@@ -78,6 +77,10 @@ tier_soak() {
     step models counts "${make[@]}" models
     step mutants counts "${make[@]}" mutants
     step monitor-mutants counts "${make[@]}" monitor-mutants
+    step fuzz-mutants counts "${make[@]}" fuzz-mutants
+    step shrink counts "$tools/shrink.sh" 4 19
+    step hashes counts "$tools/hashes.sh" 40
+    step unit-asan counts "${make[@]}" VARIANT=asan unit
     step sim-fixed counts "${make[@]}" SEEDS=3000 sim
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
     step sim counts "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
