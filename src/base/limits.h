@@ -103,6 +103,8 @@ enum {
     LIMIT_HTTP_CONNECTIONS = 16384,
     // Connections of one address without a request. At the limit above, further ones close first.
     LIMIT_HTTP_STRANGERS = 256,
+    LIMIT_HTTP_QUEUE_MS =
+        1000, // for admission, if server/http/threads requests are running
     LIMIT_HTTP_IDLE_MS = 60 * 1000,
     LIMIT_HTTP_PARTIAL_BYTES =
         32 * 1024 * 1024,             // of all incomplete request heads together

@@ -106,8 +106,8 @@ int settings_load(const struct settings_source *source,
 enum { SETTINGS_FILES_PER_THREAD = 3 };
 
 /*
- * The number of HTTP threads: http_threads, as many again for long polls, and a few that serve only
- * paths under /-/.
+ * The most HTTP workers that run at once: http_threads, as many again for long polls whose body is
+ * arriving, and a few that serve only paths under /-/.
  */
 uint32_t settings_http_workers(const struct settings *settings);
 

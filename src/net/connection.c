@@ -7,6 +7,7 @@
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 enum {
@@ -14,6 +15,17 @@ enum {
     SLICE_MS = 250, // how often a blocked call checks *is_ending
     RESET_MS = 100, // a round trip to the client
 };
+
+void connection_destroy(struct connection *connection)
+{
+    if (connection->wait != NULL) {
+        connection->wait->destroy(connection->wait);
+    }
+    (void)close(connection->descriptor);
+    buffer_fini(&connection->input);
+    buffer_fini(&connection->body);
+    free(connection);
+}
 
 /* ---- the head ---------------------------------------------------------------------- */
 

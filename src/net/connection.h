@@ -4,7 +4,7 @@
  * `descriptor` may be any stream socket. For TLS, the listener can put one end of a socket pair
  * there and relay through the other.
  *
- * Thread: its one owner: the listener, or the worker that serves its request.
+ * Thread: its one owner: the listener, a worker, or whoever holds its request while it waits.
  */
 #ifndef CONSENS_NET_CONNECTION_H
 #define CONSENS_NET_CONNECTION_H
@@ -30,7 +30,14 @@ struct connection {           // starts zeroed, except `descriptor`
     size_t scanned_bytes;   // of `input`, for the end of the head
     size_t taken_bytes;     // of `input` after the head, by the body
     uint64_t replied_ms;    // 0: never
-    // While the listener holds it:
+    bool is_stranger;       // until a reply says otherwise (struct http_reply)
+    char address[INET6_ADDRSTRLEN];
+    // Of a request that waits without a worker, and is then parsed again:
+    struct pool *pool; // has admitted it; or NULL
+    bool is_overdue;   // was not admitted in time
+    struct http_wait *wait;
+    struct cs_buffer body; // with `wait`
+    // For its owner:
     uint32_t state;
     uint64_t since_ms;
     size_t counted_bytes;
@@ -65,6 +72,9 @@ bool connection_write(const struct connection *connection,
 
 /* Drops the current request from `input`. A pipelined one may then be complete already. */
 void connection_end_request(struct connection *connection);
+
+/* Closes the descriptor and frees the connection. */
+void connection_destroy(struct connection *connection);
 
 /* Starts TCP keepalive after 10 idle seconds. `limit_option` says when TCP gives up. */
 void connection_keep_alive(int descriptor, int interval_s, int limit_option, int limit);

@@ -29,7 +29,7 @@ static struct connection *await_request(struct feed *feed)
     if (kept != NULL) {
         listener_keep(feed->listener, kept);
     }
-    struct connection *taken = queue_take(feed->queue);
+    struct connection *taken = queue_take(feed->queue, feed->idle_list);
     feed->is_client_busy =
         taken != NULL && clock_now_ms() < taken->replied_ms + LINGER_MS;
     return taken;
@@ -40,6 +40,8 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
     struct feed *feed = feed_pointer;
     if (feed->serving == NULL && !feed->is_at_end) {
         feed->serving = await_request(feed);
+        feed->is_dismissed = feed->serving == NULL;
+        feed->buffer = out;
         feed->fed_bytes = 0;
         feed->body_until_ms = 0;
     }

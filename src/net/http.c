@@ -1,4 +1,4 @@
-// http.c - starts and stops the listener, the streams and the workers.
+// http.c - starts and stops the server's threads.
 #include "net/http.h"
 
 #include "base/check.h"
@@ -6,9 +6,10 @@
 #include "base/limits.h"
 #include "base/spare.h"
 #include "net/body.h"
-#include "net/crew.h"
 #include "net/listen.h"
+#include "net/scaler.h"
 #include "net/streams.h"
+#include "net/waits.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -50,8 +51,9 @@ static bool start_threads(struct http *http, int socket)
     limits.connections = shares.connections;
     http->listener = listener_start(socket, &limits, &http->queue);
     http->streams = http->listener == NULL ? NULL : streams_start(shares.streams);
-    return http->streams != NULL &&
-           crew_start(http, settings_http_workers(http->settings), &http->crew);
+    http->waits = http->streams == NULL ? NULL : waits_start(http);
+    return http->waits != NULL &&
+           scaler_start(http, settings_http_workers(http->settings));
 }
 
 static void destroy(struct http *http)
@@ -62,15 +64,16 @@ static void destroy(struct http *http)
         listener_stop(http->listener);
     }
     queue_close(&http->queue);
-    if (http->crew != NULL && !crew_stop(&http->crew)) {
-        return;
-    }
-    (void)mg_exit_library();
+    bool has_no_threads = http->scaler == NULL || scaler_stop(&http->scaler);
+    waits_stop(&http->waits);
     streams_stop(&http->streams);
     if (http->listener != NULL) {
         listener_destroy(&http->listener);
     }
-    free(http);
+    if (has_no_threads) {
+        (void)mg_exit_library();
+        free(http);
+    }
 }
 
 bool http_try_port(const struct settings *settings,
@@ -100,10 +103,10 @@ struct http *http_start(const struct settings *settings,
                           .handler = handler,
                           .handler_context = context,
                           .body_deadline_ms = BODY_DEADLINE_MS,
-                          .regular = {.size = settings->http_threads},
-                          .long_polls = {.size = settings->http_threads},
                           .port = listen_port(socket)};
     queue_init(&http->queue);
+    pool_init(&http->regular, settings->http_threads, &http->queue);
+    pool_init(&http->long_polls, settings->http_threads, &http->queue);
     (void)mg_init_library(0);
     if (!start_threads(http, socket)) {
         char what[TEXT_BYTES];
@@ -119,7 +122,9 @@ struct http *http_start(const struct settings *settings,
 
 static bool is_serving(const struct http *http)
 {
-    return atomic_load(&http->queue.count) > 0 || atomic_load(&http->serving_count) > 0;
+    return atomic_load(&http->queue.count) > 0 || atomic_load(&http->serving_count) > 0 ||
+           atomic_load(&http->regular.count) > 0 ||
+           atomic_load(&http->long_polls.count) > 0;
 }
 
 void http_stop(struct http **http)

@@ -6,8 +6,9 @@
  *
  *     head -> plan() -> admission, body -> respond() -> write [-> read_more()] -> finish()
  *
- * Thread: main starts and stops the server. One worker thread makes all calls for a request, and
- * the handler may block it. Streams are called on one shared thread and must not block.
+ * Thread: main starts and stops the server. One worker thread makes all calls from plan() to
+ * finish(), and the handler may block it. Streams and waits are called on shared threads and must
+ * not block. A request that has waited, for admission or as a long poll, begins again at plan().
  */
 #ifndef CONSENS_NET_HTTP_H
 #define CONSENS_NET_HTTP_H
@@ -42,15 +43,18 @@ struct http_request { // valid until finish()
     const struct http_field *fields; // of a malformed head: those before the error
     size_t field_count;
     struct cs_view body; // available in respond()
+    const char *address; // the client's IP address, without port or brackets
+    bool has_whole_body; // or none; so reading it cannot block
     bool is_head;        // the server omits the reply's body
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
     struct http_client *client;
+    struct http_wait *wait; // that the last respond() returned, and is now over; or NULL
     const atomic_bool
         *is_stopping; // once true, stop blocking; lives as long as the server
 };
 
-// Each pool has server/http/threads workers. The remaining workers stay free for health checks.
+// Each pool admits server/http/threads requests. Some workers stay free for health checks.
 enum http_pool { HTTP_POOL_NONE, HTTP_POOL_REGULAR, HTTP_POOL_LONG_POLL };
 
 struct http_plan {
@@ -67,7 +71,19 @@ struct http_reply {
     struct cs_view body;
     uint64_t more_bytes;        // of the body, to be fetched with read_more()
     struct http_stream *stream; // the server takes ownership, and replies through it
+    struct http_wait *wait;     // the server takes ownership, and there is no reply yet
     bool must_close;
+    // The caller is not authenticated on a node that demands it. Its connection is the first to
+    // be closed at a limit, and the server never waits for it on a worker.
+    bool is_stranger;
+};
+
+/* Suspends a request of HTTP_POOL_LONG_POLL, which then occupies no worker. */
+struct http_wait {
+    /* Called when `descriptor` becomes readable or the client goes, and four times a second. */
+    bool (*is_over)(struct http_wait *wait, bool has_client_gone);
+    void (*destroy)(struct http_wait *wait); // after finish(), or when the server stops
+    int descriptor;                          // polled edge-triggered
 };
 
 enum http_flow { HTTP_FLOW_IDLE, HTTP_FLOW_MORE, HTTP_FLOW_END };

@@ -9,6 +9,8 @@
 #include "base/error.h"
 #include "config/settings.h"
 
+#include <netinet/in.h>
+
 /*
  * Listens on "127.0.0.1:3000" or "[::1]:3000"; "[::]" includes IPv4. Returns a non-blocking socket,
  * or -1 and the cause.
@@ -26,5 +28,9 @@ struct listen_shares {
 /* How many connections and streams a limit of `open_files` allows, beside ZeroMQ's clients. */
 struct listen_shares listen_share_files(const struct settings *settings,
                                         uint64_t open_files);
+
+/* The IP address of an accepted client. A mapped IPv4 address is written as IPv4. */
+void listen_format_host(const struct sockaddr_storage *address,
+                        char out[INET6_ADDRSTRLEN]);
 
 #endif

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/listen.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -78,9 +79,7 @@ static void unlist(struct listener *listener, struct connection *connection)
 
 void listener_drop(struct listener *listener, struct connection *connection)
 {
-    (void)close(connection->descriptor);
-    buffer_fini(&connection->input);
-    free(connection);
+    connection_destroy(connection);
     (void)atomic_fetch_sub(&listener->count, 1);
 }
 
@@ -138,8 +137,7 @@ static void receive(struct listener *listener, struct connection *connection)
     }
     if (connection->state == IDLE && has_input) {
         unlist(listener, connection);
-        hold(listener, connection,
-             connection->stranger.origin != NULL ? FIRST_HEAD : LATER_HEAD);
+        hold(listener, connection, connection->is_stranger ? FIRST_HEAD : LATER_HEAD);
     }
     count_input(listener, connection);
     await_input(listener, connection);
@@ -226,6 +224,8 @@ adopt(struct listener *listener, int descriptor, const struct sockaddr_storage *
     struct connection *connection = calloc(1, sizeof *connection);
     CHECK(connection != NULL);
     connection->descriptor = descriptor;
+    connection->is_stranger = true;
+    listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
     strangers_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, IDLE);
@@ -340,6 +340,9 @@ static void
 take_back(struct listener *listener, struct connection *connection, enum state state)
 {
     CHECK(pthread_mutex_lock(&listener->lock) == 0);
+    if (connection->is_stranger) {
+        strangers_add_again(&listener->strangers, &connection->stranger);
+    }
     hold(listener, connection, state);
     await_input(listener, connection);
     CHECK(pthread_mutex_unlock(&listener->lock) == 0);
@@ -350,7 +353,8 @@ void listener_keep(struct listener *listener, struct connection *connection)
     if (connection->head_bytes > 0) {
         queue_put(listener->queue, connection);
     } else if (connection->input.bytes > 0) {
-        take_back(listener, connection, LATER_HEAD);
+        take_back(listener, connection,
+                  connection->is_stranger ? FIRST_HEAD : LATER_HEAD);
     } else {
         buffer_fini(&connection->input);
         take_back(listener, connection, IDLE);

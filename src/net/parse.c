@@ -14,16 +14,11 @@
  * - Two malformed forms cannot be detected: other white space in place of the CR LF after the
  *   version, and LF LF as the end of the head if CR NUL follows it.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): pipe2, syscall
 #include "net/parse.h"
 
 #include "base/text.h"
 
 #include <ctype.h>
-#include <errno.h>
-#include <fcntl.h>
-#include <sys/syscall.h>
-#include <unistd.h>
 
 // The fields that the server itself interprets. Only those from CONNECTION on may be repeated.
 enum { HOST, CONTENT_LENGTH, TRANSFER_ENCODING, EXPECT, CONNECTION, UPGRADE, KNOWN };
@@ -81,45 +76,6 @@ static void split_target(const struct mg_request_info *info, struct http_request
         request->path = path.bytes > 0 ? path : view_of_text("/");
         request->query = query;
     }
-}
-
-/*
- * Whether the client sent white space before the method; civetweb skips nothing else. If the
- * method starts the buffer, the preceding byte belongs to malloc(): with glibc it is 0, the top of
- * the size, but with other allocators it may be unmapped. So the kernel copies the byte into a pipe
- * and reports EFAULT if it is unmapped. Without a pipe the result is true, and the next request
- * tries again.
- */
-static bool follows_white_space(const char *method)
-{
-    int ends[2];
-    unsigned char before = ' ';
-    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0) {
-        return true;
-    }
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): may point before the start of an object
-    const void *at = (const void *)((uintptr_t)method - 1);
-    // write() would make the sanitizers read the byte, too.
-    bool is_unmapped = syscall(SYS_write, ends[1], at, (size_t)1) < 0 && errno == EFAULT;
-    bool is_white =
-        !is_unmapped && (read(ends[0], &before, 1) != 1 || isspace(before) != 0);
-    (void)close(ends[0]);
-    (void)close(ends[1]);
-    return is_white;
-}
-
-/*
- * civetweb reads the body from after the first empty line in its buffer, even if that line precedes
- * the method. So a request must start at the first byte of the buffer. civetweb does not expose the
- * address, but it comes from malloc(): it is that of an aligned method that follows no white space.
- */
-static bool starts_buffer(struct parser *parser, const char *method)
-{
-    bool is_aligned = (uintptr_t)method % _Alignof(max_align_t) == 0;
-    if (parser->base == NULL && is_aligned && !follows_white_space(method)) {
-        parser->base = method;
-    }
-    return method == parser->base;
 }
 
 static const char *end_of(const char *text)
@@ -262,11 +218,13 @@ refuse_large(const struct mg_request_info *info, size_t bytes, struct refusal *r
                   is_target ? ": its path and query are too long" : "");
 }
 
-static bool check_request_line(struct parser *parser,
+static bool check_request_line(const struct parser *parser,
                                const struct mg_request_info *info,
                                struct refusal *refusal)
 {
-    if (!starts_buffer(parser, info->request_method)) {
+    // civetweb skips white space before the method, but reads the body from after the first empty
+    // line in its buffer, even if that line precedes the method.
+    if (info->request_method != parser->base) {
         return refuse_and_close(refusal, CS_MALFORMED,
                                 "the request does not begin with its method");
     }

@@ -26,8 +26,8 @@ struct framing {
     uint64_t content_bytes; // 0 if chunked
 };
 
-struct parser {       // one per worker; starts zeroed
-    const char *base; // start of civetweb's buffer; NULL: not known yet
+struct parser {       // one per worker
+    const char *base; // start of civetweb's buffer, set by the caller
     struct http_field fields[MG_MAX_HEADERS];
 };
 

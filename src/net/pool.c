@@ -3,34 +3,72 @@
 #include "base/check.h"
 #include "base/clock.h"
 
-#include <time.h>
-
-bool pool_try_to_enter(struct pool *pool)
+void pool_init(struct pool *pool, uint32_t size, struct queue *queue)
 {
-    unsigned count = atomic_load(&pool->count);
-    while (count < pool->size) {
-        if (atomic_compare_exchange_weak(&pool->count, &count, count + 1)) {
-            return true;
-        }
+    *pool =
+        (struct pool){.size = size, .queue = queue, .lock = PTHREAD_MUTEX_INITIALIZER};
+    TAILQ_INIT(&pool->waiting);
+}
+
+static bool take_place(struct pool *pool)
+{
+    bool has_place = atomic_load(&pool->count) < pool->size;
+    if (has_place) {
+        (void)atomic_fetch_add(&pool->count, 1);
     }
-    return false;
+    return has_place;
 }
 
 bool pool_enter(struct pool *pool)
 {
-    const struct timespec pause = {.tv_nsec = 1000000L};
-    uint64_t started_ms = clock_now_ms();
-    while (!pool_try_to_enter(pool)) {
-        if (clock_now_ms() - started_ms >= POOL_PATIENCE_MS) {
-            return false;
-        }
-        (void)nanosleep(&pause, NULL);
-    }
-    return true;
+    CHECK(pthread_mutex_lock(&pool->lock) == 0);
+    bool is_admitted = take_place(pool);
+    CHECK(pthread_mutex_unlock(&pool->lock) == 0);
+    return is_admitted;
 }
 
+// The place passes directly to a waiting request, so that no later one can overtake it.
 void pool_leave(struct pool *pool)
 {
-    unsigned before = atomic_fetch_sub(&pool->count, 1);
-    CHECK(before > 0);
+    CHECK(pthread_mutex_lock(&pool->lock) == 0);
+    struct connection *next = TAILQ_FIRST(&pool->waiting);
+    if (next != NULL) {
+        TAILQ_REMOVE(&pool->waiting, next, links);
+    } else {
+        CHECK(atomic_fetch_sub(&pool->count, 1) > 0);
+    }
+    CHECK(pthread_mutex_unlock(&pool->lock) == 0);
+    if (next != NULL) {
+        next->pool = pool;
+        queue_put(pool->queue, next);
+    }
+}
+
+void pool_await(struct pool *pool, struct connection *connection)
+{
+    CHECK(pthread_mutex_lock(&pool->lock) == 0);
+    bool is_admitted = take_place(pool);
+    if (!is_admitted) {
+        connection->since_ms = clock_now_ms();
+        TAILQ_INSERT_TAIL(&pool->waiting, connection, links);
+    }
+    CHECK(pthread_mutex_unlock(&pool->lock) == 0);
+    if (is_admitted) {
+        connection->pool = pool;
+        queue_put(pool->queue, connection);
+    }
+}
+
+void pool_expire(struct pool *pool, uint64_t patience_ms)
+{
+    struct connection *oldest = NULL;
+    CHECK(pthread_mutex_lock(&pool->lock) == 0);
+    uint64_t now_ms = clock_now_ms();
+    while ((oldest = TAILQ_FIRST(&pool->waiting)) != NULL &&
+           now_ms - oldest->since_ms >= patience_ms) {
+        TAILQ_REMOVE(&pool->waiting, oldest, links);
+        oldest->is_overdue = true;
+        queue_put(pool->queue, oldest);
+    }
+    CHECK(pthread_mutex_unlock(&pool->lock) == 0);
 }

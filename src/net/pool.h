@@ -1,27 +1,31 @@
 /*
  * pool.h - limits the requests of one kind that are in progress. A request may block its worker
- * until its timeout, so the pools keep some workers free for health checks.
+ * until its timeout, so the pools keep some workers free for health checks. Further requests wait
+ * for admission in order, without a worker, and then return to the workers' queue.
  *
  * Thread: any.
  */
 #ifndef CONSENS_NET_POOL_H
 #define CONSENS_NET_POOL_H
 
-#include <stdatomic.h>
-#include <stdbool.h>
-#include <stdint.h>
-
-enum { POOL_PATIENCE_MS = 50 }; // long enough for a burst of short requests to end
+#include "net/queue.h"
 
 struct pool {
     uint32_t size;
-    atomic_uint count; // admitted requests
+    struct queue *queue;
+    pthread_mutex_t lock;
+    atomic_uint count;              // admitted requests; may be read without the lock
+    struct connection_list waiting; // empty unless the pool is full
 };
 
+void pool_init(struct pool *pool, uint32_t size, struct queue *queue);
 /* False: the pool is full. */
-bool pool_try_to_enter(struct pool *pool);
-/* Waits up to POOL_PATIENCE_MS for admission. */
 bool pool_enter(struct pool *pool);
 void pool_leave(struct pool *pool);
+
+/* Takes the connection. It returns to the queue with either `pool` or `is_overdue` set. */
+void pool_await(struct pool *pool, struct connection *connection);
+/* Ends the waits that have lasted `patience_ms` or longer. */
+void pool_expire(struct pool *pool, uint64_t patience_ms);
 
 #endif

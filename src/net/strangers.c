@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 
-#include <netinet/in.h>
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
@@ -61,7 +60,13 @@ void strangers_add(struct strangers *all,
                    struct stranger *stranger,
                    const struct sockaddr_storage *address)
 {
-    struct origin *origin = find_origin(all, network_of(address));
+    stranger->network = network_of(address);
+    strangers_add_again(all, stranger);
+}
+
+void strangers_add_again(struct strangers *all, struct stranger *stranger)
+{
+    struct origin *origin = find_origin(all, stranger->network);
     stranger->origin = origin;
     TAILQ_INSERT_TAIL(&origin->strangers, stranger, links);
     if (origin->count++ == all->share) {

@@ -1,5 +1,5 @@
 /*
- * strangers.h - groups the connections that have not yet sent a whole request head by their
+ * strangers.h - groups the connections that have not yet sent an accepted request by their
  * address, and names one of an address that has too many. An IPv6 network of 64 bits counts as one
  * address, because a single host can use all of it.
  *
@@ -8,6 +8,7 @@
 #ifndef CONSENS_NET_STRANGERS_H
 #define CONSENS_NET_STRANGERS_H
 
+#include <netinet/in.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
@@ -18,6 +19,7 @@ LIST_HEAD(origin_list, origin);
 struct stranger { // part of a connection; starts zeroed
     TAILQ_ENTRY(stranger) links;
     struct origin *origin; // NULL: not a stranger
+    struct in6_addr network;
 };
 
 struct strangers {  // starts zeroed, except `share`
@@ -29,6 +31,8 @@ struct strangers {  // starts zeroed, except `share`
 void strangers_add(struct strangers *all,
                    struct stranger *stranger,
                    const struct sockaddr_storage *address);
+/* Adds one that was added and removed before. */
+void strangers_add_again(struct strangers *all, struct stranger *stranger);
 /* Does nothing if it is not a stranger. */
 void strangers_remove(struct strangers *all, struct stranger *stranger);
 /* The oldest stranger of an address that is above its share, or NULL. */

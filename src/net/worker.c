@@ -5,6 +5,7 @@
 #include "net/body.h"
 #include "net/render.h"
 #include "net/streams.h"
+#include "net/waits.h"
 
 #include <stdlib.h>
 
@@ -17,14 +18,16 @@ static const char *const known_methods[] = {
 struct call { // one request in progress
     struct http_worker *worker;
     struct mg_connection *conn;
+    struct connection *connection;
     struct http_request request;
     struct http_client client;
     struct body body;
     struct refusal refusal; // the server's own
     struct pool *pool;      // has admitted the request; or NULL
+    struct pool *full_pool; // the request must wait for it
 };
 
-struct http_worker *worker_new(struct http *http)
+struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
 {
     struct http_worker *worker = calloc(1, sizeof(*worker));
     CHECK(worker != NULL);
@@ -32,6 +35,7 @@ struct http_worker *worker_new(struct http *http)
     worker->state = http->handler->open(http->handler_context);
     worker->feed = (struct feed){.listener = http->listener,
                                  .queue = &http->queue,
+                                 .idle_list = idle_list,
                                  .is_ending = &http->is_ending};
     parse_allow_tabs();
     return worker;
@@ -48,13 +52,21 @@ void worker_destroy(struct http_worker *worker)
 static void
 call_init(struct call *call, struct http_worker *worker, struct mg_connection *conn)
 {
+    struct connection *connection = worker->feed.serving;
     *call = (struct call){
         .worker = worker,
         .conn = conn,
-        .request = {.client = &call->client, .is_stopping = &worker->http->is_stopping},
-        .client = {.descriptor = worker->feed.serving->descriptor},
+        .connection = connection,
+        .request = {.client = &call->client,
+                    .address = connection->address,
+                    .wait = connection->wait,
+                    .is_stopping = &worker->http->is_stopping},
+        .client = {.descriptor = connection->descriptor},
         .body = {.conn = conn, .feed = &worker->feed},
+        .pool = connection->pool,
     };
+    connection->wait = NULL;
+    connection->pool = NULL;
 }
 
 static void call_fini(const struct call *call)
@@ -67,6 +79,12 @@ static void call_fini(const struct call *call)
     if (worker->out.capacity_bytes > HTTP_KEPT_BYTES_MAX) {
         buffer_fini(&worker->out);
     }
+    if (call->request.wait != NULL) {
+        call->request.wait->destroy(call->request.wait);
+    }
+    if (call->connection->wait == NULL) {
+        buffer_fini(&call->connection->body);
+    }
     if (call->pool != NULL) {
         pool_leave(call->pool);
     }
@@ -78,7 +96,7 @@ static bool discard_body(struct call *call)
     const struct framing *framing = &call->body.framing;
     struct pool *regular = &call->worker->http->regular;
     bool has_body = framing->is_chunked || framing->content_bytes > 0;
-    if (has_body && call->pool == NULL && pool_try_to_enter(regular)) {
+    if (has_body && call->pool == NULL && pool_enter(regular)) {
         call->pool = regular;
     }
     return body_discard(&call->body, call->pool != NULL ? BODY_DEADLINE_MS : 0);
@@ -86,28 +104,59 @@ static bool discard_body(struct call *call)
 
 /* ---- the request ------------------------------------------------------------------- */
 
+// False if civetweb has taken a malformed head for a longer or a shorter one.
+static bool is_head_exact(const struct call *call)
+{
+    return call->body.framing.head_bytes == call->connection->head_bytes;
+}
+
+static bool has_whole_body(const struct call *call)
+{
+    const struct connection *connection = call->connection;
+    const struct framing *framing = &call->body.framing;
+    return call->request.wait != NULL ||
+           (!framing->is_chunked &&
+            framing->content_bytes <= connection->input.bytes - connection->head_bytes);
+}
+
 // Precedes the body: a refused request must not hold the worker while its body trickles in.
 static bool admit(struct call *call, enum http_pool wanted)
 {
     struct http *http = call->worker->http;
     bool is_long_poll = wanted == HTTP_POOL_LONG_POLL;
     struct pool *pool = is_long_poll ? &http->long_polls : &http->regular;
-    if (wanted == HTTP_POOL_NONE) {
+    // Parsed a second time, such a head could be refused after its write was applied.
+    if (is_long_poll && !is_head_exact(call)) {
+        return refuse_and_close(
+            &call->refusal, CS_MALFORMED,
+            "the request head is malformed: end each line with CR LF");
+    }
+    if (wanted == HTTP_POOL_NONE || call->pool != NULL) {
         return true;
     }
-    if (!pool_enter(pool)) {
-        return refuse_and_close(&call->refusal, CS_OVERLOADED,
-                                "this node is already serving %u %s: try again, use "
-                                "another node, or raise server/http/threads",
-                                pool->size, is_long_poll ? "long polls" : "requests");
+    if (pool_enter(pool)) {
+        call->pool = pool;
+        call->connection->is_overdue = false;
+        return true;
     }
-    call->pool = pool;
-    return true;
+    if (!call->connection->is_overdue) {
+        call->full_pool = pool;
+        return false;
+    }
+    return refuse_and_close(&call->refusal, CS_OVERLOADED,
+                            "this node is already serving %u %s: try again, use "
+                            "another node, or raise server/http/threads",
+                            pool->size, is_long_poll ? "long polls" : "requests");
 }
 
 static bool receive_body(struct call *call, const struct http_plan *plan)
 {
     struct http_worker *worker = call->worker;
+    if (call->request.wait != NULL) { // the body was read before the wait
+        call->request.body = view_of_buffer(&call->connection->body);
+        call->body.is_pending = false;
+        return true;
+    }
     if (plan->body_name != NULL) {
         bool is_read =
             body_read(&call->body, plan, atomic_load(&worker->http->body_deadline_ms),
@@ -121,7 +170,7 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
                               "this request takes no body: send it without one");
 }
 
-// Returns NULL if the connection has become a stream.
+// Returns NULL if the connection has become a stream, or the request must wait for a pool.
 static const struct http_reply *run_handler(struct call *call)
 {
     struct http *http = call->worker->http;
@@ -132,7 +181,11 @@ static const struct http_reply *run_handler(struct call *call)
         !(admit(call, plan.pool) && receive_body(call, &plan))) {
         call->request.refusal = &call->refusal;
     }
+    if (call->full_pool != NULL) {
+        return NULL;
+    }
     const struct http_reply *reply = http->handler->respond(state);
+    call->connection->is_stranger = reply->is_stranger;
     if (reply->stream == NULL) {
         return reply;
     }
@@ -194,8 +247,43 @@ static bool keeps_connection(struct call *call, const struct http_reply *reply)
     }
     // If civetweb has seen a shorter head, the rest would precede another client's request.
     return !call->body.is_pending && call->body.framing.is_keep_alive &&
-           call->body.framing.head_bytes == worker->feed.serving->head_bytes &&
-           !atomic_load(&worker->http->is_stopping);
+           is_head_exact(call) && !atomic_load(&worker->http->is_stopping);
+}
+
+static void reply_and_finish(struct call *call, const struct http_reply *reply)
+{
+    struct listener *listener = call->worker->http->listener;
+    bool is_keep_alive = keeps_connection(call, reply);
+    bool is_sent = send_reply(call, reply, is_keep_alive);
+    // After a wait, civetweb still expects the body.
+    bool expects_body =
+        call->request.wait != NULL && call->body.framing.content_bytes > 0;
+    call_fini(call);
+    if (!is_sent || !is_keep_alive) {
+        listener_drain(listener, release(call));
+    } else if (expects_body) {
+        connection_end_request(call->connection);
+        listener_keep(listener, release(call));
+    } else {
+        feed_keep(&call->worker->feed);
+    }
+}
+
+// The connection keeps what the next worker cannot get from the head.
+static void suspend(struct call *call, struct http_wait *wait)
+{
+    struct http_worker *worker = call->worker;
+    struct connection *connection = call->connection;
+    CHECK(call->pool == &worker->http->long_polls);
+    connection->wait = wait;
+    connection->pool = call->pool;
+    call->pool = NULL;
+    if (call->request.wait == NULL && call->request.body.bytes > 0) {
+        connection->body = worker->body;
+        worker->body = (struct cs_buffer){0};
+    }
+    call_fini(call);
+    waits_add(worker->http->waits, release(call));
 }
 
 static void serve(struct http_worker *worker,
@@ -206,21 +294,24 @@ static void serve(struct http_worker *worker,
     struct call call;
     call_init(&call, worker, conn);
     (void)atomic_fetch_add(&http->serving_count, 1);
+    worker->parser.base = worker->feed.buffer;
     if (!parse_head(&worker->parser, info, &call.request, &call.body.framing,
                     &call.refusal)) {
         call.request.refusal = &call.refusal;
     }
     call.body.is_pending = !call.refusal.must_close; // otherwise its length is unknown
+    call.request.has_whole_body = has_whole_body(&call);
     const struct http_reply *reply = run_handler(&call);
-    bool is_keep_alive = reply != NULL && keeps_connection(&call, reply);
-    bool is_sent = reply != NULL && send_reply(&call, reply, is_keep_alive);
-    call_fini(&call);
-    if (reply == NULL) {
+    if (call.full_pool != NULL) {
+        call_fini(&call);
+        pool_await(call.full_pool, release(&call));
+    } else if (reply == NULL) {
+        call_fini(&call);
         listener_drop(http->listener, release(&call));
-    } else if (is_sent && is_keep_alive) {
-        feed_keep(&worker->feed);
+    } else if (reply->wait != NULL) {
+        suspend(&call, reply->wait);
     } else {
-        listener_drain(http->listener, release(&call));
+        reply_and_finish(&call, reply);
     }
     (void)atomic_fetch_sub(&http->serving_count, 1);
 }

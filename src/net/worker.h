@@ -24,7 +24,8 @@ struct http { // shared by all workers; mutable members are atomic or have a loc
     struct queue queue;
     struct listener *listener;
     struct streams *streams;
-    struct crew *crew;
+    struct waits *waits;
+    struct scaler *scaler;
     uint32_t port;
 };
 
@@ -37,7 +38,7 @@ struct http_worker {
     struct cs_buffer out;
 };
 
-struct http_worker *worker_new(struct http *http);
+struct http_worker *worker_new(struct http *http, struct idle_list *idle_list);
 void worker_destroy(struct http_worker *worker);
 
 /* Serves the request that civetweb has parsed. */

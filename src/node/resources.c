@@ -17,8 +17,8 @@ enum {
     SOCKETS_PER_NODE = 4,   // two dealers and both ends of a monitor
     OTHER_SOCKETS = 64,     // routers and internal threads
     DEFAULT_SOCKETS = 1023, // libzmq's default limit
-    // Engine, log (2), snapshots, logging, HTTP listener and streams, civetweb, ZeroMQ (2).
-    OTHER_THREADS = 10,
+    // Engine, log (2), snapshots, logging, HTTP (4), civetweb, ZeroMQ (2).
+    OTHER_THREADS = 12,
     AMPLE_THREADS_FACTOR = 8,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
@@ -45,7 +45,7 @@ struct resource_needs resources_count_needs(const struct settings *settings)
     struct resource_needs needs = {
         .open_files = settings_count_files(settings) + CLIENT_FILES_MIN,
         .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * settings->node_count +
-                   LIMIT_HTTP_STREAMS + OTHER_SOCKETS,
+                   settings->http_threads + LIMIT_HTTP_STREAMS + OTHER_SOCKETS,
         .threads = OTHER_THREADS + (has_ample_threads(workers) ? 0 : workers),
     };
     if (needs.sockets < DEFAULT_SOCKETS) {

@@ -201,6 +201,11 @@ void listener_drain(struct listener *listener, struct connection *connection)
     (void)connection;
 }
 
+void listener_keep(struct listener *listener, struct connection *connection)
+{
+    listener_drain(listener, connection);
+}
+
 void listener_drop(struct listener *listener, struct connection *connection)
 {
     listener_drain(listener, connection);
@@ -420,7 +425,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         .handler = &rest_handler,
         .handler_context = &rest,
         .body_deadline_ms = BODY_DEADLINE_MS,
-        .regular = {.size = 4},
+        .regular = {.size = 4, .lock = PTHREAD_MUTEX_INITIALIZER},
+        .long_polls = {.lock = PTHREAD_MUTEX_INITIALIZER},
     };
     struct mg_connection conn;
     set_up_settings();
@@ -431,10 +437,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     int http_status = 0;
     enum fake_head head = fake_open(&conn, sent, &http_status);
     if (head != FAKE_HEAD_INCOMPLETE) {
-        struct http_worker *worker = worker_new(&http);
+        struct http_worker *worker = worker_new(&http, NULL);
         struct connection connection = {.descriptor = -1,
+                                        .is_overdue =
+                                            true, // so that a long poll is refused
                                         .head_bytes = sent.bytes - conn.body.bytes};
         worker->feed.serving = &connection;
+        worker->feed.buffer = conn.head;
         sent_to_client = &conn.written;
         if (head == FAKE_HEAD_GOOD) {
             worker_serve(worker, &conn);

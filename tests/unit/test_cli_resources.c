@@ -56,8 +56,8 @@ static void http_threads_are_tried_if_a_limit_is_near(void **state)
     settings.http_threads = 20;
     uint32_t all = resources_count_needs(&settings).threads;
     assert_int_equal(setrlimit(RLIMIT_NPROC, &limit), 0);
-    assert_int_equal(besides, 10);
-    assert_int_equal(all, 10 + 42);
+    assert_int_equal(besides, 12);
+    assert_int_equal(all, 12 + 42);
 }
 
 static void as_many_threads_as_asked_for_are_tried(void **state)

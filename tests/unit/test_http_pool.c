@@ -1,55 +1,80 @@
 #include "net/pool.h"
 
-#include "base/clock.h"
-
-#include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
 
 #include <cmocka.h>
 
-enum { LONG_MS = 5000 };
+enum { NEVER_MS = 1000000 };
+
+static struct queue queue;
+static struct idle_list idle_list;
+static struct pool pool;
+
+static void fill(uint32_t size)
+{
+    queue_init(&queue);
+    queue_activate(&queue, &idle_list);
+    pool_init(&pool, size, &queue);
+    for (uint32_t i = 0; i < size; i++) {
+        assert_true(pool_enter(&pool));
+    }
+}
+
+static void expect_next(const struct connection *connection, const struct pool *admitted)
+{
+    assert_int_equal(atomic_load(&queue.count), 1);
+    assert_ptr_equal(queue_take(&queue, &idle_list), connection);
+    assert_ptr_equal(connection->pool, admitted);
+    assert_int_equal(connection->is_overdue, admitted == NULL);
+}
 
 static void the_share_is_not_exceeded(void **state)
 {
     (void)state;
-    struct pool pool = {.size = 3};
-    for (int i = 0; i < 3; i++) {
-        assert_true(pool_enter(&pool));
-    }
-    uint64_t started_ms = clock_now_ms();
+    fill(3);
     assert_false(pool_enter(&pool));
-    assert_in_range(clock_now_ms() - started_ms, POOL_PATIENCE_MS, LONG_MS);
     pool_leave(&pool);
     assert_true(pool_enter(&pool));
     assert_false(pool_enter(&pool));
 }
 
-static void *leave_once(void *pool)
-{
-    pool_leave(pool);
-    return NULL;
-}
-
-static void what_is_given_back_in_time_is_taken(void **state)
+static void waiting_requests_are_admitted_in_order(void **state)
 {
     (void)state;
-    struct pool pool = {.size = 1};
-    for (int i = 0; i < 3; i++) {
-        assert_true(pool_enter(&pool));
-        pthread_t thread = 0;
-        assert_int_equal(pthread_create(&thread, NULL, leave_once, &pool), 0);
-        assert_int_equal(pthread_join(thread, NULL), 0);
+    struct connection waiting[3] = {0};
+    fill(1);
+    pool_await(&pool, &waiting[0]);
+    pool_await(&pool, &waiting[1]);
+    for (int i = 0; i < 2; i++) {
+        pool_leave(&pool);
+        assert_false(pool_enter(&pool));
+        expect_next(&waiting[i], &pool);
     }
-    assert_int_equal(atomic_load(&pool.count), 0);
+    pool_leave(&pool);
+    pool_await(&pool, &waiting[2]);
+    expect_next(&waiting[2], &pool);
+}
+
+static void a_wait_for_admission_ends(void **state)
+{
+    (void)state;
+    struct connection waiting = {0};
+    fill(1);
+    pool_await(&pool, &waiting);
+    pool_expire(&pool, NEVER_MS);
+    assert_int_equal(atomic_load(&queue.count), 0);
+    pool_expire(&pool, 0);
+    expect_next(&waiting, NULL);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_share_is_not_exceeded),
-        cmocka_unit_test(what_is_given_back_in_time_is_taken),
+        cmocka_unit_test(waiting_requests_are_admitted_in_order),
+        cmocka_unit_test(a_wait_for_admission_ends),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -36,7 +36,7 @@ start_with(struct rest *rest, int threads, int *out_code, struct error *error)
     settings.http_threads = THREADS / 2; // as many that wait, and one in reserve
     (void)snprintf(settings.nodes[0].http, sizeof(settings.nodes[0].http), "127.0.0.1:%u",
                    port);
-    atomic_store(&threads_left, threads + 2); // for the listener and for streams
+    atomic_store(&threads_left, threads + 3); // for the listener, streams and waits
     *out_code = 0;
     *error = (struct error){0};
     return http_start(&settings, &rest_handler, rest, out_code, error);
@@ -47,7 +47,7 @@ static void with_all_threads_it_starts(void **state)
     struct rest *rest = *state;
     struct error error;
     int code = 0;
-    struct http *http = start_with(rest, THREADS + 1, &code, &error);
+    struct http *http = start_with(rest, THREADS + 2, &code, &error);
     assert_non_null(http);
     assert_int_equal(atomic_load(&threads_left), 0);
     port = http_port(http); // the next one is not to find it busy

@@ -19,6 +19,7 @@ enum { SOON_MS = 20000, SHORT_MS = 50, NEVER_MS = 1000000, CLIENTS_MAX = 16 };
 
 static struct listener_limits limits;
 static struct queue queue;
+static struct idle_list idle_list;
 static struct listener *listener;
 static uint16_t port;
 static int clients[CLIENTS_MAX];
@@ -44,6 +45,7 @@ static void start(void)
     assert_true(listening >= 0);
     port = (uint16_t)listen_port(listening);
     queue_init(&queue);
+    queue_activate(&queue, &idle_list);
     listener = listener_start(listening, &limits, &queue);
     assert_non_null(listener);
 }
@@ -85,7 +87,7 @@ static struct connection *expect_head(const char *head)
         (void)poll(NULL, 0, 1);
     }
     assert_true(atomic_load(&queue.count) > 0);
-    struct connection *connection = queue_take(&queue);
+    struct connection *connection = queue_take(&queue, &idle_list);
     assert_int_equal(connection->head_bytes, strlen(head));
     assert_memory_equal(connection->input.data, head, strlen(head));
     return connection;
@@ -94,6 +96,7 @@ static struct connection *expect_head(const char *head)
 static void serve(const char *head)
 {
     struct connection *connection = expect_head(head);
+    connection->is_stranger = false;
     connection_end_request(connection);
     listener_keep(listener, connection);
 }

@@ -132,6 +132,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"number_bytes", LIMIT_NUMBER_BYTES},
         {"http_threads", settings->http_threads},
         {"http_requests_with_wait", settings->http_threads},
+        {"http_queue_ms", LIMIT_HTTP_QUEUE_MS},
         {"http_connections", LIMIT_HTTP_CONNECTIONS},
         {"http_strangers", LIMIT_HTTP_STRANGERS},
         {"http_idle_ms", LIMIT_HTTP_IDLE_MS},

@@ -175,7 +175,7 @@ bool engine_client_call(struct engine_client *client,
                         struct response *out_response)
 {
     uint64_t deadline_ms = clock_now_ms() + wait_ms;
-    if (!is_below_limit(client) || !engine_client_send(client, request)) {
+    if (!engine_client_send(client, request)) {
         return false;
     }
     set_receive_timeout(client, wait_ms);
@@ -194,6 +194,9 @@ bool engine_client_call(struct engine_client *client,
 
 bool engine_client_send(struct engine_client *client, struct request *request)
 {
+    if (!is_below_limit(client)) {
+        return false;
+    }
     // The id of a long poll carries its descriptor, so that the engine can check the connection
     // again just before it proposes a write.
     bool has_descriptor = request->wait_ms > 0 && client->caller_descriptor > 0;

@@ -1,12 +1,12 @@
 /*
  * engine_client.h - the connection to the engine: a DEALER socket that speaks the client protocol
- * (include/consens/protocol.md) over inproc. Each worker and each watch has one.
+ * (include/consens/protocol.md) over inproc. Each worker, long poll and watch has one.
  *
  * Ids match responses to calls, so a late response to a timed-out call is dropped. Each such call
  * leaves a message in a queue; after ENGINE_UNANSWERED_MAX of them, calls fail until a response
  * arrives.
  *
- * Thread: the one that opened it.
+ * Thread: one at a time.
  */
 #ifndef CONSENS_FRONT_REST_ENGINE_CLIENT_H
 #define CONSENS_FRONT_REST_ENGINE_CLIENT_H
@@ -44,7 +44,7 @@ bool engine_client_call(struct engine_client *client,
                         struct request *request,
                         uint64_t wait_ms,
                         struct response *out_response);
-/* Sends without waiting. False: the context is terminating. */
+/* Sends without waiting. False: too many calls are unanswered, or the context is terminating. */
 bool engine_client_send(struct engine_client *client, struct request *request);
 /* Takes the next response, if one has arrived. */
 bool engine_client_take(struct engine_client *client, struct response *out_response);

@@ -32,12 +32,16 @@ struct rest *rest_new(void *zmq_context,
                           .settings = settings,
                           .version = version,
                           .progress = progress,
+                          .long_polls.lock = PTHREAD_MUTEX_INITIALIZER,
                           .started_s = clock_wall_s()};
     return rest;
 }
 
 void rest_destroy(struct rest **rest)
 {
+    if (*rest != NULL) {
+        long_poll_close_all(&(*rest)->long_polls);
+    }
     free(*rest);
     *rest = NULL;
 }
@@ -171,7 +175,7 @@ static const struct http_reply *respond(void *state)
         exchange->refusal = *exchange->request->refusal;
         exchange->is_refused = true;
     }
-    if (exchange->is_refused || !dispatch(exchange)) {
+    if (exchange->is_refused || (!dispatch(exchange) && exchange->reply.wait == NULL)) {
         put_error(exchange);
     }
     reply_put_labels(&exchange->reply, &exchange->labels, &worker->fields);

@@ -55,6 +55,12 @@ bool serve_check_start(struct exchange *exchange)
                   node);
 }
 
+static bool refuse_sockets(struct exchange *exchange)
+{
+    return refuse(&exchange->refusal, CS_OVERLOADED,
+                  "this node has run out of sockets: try again, or use another node");
+}
+
 static bool open_client(const struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
@@ -68,16 +74,18 @@ static bool open_client(const struct exchange *exchange)
 }
 
 // False: the request is a write, and its client has already disconnected.
-static bool watch_client(const struct exchange *exchange, const struct request *request)
+static bool watch_client(struct exchange *exchange,
+                         struct engine_client *client,
+                         const struct request *request)
 {
     struct http_client *caller = exchange->request->client;
     if (!request_needs_client(request)) {
-        engine_client_watch(exchange->worker->client, NULL, -1);
+        engine_client_watch(client, NULL, -1);
         return true;
     }
-    engine_client_watch(exchange->worker->client, caller,
-                        http_client_watch(caller, request->wait_ms > 0));
-    return !op_is_write(request->command.op.number) || !http_client_has_gone(caller);
+    engine_client_watch(client, caller, http_client_watch(caller, request->wait_ms > 0));
+    return !op_is_write(request->command.op.number) || !http_client_has_gone(caller) ||
+           refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
 }
 
 // The engine responds in time even without a quorum. Silence means that this node is stopping, or
@@ -100,26 +108,62 @@ static bool refuse_timeout(struct exchange *exchange, uint32_t operation)
     return refuse(refusal, CS_TIMED_OUT, SERVE_TIMED_OUT);
 }
 
+static void begin_long_poll(struct exchange *exchange, struct request *request)
+{
+    struct rest *rest = exchange->worker->shared;
+    struct long_poll *poll = long_poll_open(&rest->long_polls, rest->zmq_context);
+    if (poll == NULL) {
+        (void)refuse_sockets(exchange);
+        return;
+    }
+    // The timeout starts when the wait ends.
+    uint64_t wait_ms = request->wait_ms + request->timeout_ms + WAIT_MARGIN_MS;
+    if (watch_client(exchange, poll->client, request) &&
+        (long_poll_send(poll, request, wait_ms, exchange->request->is_stopping) ||
+         refuse_timeout(exchange, request->command.op.number))) {
+        exchange->reply.wait = &poll->wait;
+    } else {
+        poll->wait.destroy(&poll->wait);
+    }
+}
+
+static bool resume_long_poll(struct exchange *exchange,
+                             struct request *request,
+                             struct response *out_response)
+{
+    const struct long_poll *poll = (const struct long_poll *)exchange->request->wait;
+    exchange->has_resumed = true;
+    exchange->has_response = poll->has_response;
+    request->command.condition_revision = poll->condition_revision; // write.c varies it
+    *out_response = poll->response;
+    return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
+}
+
 bool serve_call(struct exchange *exchange,
                 struct request *request,
                 struct response *out_response)
 {
+    struct worker *worker = exchange->worker;
+    if (exchange->request->wait != NULL && !exchange->has_resumed) {
+        return resume_long_poll(exchange, request, out_response);
+    }
     if (!serve_check_start(exchange)) {
         return false;
     }
-    if (!open_client(exchange)) {
-        return refuse(&exchange->refusal, CS_OVERLOADED,
-                      "this node has run out of sockets: try again, or use another node");
-    }
-    if (!watch_client(exchange, request)) {
-        return refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
-    }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
-    // The timeout of a long poll starts when its wait ends.
-    uint64_t wait_ms = request->wait_ms + request->timeout_ms + WAIT_MARGIN_MS;
-    exchange->has_response =
-        engine_client_call(exchange->worker->client, request, wait_ms, out_response);
+    if (request->wait_ms > 0) {
+        begin_long_poll(exchange, request);
+        return false;
+    }
+    if (!open_client(exchange)) {
+        return refuse_sockets(exchange);
+    }
+    if (!watch_client(exchange, worker->client, request)) {
+        return false;
+    }
+    exchange->has_response = engine_client_call(
+        worker->client, request, request->timeout_ms + WAIT_MARGIN_MS, out_response);
     return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
 }
 

@@ -9,7 +9,7 @@
 #define CONSENS_FRONT_REST_SERVE_H
 
 #include "base/progress.h"
-#include "front/rest/engine_client.h"
+#include "front/rest/long_poll.h"
 #include "front/rest/options.h"
 #include "front/rest/reply.h"
 
@@ -22,6 +22,7 @@ struct rest { // shared by all threads
     const struct progress
         *progress; // of replaying the log; the engine responds afterwards
     atomic_uint backup_count;
+    struct long_poll_store long_polls;
     // For /-/metrics:
     int64_t started_s; // wall time
     atomic_uint watch_count;
@@ -39,6 +40,7 @@ struct exchange { // one request and its reply
     struct cs_view failed; // the failed conditions of a txn, as JSON
     bool is_refused;       // before reaching its endpoint
     bool has_response;     // from the engine
+    bool has_resumed;      // has taken the result of request->wait
     struct labels labels;
     struct http_reply reply;
     struct backup {
@@ -70,6 +72,9 @@ bool serve_check_start(struct exchange *exchange);
 /*
  * Calls the engine and waits at most for the request's timeout. True: it responded, possibly with
  * an error. The response's views are valid until the next call.
+ *
+ * A long poll sets reply.wait and returns false. The endpoint later runs again from its start, and
+ * its first call then yields the response.
  */
 bool serve_call(struct exchange *exchange,
                 struct request *request,

@@ -1,10 +1,10 @@
 /*
- * crew.c - a civetweb worker runs only while it has a connection, which its master thread must
+ * group.c - a civetweb worker runs only while it has a connection, which its master thread must
  * accept. So the master polls an eventfd that counts the workers without one, in place of a
  * listening socket, and accepts a connection without a socket for each (seam.h).
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): dup3
-#include "net/crew.h"
+#include "net/group.h"
 
 #include "base/check.h"
 #include "base/log.h"
@@ -19,15 +19,16 @@
 
 enum {
     OPTION_BYTES = 32,
-    // crew_start() waits this many pauses for each thread. It counts pauses rather than time,
+    // group_start() waits this many pauses for each thread. It counts pauses rather than time,
     // because the clock keeps running while the process is stopped (SIGSTOP).
     START_PAUSES = 2000,
     MASTER_THREAD = 0, // civetweb's thread types
     WORKER_THREAD = 1,
 };
 
-struct crew {
+struct group {
     struct http *http;
+    struct idle_list *idle_list;
     struct mg_context *civetweb;
     int civetweb_socket;       // bound, but not listening
     int unconnected;           // eventfd
@@ -48,31 +49,31 @@ static void pause_briefly(void)
 
 static bool admit(void *context)
 {
-    struct crew *crew = context;
+    struct group *group = context;
     eventfd_t one = 0;
-    if (atomic_load(&crew->is_ending)) {
+    if (atomic_load(&group->is_ending)) {
         pause_briefly(); // the eventfd stays readable until the master sees mg_stop()
         return false;
     }
-    return eventfd_read(crew->unconnected, &one) == 0;
+    return eventfd_read(group->unconnected, &one) == 0;
 }
 
 static void *begin_thread(const struct mg_context *context, int thread_type)
 {
-    struct crew *crew = mg_get_user_data(context);
+    struct group *group = mg_get_user_data(context);
     struct http_worker *worker = NULL;
     if (thread_type == WORKER_THREAD) {
-        worker = worker_new(crew->http);
+        worker = worker_new(group->http, group->idle_list);
         seam_replace_recv(feed_read, &worker->feed);
     } else if (thread_type == MASTER_THREAD) {
-        CHECK(dup3(crew->unconnected, crew->civetweb_socket, O_CLOEXEC) >= 0);
-        seam_replace_accept(admit, crew);
+        CHECK(dup3(group->unconnected, group->civetweb_socket, O_CLOEXEC) >= 0);
+        seam_replace_accept(admit, group);
         is_master = true;
-        atomic_store(&crew->has_master, true);
+        atomic_store(&group->has_master, true);
     } else {
         return NULL;
     }
-    (void)atomic_fetch_add(&crew->started_count, 1);
+    (void)atomic_fetch_add(&group->started_count, 1);
     return worker;
 }
 
@@ -94,10 +95,12 @@ static struct http_worker *worker_of(const struct mg_connection *conn)
 
 static void end_connection(const struct mg_connection *conn)
 {
-    const struct crew *crew = mg_get_user_data(mg_get_context(conn));
+    const struct group *group = mg_get_user_data(mg_get_context(conn));
     // NOLINTNEXTLINE(performance-no-int-to-ptr): a body can still be read
     worker_end_connection(worker_of(conn), (struct mg_connection *)(uintptr_t)conn);
-    CHECK(eventfd_write(crew->unconnected, 1) == 0);
+    if (!worker_of(conn)->feed.is_dismissed) {
+        CHECK(eventfd_write(group->unconnected, 1) == 0);
+    }
 }
 
 // Serving everything here keeps paths raw, and keeps civetweb from serving files or CORS replies.
@@ -125,7 +128,7 @@ static int log_civetweb(const struct mg_connection *conn, const char *message)
 
 /* ---- starting and stopping --------------------------------------------------------- */
 
-static void start_civetweb(struct crew *crew, uint32_t size)
+static void start_civetweb(struct group *group, uint32_t size)
 {
     char threads[OPTION_BYTES];
     char buffer_bytes[OPTION_BYTES];
@@ -154,53 +157,65 @@ static void start_civetweb(struct crew *crew, uint32_t size)
         .init_thread = begin_thread,
         .exit_thread = end_thread,
     };
-    seam_catch_listen(&crew->civetweb_socket);
-    crew->civetweb = mg_start(&callbacks, crew, options);
+    seam_catch_listen(&group->civetweb_socket);
+    group->civetweb = mg_start(&callbacks, group, options);
     seam_catch_listen(NULL);
 }
 
 // civetweb silently runs with fewer workers than configured, and even without its master thread.
-static bool has_all_threads(const struct crew *crew, uint32_t wanted)
+static bool has_all_threads(const struct group *group, uint32_t wanted)
 {
-    uint32_t started = atomic_load(&crew->started_count);
+    uint32_t started = atomic_load(&group->started_count);
     for (uint32_t pauses = 0; started < wanted && pauses < START_PAUSES; pauses++) {
         pause_briefly();
-        uint32_t now_started = atomic_load(&crew->started_count);
+        uint32_t now_started = atomic_load(&group->started_count);
         pauses = now_started > started ? 0 : pauses;
         started = now_started;
     }
     return started >= wanted;
 }
 
-bool crew_start(struct http *http, uint32_t size, struct crew **out_crew)
+static void destroy(struct group *group)
 {
-    struct crew *crew = malloc(sizeof *crew);
-    CHECK(crew != NULL);
-    *crew = (struct crew){.http = http,
-                          .civetweb_socket = -1,
-                          .unconnected =
-                              eventfd(size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)};
-    *out_crew = crew;
-    if (crew->unconnected >= 0) {
-        start_civetweb(crew, size);
-    }
-    return crew->civetweb != NULL && has_all_threads(crew, size + 1);
+    (void)close(group->unconnected);
+    free(group);
 }
 
-bool crew_stop(struct crew **crew)
+bool group_start(struct http *http,
+                 struct idle_list *idle_list,
+                 uint32_t size,
+                 struct group **out_group)
 {
-    struct crew *stopping = *crew;
-    *crew = NULL;
-    if (stopping->civetweb != NULL) {
-        if (!atomic_load(&stopping->has_master)) {
-            return false;
-        }
-        // mg_stop() does not wake the master, and would take 2 s.
-        atomic_store(&stopping->is_ending, true);
-        CHECK(eventfd_write(stopping->unconnected, UINT32_MAX) == 0);
-        mg_stop(stopping->civetweb);
+    struct group *group = malloc(sizeof *group);
+    CHECK(group != NULL);
+    *group = (struct group){
+        .http = http,
+        .idle_list = idle_list,
+        .civetweb_socket = -1,
+        .unconnected = eventfd(size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)};
+    if (group->unconnected >= 0) {
+        start_civetweb(group, size);
     }
-    (void)close(stopping->unconnected);
-    free(stopping);
+    if (group->civetweb == NULL) {
+        destroy(group);
+        *out_group = NULL;
+        return false;
+    }
+    *out_group = group;
+    return has_all_threads(group, size + 1);
+}
+
+bool group_stop(struct group **group)
+{
+    struct group *stopping = *group;
+    if (!atomic_load(&stopping->has_master)) {
+        return false;
+    }
+    // mg_stop() does not wake the master, and would take 2 s.
+    atomic_store(&stopping->is_ending, true);
+    CHECK(eventfd_write(stopping->unconnected, UINT32_MAX) == 0);
+    mg_stop(stopping->civetweb);
+    destroy(stopping);
+    *group = NULL;
     return true;
 }

@@ -1,0 +1,196 @@
+// also under: tsan
+// Requests that wait without a worker, and workers that are added for those that need one.
+#include "net/waits.h"
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "net/scaler.h"
+#include "unit/support/http_rig.h"
+
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define HOST    " HTTP/1.1\r\nHost: x\r\n"
+#define VALUE   "Content-Length: 3\r\n\r\nabc"
+#define VERSION "GET /-/version" HOST "\r\n"
+#define LOCK    "PUT /k?wait=60s" HOST "If-None-Match: *\r\n" VALUE
+
+enum { THREADS = SCALER_GROUP_WORKERS + 8 };
+
+static struct rig rig;
+static struct rig_response response;
+
+static int start(void **state)
+{
+    (void)state;
+    const struct response created = {.result.status = CS_CREATED};
+    rig_start_with(&rig, THREADS);
+    rig_set_reply(&rig, &created);
+    return 0;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    rig_stop(&rig);
+    response_fini(&response);
+    return 0;
+}
+
+static int ask(const char *text)
+{
+    int client = rig_connect(&rig);
+    rig_send_text(client, text);
+    return client;
+}
+
+static void expect(int client, int status)
+{
+    rig_receive(client, &response, true);
+    assert_int_equal(response.status, status);
+}
+
+static void await_seen(uint32_t count)
+{
+    for (int i = 0; i < RIG_PATIENCE_MS && rig_seen_count(&rig) < count; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    assert_int_equal(rig_seen_count(&rig), count);
+}
+
+static void a_long_poll_is_sent_once_and_its_connection_goes_on(void **state)
+{
+    (void)state;
+    int client = ask(LOCK VERSION LOCK);
+    expect(client, 201);
+    expect(client, 200);
+    expect(client, 201);
+    rig_send_text(client, "PUT /k?wait=60s" HOST "If-None-Match: *\r\n"
+                          "Transfer-Encoding: chunked\r\n\r\n3\r\nxyz\r\n0\r\n\r\n");
+    expect(client, 201);
+    assert_int_equal(rig_seen_count(&rig), 3);
+    assert_memory_equal(rig_seen(&rig)->value.data, "xyz", 3);
+    (void)close(client);
+}
+
+static void a_long_poll_that_is_repeated_keeps_its_body(void **state)
+{
+    (void)state;
+    const struct response changed = {
+        .result = {.status = CS_PRECONDITION, .item_revision = 5}};
+    rig_set_reply(&rig, &changed);
+    rig_ask(&rig, "PUT /k?wait=60s" HOST "If-Match: \"5\", \"7\"\r\n" VALUE, &response);
+    assert_int_equal(response.status, 412);
+    assert_int_equal(rig_seen_count(&rig), 2);
+    assert_int_equal(rig_seen(&rig)->request.command.condition_revision, 5);
+    assert_int_equal(rig_seen(&rig)->value.bytes, 3);
+    assert_memory_equal(rig_seen(&rig)->value.data, "abc", 3);
+}
+
+static void a_long_poll_with_a_doubtful_head_is_refused(void **state)
+{
+    (void)state;
+    rig_ask(&rig, "GET /k?wait=60s HTTP/1.0 \r\n\r\n", &response);
+    assert_int_equal(response.status, 400);
+    assert_int_equal(rig_seen_count(&rig), 0);
+}
+
+static void a_client_that_stops_sending_cancels_its_long_poll(void **state)
+{
+    (void)state;
+    rig_set_silent(&rig, true);
+    int client = ask(LOCK);
+    await_seen(1);
+    assert_int_equal(shutdown(client, SHUT_WR), 0);
+    expect(client, 201); // the engine's response to the cancellation
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_CANCEL);
+    (void)close(client);
+}
+
+static void a_late_response_is_not_taken_for_that_of_the_next_long_poll(void **state)
+{
+    (void)state;
+    rig_set_silent(&rig, true);
+    int client = ask("PUT /k?wait=1ms&timeout=1ms" HOST "If-None-Match: *\r\n\r\n");
+    expect(client, 504);
+    await_seen(2);
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_CANCEL);
+    const struct response updated = {.result.status = CS_UPDATED};
+    rig_set_reply(&rig, &updated);
+    rig_send_text(client, LOCK);
+    expect(client, 200);
+    (void)close(client);
+}
+
+static void stopping_ends_long_polls(void **state)
+{
+    (void)state;
+    rig_set_silent(&rig, true);
+    int writer = ask(LOCK);
+    int reader = ask("GET /k?wait=60s" HOST "\r\n");
+    await_seen(2);
+    atomic_store(&rig.http->is_stopping, true);
+    expect(writer, 504);
+    expect(reader, 503);
+    (void)close(writer);
+    (void)close(reader);
+}
+
+static bool has_waiting(struct pool *pool)
+{
+    assert_int_equal(pthread_mutex_lock(&pool->lock), 0);
+    bool has_one = !TAILQ_EMPTY(&pool->waiting);
+    assert_int_equal(pthread_mutex_unlock(&pool->lock), 0);
+    return has_one;
+}
+
+static void workers_are_added_and_a_further_request_waits_its_turn(void **state)
+{
+    (void)state;
+    int blocked[THREADS];
+    rig_set_silent(&rig, true);
+    for (int i = 0; i < THREADS; i++) {
+        blocked[i] = ask("PUT /k?ttl=1h&timeout=60s" HOST "If-None-Match: *\r\n\r\n");
+    }
+    await_seen(THREADS);
+    const struct response updated = {.result.status = CS_UPDATED};
+    rig_set_reply(&rig, &updated);
+    uint64_t started_ms = clock_now_ms();
+    int further = ask("PUT /k" HOST VALUE);
+    while (!has_waiting(&rig.http->regular) &&
+           clock_now_ms() - started_ms < LIMIT_HTTP_QUEUE_MS) {
+        (void)poll(NULL, 0, 1);
+    }
+    (void)close(blocked[0]);
+    rig_receive(further, &response, true);
+    if (response.status == 429) { // on an overloaded machine
+        assert_true(clock_now_ms() - started_ms >= LIMIT_HTTP_QUEUE_MS);
+    } else {
+        assert_int_equal(response.status, 200);
+        assert_memory_equal(rig_seen(&rig)->value.data, "abc", 3);
+    }
+    (void)close(further);
+    for (int i = 1; i < THREADS; i++) {
+        (void)close(blocked[i]);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_long_poll_is_sent_once_and_its_connection_goes_on),
+        TEST(a_long_poll_that_is_repeated_keeps_its_body),
+        TEST(a_long_poll_with_a_doubtful_head_is_refused),
+        TEST(a_client_that_stops_sending_cancels_its_long_poll),
+        TEST(a_late_response_is_not_taken_for_that_of_the_next_long_poll),
+        TEST(stopping_ends_long_polls),
+        TEST(workers_are_added_and_a_further_request_waits_its_turn),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
