@@ -44,6 +44,10 @@ struct http_request { // valid until finish()
     size_t field_count;
     struct cs_view body; // available in respond()
     const char *address; // the client's IP address, without port or brackets
+    bool is_tls;
+    // The CN of a verified client certificate, or empty unless it has exactly one. Without a
+    // certificate, data is NULL.
+    struct cs_view client_name;
     bool has_whole_body; // or none; so reading it cannot block
     bool is_head;        // the server omits the reply's body
     // If set, the server has refused the request, and respond() only formats the error.
