@@ -88,7 +88,7 @@ COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 # The program and libconsens share their objects. Only the functions of client.h are visible.
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
-LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm
+LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lpthread -lm
 
 # Rewritten only when the command changes, so that other flags rebuild the objects.
 $(B)/flags: FORCE
@@ -102,7 +102,7 @@ missing = $(shell $(CC) --version >/dev/null 2>&1 && for header in $(1); do \
 require = $(if $(call missing,$(1)),$(error The compiler does not find $(call missing,$(1)). \
     `make $(2)` installs the packages that are missing))
 $(B)/has-headers: $(B)/flags
-	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h,deps)touch $@
+	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h openssl/ssl.h,deps)touch $@
 
 # ---- the program and libconsens -----------------------------------------------------------
 
@@ -184,7 +184,7 @@ LDCONFIG = $(if $(DESTDIR),,-@PATH="$$PATH:/sbin:/usr/sbin" ldconfig 2>/dev/null
 # The program writes its own completions. After a cross build an emulator or a native one can.
 COMPLETER ?= $(PROGRAM)
 # The manuals are installed in one directory, and config/README.md as operations.md.
-MANUALS    = $(wildcard include/consens/*.md) config/admin-api.md
+MANUALS    = $(wildcard include/consens/*.md) config/admin-api.md config/security.md
 FLAT_LINKS = s,\.\./(\.\./config|include/consens)/,,g; s,README\.md,operations.md,g; s,tests/interop/,,
 
 install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR

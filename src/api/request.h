@@ -10,6 +10,7 @@
 #ifndef CONSENS_API_REQUEST_H
 #define CONSENS_API_REQUEST_H
 
+#include "api/access.h"
 #include "api/ops.h"
 #include "base/bytes.h"
 #include "base/status.h"
@@ -60,6 +61,7 @@ struct command {
     uint64_t sequence; // the write's number in its session, from 1; a retry has the same
     uint64_t acknowledged; // below sequence: the client has all responses up to this one
     struct cs_view once;   // idempotency key; empty: none
+    uint64_t user;   // the caller's id, set by the service; 0: root or no credential
     bool is_patient; // it blocks until its conditions hold: `once` stores no failure
 };
 
@@ -82,6 +84,7 @@ struct watching {   // the options of a watch
 struct request {
     uint64_t ticket; // the caller's id for this request; the response repeats it
     struct command command;
+    struct caller caller;   // set by the front, never by a client
     uint32_t consistency;   // enum request_consistency
     uint64_t min_revision;  // a read waits until this node has it; 0: any
     uint64_t snapshot_slot; // asks for a part of this snapshot; 0: of a new one

@@ -87,6 +87,10 @@ enum {
     LIMIT_SESSION_RESULTS = 16, // per session: also the limit of writes in flight
     LIMIT_SESSION_IDLE_MS = 3600 * 1000, // in log time
 
+    /* ---- users ---- */
+    LIMIT_USER_NAME_BYTES = 64, // the longest CN of a certificate
+    LIMIT_USER_GRANTS = 32,     // prefixes of one user; each request compares them all
+
     /* ---- watches ---- */
     LIMIT_WATCHES = 20000, // per node; each uses less than 1 KiB plus its prefix
     // Each uses 24 KiB and two descriptors. Fewer if the limit of open files is low.

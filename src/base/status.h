@@ -62,7 +62,9 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_OLD_RELEASE, "old_release", 503, NO, true,                                 \
       "the first request of this kind needs all nodes to be up and upgraded")       \
     X(CS_CHANGES_LOST, "changes_lost", 410, NO, false,                              \
-      "changes since that revision are no longer retained individually")
+      "changes since that revision are no longer retained individually")            \
+    X(CS_UNAUTHORIZED, "unauthorized", 401, NO, false,                              \
+      "the token is missing, unknown or revoked")
 // clang-format on
 
 enum cs_status {

@@ -1,5 +1,7 @@
 #include "base/text.h"
 
+#include "base/hex.h"
+
 enum { SHOWN_CHARACTERS = 40, U64_DIGITS = 20 };
 
 bool text_equals_any_case(struct cs_view text, const char *word)
@@ -86,15 +88,6 @@ bool text_parse_u64(struct cs_view text, uint64_t *out_value)
     return text.bytes > 0;
 }
 
-static int hex_value(uint8_t byte)
-{
-    if (byte >= '0' && byte <= '9') {
-        return byte - '0';
-    }
-    char letter = lower((char)byte);
-    return letter >= 'a' && letter <= 'f' ? letter - 'a' + 10 : -1;
-}
-
 bool text_decode_percent(struct cs_view text,
                          uint8_t *out,
                          size_t capacity_bytes,
@@ -104,8 +97,8 @@ bool text_decode_percent(struct cs_view text,
     for (size_t i = 0; i < text.bytes; i++) {
         uint8_t byte = text.data[i];
         if (byte == '%') {
-            int high = text.bytes - i > 2 ? hex_value(text.data[i + 1]) : -1;
-            int low = text.bytes - i > 2 ? hex_value(text.data[i + 2]) : -1;
+            int high = text.bytes - i > 2 ? hex_digit_value(text.data[i + 1]) : -1;
+            int low = text.bytes - i > 2 ? hex_digit_value(text.data[i + 2]) : -1;
             if (high < 0 || low < 0) {
                 return false;
             }

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "config/address.h"
+#include "config/machine.h"
 #include "config/names.h"
 
 #include <arpa/inet.h>
@@ -9,13 +10,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { URL_BYTES = 256, LISTENERS = 3 };
+enum { URL_BYTES = 256, LISTENERS = 3, LISTENERS_MAX = 4 }; // the fourth is optional
 
 _Static_assert(SETTINGS_TEXT_BYTES >= (int)ADDRESS_NAMED_TEXT_BYTES, "all addresses fit");
 
 static const char URL_PREFIX[] = "http://";
 static const char SPACES[] = " \t\r\n";
-static const char *const LISTENER_KINDS[LISTENERS] = {"http", "peer", "client"};
+static const char *const LISTENER_KINDS[LISTENERS_MAX] = {"http", "peer", "client",
+                                                          "client-secure"};
 static const uint32_t PORT_STEPS[LISTENERS] = {0, MEMBERS_PEER_STEP, MEMBERS_CLIENT_STEP};
 
 static bool
@@ -240,12 +242,17 @@ static void label_node(const struct settings_source *source,
                    node->name);
 }
 
-static void read_listeners(const struct settings_node *node,
-                           struct address *out_addresses)
+static size_t read_listeners(const struct settings_node *node,
+                             struct address *out_addresses)
 {
     out_addresses[0] = known_address("", node->http);
     out_addresses[1] = known_address("tcp://", node->peer);
     out_addresses[2] = known_address("tcp://", node->client);
+    if (node->client_secure[0] == '\0') {
+        return LISTENERS;
+    }
+    out_addresses[3] = known_address("tcp://", node->client_secure);
+    return LISTENERS_MAX;
 }
 
 // Nodes with loopback peer addresses share a machine, so their ports must differ.
@@ -259,12 +266,12 @@ static bool check_ports(const char *label,
     if (!address_is_loopback(&earlier_peer) || !address_is_loopback(&later_peer)) {
         return true;
     }
-    struct address earlier_all[LISTENERS] = {0};
-    struct address later_all[LISTENERS] = {0};
-    read_listeners(earlier, earlier_all);
-    read_listeners(later, later_all);
-    for (size_t i = 0; i < LISTENERS; i++) {
-        for (size_t j = 0; j < LISTENERS; j++) {
+    struct address earlier_all[LISTENERS_MAX] = {0};
+    struct address later_all[LISTENERS_MAX] = {0};
+    size_t earlier_count = read_listeners(earlier, earlier_all);
+    size_t later_count = read_listeners(later, later_all);
+    for (size_t i = 0; i < later_count; i++) {
+        for (size_t j = 0; j < earlier_count; j++) {
             if (address_has_same_ip(&later_all[i], &earlier_all[j]) &&
                 later_all[i].port == earlier_all[j].port) {
                 return error_set(out_error,
@@ -345,9 +352,9 @@ static bool check_loopback(const char *label,
     address_format("", address, text, sizeof text);
     return error_set(
         out_error,
-        "%s: %s listens on %s, which other machines can reach, and this release has no "
-        "TLS or authentication; use %s, or set insecure = 1 under cluster if "
-        "that network is trusted",
+        "%s: %s listens on %s, which other machines can reach, and the cluster has no "
+        "secret; set cluster/secret (security.md), use %s, or set insecure = 1 under "
+        "cluster if that network is trusted",
         label, kind, text, address_is_ipv6(address) ? "[::1]" : "127.0.0.1");
 }
 
@@ -356,9 +363,10 @@ static bool check_node(const char *label,
                        const struct settings_node *node,
                        struct error *out_error)
 {
-    struct address addresses[LISTENERS] = {0};
-    read_listeners(node, addresses);
-    for (size_t i = 0; i < LISTENERS && !settings->is_insecure; i++) {
+    struct address addresses[LISTENERS_MAX] = {0};
+    size_t count = read_listeners(node, addresses);
+    bool may_be_reached = settings->is_insecure || settings->secret[0] != '\0';
+    for (size_t i = 0; i < count && !may_be_reached; i++) {
         if (!check_loopback(label, LISTENER_KINDS[i], &addresses[i], out_error)) {
             return false;
         }
@@ -371,7 +379,7 @@ static bool check_node(const char *label,
             "address of this machine",
             label, node->peer_advertise);
     }
-    for (size_t i = 1; i < LISTENERS; i++) {
+    for (size_t i = 1; i < count; i++) {
         for (size_t j = 0; j < i; j++) {
             // Even on different addresses: one may be 0.0.0.0, which takes the port on all.
             if (addresses[i].port == addresses[j].port) {
@@ -397,7 +405,10 @@ static bool choose_seat(const struct settings_source *source,
 {
     settings->node_index = 0;
     if (source->node == NULL) {
-        if (settings->node_count == 1 || source->is_any_node) {
+        char machine_name[SETTINGS_TEXT_BYTES];
+        machine_read_name(machine_name);
+        if (settings->node_count == 1 || source->is_any_node ||
+            machine_find_node(settings, machine_name, &settings->node_index)) {
             return true;
         }
         (void)error_set(
@@ -433,9 +444,12 @@ look_up_node(const char *label, struct settings_node *node, struct error *out_er
     } endpoints[] = {{"", node->http},
                      {"tcp://", node->peer},
                      {"tcp://", node->client},
-                     {"tcp://", node->peer_advertise}};
+                     {"tcp://", node->peer_advertise},
+                     {"tcp://", node->client_secure}};
     bool is_ipv6_only = members_is_ipv6_only(node); // as the other nodes see it
-    for (size_t i = 0; i < sizeof endpoints / sizeof endpoints[0]; i++) {
+    size_t count =
+        sizeof endpoints / sizeof endpoints[0] - (node->client_secure[0] == '\0');
+    for (size_t i = 0; i < count; i++) {
         struct address address = known_address(endpoints[i].prefix, endpoints[i].text);
         struct error why = {0};
         address.prefers_ipv6 = is_ipv6_only && endpoints[i].text == node->peer_advertise;
@@ -479,6 +493,7 @@ static bool look_up_own_name(const struct settings_source *source,
     char label[URL_BYTES] = "";
     struct settings_node *own = &settings->nodes[settings->node_index];
     label_node(source, own, label, sizeof label);
+    machine_add_hosts(settings, own); // before the names are replaced
     settings->is_name_unknown = !look_up_node(label, own, out_error);
     return !settings->is_name_unknown && check_node(label, settings, own, out_error);
 }
@@ -513,10 +528,11 @@ bool members_is_ipv6_only(const struct settings_node *node)
     return address_is_ipv6(&peer) && !address_is_any(&peer);
 }
 
-void members_client_endpoint(const struct settings_node *node,
-                             char out_text[SETTINGS_TEXT_BYTES])
+static void reach_endpoint(const struct settings_node *node,
+                           const char *endpoint,
+                           char out_text[SETTINGS_TEXT_BYTES])
 {
-    struct address client = known_address("tcp://", node->client);
+    struct address client = known_address("tcp://", endpoint);
     struct address host =
         address_is_any(&client) ? known_address("tcp://", node->peer_advertise) : client;
     if (address_is_any(&host)) {
@@ -524,4 +540,17 @@ void members_client_endpoint(const struct settings_node *node,
     }
     host.port = client.port;
     address_format("tcp://", &host, out_text, SETTINGS_TEXT_BYTES);
+}
+
+void members_client_endpoint(const struct settings_node *node,
+                             char out_text[SETTINGS_TEXT_BYTES])
+{
+    reach_endpoint(node, node->client, out_text);
+}
+
+void members_secure_endpoint(const struct settings_node *node,
+                             char out_text[SETTINGS_TEXT_BYTES])
+{
+    bool has_own = node->client_secure[0] != '\0';
+    reach_endpoint(node, has_own ? node->client_secure : node->client, out_text);
 }

@@ -39,4 +39,8 @@ bool members_is_ipv6_only(const struct settings_node *node);
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);
 
+/* The same for clients with a token: `client-secure` if the node has it. */
+void members_secure_endpoint(const struct settings_node *node,
+                             char out_text[SETTINGS_TEXT_BYTES]);
+
 #endif

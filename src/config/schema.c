@@ -31,16 +31,22 @@ static const char NODE_SHOWN[] = "cluster/node/NAME";
     {                                                                                    \
         .type = VALUE_ENDPOINT                                                           \
     }
+#define PATH                                                                             \
+    {                                                                                    \
+        VALUE_TEXT, 0, SETTINGS_PATH_BYTES - 1, 0                                        \
+    }
 
 // Sorted by section, so that `consens config show` prints each section once. config/consens.cfg
 // documents the keys.
 static const struct schema_key KEYS[] = {
     {"cluster/name", AT(cluster_name), {VALUE_TEXT, 0, NAME_MAX_BYTES, 0}, "consens"},
+    {"cluster/secret", AT(secret), PATH, ""},
     {"cluster/insecure", AT(is_insecure), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"cluster/node/*/http", AT_NODE(http), ADDRESS, "127.0.0.1:3000"},
     {"cluster/node/*/peer", AT_NODE(peer), ENDPOINT, NULL},
     {"cluster/node/*/peer-advertise", AT_NODE(peer_advertise), ENDPOINT, NULL},
     {"cluster/node/*/client", AT_NODE(client), ENDPOINT, NULL},
+    {"cluster/node/*/client-secure", AT_NODE(client_secure), ENDPOINT, ""},
     {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, "./consens-data"},
     {"server/join", AT(is_join), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
@@ -52,6 +58,9 @@ static const struct schema_key KEYS[] = {
      AT(http_names),
      {VALUE_TEXT, 0, SETTINGS_HOSTS_BYTES - 1, 0},
      "localhost"},
+    {"server/tls/certificate", AT(tls_certificate), PATH, ""},
+    {"server/tls/key", AT(tls_key), PATH, ""},
+    {"server/tls/client-ca", AT(tls_client_ca), PATH, ""},
     // A segment holds four of the log's largest blocks (8 MiB plus headers).
     {"server/log/segment",
      AT(log_segment_bytes),
@@ -62,6 +71,7 @@ static const struct schema_key KEYS[] = {
      {VALUE_DURABILITY, 1, 10000, 0},
      "sync"},
     {"server/log/level", AT(log_level), {VALUE_LEVEL, 0, 0, 0}, "info"},
+    {"server/log/audit", AT(audits_writes), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"server/limits/value",
      AT(limit_value_bytes),
      {VALUE_BYTES, 1, LIMIT_VALUE_BYTES, 0},
@@ -195,6 +205,16 @@ static void store(const struct schema_key *key,
     }
 }
 
+// Leaves the zeroed value as it is if the text unsets an optional key.
+static bool parse_value(const struct schema_key *key,
+                        const char *text,
+                        struct value *value,
+                        struct error *out_error)
+{
+    bool is_unset = text[0] == '\0' && key->preset != NULL && key->preset[0] == '\0';
+    return is_unset || value_parse(&key->rule, text, value, out_error);
+}
+
 static void preset_node(struct settings_node *node)
 {
     for (size_t i = 0; i < KEY_COUNT; i++) {
@@ -203,7 +223,7 @@ static void preset_node(struct settings_node *node)
         if (!schema_is_node_key(&KEYS[i]) || KEYS[i].preset == NULL) {
             continue;
         }
-        CHECK(value_parse(&KEYS[i].rule, KEYS[i].preset, &value, &error));
+        CHECK(parse_value(&KEYS[i], KEYS[i].preset, &value, &error));
         store(&KEYS[i], &value, NULL, node);
     }
 }
@@ -346,13 +366,6 @@ static bool
 apply_item(const struct place *place, struct settings *settings, struct error *out_error)
 {
     const struct zpl_item *item = place->item;
-    if (strcmp(place->pattern, "cluster/secret-keys") == 0) {
-        return error_set(
-            out_error,
-            "%s:%u: cluster/secret-keys is not supported yet; this release has no "
-            "encryption and runs on loopback or with insecure = 1",
-            place->file, item->line);
-    }
     if (strcmp(place->pattern, "cluster/node/*/events") == 0) {
         return true; // accepted for files of earlier releases; has no effect
     }
@@ -369,7 +382,7 @@ apply_item(const struct place *place, struct settings *settings, struct error *o
     }
     struct value value = {0};
     struct error why = {0};
-    if (!value_parse(&key->rule, item->value, &value, &why)) {
+    if (!parse_value(key, item->value, &value, &why)) {
         return error_set(out_error, "%s:%u: %s: %s", place->file, item->line,
                          place->shown, why.text);
     }
@@ -406,7 +419,7 @@ bool schema_apply_text(const char *path,
     CHECK(key != NULL && !schema_is_node_key(key));
     struct value value = {0};
     struct error why = {0};
-    if (!value_parse(&key->rule, text, &value, &why)) {
+    if (!parse_value(key, text, &value, &why)) {
         return error_set(out_error, "%s: %s", label, why.text);
     }
     store(key, &value, settings, NULL);

@@ -22,7 +22,8 @@ struct schema_key {
     const char *path; // "server/http/threads"; "*" stands for the name of a node
     size_t offset;    // in struct settings; of a node's key in struct settings_node
     struct value_rule rule;
-    const char *preset; // the default as text; NULL: derived from the node's HTTP address
+    // The default as text. "": the key is optional. NULL: derived from the node's HTTP address.
+    const char *preset;
 };
 
 size_t schema_key_count(void);

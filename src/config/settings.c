@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/error.h"
 #include "config/cgroup.h"
+#include "config/machine.h"
 #include "config/members.h"
 #include "config/schema.h"
 #include "config/zpl.h"
@@ -32,6 +33,49 @@ void settings_source_from_environment(struct settings_environment *environment,
     };
 }
 
+// Makes a relative path relative to the configuration file, which then works from any directory.
+static bool anchor_path(const char *file, char *path, struct error *out_error)
+{
+    const char *slash = strrchr(file, '/');
+    size_t bytes = strlen(path);
+    if (bytes == 0 || path[0] == '/' || slash == NULL) {
+        return true;
+    }
+    size_t directory_bytes = (size_t)(slash - file) + 1;
+    if (directory_bytes + bytes >= SETTINGS_PATH_BYTES) {
+        return error_set(out_error, "%s: the path of %s has more than %d characters",
+                         file, path, SETTINGS_PATH_BYTES - 1);
+    }
+    memmove(path + directory_bytes, path, bytes + 1);
+    memcpy(path, file, directory_bytes);
+    return true;
+}
+
+// Without a secret these settings would be ignored, and the node would look more secure than it is.
+static bool
+check_security(const char *file, const struct settings *settings, struct error *out_error)
+{
+    const char *key = NULL;
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        key = settings->nodes[i].client_secure[0] != '\0' ? "client-secure" : key;
+    }
+    key = settings->tls_client_ca[0] != '\0' ? "server/tls/client-ca" : key;
+    key = settings->tls_certificate[0] != '\0' ? "server/tls/certificate" : key;
+    if (key != NULL && settings->secret[0] == '\0') {
+        return error_set(out_error,
+                         "%s: %s needs cluster/secret, without which a node has no "
+                         "encryption and no authentication; see security.md",
+                         file, key);
+    }
+    if ((settings->tls_certificate[0] == '\0') != (settings->tls_key[0] == '\0')) {
+        return error_set(out_error,
+                         "%s: server/tls has only one of certificate and key; set both, "
+                         "even if they name the same file",
+                         file);
+    }
+    return true;
+}
+
 static bool load_file(const struct settings_source *source,
                       struct settings *settings,
                       struct error *out_error)
@@ -43,7 +87,11 @@ static bool load_file(const struct settings_source *source,
     settings->is_file_blank = zpl_is_blank(zpl);
     bool is_good = schema_apply_file(source->file, zpl, settings, out_error);
     zpl_destroy(&zpl);
-    return is_good;
+    return is_good && check_security(source->file, settings, out_error) &&
+           anchor_path(source->file, settings->secret, out_error) &&
+           anchor_path(source->file, settings->tls_certificate, out_error) &&
+           anchor_path(source->file, settings->tls_key, out_error) &&
+           anchor_path(source->file, settings->tls_client_ca, out_error);
 }
 
 static bool choose_members(const struct settings_source *source,
@@ -174,6 +222,7 @@ static bool load(const struct settings_source *source,
         return false;
     }
     settings->is_adopt = source->is_adopt;
+    machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_directory(source, settings);
     choose_memory(settings);
     CHECK(settings->node_index < settings->node_count);
@@ -195,6 +244,14 @@ int settings_load(const struct settings_source *source,
     }
     memcpy(out_settings, &settings, sizeof settings);
     return 0;
+}
+
+enum settings_security settings_security(const struct settings *settings)
+{
+    if (settings->secret[0] == '\0') {
+        return SETTINGS_OPEN;
+    }
+    return settings->is_insecure ? SETTINGS_MIXED : SETTINGS_SECURE;
 }
 
 uint32_t settings_http_workers(const struct settings *settings)

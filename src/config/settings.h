@@ -22,11 +22,20 @@ enum {
     SETTINGS_NAME_BYTES = 64,
     SETTINGS_TEXT_BYTES = 272, // the longest host name, tcp:// and a port
     SETTINGS_HOSTS_BYTES = 1024,
+    SETTINGS_PATH_BYTES = 1024,
+    SETTINGS_OWN_HOSTS_BYTES = 4096,
 };
 
 #define SETTINGS_DATA_DEFAULT "./consens-data"
 
 struct fault_switch;
+struct keyring;
+
+enum settings_security {
+    SETTINGS_OPEN, // no secret: no encryption and no authentication
+    SETTINGS_MIXED, // a secret and `insecure`: both are optional while a cluster is secured
+    SETTINGS_SECURE, // only HTTPS and CURVE
+};
 
 enum settings_durability { SETTINGS_SYNC = 0, SETTINGS_INTERVAL, SETTINGS_NONE };
 
@@ -36,15 +45,16 @@ struct settings_node {
     char http[SETTINGS_TEXT_BYTES];           // host:port
     char peer[SETTINGS_TEXT_BYTES];           // tcp://host:port
     char client[SETTINGS_TEXT_BYTES];         // tcp://host:port, the client port
+    char client_secure[SETTINGS_TEXT_BYTES];  // a further one, always CURVE; or ""
     char peer_advertise[SETTINGS_TEXT_BYTES]; // where other nodes connect; default: peer
     uint32_t line;                            // of its name in the file; 0: no file
 };
 
 struct settings {
     char cluster_name[SETTINGS_NAME_BYTES];
-    bool is_insecure;                               // other machines may reach listeners
-    uint32_t node_count;                            // 1..SETTINGS_NODES_MAX
-    uint32_t node_index;                            // this node's seat, < node_count
+    bool is_insecure;    // other machines may connect without a credential
+    uint32_t node_count; // 1..SETTINGS_NODES_MAX
+    uint32_t node_index; // this node's seat, < node_count
     struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
     bool is_file_cluster;                           // the nodes come from the file
     bool is_file_blank;                             // there is a file, but it is empty
@@ -57,7 +67,16 @@ struct settings {
     char data_directory[4096]; // this node's own
     uint32_t http_threads;
     char http_names[SETTINGS_HOSTS_BYTES]; // hosts for browsers, separated by spaces
-    uint32_t log_durability;               // enum settings_durability
+    // The hosts by which clients may know this node, likewise: those of its addresses as they were
+    // written and as they resolved, http_names, the machine's name, and loopback.
+    char own_hosts[SETTINGS_OWN_HOSTS_BYTES];
+    // Files; "": not set. A relative path has been joined to the configuration file's directory.
+    char secret[SETTINGS_PATH_BYTES];
+    char tls_certificate[SETTINGS_PATH_BYTES];
+    char tls_key[SETTINGS_PATH_BYTES];
+    char tls_client_ca[SETTINGS_PATH_BYTES];
+    bool audits_writes;
+    uint32_t log_durability; // enum settings_durability
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;
     uint64_t limit_value_bytes;
@@ -67,6 +86,7 @@ struct settings {
     uint32_t log_level;                // enum log_level
     char step_trace[1024];             // file that traces the steps of the core, or ""
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
+    struct keyring *keyring;           // of a running node with a secret; otherwise NULL
 };
 
 struct settings_source {
@@ -101,6 +121,8 @@ int settings_load(const struct settings_source *source,
                   struct settings *out_settings,
                   char *out_error,
                   size_t error_bytes);
+
+enum settings_security settings_security(const struct settings *settings);
 
 // The connection, the eventfd of its ZeroMQ socket, and the connection accepted next.
 enum { SETTINGS_FILES_PER_THREAD = 3 };

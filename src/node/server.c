@@ -10,6 +10,7 @@
 #include "base/log.h"
 #include "base/spare.h"
 #include "config/outgoing.h"
+#include "crypto/keyring.h"
 #include "front/rest/rest.h"
 #include "node/engine.h"
 #include "node/notify.h"
@@ -22,7 +23,7 @@
 #include <unistd.h>
 #include <zmq.h>
 
-enum { EXIT_BY_SIGNAL = 128 };
+enum { EXIT_CONFIGURATION = 2, EXIT_BY_SIGNAL = 128 };
 
 struct run {
     void *zmq_context;
@@ -59,10 +60,9 @@ static void announce_start(const struct settings *settings, const char *version)
                  settings->log_interval_ms);
     }
     if (settings->is_insecure) {
-        log_line(
-            LOG_LEVEL_WARN,
-            "event=insecure meaning=\"there is no authentication: anyone who can reach "
-            "these ports can read and write all keys\"");
+        log_line(LOG_LEVEL_WARN,
+                 "event=insecure meaning=\"no token is required: anyone who can reach "
+                 "these ports can read and write all keys\"");
     }
     struct error warning;
     if (outgoing_warn(OUTGOING_DIRECTORY, settings, &warning)) {
@@ -74,8 +74,10 @@ static void announce_start(const struct settings *settings, const char *version)
 static void announce_ready(const struct settings *settings, const char *version)
 {
     const struct settings_node *own = &settings->nodes[settings->node_index];
-    log_message("consens %s: node %s of %u, HTTP on http://%s, data in %s", version,
-                own->name, settings->node_count, own->http, settings->data_directory);
+    log_message("consens %s: node %s of %u, HTTP on %s://%s, data in %s", version,
+                own->name, settings->node_count,
+                settings->keyring != NULL ? "https" : "http", own->http,
+                settings->data_directory);
     (void)notify_send(NOTIFY_READY);
 }
 
@@ -156,13 +158,27 @@ static bool start_engine(struct run *run, int *out_exit_code, struct error *out_
     return error == 0;
 }
 
+// Meanwhile it follows the files that may change at run time.
+static int wait_for_signal(const struct run *run)
+{
+    const struct timespec pause = {.tv_nsec = KEYRING_POLL_MS * 1000L * 1000L};
+    struct keyring *keyring = run->settings->keyring;
+    int number = 0;
+    while ((number = sigtimedwait(&run->signals, NULL, keyring != NULL ? &pause : NULL)) <
+           0) {
+        if (keyring != NULL) {
+            keyring_poll(keyring);
+        }
+    }
+    return number;
+}
+
 // HTTP keeps running while the engine drains: pending requests complete, new ones are refused.
 static int wait_for_engine(struct run *run)
 {
     bool is_stopping = false;
     while (!atomic_load(&run->has_ended)) {
-        int number = 0;
-        CHECK(sigwait(&run->signals, &number) == 0);
+        int number = wait_for_signal(run);
         if (number == SIGUSR1) {
             continue; // has_ended shows whether the engine thread sent it
         }
@@ -226,11 +242,11 @@ static int serve_once(void *context, const struct settings *settings, const char
     return code;
 }
 
-int server_run(const struct settings *settings, const char *version)
+// The node restarts in place, for example as a learner on a stale directory (M1).
+static int serve(struct settings *settings, const char *version)
 {
     struct error error = {0};
     struct resource_needs needs = resources_count_needs(settings);
-    log_set_level((enum log_level)settings->log_level);
     if (!resources_raise_open_files(needs.open_files, &error) ||
         !resources_try_threads(needs.threads, &error)) {
         return fail(&error, ENGINE_EXIT_OS_ERROR);
@@ -245,15 +261,30 @@ int server_run(const struct settings *settings, const char *version)
     void *context = resources_open_context(needs.sockets, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {
-        struct settings current = *settings;
-        do { // restarts in place, for example as a learner on a stale directory (M1)
-            code = serve_once(context, &current, version);
-            current.is_restart = true;
+        do {
+            code = serve_once(context, settings, version);
+            settings->is_restart = true;
         } while (code == ENGINE_EXIT_AGAIN);
         (void)zmq_ctx_term(context);
     } else {
         (void)fail(&error, code);
     }
     log_flush();
+    return code;
+}
+
+int server_run(const struct settings *settings, const char *version)
+{
+    struct settings current = *settings;
+    struct error error = {0};
+    log_set_level((enum log_level)settings->log_level);
+    if (settings_security(settings) != SETTINGS_OPEN) {
+        current.keyring = keyring_open(settings->secret, &error);
+        if (current.keyring == NULL) {
+            return fail(&error, EXIT_CONFIGURATION);
+        }
+    }
+    int code = serve(&current, version);
+    keyring_close(&current.keyring);
     return code;
 }

@@ -228,15 +228,6 @@ static void an_eighth_node_is_refused(void **state)
         "three.cfg:10: node h is one too many: a cluster has at most 7 nodes");
 }
 
-static void secret_keys_come_later(void **state)
-{
-    (void)state;
-    assert_refused(
-        "cluster\n    secret-keys = \"/etc/consens/keys\"\n",
-        "three.cfg:2: cluster/secret-keys is not supported yet; this release has no "
-        "encryption and runs on loopback or with insecure = 1");
-}
-
 static void the_sample_has_every_key_once(void **state)
 {
     (void)state;
@@ -285,7 +276,6 @@ int main(void)
         cmocka_unit_test(unusable_values_say_what_to_give),
         cmocka_unit_test(names_of_nodes_can_name_directories),
         cmocka_unit_test(an_eighth_node_is_refused),
-        cmocka_unit_test(secret_keys_come_later),
         cmocka_unit_test(the_sample_has_every_key_once),
         cmocka_unit_test(the_sample_has_every_key_at_its_default),
     };

@@ -1,0 +1,54 @@
+/*
+ * access.h - the caller of a request, and the users that the state holds.
+ *
+ * A front only records the caller's credential. The service finds the user and checks the rights.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_API_ACCESS_H
+#define CONSENS_API_ACCESS_H
+
+#include "base/bytes.h"
+#include "base/limits.h"
+
+#define USER_ROOT_NAME "root"
+
+enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
+
+enum credential_kind {
+    CREDENTIAL_NONE = 0,
+    CREDENTIAL_HASH, // the SHA-256 of a bearer token's secret
+    CREDENTIAL_KEY,  // a CURVE public key, proven in the handshake
+    CREDENTIAL_NAME, // the CN of a verified client certificate
+    CREDENTIAL_KINDS,
+};
+
+struct caller {
+    uint32_t kind; // enum credential_kind
+    struct cs_view credential;
+    struct cs_view address; // the remote IP address as text, for the audit log
+};
+
+/* Both credentials of a token. Its secret cannot be computed from them. */
+struct token_digests {
+    uint8_t hash[CREDENTIAL_BYTES];
+    uint8_t key[CREDENTIAL_BYTES];
+};
+
+struct grant {
+    struct cs_view prefix; // empty: all keys
+    bool may_write;        // includes reading
+};
+
+struct user {    // views are borrowed
+    uint64_t id; // never reused; 0: root, or not stored yet
+    struct cs_view name;
+    struct token_digests digests;
+    bool is_https_only; // digests.key is unused and zero
+    bool is_monitor;    // may read the status, the members and the metrics
+    bool is_admin;      // has every right
+    uint32_t grant_count;
+    struct grant grants[LIMIT_USER_GRANTS];
+};
+
+#endif

@@ -1,0 +1,75 @@
+#include "api/token.h"
+
+#include "base/hex.h"
+#include "base/text.h"
+
+enum {
+    KEY_DIGITS = 2 * CURVE_KEY_BYTES,
+    SECRET_AT = sizeof TOKEN_PREFIX - 1,
+    SERVER_KEY_AT = SECRET_AT + KEY_DIGITS + 1,
+};
+
+static bool is_space(uint8_t byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+static struct cs_view trim(struct cs_view text)
+{
+    while (text.bytes > 0 && is_space(text.data[0])) {
+        text = view_of(text.data + 1, text.bytes - 1);
+    }
+    while (text.bytes > 0 && is_space(text.data[text.bytes - 1])) {
+        text.bytes--;
+    }
+    return text;
+}
+
+static bool decode_key(const uint8_t *digits, uint8_t out_key[CURVE_KEY_BYTES])
+{
+    return hex_decode(view_of(digits, KEY_DIGITS), out_key, CURVE_KEY_BYTES);
+}
+
+bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error)
+{
+    text = trim(text);
+    if (!view_begins_with(text, view_of_text(TOKEN_PREFIX))) {
+        return error_set(out_error, "the token %s",
+                         text.bytes == 0 ? "is empty"
+                                         : "does not begin with " TOKEN_PREFIX);
+    }
+    if (text.bytes != TOKEN_TEXT_BYTES - 1) {
+        return error_set(out_error, "the token has %zu characters instead of %d",
+                         text.bytes, TOKEN_TEXT_BYTES - 1);
+    }
+    if (!decode_key(text.data + SECRET_AT, out_token->secret) ||
+        text.data[SERVER_KEY_AT - 1] != '_' ||
+        !decode_key(text.data + SERVER_KEY_AT, out_token->server_key)) {
+        return error_set(out_error,
+                         "the token is damaged: it has an unexpected character");
+    }
+    return true;
+}
+
+void token_format(const struct token *token, char out_text[TOKEN_TEXT_BYTES])
+{
+    memcpy(out_text, TOKEN_PREFIX, sizeof TOKEN_PREFIX);
+    hex_encode(view_of(token->secret, CURVE_KEY_BYTES), out_text + SECRET_AT);
+    out_text[SERVER_KEY_AT - 1] = '_';
+    hex_encode(view_of(token->server_key, CURVE_KEY_BYTES), out_text + SERVER_KEY_AT);
+}
+
+struct server_keys server_keys_find(struct cs_view text)
+{
+    const struct cs_view label = view_of_text(SERVER_KEY_LABEL);
+    struct server_keys found = {0};
+    struct cs_view line = {0};
+    while (found.count < SERVER_KEYS_MAX && text_take_part(&text, '\n', &line)) {
+        line = trim(line);
+        if (view_begins_with(line, label) && line.bytes == label.bytes + KEY_DIGITS &&
+            decode_key(line.data + label.bytes, found.keys[found.count])) {
+            found.count++;
+        }
+    }
+    return found;
+}

@@ -1,0 +1,127 @@
+#include "config/machine.h"
+
+#include "base/check.h"
+#include "base/text.h"
+#include "config/address.h"
+
+#include <string.h>
+#include <strings.h>
+#include <unistd.h>
+
+void machine_read_name(char out_name[SETTINGS_TEXT_BYTES])
+{
+    memset(out_name, 0, SETTINGS_TEXT_BYTES);
+    (void)gethostname(out_name, SETTINGS_TEXT_BYTES - 1);
+}
+
+static struct address peer_of(const struct settings_node *node)
+{
+    struct address peer = {0};
+    struct error unused;
+    CHECK(address_read("tcp://", node->peer_advertise, &peer, &unused));
+    return peer;
+}
+
+// "a" fits "a.example", but "a.east" does not fit "a.west".
+static bool is_same_host(const char *left, const char *right)
+{
+    size_t left_bytes = strlen(left);
+    size_t right_bytes = strlen(right);
+    size_t bytes = left_bytes < right_bytes ? left_bytes : right_bytes;
+    const char *rest = (left_bytes < right_bytes ? right : left) + bytes;
+    return bytes > 0 && strncasecmp(left, right, bytes) == 0 &&
+           (rest[0] == '\0' || rest[0] == '.');
+}
+
+// With the default loopback address, a missing `http` would select the node on every machine.
+static bool has_address_of(const struct settings_node *node)
+{
+    struct address peer = peer_of(node);
+    struct error unused;
+    if (address_is_loopback(&peer) || !address_look_up(&peer, &unused)) {
+        return false;
+    }
+    peer.port = 0;
+    struct sockaddr_storage storage;
+    socklen_t bytes = address_to_socket(&peer, &storage);
+    int descriptor = socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (descriptor < 0) {
+        return false;
+    }
+    bool is_own = bind(descriptor, (const struct sockaddr *)&storage, bytes) == 0;
+    (void)close(descriptor);
+    return is_own;
+}
+
+enum clue { CLUE_PEER_HOST, CLUE_NODE_NAME, CLUE_ADDRESS, CLUES }; // the strongest first
+
+static bool
+fits(enum clue clue, const struct settings_node *node, const char *machine_name)
+{
+    if (clue == CLUE_ADDRESS) {
+        return has_address_of(node);
+    }
+    struct address peer = peer_of(node);
+    return is_same_host(clue == CLUE_PEER_HOST ? peer.name : node->name, machine_name);
+}
+
+bool machine_find_node(const struct settings *settings,
+                       const char *machine_name,
+                       uint32_t *out_index)
+{
+    uint32_t found_count = 0;
+    for (int clue = 0; clue < CLUES && found_count == 0; clue++) {
+        for (uint32_t i = 0; i < settings->node_count; i++) {
+            if (fits((enum clue)clue, &settings->nodes[i], machine_name)) {
+                *out_index = i;
+                found_count++;
+            }
+        }
+    }
+    return found_count == 1;
+}
+
+static void add_host(struct settings *settings, struct cs_view host)
+{
+    char *hosts = settings->own_hosts;
+    struct cs_view rest = view_of_text(hosts);
+    struct cs_view known = {0};
+    while (text_take_part(&rest, ' ', &known)) {
+        if (view_compare(known, host) == 0) {
+            return;
+        }
+    }
+    size_t used = strlen(hosts);
+    if (host.bytes > 0) {
+        (void)snprintf(hosts + used, sizeof settings->own_hosts - used, "%s%.*s",
+                       used > 0 ? " " : "", (int)host.bytes, (const char *)host.data);
+    }
+}
+
+static void add_host_of(struct settings *settings, const char *prefix, const char *text)
+{
+    struct address address = {0};
+    struct error unused;
+    if (address_read(prefix, text, &address, &unused) && !address_is_any(&address)) {
+        const char *host = text + strlen(prefix);
+        add_host(settings, view_of(host, (size_t)(strrchr(host, ':') - host)));
+    }
+}
+
+void machine_add_hosts(struct settings *settings, const struct settings_node *own)
+{
+    add_host_of(settings, "", own->http);
+    add_host_of(settings, "tcp://", own->peer_advertise);
+    add_host_of(settings, "tcp://", own->peer);
+    add_host_of(settings, "tcp://", own->client);
+    char name[SETTINGS_TEXT_BYTES];
+    machine_read_name(name);
+    const char *const lists[] = {settings->http_names, name, "localhost 127.0.0.1 [::1]"};
+    for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
+        struct cs_view rest = view_of_text(lists[i]);
+        struct cs_view host = {0};
+        while (text_take_part(&rest, ' ', &host)) {
+            add_host(settings, host);
+        }
+    }
+}

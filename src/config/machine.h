@@ -1,0 +1,25 @@
+/*
+ * machine.h - the names of this machine, and the node of a file that it stands for.
+ *
+ * Thread: any. machine_find_node() may block on a name server.
+ */
+#ifndef CONSENS_CONFIG_MACHINE_H
+#define CONSENS_CONFIG_MACHINE_H
+
+#include "config/settings.h"
+
+/* The host name, or "" if the system has none. */
+void machine_read_name(char out_name[SETTINGS_TEXT_BYTES]);
+
+/*
+ * Finds the node whose peer host, or else whose name, is the machine's name, or else whose peer host
+ * is one of the machine's addresses. False if none fits, or several.
+ */
+bool machine_find_node(const struct settings *settings,
+                       const char *machine_name,
+                       uint32_t *out_index);
+
+/* Adds the node's hosts, http_names, the machine's name and loopback to own_hosts, each once. */
+void machine_add_hosts(struct settings *settings, const struct settings_node *own);
+
+#endif

@@ -1,0 +1,34 @@
+/*
+ * authority.h - the certificate authority of a secret, and the certificates that it issues.
+ *
+ * The CA's P-256 key follows from the secret (FIPS 186-5, A.2.1), and its certificate never
+ * expires. Two copies of that differ in serial number and signature, but either verifies all nodes.
+ *
+ * Thread: any. Each call takes a few milliseconds.
+ */
+#ifndef CONSENS_CRYPTO_AUTHORITY_H
+#define CONSENS_CRYPTO_AUTHORITY_H
+
+#include "crypto/secret.h"
+
+#include <openssl/types.h>
+
+enum {
+    AUTHORITY_VALID_DAYS = 30,
+    AUTHORITY_BACKDATED_DAYS = 1, // for clients whose clock is behind
+};
+
+/* Appends the contents of ca.pem: each secret's server key (api/token.h) and CA certificate. */
+void authority_append_file(const struct secrets *secrets, struct cs_buffer *out);
+
+/*
+ * Issues a server certificate with a new key; the caller frees both. `hosts` are DNS names and IP
+ * addresses, separated by spaces. IPv6 may have brackets. Words that are neither are skipped.
+ */
+X509 *authority_issue(const struct secret *secret,
+                      const char *node_name,
+                      const char *hosts,
+                      int64_t now_s,
+                      EVP_PKEY **out_key);
+
+#endif

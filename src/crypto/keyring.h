@@ -1,0 +1,33 @@
+/*
+ * keyring.h - the secrets of a running node, which follow the changes of its secret file.
+ *
+ * Thread: main opens, polls and closes it. Any thread may copy the secrets.
+ */
+#ifndef CONSENS_CRYPTO_KEYRING_H
+#define CONSENS_CRYPTO_KEYRING_H
+
+#include "crypto/secret.h"
+
+enum { KEYRING_POLL_MS = 250 };
+
+struct keyring;
+
+/* Loads the file, whose name must outlive the keyring. Returns NULL on failure. */
+struct keyring *keyring_open(const char *file, struct error *out_error);
+void keyring_close(struct keyring **keyring);
+
+/*
+ * Reads the file again; call it every KEYRING_POLL_MS. A change counts once two polls in a row see
+ * it, because the file may be half written. An unusable file is logged, and the secrets stay.
+ */
+void keyring_poll(struct keyring *keyring);
+
+/*
+ * Copies the secrets if they differ from those of *generation, and updates that. Begin with 0.
+ * Otherwise it returns false, at the cost of one atomic load.
+ */
+bool keyring_refresh(struct keyring *keyring,
+                     uint64_t *generation,
+                     struct secrets *out_secrets);
+
+#endif
