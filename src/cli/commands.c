@@ -24,7 +24,8 @@ static const struct cli_command COMMANDS[] = {
       "usage: consens server [OPTIONS]\n"
       "\n"
       "  --config FILE       configuration file (or CONSENS_CONFIG)\n"
-      "  --node NAME         the name of this node in that file (or CONSENS_NODE)\n"
+      "  --node NAME         the name of this node in that file (or CONSENS_NODE).\n"
+      "                      Default: the node with this machine's name or address\n"
       "  --data DIR          data directory (or CONSENS_DATA); DIR/NAME if the file\n"
       "                      lists nodes. Default: ./consens-data\n"
       "  --durability MODE   sync (default), interval:10ms or none; the last two\n"
@@ -45,6 +46,27 @@ static const struct cli_command COMMANDS[] = {
       "stops it immediately.\n",
      .words = "--config= --node= --data= --durability= --log-level= --join --adopt ",
      .run = cli_run_server},
+    {.name = "init",
+     .about = "write the files of a new secure cluster",
+     .usage =
+      "usage: consens init HOST[:PORT]...\n"
+      "\n"
+      "Writes consens.cfg, secret and ca.pem into the current directory, for nodes\n"
+      "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"
+      "port (default 3000); the peer port is 10000 higher, the client port 20000.\n"
+      "It never overwrites a file.\n",
+     .run = cli_run_init},
+    {.name = "ca",
+     .about = "print the CA file that clients need",
+     .usage =
+      "usage: consens ca --config FILE >ca.pem\n"
+      "\n"
+      "  --config FILE       configuration file (or CONSENS_CONFIG)\n"
+      "\n"
+      "Prints the CA certificate and the server key of each line of the cluster's\n"
+      "secret. They are public. No node needs to be running.\n",
+     .words = "--config= ",
+     .run = cli_run_ca},
     {.name = "dev",
      .about = "run a local cluster, optionally with injected faults",
      .usage =

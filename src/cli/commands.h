@@ -51,6 +51,7 @@ void cli_print_help(const struct cli_command *command);
 /* Appends the completion words, separated by spaces. An option with a value ends with "=". */
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
+int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
 int cli_run_config(int argc, char **argv);
 int cli_run_dev(int argc, char **argv);
@@ -58,6 +59,7 @@ int cli_run_edit(int argc, char **argv);
 int cli_run_export(int argc, char **argv);
 int cli_run_help(int argc, char **argv);
 int cli_run_import(int argc, char **argv);
+int cli_run_init(int argc, char **argv);
 int cli_run_operation(uint32_t operation, int argc, char **argv);
 int cli_run_leader(int argc, char **argv);
 int cli_run_list(int argc, char **argv);

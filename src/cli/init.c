@@ -1,0 +1,320 @@
+/*
+ * init.c - `consens init` writes the files of a new secure cluster; `consens ca` prints its CA file.
+ */
+#include "base/hex.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/options.h"
+#include "config/address.h"
+#include "config/members.h"
+#include "crypto/authority.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define CONFIG_FILE "consens.cfg"
+
+enum { FILES = 3, LINE_BYTES = 1024, REASON_BYTES = 128 };
+
+struct new_file {
+    const char *name;
+    mode_t mode;
+    struct cs_buffer text;
+};
+
+struct hosts {
+    size_t count;
+    struct address addresses[SETTINGS_NODES_MAX]; // of HTTP
+};
+
+// Accepts a URL as well, and an IPv6 address without brackets.
+static bool
+parse_host(const char *argument, struct address *out_address, struct error *out_error)
+{
+    struct cs_view host = view_of_text(argument);
+    const char *scheme_end = strstr(argument, "://");
+    if (text_starts_any_case(host, "http") && scheme_end != NULL) {
+        host = view_of_text(scheme_end + 3);
+    }
+    const char *start = (const char *)host.data;
+    int bytes = (int)(host.bytes - (host.bytes > 0 && start[host.bytes - 1] == '/'));
+    const char *colon = strrchr(start, ':');
+    bool is_bare_ipv6 = start[0] != '[' && colon != strchr(start, ':');
+    char text[LINE_BYTES] = "";
+    if (is_bare_ipv6) {
+        (void)snprintf(text, sizeof text, "[%.*s]:%d", bytes, start, MEMBERS_PORT_PRESET);
+    } else if (colon == NULL || strchr(colon, ']') != NULL) {
+        (void)snprintf(text, sizeof text, "%.*s:%d", bytes, start, MEMBERS_PORT_PRESET);
+    } else {
+        (void)snprintf(text, sizeof text, "%.*s", bytes, start);
+    }
+    if (!address_read("", text, out_address, out_error)) {
+        return false;
+    }
+    if (address_is_any(out_address)) {
+        return error_set(out_error, "name the machine as the other nodes and clients do");
+    }
+    return out_address->port <= ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP ||
+           error_set(out_error,
+                     "the highest port is %d, because the client port is %d higher",
+                     ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP, MEMBERS_CLIENT_STEP);
+}
+
+static bool do_ports_collide(const struct address *left, const struct address *right)
+{
+    uint32_t distance =
+        left->port > right->port ? left->port - right->port : right->port - left->port;
+    return address_has_same_ip(left, right) &&
+           text_equals_any_case(view_of_text(left->name), right->name) &&
+           (distance == 0 || distance == MEMBERS_PEER_STEP ||
+            distance == MEMBERS_CLIENT_STEP);
+}
+
+static bool add_host(const char *argument, struct hosts *hosts, struct error *out_error)
+{
+    struct address *address = &hosts->addresses[hosts->count];
+    if (!parse_host(argument, address, out_error)) {
+        return false;
+    }
+    for (size_t i = 0; i < hosts->count; i++) {
+        if (do_ports_collide(&hosts->addresses[i], address)) {
+            return error_set(out_error,
+                             "n%zu uses these ports on the same machine; give each node "
+                             "its own, such as 3000, 4000 and 5000",
+                             i + 1);
+        }
+        if (address_is_loopback(&hosts->addresses[i]) != address_is_loopback(address)) {
+            return error_set(out_error, "other machines cannot reach a loopback address; "
+                                        "use it for all nodes or for none");
+        }
+    }
+    hosts->count++;
+    return true;
+}
+
+static void append_key(struct cs_buffer *out,
+                       const char *key,
+                       const char *prefix,
+                       const struct address *address)
+{
+    char value[ADDRESS_NAMED_TEXT_BYTES];
+    char line[LINE_BYTES];
+    address_format(prefix, address, value, sizeof value);
+    (void)snprintf(line, sizeof line, "            %s = \"%s\"\n", key, value);
+    text_append(out, line);
+}
+
+// A node with a host name listens on all addresses: on the machine itself, that name often resolves
+// to loopback, or to the public address of a NAT.
+static void append_addresses(struct cs_buffer *out, const struct address *http)
+{
+    if (http->name[0] == '\0') {
+        append_key(out, "http", "", http);
+        return;
+    }
+    struct address resolved = *http;
+    struct error unknown;
+    struct address any = address_of_ipv4(INADDR_ANY, http->port);
+    if (address_look_up(&resolved, &unknown) && address_is_ipv6(&resolved)) {
+        any.ip = in6addr_any;
+    }
+    struct address peer = *http;
+    peer.port += MEMBERS_PEER_STEP;
+    append_key(out, "http", "", &any);
+    append_key(out, "peer-advertise", "tcp://", &peer);
+}
+
+static void append_config(struct cs_buffer *out, const struct hosts *hosts)
+{
+    text_append(out,
+                "# All nodes use this file. \"consens config show --config " CONFIG_FILE
+                "\" lists all settings.\n"
+                "cluster\n"
+                "    secret = \"secret\"\n"
+                "    node\n");
+    for (size_t i = 0; i < hosts->count; i++) {
+        text_append(out, "        n");
+        text_append_u64(out, i + 1);
+        text_append(out, "\n");
+        append_addresses(out, &hosts->addresses[i]);
+    }
+}
+
+// Returns 0 or an errno. It never replaces a file, nor follows a link.
+static int create_file(const struct new_file *file)
+{
+    int descriptor =
+        open(file->name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, file->mode);
+    if (descriptor < 0) {
+        return errno;
+    }
+    errno = ENOSPC; // a short write sets none
+    bool is_written = write(descriptor, file->text.data, file->text.bytes) ==
+                          (ssize_t)file->text.bytes &&
+                      fsync(descriptor) == 0;
+    int number = is_written ? 0 : errno;
+    (void)close(descriptor);
+    if (!is_written) {
+        (void)unlink(file->name);
+    }
+    return number;
+}
+
+// Creates all files or none.
+static int create_files(const struct new_file files[FILES])
+{
+    for (size_t i = 0; i < FILES; i++) {
+        int number = create_file(&files[i]);
+        if (number == 0) {
+            continue;
+        }
+        for (size_t j = 0; j < i; j++) {
+            (void)unlink(files[j].name);
+        }
+        if (number == EEXIST) {
+            log_message(
+                "consens init: %s exists, and a cluster may depend on it; nothing "
+                "was written. For a new cluster, use an empty directory",
+                files[i].name);
+            return CLI_USAGE;
+        }
+        char reason[REASON_BYTES] = "";
+        (void)strerror_r(number, reason, sizeof reason);
+        log_message("consens init: cannot write %s in the current directory: %s; nothing "
+                    "was written",
+                    files[i].name, reason);
+        return CLI_IO_ERROR;
+    }
+    return CLI_OK;
+}
+
+static void print_start(const struct hosts *hosts, size_t index)
+{
+    char host[ADDRESS_NAMED_TEXT_BYTES];
+    address_format("", &hosts->addresses[index], host, sizeof host);
+    bool is_local = address_is_loopback(&hosts->addresses[index]);
+    *strrchr(host, ':') = '\0';
+    (void)printf("    consens server --config " CONFIG_FILE " --node n%zu %s%s\n",
+                 index + 1, is_local ? "&" : "   # on ", is_local ? "" : host);
+}
+
+static void print_next_steps(const struct hosts *hosts)
+{
+    (void)printf(
+        "Wrote " CONFIG_FILE ", secret and ca.pem. The secret gives full access, so "
+        "keep it\nprivate. Clients need only ca.pem and a token.\n\n%s\n",
+        address_is_loopback(&hosts->addresses[0])
+            ? "Start the nodes:"
+            : "Copy " CONFIG_FILE " and secret to each machine, and start its node:");
+    for (size_t i = 0; i < hosts->count; i++) {
+        print_start(hosts, i);
+    }
+    char url[ADDRESS_NAMED_TEXT_BYTES];
+    address_format("https://", &hosts->addresses[0], url, sizeof url);
+    (void)printf("Then create a token, and use it:\n"
+                 "    TOKEN=$(consens token add web --write web/ --config " CONFIG_FILE
+                 ")\n"
+                 "    curl --cacert ca.pem --oauth2-bearer $TOKEN -XPUT %s/web/k -d v\n"
+                 "security.md has the commands for the Debian package and systemd.\n",
+                 url);
+}
+
+static int write_cluster(const struct hosts *hosts)
+{
+    const struct secrets secrets = {.count = 1, .lines = {secret_generate()}};
+    char digits[2 * SECRET_BYTES + 1];
+    hex_encode(view_of(secrets.lines[0].bytes, SECRET_BYTES), digits);
+    struct new_file files[FILES] = {{.name = "secret", .mode = 0600},
+                                    {.name = CONFIG_FILE, .mode = 0644},
+                                    {.name = "ca.pem", .mode = 0644}};
+    text_append(&files[0].text, digits);
+    text_append(&files[0].text, "\n");
+    append_config(&files[1].text, hosts);
+    authority_append_file(&secrets, &files[2].text);
+    int code = create_files(files);
+    for (size_t i = 0; i < FILES; i++) {
+        buffer_fini(&files[i].text);
+    }
+    return code;
+}
+
+int cli_run_init(int argc, char **argv)
+{
+    const struct cli_option options[] = {{0}};
+    struct cli_arguments arguments = {0};
+    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (arguments.count == 0 || arguments.count > SETTINGS_NODES_MAX) {
+        log_message(
+            "consens init: expected 1 to %d hosts, as in \"consens init a.example "
+            "b.example c.example\"",
+            SETTINGS_NODES_MAX);
+        return CLI_USAGE;
+    }
+    struct hosts hosts = {0};
+    for (size_t i = 0; i < (size_t)arguments.count; i++) {
+        struct error error;
+        if (!add_host(arguments.values[i], &hosts, &error)) {
+            log_message("consens init: \"%.300s\" is invalid: %s", arguments.values[i],
+                        error.text);
+            return CLI_USAGE;
+        }
+    }
+    code = write_cluster(&hosts);
+    if (code == CLI_OK) {
+        print_next_steps(&hosts);
+    }
+    return code;
+}
+
+static bool load_secrets(const char *file, struct secrets *out, struct error *out_error)
+{
+    const struct settings_source source = {.file = file, .is_any_node = true};
+    struct settings settings;
+    if (file == NULL) {
+        return error_set(out_error, "consens ca: pass the cluster's file with --config");
+    }
+    if (settings_load(&source, &settings, out_error->text, sizeof out_error->text) != 0) {
+        return false;
+    }
+    if (settings_security(&settings) == SETTINGS_OPEN) {
+        return error_set(
+            out_error,
+            "consens ca: %s has no cluster/secret, so the cluster has no CA; "
+            "see security.md",
+            file);
+    }
+    return secrets_load(settings.secret, out, out_error);
+}
+
+int cli_run_ca(int argc, char **argv)
+{
+    char variable[ENVIRONMENT_TEXT_BYTES];
+    const char *file = environment_read("CONSENS_CONFIG", variable);
+    const struct cli_option options[] = {{"config", .value = &file}, {0}};
+    struct cli_arguments arguments = {0};
+    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (!cli_allow_arguments(argv[0], &arguments, 0, "pass the file with --config")) {
+        return CLI_USAGE;
+    }
+    struct secrets secrets;
+    struct error error;
+    if (!load_secrets(file, &secrets, &error)) {
+        log_message("%s", error.text);
+        return CLI_USAGE;
+    }
+    struct cs_buffer text = {0};
+    authority_append_file(&secrets, &text);
+    (void)fwrite(text.data, 1, text.bytes, stdout);
+    buffer_fini(&text);
+    return CLI_OK;
+}

@@ -1,0 +1,51 @@
+# secure.sh: secure clusters of real processes. Source it after lib.sh.
+#
+# secure_init leaves consens.cfg, secret and ca.pem in $work, and root's token in $root_token.
+# Node i is named n(i+1). url() then gives https://, and curl trusts ca.pem. Outside this file's
+# functions curl sends no token.
+# shellcheck shell=bash disable=SC2154 # lib.sh sets work, ports and consens
+unset CONSENS_TOKEN CONSENS_CA
+export CURL_CA_BUNDLE=$work/ca.pem
+
+secure_init() { # number of nodes
+    free_ports "$1"
+    (cd "$work" && "$consens" init "${ports[@]/#/127.0.0.1:}" >/dev/null 2>&1) || return 1
+    root_token=$(root_token_of "$(grep -v '^#' "$work/secret")")
+}
+
+# root_token_of SECRET: computed without consens, as crypto/secret.h defines it.
+root_token_of() {
+    /usr/bin/python3 - "$1" <<'PYTHON'
+import hmac, sys, zmq
+from zmq.utils import z85
+def derive(label):
+    key = hmac.digest(b"", bytes.fromhex(sys.argv[1]), "sha256")
+    return hmac.digest(key, b"consens 1 " + label + b"\x01", "sha256")
+server_key = z85.decode(zmq.curve_public(z85.encode(derive(b"client port"))))
+print("cs1_" + derive(b"root token").hex() + "_" + server_key.hex())
+PYTHON
+}
+
+start() { # node index [OPTION...]
+    local i=$1
+    shift
+    (cd "$work" && exec "$consens" server --config consens.cfg --node "n$((i + 1))" "$@") \
+        >>"$work/node-$i.log" 2>&1 &
+    pids[i]=$!
+}
+
+url() { echo "https://127.0.0.1:${ports[$1]}"; }
+
+# secure_cluster N: initializes and starts N nodes, and waits until all are ready.
+secure_cluster() { secure_init "$1" && start_all && until_true 30 all_ready; }
+
+as_root() { curl -sS -m 10 --oauth2-bearer "$root_token" "$@" 2>&1; }
+
+field() { # node, name: a field of /-/status
+    as_root "$(url "$1")/-/status" | /usr/bin/python3 -S -c '
+import json, sys
+try:
+    print(json.load(sys.stdin)[sys.argv[1]])
+except Exception:
+    print("?")' "$2"
+}
