@@ -321,7 +321,8 @@ static void take_options(int count, char **words)
 /* Whole, if it starts no node and asks none. */
 static bool is_harmless(const char *command)
 {
-    static const char *const others[] = {"server", "dev", "get", "put", "del", "status"};
+    static const char *const others[] = {"server", "dev",  "get", "put",  "del",
+                                         "status", "init", "ca",  "token"};
     for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
         if (strcmp(command, others[i]) == 0) {
             return false;

@@ -1,4 +1,4 @@
-# secure.sh: secure clusters of real processes. Source it after lib.sh.
+# lib_secure.sh: secure clusters of real processes. Source it after lib.sh.
 #
 # secure_init leaves consens.cfg, secret and ca.pem in $work, and root's token in $root_token.
 # Node i is named n(i+1). url() then gives https://, and curl trusts ca.pem. Outside this file's
