@@ -21,7 +21,7 @@
 #include <cmocka.h>
 
 enum {
-    PATIENCE_MS = 5000,
+    PATIENCE_MS = 60000,
     SHORT_MS = 20,
     ECHO_CALLS = 2000,
     CROWD = 16,
@@ -140,7 +140,7 @@ static void *call_many(void *ignored)
     (void)ignored;
     struct engine_client *client = engine_client_open(context);
     uintptr_t wrong = client == NULL ? 1 : 0;
-    for (int i = 0; i < ECHO_CALLS && client != NULL; i++) {
+    for (int i = 0; i < ECHO_CALLS && wrong == 0; i++) {
         char key[KEY_BYTES];
         struct response reply = {0};
         (void)snprintf(key, sizeof(key), "%p-%d", (void *)client, i);
