@@ -68,6 +68,12 @@ bool feed_write(const struct feed *feed, struct cs_view bytes)
     return connection_write(feed->serving, bytes, feed->is_ending);
 }
 
+bool feed_write_at_once(const struct feed *feed, struct cs_view bytes)
+{
+    static const atomic_bool is_too_late = true;
+    return connection_write(feed->serving, bytes, &is_too_late);
+}
+
 void feed_keep(struct feed *feed)
 {
     connection_end_request(feed->serving);

@@ -31,6 +31,8 @@ struct feed { // starts zeroed, except the first four
 size_t feed_read(void *feed, void *out, size_t bytes);
 /* Sends a part of the reply. False: the connection is useless. */
 bool feed_write(const struct feed *feed, struct cs_view bytes);
+/* The same, but fails instead of waiting for the client. */
+bool feed_write_at_once(const struct feed *feed, struct cs_view bytes);
 
 /* Ends a request that civetweb has read to its last byte, and keeps its connection open. */
 void feed_keep(struct feed *feed);

@@ -49,6 +49,7 @@ struct http_request { // valid until finish()
     // certificate, data is NULL.
     struct cs_view client_name;
     bool has_whole_body; // or none; so reading it cannot block
+    bool is_stranger;    // the connection has had no reply yet
     bool is_head;        // the server omits the reply's body
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
@@ -65,6 +66,8 @@ struct http_plan {
     enum http_pool pool;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
+    bool
+        is_stranger; // as in the reply; the server does not wait for a body. Only without a pool.
 };
 
 struct http_reply {
@@ -77,8 +80,8 @@ struct http_reply {
     struct http_stream *stream; // the server takes ownership, and replies through it
     struct http_wait *wait;     // the server takes ownership, and there is no reply yet
     bool must_close;
-    // The caller is not authenticated on a node that demands it. Its connection is the first to
-    // be closed at a limit, and the server never waits for it on a worker.
+    // The caller is not authenticated on a node that demands it. The server sends only as much as
+    // the socket takes at once, and closes the connection.
     bool is_stranger;
 };
 

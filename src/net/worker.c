@@ -25,6 +25,7 @@ struct call { // one request in progress
     struct refusal refusal; // the server's own
     struct pool *pool;      // has admitted the request; or NULL
     struct pool *full_pool; // the request must wait for it
+    bool is_overdue;        // it has waited for a pool in vain
 };
 
 struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
@@ -59,14 +60,17 @@ call_init(struct call *call, struct http_worker *worker, struct mg_connection *c
         .connection = connection,
         .request = {.client = &call->client,
                     .address = connection->address,
+                    .is_stranger = connection->is_stranger,
                     .wait = connection->wait,
                     .is_stopping = &worker->http->is_stopping},
         .client = {.descriptor = connection->descriptor},
         .body = {.conn = conn, .feed = &worker->feed},
         .pool = connection->pool,
+        .is_overdue = connection->is_overdue,
     };
     connection->wait = NULL;
     connection->pool = NULL;
+    connection->is_overdue = false;
 }
 
 static void call_fini(const struct call *call)
@@ -136,10 +140,9 @@ static bool admit(struct call *call, enum http_pool wanted)
     }
     if (pool_enter(pool)) {
         call->pool = pool;
-        call->connection->is_overdue = false;
         return true;
     }
-    if (!call->connection->is_overdue) {
+    if (!call->is_overdue) {
         call->full_pool = pool;
         return false;
     }
@@ -154,7 +157,6 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
     struct http_worker *worker = call->worker;
     if (call->request.wait != NULL) { // the body was read before the wait
         call->request.body = view_of_buffer(&call->connection->body);
-        call->body.is_pending = false;
         return true;
     }
     if (plan->body_name != NULL) {
@@ -164,7 +166,7 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
         call->request.body = view_of_buffer(&worker->body);
         return is_read;
     }
-    bool is_empty = discard_body(call);
+    bool is_empty = plan->is_stranger ? body_discard(&call->body, 0) : discard_body(call);
     call->refusal.must_close = call->body.is_pending;
     return is_empty || refuse(&call->refusal, CS_MALFORMED,
                               "this request takes no body: send it without one");
@@ -223,8 +225,11 @@ send_reply(const struct call *call, const struct http_reply *reply, bool is_keep
                                            .is_keep_alive = is_keep_alive};
     render_reply(out, reply, &options);
     size_t sent = call->client.sent_bytes;
-    return feed_write(&call->worker->feed,
-                      view_of(out->data + sent, out->bytes - sent)) &&
+    struct cs_view unsent = view_of(out->data + sent, out->bytes - sent);
+    if (reply->is_stranger) {
+        return feed_write_at_once(&call->worker->feed, unsent);
+    }
+    return feed_write(&call->worker->feed, unsent) &&
            (options.is_head || write_more(call, reply->more_bytes));
 }
 
@@ -239,7 +244,7 @@ static struct connection *release(const struct call *call)
 static bool keeps_connection(struct call *call, const struct http_reply *reply)
 {
     struct http_worker *worker = call->worker;
-    if (call->refusal.must_close || reply->must_close) {
+    if (call->refusal.must_close || reply->must_close || reply->is_stranger) {
         return false;
     }
     if (call->body.is_pending) {
@@ -299,7 +304,8 @@ static void serve(struct http_worker *worker,
                     &call.refusal)) {
         call.request.refusal = &call.refusal;
     }
-    call.body.is_pending = !call.refusal.must_close; // otherwise its length is unknown
+    // Otherwise its length is unknown, or it was read before the wait.
+    call.body.is_pending = !call.refusal.must_close && call.request.wait == NULL;
     call.request.has_whole_body = has_whole_body(&call);
     const struct http_reply *reply = run_handler(&call);
     if (call.full_pool != NULL) {

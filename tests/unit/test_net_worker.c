@@ -1,0 +1,183 @@
+// also under: tsan
+// No stranger makes a worker wait. The handler takes every path but /member for a stranger's.
+#include "net/worker.h"
+
+#include "base/clock.h"
+#include "unit/support/http_rig.h"
+
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define HOST " HTTP/1.1\r\nHost: x\r\n"
+
+enum { LARGE_BYTES = 32 * 1024 * 1024 }; // more than the kernel buffers
+
+struct exchange {
+    const struct http_request *request;
+    struct http_reply reply;
+    char text[128];
+};
+
+static struct rig rig; // only its settings and its server
+static struct rig_response response;
+static atomic_uint finished_count;
+static atomic_uint admitted_count;
+
+static void *open_worker(void *context)
+{
+    (void)context;
+    return calloc(1, sizeof(struct exchange));
+}
+
+static bool is_path(const struct exchange *exchange, const char *path)
+{
+    return view_is_text(exchange->request->path, path);
+}
+
+static bool plan(void *worker, const struct http_request *request, struct http_plan *out)
+{
+    struct exchange *exchange = worker;
+    exchange->request = request;
+    out->is_stranger = !is_path(exchange, "/member");
+    (void)snprintf(exchange->text, sizeof exchange->text, "%s %s %s", request->address,
+                   request->is_stranger ? "stranger" : "member",
+                   request->has_whole_body ? "whole" : "partial");
+    return !is_path(exchange, "/refused");
+}
+
+static const struct http_reply *respond(void *worker)
+{
+    static uint8_t large[LARGE_BYTES];
+    struct exchange *exchange = worker;
+    exchange->reply = (struct http_reply){.status = 200,
+                                          .content_fields = "",
+                                          .body = is_path(exchange, "/large")
+                                                      ? view_of(large, sizeof large)
+                                                      : view_of_text(exchange->text),
+                                          .is_stranger = !is_path(exchange, "/member")};
+    return &exchange->reply;
+}
+
+static void finish(void *worker)
+{
+    (void)worker;
+    (void)atomic_fetch_add(&admitted_count, atomic_load(&rig.http->regular.count));
+    (void)atomic_fetch_add(&finished_count, 1);
+}
+
+static int start(void **state)
+{
+    (void)state;
+    static const struct http_handler handler = {.open = open_worker,
+                                                .close = free,
+                                                .plan = plan,
+                                                .respond = respond,
+                                                .finish = finish};
+    int exit_code = 0;
+    struct error error;
+    rig.settings = (struct settings){.node_count = 1,
+                                     .nodes[0].http = "127.0.0.1:0",
+                                     .http_threads = 2};
+    atomic_store(&finished_count, 0);
+    atomic_store(&admitted_count, 0);
+    rig.http = http_start(&rig.settings, &handler, NULL, &exit_code, &error);
+    return rig.http != NULL ? 0 : -1;
+}
+
+static int stop(void **state)
+{
+    (void)state;
+    http_stop(&rig.http);
+    response_fini(&response);
+    return 0;
+}
+
+static void expect(int client, const char *request, const char *text)
+{
+    rig_send_text(client, request);
+    rig_receive(client, &response, true);
+    assert_string_equal(response_text(&response), text);
+}
+
+static void await_finished(void)
+{
+    for (int i = 0; i < RIG_PATIENCE_MS && atomic_load(&finished_count) == 0; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    assert_int_equal(atomic_load(&finished_count), 1);
+}
+
+static void a_connection_is_a_strangers_until_its_first_reply(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    expect(client, "GET /member" HOST "\r\n", "127.0.0.1 stranger whole");
+    expect(client, "PUT /member" HOST "Content-Length: 1\r\n\r\nx",
+           "127.0.0.1 member whole");
+    expect(client, "PUT /member" HOST "Transfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
+           "127.0.0.1 member partial");
+    (void)close(client);
+}
+
+static void a_stranger_gets_one_reply(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    expect(client, "GET /" HOST "\r\nGET /" HOST "\r\n", "127.0.0.1 stranger whole");
+    assert_string_equal(response_field(&response, "Connection"), "close");
+    assert_true(rig_is_closed(client, RIG_PATIENCE_MS));
+    (void)close(client);
+}
+
+// A worker waits for a body only with a place in the pool.
+static void expect_no_admission(const char *request)
+{
+    int client = rig_connect(&rig);
+    expect(client, request, "127.0.0.1 stranger partial");
+    await_finished();
+    assert_int_equal(atomic_load(&admitted_count), 0);
+    (void)close(client);
+}
+
+static void the_body_of_a_stranger_is_not_awaited(void **state)
+{
+    (void)state;
+    expect_no_admission("GET /" HOST "Content-Length: 2\r\n\r\nx");
+}
+
+static void the_body_of_a_refused_stranger_is_not_awaited(void **state)
+{
+    (void)state;
+    expect_no_admission("PUT /refused" HOST "Content-Length: 2\r\n\r\nx");
+}
+
+static void a_stranger_that_does_not_read_is_not_awaited(void **state)
+{
+    (void)state;
+    uint64_t started_ms = clock_now_ms();
+    int client = rig_connect(&rig);
+    rig_send_text(client, "GET /large" HOST "\r\n");
+    await_finished();
+    assert_true(clock_now_ms() - started_ms < CONNECTION_WRITE_PAUSE_MS);
+    (void)close(client);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_connection_is_a_strangers_until_its_first_reply),
+        TEST(a_stranger_gets_one_reply),
+        TEST(the_body_of_a_stranger_is_not_awaited),
+        TEST(the_body_of_a_refused_stranger_is_not_awaited),
+        TEST(a_stranger_that_does_not_read_is_not_awaited),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
