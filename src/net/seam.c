@@ -1,6 +1,8 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): accept4, syscall
 #include "net/seam.h"
 
+#include "handshake/guard.h"
+
 #include <errno.h>
 #include <limits.h>
 #include <sys/socket.h>
@@ -64,12 +66,12 @@ int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
     return -1;
 }
 
-// libzmq's calls arrive here too. They bypass libc, because TSan cannot see how libzmq passes the
-// bytes between threads. The rest of this folder calls read(), which the sanitizers check.
+// libzmq's calls arrive here too, and go to the guard of its handshakes. The rest of this folder
+// calls read(), which the sanitizers check.
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
 {
     if (descriptor != NO_SOCKET || own_receive == NULL) {
-        return syscall(SYS_recvfrom, descriptor, out, bytes, flags, NULL, NULL);
+        return guard_recv(descriptor, out, bytes, flags);
     }
     return (ssize_t)own_receive(own_context, out, bytes);
 }

@@ -531,7 +531,11 @@ enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
 {
     enum engine_exit code = ENGINE_EXIT_OK;
-    if (engine->settings->node_count > 1) {
+    if (engine->settings->keyring != NULL) {
+        engine->zap = zap_open(zmq_context, out_error);
+        code = engine->zap != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
+    }
+    if (code == ENGINE_EXIT_OK && engine->settings->node_count > 1) {
         code = open_peers(engine, zmq_context, out_error);
     }
     if (code == ENGINE_EXIT_OK) {

@@ -12,6 +12,7 @@
 #include "base/poll_set.h"
 #include "config/settings.h"
 #include "front/zmq/router.h"
+#include "handshake/zap.h"
 #include "node/engine.h"
 #include "node/operator_log.h"
 #include "node/step_trace.h"
@@ -32,7 +33,8 @@ struct engine_input { // the polled sockets, by their indexes in the set
     uint32_t log;
     uint32_t snapshot_thread;
     uint32_t routers[ROUTERS_MAX];
-    uint32_t monitor;       // connection monitor of ENGINE_ROUTER_CLIENTS
+    uint32_t monitor; // connection monitor of ENGINE_ROUTER_CLIENTS
+    uint32_t zap;
     uint32_t frames;        // messages from peers
     uint32_t first_monitor; // the monitors report lost connections to peers
     uint32_t monitor_count;
@@ -55,6 +57,7 @@ struct engine {
     struct replica *replica;
     struct service *service;
     struct step_trace *step_trace;       // NULL unless CONSENS_TRACE is set
+    struct zap *zap;                     // NULL without a secret
     struct peers *peers;                 // NULL in a single-node cluster
     struct router *routers[ROUTERS_MAX]; // by enum engine_router; NULL if unused
     struct engine_input input;           // filled in by engine_run()

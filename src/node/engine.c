@@ -122,6 +122,7 @@ int engine_close(struct engine **engine_slot)
         router_close(&engine->routers[i]);
     }
     peers_close(&engine->peers);
+    zap_close(&engine->zap);
     service_destroy(&engine->service);
     replica_destroy(&engine->replica);
     step_trace_close(&engine->step_trace);
@@ -368,6 +369,10 @@ static void drain_inputs(struct engine *engine)
     if (engine->peers != NULL) {
         peers_reconnect(engine->peers, clock_now_ms());
     }
+    if (engine->zap != NULL && poll_set_is_ready(&input->set, input->zap)) {
+        zap_receive(engine->zap, clock_now_ms());
+        poll_set_ask(&engine->input.set, input->zap);
+    }
     drain_routers(engine);
 }
 
@@ -387,6 +392,9 @@ static void turn(struct engine *engine)
         service_on_tick(service, now_ms);
     }
     service_flush(service, now_ms);
+    if (engine->zap != NULL && zap_retry(engine->zap, now_ms)) {
+        poll_set_ask(&engine->input.set, engine->input.zap);
+    }
     if (engine->routers[ENGINE_ROUTER_CLIENTS] != NULL) {
         router_close_dead(engine->routers[ENGINE_ROUTER_CLIENTS], now_ms);
     }
@@ -460,6 +468,9 @@ static void fill_poll_set(struct engine *engine)
     input->snapshot_thread =
         poll_set_add_socket(&input->set, snapshot_thread_socket(engine->snapshot_thread));
     add_routers_to_poll_set(engine);
+    if (engine->zap != NULL) {
+        input->zap = poll_set_add_socket(&input->set, zap_socket(engine->zap));
+    }
     if (engine->peers == NULL) {
         return;
     }

@@ -5,6 +5,7 @@
 #include "base/clock.h"
 #include "base/socket.h"
 #include "base/tsan.h"
+#include "wire/caller.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -204,6 +205,7 @@ bool engine_client_send(struct engine_client *client, struct request *request)
     request->ticket = descriptor << CLIENT_INNER_ID_BITS | (client->last_id + 1);
     struct cs_buffer *packed = &client->packed;
     packed->bytes = 0;
+    caller_pack(packed, &request->caller);
     client_request_pack(packed, request);
     bool is_sent =
         zmq_send(client->socket, packed->data, packed->bytes, ZMQ_DONTWAIT) >= 0;

@@ -11,6 +11,7 @@
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
 #include "wire/branches.h"
+#include "wire/caller.h"
 
 #include <stdio.h>
 #include <stdlib.h>
@@ -247,6 +248,7 @@ static void submit(struct router *router,
         request->connection = connection_of(router, call);
     }
     request->ticket = index;
+    request->caller = router->caller;
     handler->take(handler->context, handle_of(router, call), request);
 }
 
@@ -260,6 +262,7 @@ static struct call *begin_call(struct router *router,
         view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
     struct refusal refusal = {.status = CS_MALFORMED};
     struct call *call = NULL;
+    router->caller = router->settings.is_inner ? caller_take(&bytes) : (struct caller){0};
     if (bytes.bytes > LIMIT_CLIENT_MESSAGE_BYTES) {
         refusal = (struct refusal){
             CS_TOO_LARGE, "the message is too large; none of its requests was applied",
@@ -411,6 +414,7 @@ void router_resume(struct router *router, const struct router_handler *handler)
         struct remainder *remainder = STAILQ_FIRST(&router->remainders);
         struct client_load *own = &remainder->call->client->load;
         router->arrival_us = clock_now_us();
+        router->caller = (struct caller){0};
         // Submitted requests are counted individually.
         own->bytes -= bytes_left(&remainder->message);
         router->clients.load.bytes -= bytes_left(&remainder->message);

@@ -35,7 +35,8 @@ struct router {
     struct router_settings settings;
     void *socket;
     struct conn_monitor monitor;
-    zmq_msg_t message; // being received
+    zmq_msg_t message;    // being received
+    struct caller caller; // of that message, or of the remainder being served
     uint64_t arrival_us;
     uint32_t work;             // of the message or the remainders being served
     struct cs_buffer envelope; // of that message

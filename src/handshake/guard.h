@@ -1,0 +1,45 @@
+/*
+ * guard.h - bounds the connections of a CURVE port that have not finished their handshake, called
+ * strangers, and reports why a handshake has failed (refusals.h).
+ *
+ * libzmq accepts any number of strangers. Each may send frames of ZMQ_MAXMSGSIZE, whose metadata
+ * libzmq parses before the ZAP handler has replied. That takes only milliseconds, so no other
+ * thread could intervene in time. The guard therefore runs inside libzmq's calls: it defines
+ * accept4(), and net/seam.c passes recv() to it. Both behave as usual for all other sockets.
+ *
+ * Thread: any. The port's socket must have one I/O thread (ZMQ_AFFINITY), so that no descriptor is
+ * reused while the guard closes its connection.
+ */
+#ifndef CONSENS_HANDSHAKE_GUARD_H
+#define CONSENS_HANDSHAKE_GUARD_H
+
+#include "handshake/refusals.h"
+
+#include <stddef.h>
+#include <sys/types.h>
+
+enum {
+    // Each stranger takes a descriptor and about 40 KiB. Beyond these limits an old one is closed.
+    GUARD_CLIENT_STRANGERS = 512,
+    GUARD_PEER_STRANGERS = 128,
+    // An address with more than one of so many shares of the limit displaces only its own.
+    GUARD_ADDRESS_SHARES = 16,
+};
+
+struct guard;
+
+/*
+ * Guards every listener on this endpoint (tcp://, numeric), including later ones. Call it before
+ * zmq_bind(). The listeners must use CURVE.
+ */
+struct guard *guard_open(enum curve_port port, const char *endpoint);
+void guard_close(struct guard **guard);
+
+/* Forgets strangers that were admitted or closed. Call it at least once a second. */
+void guard_review(struct guard *guard, uint64_t now_ms);
+uint32_t guard_count_strangers(const struct guard *guard);
+
+/* recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake. */
+ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags);
+
+#endif

@@ -1,0 +1,24 @@
+/*
+ * caller.h - the caller that an HTTP worker puts before a request on CLIENT_INNER_ENDPOINT.
+ *
+ *   0xc1, kind, length, credential, length, address      kind and lengths are one byte each
+ *
+ * No msgpack value begins with 0xc1, so every other port rejects such a message as malformed.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_WIRE_CALLER_H
+#define CONSENS_WIRE_CALLER_H
+
+#include "api/access.h"
+
+/* Appends nothing for an empty caller. Fields are cut at 255 bytes, beyond any valid one. */
+void caller_pack(struct cs_buffer *out, const struct caller *caller);
+
+/*
+ * Removes the caller from the front of the message; its views point into that. Without a valid
+ * one, the message stays and the caller is empty.
+ */
+struct caller caller_take(struct cs_view *message);
+
+#endif
