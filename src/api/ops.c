@@ -5,9 +5,11 @@
 
 #define COLUMN_STATE(effect, ownership, check, size) effect, ownership
 #define COLUMN_NO_STATE                              EFFECT_NONE, OWNER_KEPT
-#define X(NAME, name, number, level, kind, takes, returns, state, http, library, cli)    \
+#define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
+          cli)                                                                           \
     [OP_##NAME] = {                                                                      \
-        #name, level, kind, takes, returns, (returns) == RETURNS_DATA, COLUMN_##state},
+        #name,         level, kind, right, takes, returns, (returns) == RETURNS_DATA,    \
+        COLUMN_##state},
 static const struct op_row ROWS[OP_NUMBERS] = {OPS(X)};
 #undef X
 
@@ -32,6 +34,11 @@ bool op_is_write(uint32_t number)
 {
     const struct op_row *row = op_row_of(number);
     return row != NULL && row->kind == OP_IS_WRITE;
+}
+
+bool op_changes_users(uint32_t number)
+{
+    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM;
 }
 
 bool op_takes(uint32_t number, uint32_t takes)

@@ -22,9 +22,20 @@ enum op_kind {
     OP_IS_END,   // cancels a blocking request or a watch, and gets no response itself
 };
 
+enum op_right {   // what a secure cluster requires of the caller (access.h)
+    NEEDS_TOKENS, // admin, and a credential even while others may go without
+    NEEDS_ADMIN,
+    NEEDS_MONITOR,
+    NEEDS_BRANCHES, // the rights for every condition and operation of a transaction
+    NEEDS_WRITE,    // on the key or the prefix
+    NEEDS_READ,     // likewise
+    NEEDS_USER,     // any valid credential
+    NEEDS_NOTHING,  // not even a credential
+};
+
 enum op_takes { // arguments, and groups of options (options.h)
     TAKES_NOTHING = 0,
-    TAKES_KEY = 1 << 0,    // in an order, the name of a node
+    TAKES_KEY = 1 << 0,    // or the name of a node or of a user
     TAKES_PREFIX = 1 << 1, // the key is a prefix, and may be empty
     TAKES_VALUE = 1 << 2,
     TAKES_AMOUNT = 1 << 3,
@@ -74,7 +85,7 @@ enum op_target { // of an HTTP request
 };
 
 /*
- * X(NAME, name, number, level, kind, takes, returns, state, http, library, cli)
+ * X(NAME, name, number, level, kind, right, takes, returns, state, http, library, cli)
  *
  *   name     the word in the client protocol and in transactions
  *   number   identifies a write in the log, so it never changes
@@ -89,19 +100,19 @@ enum op_target { // of an HTTP request
  */
 // clang-format off
 #define KEY_OPS(X) /* apply_NAME() in kv/operations.c */                                 \
-    X(PUT, put, 1, LEVEL_PLAIN, OP_IS_WRITE,                                             \
+    X(PUT, put, 1, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                                \
       CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER | TAKES_FLAGS, \
       RETURNS_STATUS, STATE(EFFECT_STORES, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("PUT", ON_KEY, NULL), LIBRARY(KEY_VALUE),                                     \
       CLI("put", "KEY VALUE", "set the value of a key",                                  \
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
-    X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE,                                       \
+    X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                          \
       CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS,                                         \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
       HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
       CLI("del", "KEY", "delete a key", "Also deletes the keys that it owns.\n"))        \
-    X(INCR, incr, 7, LEVEL_FIRST, OP_IS_WRITE,                                           \
+    X(INCR, incr, 7, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                              \
       CHANGES_KEY | TAKES_AMOUNT | TAKES_TTL,                                            \
       RETURNS_NUMBER, STATE(EFFECT_STORES, OWNER_KEPT, check_sum, size_of_number),       \
       HTTP("POST", ON_KEY, "incr"), LIBRARY(KEY_AMOUNT),                                 \
@@ -109,20 +120,20 @@ enum op_target { // of an HTTP request
           "Adds N (default 1, may be negative) and prints the sum. A missing key\n"      \
           "counts as 0. --ttl applies only to a new key. The exit code is 3 if the\n"    \
           "value is not a number.\n"))                                                   \
-    X(TOUCH, touch, 6, LEVEL_FIRST, OP_IS_WRITE,                                         \
+    X(TOUCH, touch, 6, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
       CHANGES_KEY | TAKES_TTL,                                                           \
       RETURNS_STATUS, STATE(EFFECT_RENEWS, OWNER_KEPT, check_nothing, size_given),       \
       HTTP("POST", ON_KEY, "touch"), LIBRARY(KEY),                                       \
       CLI("touch", "KEY", "renew the TTL of a key",                                      \
           "--ttl replaces the key's TTL. The key keeps its revision, and watchers\n"     \
           "are not notified.\n"))                                                        \
-    X(ADD, add, 5, LEVEL_FIRST, OP_IS_WRITE,                                             \
+    X(ADD, add, 5, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                                \
       TAKES_KEY | TAKES_GUARD | TAKES_VALUE | TAKES_TTL | TAKES_OWNER,                   \
       RETURNS_KEY, STATE(EFFECT_CREATES, OWNER_REPLACED, check_nothing, size_given),     \
       HTTP("POST", ON_PREFIX, NULL), LIBRARY(KEY_VALUE),                                 \
       CLI("add", "PREFIX VALUE", "create a sequential key under a prefix",               \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
-    X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE,                                         \
+    X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
       TAKES_KEY | TAKES_PREFIX | TAKES_GUARD,                                            \
       RETURNS_NUMBER, STATE(EFFECT_CLEARS, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("DELETE", ON_PREFIX, "recurse"), LIBRARY(KEY),                                \
@@ -131,47 +142,61 @@ enum op_target { // of an HTTP request
           "number. The limit is 100,000, including the keys that they own. The\n"        \
           "prefix \"\" matches all keys.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
-    X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, READS_KEY | TAKES_WAIT,                      \
+    X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY | TAKES_WAIT,          \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
       CLI("get", "KEY", "print the value of a key",                                      \
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
           "exists.\n"))                                                                  \
     KEY_OPS(X)
 #define LOCAL_OPS(X) /* a function of the row's name in service/status.c */              \
-    X(STATUS, status, 10, LEVEL_PLAIN, OP_IS_LOCAL, TAKES_NOTHING,                       \
+    X(STATUS, status, 10, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,        \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
-    X(READY, ready, 11, LEVEL_PLAIN, OP_IS_LOCAL, TAKES_NOTHING,                         \
+    X(READY, ready, 11, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
-    X(METRICS, metrics, 12, LEVEL_PLAIN, OP_IS_LOCAL, TAKES_NOTHING,                     \
+    X(METRICS, metrics, 12, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,      \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(MEMBERS, members, 13, LEVEL_PLAIN, OP_IS_LOCAL, TAKES_NOTHING,                     \
+    X(MEMBERS, members, 13, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,      \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
+#define USER_OPS(X) /* the key is a user's name; kv/users.h, wire/user.h */              \
+    X(TOKEN_ADD, token_add, 20, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                  \
+      TAKES_KEY | TAKES_VALUE | TAKES_SESSION,                                           \
+      RETURNS_STATUS, NO_STATE, HTTP("PUT", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)          \
+    X(TOKEN_RM, token_rm, 21, LEVEL_USERS, OP_IS_WRITE, NEEDS_TOKENS,                    \
+      TAKES_KEY | TAKES_SESSION,                                                         \
+      RETURNS_STATUS, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)       \
+    X(TOKENS, tokens, 22, LEVEL_PLAIN, OP_IS_READ, NEEDS_TOKENS, TAKES_NOTHING,          \
+      RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
+    X(WHOAMI, whoami, 23, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,           \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define OPS(X) CLI_OPS(X) LOCAL_OPS(X)                                                   \
-    X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, READS_KEY | TAKES_WAIT,                    \
+    X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY | TAKES_WAIT,        \
       RETURNS_STATUS, NO_STATE, NO_HTTP, LIBRARY(KEY), NO_CLI)                           \
-    X(LIST, list, 17, LEVEL_PLAIN, OP_IS_READ,                                           \
+    X(LIST, list, 17, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ,                               \
       READS_KEY | TAKES_PREFIX | TAKES_PAGE | TAKES_KEYS,                                \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PREFIX, NULL), LIBRARY(KEY), NO_CLI)        \
-    X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, TAKES_NOTHING,                      \
+    X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    X(TXN, txn, 16, LEVEL_FIRST, OP_IS_WRITE, TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT, \
+    X(TXN, txn, 16, LEVEL_FIRST, OP_IS_WRITE, NEEDS_BRANCHES,                            \
+      TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT,                                         \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)      \
-    X(LEADER, leader, 14, LEVEL_PLAIN, OP_IS_ORDER, TAKES_KEY,                           \
+    X(LEADER, leader, 14, LEVEL_PLAIN, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,              \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
-    X(SNAPSHOT, snapshot, 15, LEVEL_PLAIN, OP_IS_FILE, TAKES_REVISION | TAKES_PART,      \
+    X(SNAPSHOT, snapshot, 15, LEVEL_PLAIN, OP_IS_FILE, NEEDS_ADMIN,                      \
+      TAKES_REVISION | TAKES_PART,                                                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
-    X(WATCH, watch, 19, LEVEL_PLAIN, OP_IS_WATCH,                                        \
+    X(WATCH, watch, 19, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_READ,                            \
       TAKES_KEY | TAKES_PREFIX | TAKES_KEYS | TAKES_SINCE, RETURNS_STATUS, NO_STATE,     \
       HTTP("GET", ON_KEY | ON_PREFIX, "watch"), LIBRARY(KEY), NO_CLI)                    \
-    X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, TAKES_NOTHING,                         \
-      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
+    X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,          \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    USER_OPS(X)
 // clang-format on
 
 enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 21 // larger than any
+        OP_NUMBERS = 25 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates
@@ -180,6 +205,7 @@ struct op_row {
     const char *word;
     uint32_t level;
     enum op_kind kind;
+    enum op_right right;
     uint32_t takes; // enum op_takes
     enum op_returns returns;
     bool has_value; // it returns data
@@ -194,6 +220,8 @@ uint32_t op_find(struct cs_view word);
 
 /* These accept any number. An unknown operation is no write, takes nothing and has no effect. */
 bool op_is_write(uint32_t number);
+/* True for token_add and token_rm. */
+bool op_changes_users(uint32_t number);
 bool op_takes(uint32_t number, uint32_t takes);
 enum op_effect op_effect(uint32_t number);
 /* The bytes that the operation adds to the given key; they count toward LIMIT_KEY_BYTES. */

@@ -11,12 +11,12 @@
 #define CONSENS_BASE_LEVEL_H
 
 /* The minor number equals LEVEL_OWN. */
-#define RELEASE_VERSION "0.2.0"
+#define RELEASE_VERSION "0.3.0"
 
 enum {
     LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
     LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 2,   // the highest level that this release supports
+    LEVEL_OWN = 3,   // the highest level that this release supports
 };
 
 enum {
@@ -30,6 +30,8 @@ enum {
     LEVEL_STORED_COURSE = 2,
     // incr rejects values longer than LIMIT_NUMBER_BYTES.
     LEVEL_SHORT_NUMBERS = 2,
+    // token_add, token_rm, and commands that name their user (U4).
+    LEVEL_USERS = 3,
 };
 
 /* The first release that supports a level of 2 or higher; %u is the level. */

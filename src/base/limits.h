@@ -90,6 +90,9 @@ enum {
     /* ---- users ---- */
     LIMIT_USER_NAME_BYTES = 64, // the longest CN of a certificate
     LIMIT_USER_GRANTS = 32,     // prefixes of one user; each request compares them all
+    // A save copies all users at once, and `tokens` lists them in one response of under 4 MiB.
+    LIMIT_USERS = 4096,
+    LIMIT_USERS_TEXT_BYTES = 512 * 1024, // of all their names and prefixes
 
     /* ---- watches ---- */
     LIMIT_WATCHES = 20000, // per node; each uses less than 1 KiB plus its prefix

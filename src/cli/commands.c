@@ -14,7 +14,8 @@
 #define COLUMN_CLI(command, arguments, summary, text)                                    \
     .name = (command), .about = (summary), .notes = "\n" text, .is_client = true,        \
     .usage = "usage: consens " command " " arguments " [OPTIONS]\n"
-#define X(NAME, name, number, level, kind, takes, returns, state, http, library, cli)    \
+#define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
+          cli)                                                                           \
     {.operation = (number), COLUMN_##cli},
 
 static const struct cli_command COMMANDS[] = {

@@ -53,8 +53,30 @@ static bool check_file(const char *command, const struct cli_arguments *argument
     return true;
 }
 
+/* Counts the users in the readable chunks. They all precede the TXNS record. */
+static uint64_t count_users(struct snapshot_reader *reader)
+{
+    uint64_t count = 0;
+    struct state_record record = {0};
+    for (uint64_t i = 0;
+         reader->head.level >= LEVEL_USERS && i < reader->head.chunk_count; i++) {
+        struct cs_view records = snapshot_reader_chunk(reader, i);
+        while (state_record_take(&records, &record)) {
+            if (record.type == KV_RECORD_TXNS) {
+                return count;
+            }
+            if (record.type == KV_RECORD_LATER &&
+                kv_record_kind(record.fields) == KV_LATER_USER) {
+                count++;
+            }
+        }
+    }
+    return count;
+}
+
 /* Reads the number of keys from the first record. False: it is unreadable. */
-static bool count_keys(struct snapshot_file *file, uint64_t *out_keys)
+static bool
+count_contents(struct snapshot_file *file, uint64_t *out_keys, uint64_t *out_users)
 {
     struct snapshot_reader reader;
     struct state_record record = {0};
@@ -65,6 +87,7 @@ static bool count_keys(struct snapshot_file *file, uint64_t *out_keys)
         is_read = state_record_take(&records, &record) &&
                   record.type == KV_RECORD_TOTALS &&
                   kv_record_take_words(record.fields, totals, KV_TOTALS) == KV_TOTALS;
+        *out_users = count_users(&reader);
     }
     snapshot_reader_close(&reader);
     *out_keys = totals[KV_TOTAL_ITEMS];
@@ -86,6 +109,7 @@ struct summary {
     const struct snapshot_report *report;
     uint64_t healed; // damaged blocks that can be repaired
     uint64_t keys;
+    uint64_t users;
     char cluster_id[ID_BYTES];
     char written[TIME_BYTES];
 };
@@ -102,6 +126,7 @@ static void print_json(const struct summary *summary)
     json_put_u64(&json, "bytes", report->head.file_bytes);
     json_put_text(&json, "cluster_id", summary->cluster_id);
     json_put_text(&json, "written", summary->written);
+    json_put_u64(&json, "tokens", summary->users);
     json_put_u64(&json, "healed", summary->healed);
     json_put_u64(&json, "lost", report->lost_count);
     (void)json_print_line(&json);
@@ -116,12 +141,14 @@ static void print_text(const struct summary *summary)
                  "bytes: %llu\n"
                  "cluster_id: %s\n"
                  "written: %s\n"
+                 "tokens: %llu\n"
                  "damaged places that can be restored: %llu\n"
                  "damaged places that cannot: %llu\n",
                  (unsigned long long)report->head.revision,
                  (unsigned long long)summary->keys, (unsigned long long)report->head.slot,
                  (unsigned long long)report->head.file_bytes, summary->cluster_id,
-                 summary->written, (unsigned long long)summary->healed,
+                 summary->written, (unsigned long long)summary->users,
+                 (unsigned long long)summary->healed,
                  (unsigned long long)report->lost_count);
 }
 
@@ -135,7 +162,7 @@ static int verify_file(const char *path, bool is_json)
                               .healed = report.repaired_count + report.bad_spares};
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
     if (is_snapshot) {
-        (void)count_keys(&file, &summary.keys);
+        (void)count_contents(&file, &summary.keys, &summary.users);
         format_id(report.head.cluster_id, summary.cluster_id);
         format_time(path, summary.written);
         (is_json ? print_json : print_text)(&summary);

@@ -138,7 +138,8 @@ struct consens_request *request_of(uint32_t operation,
     }
 #define COLUMN_LIBRARY(shape) SHAPE_##shape
 #define COLUMN_NO_LIBRARY(function, operation)
-#define X(NAME, name, number, level, kind, takes, returns, state, http, library, cli)    \
+#define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
+          cli)                                                                           \
     COLUMN_##library(consens_request_##name, OP_##NAME)
 OPS(X)
 #undef X

@@ -3,7 +3,8 @@
 #include "base/check.h"
 #include "base/limits.h"
 
-_Static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000,
+_Static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000 &&
+                   LIMIT_USERS == 4096 && LIMIT_USERS_TEXT_BYTES == 512 * 1024,
                "in the texts");
 
 static const struct {
@@ -34,6 +35,15 @@ static const struct {
                            "several adds to one prefix need a prefix of at most 999 "
                            "bytes, and all nodes on release 0.2.0 or later"},
     [CAUSE_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1 MiB"},
+    [CAUSE_NAME_IN_USE] =
+        {CS_PRECONDITION,
+         "a token with this name exists: choose another name, or remove that token first"},
+    [CAUSE_SECRET_IN_USE] =
+        {CS_MALFORMED,
+         "another token has this hash or this CURVE key: generate a new secret"},
+    [CAUSE_TOO_MANY_USERS] =
+        {CS_TOO_MANY,
+         "the cluster has reached its limit of 4096 tokens, or of 512 KiB for their names and prefixes: remove some first"},
 };
 
 enum cs_status cause_status(enum kv_cause cause)

@@ -23,6 +23,9 @@ enum kv_cause { // append only: stored responses contain these numbers
     CAUSE_WRITTEN_TWICE,
     CAUSE_ADDED_TWICE,
     CAUSE_VALUE_TOO_LARGE,
+    CAUSE_NAME_IN_USE,
+    CAUSE_SECRET_IN_USE,
+    CAUSE_TOO_MANY_USERS,
     CAUSES,
 };
 

@@ -9,6 +9,7 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "kv/record.h"
+#include "kv/users.h"
 #include "wire/client_response.h"
 #include "wire/slot_key.h"
 
@@ -32,9 +33,11 @@ enum word {
     WORD_ITEM_REVISION,
     WORD_CREATED_REVISION,
     WORD_VERSION,
-    WORD_KEY_BYTES,
+    WORD_KEY, // bits from 0: bytes of the key 8, user 56
     WORDS,
 };
+
+_Static_assert(LIMIT_ONCE_KEY_BYTES <= UINT8_MAX && USERS_ID_BITS <= 56, "WORD_KEY");
 
 struct entry {
     RB_ENTRY(entry) links;
@@ -47,10 +50,41 @@ struct entry {
 
 static struct cs_view key_of(const struct entry *entry)
 {
-    return view_of(entry->data, entry->words[WORD_KEY_BYTES]);
+    return view_of(entry->data, (uint8_t)entry->words[WORD_KEY]);
 }
 
-KEY_TREE_DEFINE(entry_tree, entry, key_of);
+static uint64_t user_of(const struct entry *entry)
+{
+    return entry->words[WORD_KEY] >> 8;
+}
+
+static int compare_to(uint64_t user, struct cs_view key, const struct entry *entry)
+{
+    if (user != user_of(entry)) {
+        return user < user_of(entry) ? -1 : 1;
+    }
+    return view_compare(key, key_of(entry));
+}
+
+static int compare(const struct entry *left, const struct entry *right)
+{
+    return compare_to(user_of(left), key_of(left), right);
+}
+
+TREE_DEFINE(entry_tree, entry, links, compare);
+
+/* The user's first entry whose key is not less than `key`, or NULL. */
+static const struct entry *
+find_from(const struct idempotency *table, uint64_t user, struct cs_view key)
+{
+    const struct entry *first = NULL;
+    for (const struct entry *entry = RB_ROOT(&table->tree); entry != NULL;) {
+        bool is_reached = compare_to(user, key, entry) <= 0;
+        first = is_reached ? entry : first;
+        entry = is_reached ? RB_LEFT(entry, links) : RB_RIGHT(entry, links);
+    }
+    return first != NULL && user_of(first) == user ? first : NULL;
+}
 
 static struct cs_digest digest_parts(const uint64_t *words, struct cs_view data)
 {
@@ -222,7 +256,7 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
                                           const struct command *command,
                                           struct response *out_response)
 {
-    const struct entry *entry = entry_tree_find_from(&table->tree, command->once);
+    const struct entry *entry = find_from(table, command->user, command->once);
     if (entry == NULL || view_compare(command->once, key_of(entry)) != 0) {
         return judge_new(table, level, command->once, entry, out_response);
     }
@@ -265,7 +299,7 @@ static void drop_results(struct idempotency *table, struct entry *entry)
         [WORD_REQUEST_HIGH] = entry->words[WORD_REQUEST_HIGH],
         [WORD_REQUEST_LOW] = entry->words[WORD_REQUEST_LOW],
         [WORD_STATUS] = CS_SESSION_STALE,
-        [WORD_KEY_BYTES] = sizeof key.bytes,
+        [WORD_KEY] = entry->words[WORD_KEY],
     };
     struct entry *next = TAILQ_NEXT(entry, by_time);
     memcpy(key.bytes, entry->data, sizeof key.bytes);
@@ -281,7 +315,8 @@ static void drop_results(struct idempotency *table, struct entry *entry)
 static void evict_for(struct idempotency *table, struct entry *entry)
 {
     struct entry *previous = RB_PREV(entry_tree, &table->tree, entry);
-    if (previous != NULL && slot_key_shares_slot(key_of(previous), key_of(entry))) {
+    if (previous != NULL && user_of(previous) == user_of(entry) &&
+        slot_key_shares_slot(key_of(previous), key_of(entry))) {
         remove_entry(table, previous);
     }
     uint64_t before =
@@ -310,7 +345,7 @@ void idempotency_store(struct idempotency *table,
         [WORD_ITEM_REVISION] = response->result.item_revision,
         [WORD_CREATED_REVISION] = response->result.created_revision,
         [WORD_VERSION] = response->result.version,
-        [WORD_KEY_BYTES] = command->once.bytes,
+        [WORD_KEY] = command->user << 8 | command->once.bytes,
     };
     struct cs_buffer small = {0};
     struct cs_view results = response->results;
@@ -352,13 +387,14 @@ bool idempotency_load(struct idempotency *table, struct cs_view fields)
     uint64_t words[WORDS];
     struct cs_view data = {0};
     struct response ignored;
-    if (!kv_record_take_mixed(fields, words, WORDS, &data) || words[WORD_KEY_BYTES] < 1 ||
-        words[WORD_KEY_BYTES] > LIMIT_ONCE_KEY_BYTES ||
-        words[WORD_KEY_BYTES] > data.bytes ||
+    if (!kv_record_take_mixed(fields, words, WORDS, &data)) {
+        return false;
+    }
+    size_t key_bytes = (uint8_t)words[WORD_KEY];
+    if (key_bytes < 1 || key_bytes > LIMIT_ONCE_KEY_BYTES || key_bytes > data.bytes ||
         !unpack_status(words[WORD_STATUS], &ignored)) {
         return false;
     }
-    size_t key_bytes = words[WORD_KEY_BYTES];
     return add(table, words, view_of(data.data, key_bytes),
                view_of(data.data + key_bytes, data.bytes - key_bytes)) != NULL;
 }

@@ -2,6 +2,8 @@
  * idempotency.h - the stored responses of requests with an idempotency key. A request that is
  * retried within LIMIT_ONCE_MS of log time, through any node, is applied only once.
  *
+ * Each user (users.h) has its own keys (U5). Only the limits are shared.
+ *
  * Sessions (sessions.h) do the same more cheaply for clients that number their writes.
  *
  * From LEVEL_SLOT_KEYS on, the keys that libconsens generates (wire/slot_key.h) have a separate
@@ -27,7 +29,7 @@ RB_HEAD(entry_tree, entry);
 TAILQ_HEAD(entry_queue, entry);
 
 struct idempotency {
-    struct entry_tree tree;   // by idempotency key
+    struct entry_tree tree;   // by user and idempotency key
     struct entry_queue queue; // by time, the oldest first
     struct entry_queue large; // likewise, only slot keys with large results
     uint64_t count;

@@ -8,6 +8,7 @@
 #include "kv/save.h"
 #include "kv/state.h"
 #include "kv/txn.h"
+#include "wire/user.h"
 
 #include <stdlib.h>
 
@@ -34,6 +35,7 @@ void kv_destroy(struct kv **kv)
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
     idempotency_fini(&(*kv)->idempotency);
+    users_fini(&(*kv)->users);
     deletions_fini(&(*kv)->deletions);
     buffer_fini(&(*kv)->scratch->names);
     buffer_fini(&(*kv)->scratch->texts);
@@ -122,6 +124,32 @@ static void apply_idempotent(struct kv *kv,
     }
 }
 
+static void
+add_user(struct kv *kv, const struct operation *operation, struct response *out_response)
+{
+    struct user user;
+    struct error
+        ignored; // wire/client_request.c has refused such a request, with the reason
+    if (!user_unpack(operation->key, operation->value, &user, &ignored)) {
+        out_response->result.status = CS_MALFORMED;
+        return;
+    }
+    kv_raise_level(kv, LEVEL_USERS);
+    out_response->result.status = users_add(&kv->users, &user, kv->revision);
+    out_response->trace.cause = (uint8_t)users_cause_of(out_response->result.status);
+}
+
+/* The user's stored responses are unreachable from now on, and expire by themselves. */
+static enum cs_status remove_user(struct kv *kv, struct cs_view name)
+{
+    uint64_t id = users_remove(&kv->users, name);
+    if (id == 0) {
+        return CS_NOT_FOUND;
+    }
+    sessions_end_user(&kv->sessions, id);
+    return CS_DELETED;
+}
+
 static void apply(struct kv *kv,
                   const struct command *command,
                   uint64_t time_ms,
@@ -130,7 +158,11 @@ static void apply(struct kv *kv,
     kv_raise_level(kv, command->op.number == OP_TXN ? LEVEL_FIRST : LEVEL_PLAIN);
     if (command->op.number == OP_SESSION) {
         out_response->result.status = CS_OK;
-        out_response->session = sessions_open(&kv->sessions, time_ms);
+        out_response->session = sessions_open(&kv->sessions, command->user, time_ms);
+    } else if (command->op.number == OP_TOKEN_ADD) {
+        add_user(kv, &command->op, out_response);
+    } else if (command->op.number == OP_TOKEN_RM) {
+        out_response->result.status = remove_user(kv, command->op.key);
     } else if (command->op.number != OP_TXN) {
         apply_plain(kv, command, time_ms, out_response);
     } else if (command->once.bytes > 0) {
@@ -162,6 +194,10 @@ static void write_in_session(struct kv *kv,
         return;
     case SESSION_REPLAY:
         out_response->is_replay = true;
+        if (command->op.number == OP_TOKEN_ADD) {
+            out_response->trace.cause =
+                (uint8_t)users_cause_of(out_response->result.status);
+        }
         return;
     case SESSION_STALE:
         out_response->result.status = CS_SESSION_STALE;
@@ -181,7 +217,10 @@ void kv_apply(struct kv *kv,
     CHECK(kv_marked_count(kv) == 0);
     *out_response = (struct response){0};
     sessions_expire(&kv->sessions, time_ms);
-    if (command->session != 0) {
+    // This comes first, because a stored response may contain values (U4).
+    if (command->user != 0 && users_find_id(&kv->users, command->user) == NULL) {
+        out_response->result.status = CS_UNAUTHORIZED;
+    } else if (command->session != 0) {
         write_in_session(kv, command, time_ms, out_response);
     } else {
         apply(kv, command, time_ms, out_response);
@@ -308,6 +347,41 @@ void kv_walk_after_prefix(const struct kv *kv,
     walk(items_find_after_prefix(&kv->items, prefix), visit, context);
 }
 
+const struct user *kv_user_by_hash(const struct kv *kv, const uint8_t *hash)
+{
+    return users_find(&kv->users, USERS_BY_HASH, view_of(hash, CREDENTIAL_BYTES));
+}
+
+const struct user *kv_user_by_key(const struct kv *kv, const uint8_t *key)
+{
+    return users_find(&kv->users, USERS_BY_KEY, view_of(key, CREDENTIAL_BYTES));
+}
+
+const struct user *kv_user_by_name(const struct kv *kv, struct cs_view name)
+{
+    return users_find(&kv->users, USERS_BY_NAME, name);
+}
+
+const struct user *kv_user_by_id(const struct kv *kv, uint64_t id)
+{
+    return users_find_id(&kv->users, id);
+}
+
+const struct user *kv_user_after(const struct kv *kv, struct cs_view name)
+{
+    return users_find_after(&kv->users, name);
+}
+
+uint64_t kv_user_count(const struct kv *kv)
+{
+    return kv->users.count;
+}
+
+uint64_t kv_user_removals(const struct kv *kv)
+{
+    return kv->users.removals;
+}
+
 uint64_t kv_revision(const struct kv *kv)
 {
     return kv->revision;
@@ -325,7 +399,8 @@ uint64_t kv_session_count(const struct kv *kv)
 
 uint64_t kv_bytes(const struct kv *kv)
 {
-    return kv->items.bytes + kv->items.expiries.bytes + kv->idempotency.bytes;
+    return kv->items.bytes + kv->items.expiries.bytes + kv->idempotency.bytes +
+           kv->users.bytes;
 }
 
 uint64_t kv_idempotency_bytes(const struct kv *kv)

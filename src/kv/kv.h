@@ -1,5 +1,5 @@
 /*
- * kv.h - the state machine: an ordered table of keys, one global revision, and sessions.
+ * kv.h - the state machine: an ordered table of keys, one global revision, sessions and users.
  *
  * It is deterministic: nodes that apply the same commands in the same order have the same state.
  *
@@ -12,6 +12,7 @@
 #ifndef CONSENS_KV_KV_H
 #define CONSENS_KV_KV_H
 
+#include "api/access.h"
 #include "api/response.h"
 #include "base/bytes.h"
 #include "base/digest.h"
@@ -58,6 +59,7 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
  * Applies a command at the log time of its entry. The response's views are valid until the next
  * call. The condition is checked first: deleting a missing key is CS_NOT_FOUND only if the
  * condition holds. A retried write of a session changes nothing and gets its first result (X1).
+ * CS_UNAUTHORIZED: the command's user was removed; an earlier attempt may have been applied (U4).
  * CS_OLD_RELEASE: this release does not know a part of the command, and the caller must halt (K3).
  */
 void kv_apply(struct kv *kv,
@@ -147,16 +149,30 @@ void kv_walk_after_prefix(const struct kv *kv,
                           kv_visit *visit,
                           void *context);
 
+/*
+ * These return NULL if there is no such user. A user is valid until the next apply. Root is not
+ * among them. `hash` and `key` have CREDENTIAL_BYTES.
+ */
+const struct user *kv_user_by_hash(const struct kv *kv, const uint8_t *hash);
+const struct user *kv_user_by_key(const struct kv *kv, const uint8_t *key);
+const struct user *kv_user_by_name(const struct kv *kv, struct cs_view name);
+const struct user *kv_user_by_id(const struct kv *kv, uint64_t id);
+/* The next user in the order of names. The empty name yields the first. */
+const struct user *kv_user_after(const struct kv *kv, struct cs_view name);
+uint64_t kv_user_count(const struct kv *kv);
+/* The number of users that were ever removed. */
+uint64_t kv_user_removals(const struct kv *kv);
+
 uint64_t kv_revision(const struct kv *kv);
 bool kv_is_idempotency_nearly_full(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
 uint64_t kv_session_count(const struct kv *kv);
-uint64_t kv_bytes(const struct kv *kv); // memory of all items, bookkeeping included
+uint64_t kv_bytes(const struct kv *kv); // of items and users, bookkeeping included
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()
 uint64_t kv_deletion_bytes(const struct kv *kv);    // tombstones; not in kv_bytes()
-/* True if the write only deletes, and names a prefix or an existing key. */
+/* True if the write only deletes, and names a prefix, an existing key or a user. */
 bool kv_deletes(const struct kv *kv, const struct command *command);
-/* True if the write may store a new value, and so needs free space. */
+/* True if the write may store a new value or user, and so needs free space. */
 bool kv_stores(const struct kv *kv, const struct command *command);
 /* The number of bytes that the write would add to kv_bytes(). */
 uint64_t kv_growth(const struct kv *kv, const struct command *command);

@@ -76,6 +76,19 @@ static bool load_level(struct kv_load *load, struct cs_view fields)
     return true;
 }
 
+static bool load_later(struct kv_load *load, struct cs_view fields)
+{
+    struct kv *kv = load->kv;
+    switch (kv_record_kind(fields)) {
+    case KV_LATER_USERS:
+        return kv->level >= LEVEL_USERS && users_load_counters(&kv->users, fields);
+    case KV_LATER_USER:
+        return users_load(&kv->users, fields);
+    default:
+        return load_level(load, fields);
+    }
+}
+
 static const char *load_record(struct kv_load *load, const struct state_record *record)
 {
     bool is_valid = false;
@@ -97,8 +110,8 @@ static const char *load_record(struct kv_load *load, const struct state_record *
     case KV_RECORD_TXNS:
         is_valid = load_txns(load, record->fields);
         break;
-    case KV_RECORD_LEVEL:
-        is_valid = load_level(load, record->fields);
+    case KV_RECORD_LATER:
+        is_valid = load_later(load, record->fields);
         break;
     case KV_RECORD_RESPONSE:
         is_valid = idempotency_load(&load->kv->idempotency, record->fields);

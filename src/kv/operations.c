@@ -223,7 +223,7 @@ static const struct {
     size_t (*size)(const struct kv *kv, const struct operation *operation);
 } FUNCTIONS[OP_NUMBERS] = {
 #define COLUMN_STATE(effect, ownership, check, size) check, size
-#define X(NAME, name, number, level, kind, takes, returns, state, ...)                   \
+#define X(NAME, name, number, level, kind, right, takes, returns, state, ...)            \
     [OP_##NAME] = {apply_##name, COLUMN_##state},
     KEY_OPS(X)
 #undef X

@@ -55,6 +55,11 @@ size_t kv_record_take_words(struct cs_view fields, uint64_t *out_words, size_t c
     return count;
 }
 
+uint64_t kv_record_kind(struct cs_view fields)
+{
+    return fields.bytes < WORD_BYTES ? UINT64_MAX : load_u64(fields.data);
+}
+
 void kv_record_put_mixed(struct cs_buffer *out,
                          uint32_t type,
                          const uint64_t *words,

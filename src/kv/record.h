@@ -6,20 +6,24 @@
  *           count, idle time (ms); the state's digest: high, low; digest of the preceding
  *           fields: high, low
  * SESSION   id; log time of its last use (ms); highest sequence; acknowledged; then for each
- *           stored result: sequence, status, revision, item_revision, created_revision, version
+ *           stored result: sequence, status, revision, item_revision, created_revision, version;
+ *           then its user, unless that is 0
  * ITEM      created, modified, version; bytes of the key (4); key; value
  * EXPIRING  an item with a TTL or an owner: created, modified, version, ttl (ms), deadline
  *           (log time, ms), bytes of the key, bytes of the owner; key; owner; value
  * RESPONSE  the response for an idempotency key: the words of idempotency.c; key; results
  * DELETION  revision, enum change_reason, highest revision of a discarded tombstone; key
  * TXNS      all members support transactions; highest revision of a discarded tombstone
- * LEVEL     the cluster level, from 2 on; TXNS alone means level 1
+ * LATER     one of these three, told apart by the first field:
+ *   LEVEL   the cluster level, from 2 on; TXNS alone means level 1
+ *   USERS   1; the last user id; the number of removed users
+ *   USER    0; id; bytes of the name; name; the value of token_add (wire/user.h)
  *
- * TOTALS comes first. Sessions follow in order of last use and items in any order, and the two may
- * be mixed. The digests do not cover the order.
+ * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,
+ * and all precede TXNS. Items may be anywhere after TOTALS. The digests do not cover the order.
  *
- * A release that adds fields adds a type. Loading refuses unknown types, because skipping them
- * would yield a different state.
+ * A release that adds fields adds a type or a level. Loading refuses unknown ones, because
+ * skipping them would yield a different state.
  *
  * Thread: any.
  */
@@ -33,7 +37,7 @@
 enum kv_record_type {
     // Release d24b885 checks a backup by its highest type and loads no unknown type. With 0 its
     // `snapshot save` keeps working, while its nodes refuse the state.
-    KV_RECORD_LEVEL = 0,
+    KV_RECORD_LATER = 0,
     KV_RECORD_TOTALS,
     KV_RECORD_SESSION,
     KV_RECORD_ITEM,
@@ -43,6 +47,8 @@ enum kv_record_type {
     KV_RECORD_TXNS,
     KV_RECORD_NEWEST = KV_RECORD_TXNS, // the last type that this release knows
 };
+
+enum { KV_LATER_USER = 0, KV_LATER_USERS = 1 }; // any other kind is a level
 
 enum kv_total { // the fields of TOTALS
     KV_TOTAL_REVISION,
@@ -65,6 +71,9 @@ void kv_record_put_words(struct cs_buffer *out,
                          size_t count);
 /* Returns the number of words; 0: there are none, a partial one, or more than `count_max`. */
 size_t kv_record_take_words(struct cs_view fields, uint64_t *out_words, size_t count_max);
+
+/* The first field of a LATER record; UINT64_MAX: it has none. */
+uint64_t kv_record_kind(struct cs_view fields);
 
 /* A record of 8-byte fields followed by arbitrary bytes. */
 void kv_record_put_mixed(struct cs_buffer *out,

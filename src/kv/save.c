@@ -37,11 +37,13 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     save->item_sum = kv->items.sum;
     save->kept_sum = kv->sessions.sum;
     digest_add(&save->kept_sum, kv->idempotency.sum);
+    digest_add(&save->kept_sum, kv->users.sum);
     // This comes first, or an earlier release would report the records of this level as damaged.
     if (kv->level > LEVEL_FIRST) {
         const uint64_t level = kv->level;
-        kv_record_put_words(&save->kept, KV_RECORD_LEVEL, &level, 1);
+        kv_record_put_words(&save->kept, KV_RECORD_LATER, &level, 1);
     }
+    users_save(&kv->users, &save->kept);
     sessions_save(&kv->sessions, &save->kept);
     idempotency_save(&kv->idempotency, &save->kept);
     if (kv->level >= LEVEL_FIRST) {
@@ -110,6 +112,8 @@ static size_t append_kept(struct save *save)
         digest_subtract(&save->kept_sum, sessions_digest_record(record.fields));
     } else if (record.type == KV_RECORD_RESPONSE) {
         digest_subtract(&save->kept_sum, idempotency_digest_record(record.fields));
+    } else if (record.type == KV_RECORD_LATER) {
+        digest_subtract(&save->kept_sum, users_digest_record(record.fields));
     }
     save->kept_left = rest;
     return bytes;

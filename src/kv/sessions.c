@@ -25,17 +25,27 @@ struct kept {          // the result of a write
 struct session {
     RB_ENTRY(session) links;
     TAILQ_ENTRY(session) by_use;
+    TAILQ_ENTRY(session) of_user;
     uint64_t id;
+    uint64_t user;
     uint64_t used_ms;      // log time of its last use
     uint64_t highest;      // the highest sequence number that was applied
     uint64_t acknowledged; // the client has the results up to this number
     struct kept results[LIMIT_SESSION_RESULTS]; // at sequence % LIMIT_SESSION_RESULTS
 };
 
+struct holder { // a user that has sessions
+    RB_ENTRY(holder) links;
+    struct session_queue used; // by last use, the oldest first
+    uint64_t user;
+    uint64_t count;
+};
+
 enum {
     HEAD_WORDS = 4,
     KEPT_WORDS = sizeof(struct kept) / sizeof(uint64_t),
     RESULTS_WORDS = sizeof(struct kept) * LIMIT_SESSION_RESULTS / sizeof(uint64_t),
+    WORDS_MAX = HEAD_WORDS + RESULTS_WORDS + 1, // the user comes last, unless it is 0
 };
 
 static int compare(const struct session *left, const struct session *right)
@@ -45,12 +55,52 @@ static int compare(const struct session *left, const struct session *right)
 
 TREE_DEFINE(session_tree, session, links, compare);
 
+static int compare_holders(const struct holder *left, const struct holder *right)
+{
+    return (left->user > right->user) - (left->user < right->user);
+}
+
+TREE_DEFINE(holder_tree, holder, links, compare_holders);
+
+/* NULL: the user has no session. */
+static struct holder *find_holder(struct sessions *sessions, uint64_t user)
+{
+    struct holder wanted = {.user = user};
+    return RB_FIND(holder_tree, &sessions->holders, &wanted);
+}
+
+static void join_holder(struct sessions *sessions, struct session *session)
+{
+    struct holder *holder = find_holder(sessions, session->user);
+    if (holder == NULL) {
+        holder = calloc(1, sizeof *holder);
+        CHECK(holder != NULL);
+        holder->user = session->user;
+        TAILQ_INIT(&holder->used);
+        (void)RB_INSERT(holder_tree, &sessions->holders, holder);
+    }
+    TAILQ_INSERT_TAIL(&holder->used, session, of_user);
+    holder->count++;
+}
+
+static void leave_holder(struct sessions *sessions, struct session *session)
+{
+    struct holder *holder = find_holder(sessions, session->user);
+    CHECK(holder != NULL);
+    TAILQ_REMOVE(&holder->used, session, of_user);
+    if (--holder->count == 0) {
+        (void)RB_REMOVE(holder_tree, &sessions->holders, holder);
+        free(holder);
+    }
+}
+
 static struct cs_digest digest_session(const struct session *session)
 {
-    uint64_t words[HEAD_WORDS + RESULTS_WORDS] = {
-        session->id, session->used_ms, session->highest, session->acknowledged};
+    uint64_t words[WORDS_MAX] = {session->id, session->used_ms, session->highest,
+                                 session->acknowledged};
     memcpy(words + HEAD_WORDS, session->results, sizeof session->results);
-    return digest_words(words, HEAD_WORDS + RESULTS_WORDS);
+    words[WORDS_MAX - 1] = session->user;
+    return digest_words(words, session->user != 0 ? WORDS_MAX : WORDS_MAX - 1);
 }
 
 static void remove_session(struct sessions *sessions, struct session *session)
@@ -58,6 +108,7 @@ static void remove_session(struct sessions *sessions, struct session *session)
     digest_subtract(&sessions->sum, digest_session(session));
     (void)RB_REMOVE(session_tree, &sessions->tree, session);
     TAILQ_REMOVE(&sessions->used, session, by_use);
+    leave_holder(sessions, session);
     sessions->count--;
     free(session);
 }
@@ -69,6 +120,7 @@ void sessions_init(struct sessions *sessions)
         .idle_ms = LIMIT_SESSION_IDLE_MS,
     };
     RB_INIT(&sessions->tree);
+    RB_INIT(&sessions->holders);
     TAILQ_INIT(&sessions->used);
 }
 
@@ -85,6 +137,14 @@ void sessions_end_all(struct sessions *sessions, uint64_t gap)
     sessions->last_id += gap;
 }
 
+void sessions_end_user(struct sessions *sessions, uint64_t user)
+{
+    const struct holder *holder = NULL;
+    while ((holder = find_holder(sessions, user)) != NULL) {
+        remove_session(sessions, TAILQ_FIRST(&holder->used));
+    }
+}
+
 /* Adds a copy as the most recently used session. */
 static void add(struct sessions *sessions, const struct session *from)
 {
@@ -94,16 +154,32 @@ static void add(struct sessions *sessions, const struct session *from)
     const struct session *twin = RB_INSERT(session_tree, &sessions->tree, session);
     CHECK(twin == NULL);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
+    join_holder(sessions, session);
     sessions->count++;
     digest_add(&sessions->sum, digest_session(session));
 }
 
-uint64_t sessions_open(struct sessions *sessions, uint64_t time_ms)
+/* Among users with equally many sessions, `opener` loses one, or else the lowest id. */
+static void evict(struct sessions *sessions, uint64_t opener)
+{
+    const struct holder *most = find_holder(sessions, opener);
+    struct holder *holder = NULL;
+    RB_FOREACH(holder, holder_tree, &sessions->holders)
+    {
+        most = most == NULL || holder->count > most->count ? holder : most;
+    }
+    CHECK(most != NULL);
+    remove_session(sessions, TAILQ_FIRST(&most->used));
+}
+
+uint64_t sessions_open(struct sessions *sessions, uint64_t user, uint64_t time_ms)
 {
     if (sessions->count == sessions->count_max) {
-        remove_session(sessions, TAILQ_FIRST(&sessions->used));
+        evict(sessions, user);
     }
-    const struct session session = {.id = ++sessions->last_id, .used_ms = time_ms};
+    const struct session session = {.id = ++sessions->last_id,
+                                    .user = user,
+                                    .used_ms = time_ms};
     add(sessions, &session);
     return session.id;
 }
@@ -152,6 +228,10 @@ static void note_use(struct sessions *sessions,
     digest_add(&sessions->sum, digest_session(session));
     TAILQ_REMOVE(&sessions->used, session, by_use);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
+    struct holder *holder = find_holder(sessions, session->user);
+    CHECK(holder != NULL);
+    TAILQ_REMOVE(&holder->used, session, of_user);
+    TAILQ_INSERT_TAIL(&holder->used, session, of_user);
 }
 
 /* True if the session no longer keeps the result of this write. */
@@ -167,7 +247,7 @@ enum session_verdict sessions_begin_write(struct sessions *sessions,
                                           struct response *out_response)
 {
     struct session *session = find(sessions, command->session);
-    if (session == NULL) {
+    if (session == NULL || session->user != command->user) {
         return SESSION_EXPIRED;
     }
     note_use(sessions, session, command, time_ms);
@@ -188,7 +268,9 @@ void sessions_finish_write(struct sessions *sessions,
                            const struct response *response)
 {
     struct session *session = find(sessions, command->session);
-    CHECK(session != NULL);
+    if (session == NULL) {
+        return; // an admin has removed its own token
+    }
     digest_subtract(&sessions->sum, digest_session(session));
     *place_of(session, command->sequence) = (struct kept){
         .sequence = command->sequence,
@@ -218,8 +300,8 @@ void sessions_save(const struct sessions *sessions, struct cs_buffer *out)
     const struct session *session = NULL;
     TAILQ_FOREACH(session, &sessions->used, by_use)
     {
-        uint64_t words[HEAD_WORDS + RESULTS_WORDS] = {
-            session->id, session->used_ms, session->highest, session->acknowledged};
+        uint64_t words[WORDS_MAX] = {session->id, session->used_ms, session->highest,
+                                     session->acknowledged};
         size_t count = HEAD_WORDS;
         for (size_t i = 0; i < LIMIT_SESSION_RESULTS; i++) {
             if (session->results[i].sequence != 0) {
@@ -227,19 +309,26 @@ void sessions_save(const struct sessions *sessions, struct cs_buffer *out)
                 count += KEPT_WORDS;
             }
         }
+        if (session->user != 0) {
+            words[count++] = session->user;
+        }
         kv_record_put_words(out, KV_RECORD_SESSION, words, count);
     }
 }
 
 static bool unpack(struct cs_view fields, struct session *out_session)
 {
-    uint64_t words[HEAD_WORDS + RESULTS_WORDS];
-    size_t count = kv_record_take_words(fields, words, HEAD_WORDS + RESULTS_WORDS);
+    uint64_t words[WORDS_MAX];
+    size_t count = kv_record_take_words(fields, words, WORDS_MAX);
+    bool has_user = count > HEAD_WORDS && (count - HEAD_WORDS) % KEPT_WORDS == 1;
+    uint64_t user = has_user ? words[count - 1] : 0;
+    count -= user != 0 ? 1 : 0;
     if (count < HEAD_WORDS || (count - HEAD_WORDS) % KEPT_WORDS != 0) {
         return false;
     }
     *out_session = (struct session){
         .id = words[0],
+        .user = user,
         .used_ms = words[1],
         .highest = words[2],
         .acknowledged = words[3],

@@ -7,7 +7,8 @@
  * LIMIT_SESSION_RESULTS (X2).
  *
  * Sessions are part of the replicated state: only log time and the order of the log decide when one
- * opens, expires or is evicted (X3).
+ * opens, expires or is evicted (X3). A session belongs to the user that opened it, and does not
+ * exist for any other (U5).
  *
  * Thread: engine only.
  */
@@ -20,14 +21,17 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
+struct holder;
 struct session;
 
+RB_HEAD(holder_tree, holder);
 RB_HEAD(session_tree, session);
 TAILQ_HEAD(session_queue, session);
 
 struct sessions {
-    struct session_tree tree;  // by id
-    struct session_queue used; // by last use, the oldest first
+    struct session_tree tree;   // by id
+    struct session_queue used;  // by last use, the oldest first
+    struct holder_tree holders; // the users that have sessions, by id
     uint64_t count;
     uint64_t last_id; // the highest id ever assigned
     uint64_t count_max;
@@ -46,8 +50,13 @@ enum session_verdict {
 void sessions_init(struct sessions *sessions);
 void sessions_fini(struct sessions *sessions);
 
-/* Returns the new session's id. At count_max, evicts the least recently used session. */
-uint64_t sessions_open(struct sessions *sessions, uint64_t time_ms);
+/*
+ * Returns the new session's id. At count_max, evicts the least recently used session of the user
+ * that has the most.
+ */
+uint64_t sessions_open(struct sessions *sessions, uint64_t user, uint64_t time_ms);
+/* Removes the sessions of one user. */
+void sessions_end_user(struct sessions *sessions, uint64_t user);
 /* Removes all sessions and skips `gap` ids. */
 void sessions_end_all(struct sessions *sessions, uint64_t gap);
 /* Removes the sessions that were not used for longer than idle_ms. */

@@ -12,6 +12,7 @@
 #include "kv/items.h"
 #include "kv/record.h"
 #include "kv/sessions.h"
+#include "kv/users.h"
 #include "wire/branches.h"
 
 struct scratch { // working memory; it may change while the state is const
@@ -27,6 +28,7 @@ struct kv {
     struct items items;
     struct sessions sessions;
     struct idempotency idempotency;
+    struct users users;
     struct deletions deletions;
     struct scratch *scratch;
     uint32_t level;          // of the cluster (K3)

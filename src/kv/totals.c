@@ -4,6 +4,7 @@
  * The digest of the state is the XXH3-128 of these numbers, 8 bytes each, little endian:
  *   sum of the items' digests, revision, number of items, digest of the sessions
  *   and, if there are any: sum of the digests of stored responses
+ * If there ever was a user, the digest of the users is added to it.
  * The level is not part of it, so an upgrade changes no digest.
  */
 #include "kv/state.h"
@@ -16,7 +17,12 @@ struct cs_digest kv_digest(const struct kv *kv)
         kv->items.count,          sessions.high,          sessions.low,
         kv->idempotency.sum.high, kv->idempotency.sum.low};
     size_t count = sizeof(words) / sizeof(words[0]);
-    return digest_words(words, kv->idempotency.count == 0 ? count - 2 : count);
+    struct cs_digest digest =
+        digest_words(words, kv->idempotency.count == 0 ? count - 2 : count);
+    if (kv->users.last_id != 0) {
+        digest_add(&digest, users_digest(&kv->users));
+    }
+    return digest;
 }
 
 void state_count(const struct kv *kv, uint64_t out_totals[KV_TOTALS])

@@ -212,7 +212,7 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
 bool kv_stores(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
-    bool stores = false;
+    bool stores = command->op.number == OP_TOKEN_ADD;
     if (!state_decode(kv, command, &branches)) {
         return false;
     }
@@ -226,6 +226,9 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
     bool deletes = false;
+    if (command->op.number == OP_TOKEN_RM) {
+        return true; // a revocation is never refused, even if this node does not know the user yet
+    }
     if (!state_decode(kv, command, &branches)) {
         return false;
     }
@@ -242,6 +245,9 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
     uint64_t most = 0;
+    if (command->op.number == OP_TOKEN_ADD) {
+        return users_growth(&command->op);
+    }
     if (!state_decode(kv, command, &branches)) {
         return 0;
     }

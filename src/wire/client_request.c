@@ -9,6 +9,7 @@
 
 #include "base/check.h"
 #include "wire/arguments.h"
+#include "wire/user.h"
 
 #include <stdio.h>
 
@@ -129,6 +130,20 @@ static void take_operand(struct reader *reader, uint32_t takes, struct command *
     }
 }
 
+static bool check_user(const struct operation *operation, char *out_reason)
+{
+    struct user user;
+    struct error error;
+    bool is_valid = operation->number == OP_TOKEN_ADD
+                        ? user_unpack(operation->key, operation->value, &user, &error)
+                        : user_check_name(operation->key, &error);
+    if (!is_valid) {
+        error.text[CLIENT_REASON_BYTES - 1] = '\0';
+        memcpy(out_reason, error.text, strlen(error.text) + 1);
+    }
+    return is_valid;
+}
+
 static bool take_request(struct reader *reader, struct request *out, char *out_reason)
 {
     struct command *command = &out->command;
@@ -160,6 +175,9 @@ static bool take_request(struct reader *reader, struct request *out, char *out_r
     if (reader->has_failed) {
         return fail(out_reason, "key and value are bin or str, and a key has 1 to 1024 "
                                 "bytes; an amount is an integer, a txn a map");
+    }
+    if (op_changes_users(command->op.number) && !check_user(&command->op, out_reason)) {
+        return false;
     }
     return fields == fixed || take_options(reader, out, out_reason);
 }

@@ -7,11 +7,13 @@
  *          | 92 branches once                                 once is bin, and not empty
  *          | 93 branches once 01                              the same for a blocking write
  *          | 92 branches 93 session sequence acknowledged
+ *          | 92 command user                                  one of the above; user is not 0
  *   element  94 origin_seat origin_boot request_id command
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
  *
  * Release ab99a58 reads only the plain form, so it is used whenever it can express the write.
+ * token_add and token_rm have it, too: they cannot be steps of a transaction.
  *
  * The head of a batch has a fixed width, as it is written after the elements. A batch is valid
  * iff its head has that form, count <= LIMIT_BATCH_COMMANDS, each element is valid for a strict
@@ -31,13 +33,14 @@ enum {
     COMMAND_FIELDS = 5,
     SESSION_FIELDS = 3,
     BRANCHES_FIELDS_MAX = 3,
+    USER_FIELDS = 2,
     ELEMENT_FIELDS = 4,
     BATCH_HEAD_FORM = 0xdd, // array with a count of four bytes
     BATCH_HEAD_BYTES = 5,
     ELEMENT_HEAD_BYTES_MAX = 1 + 1 + 9 + 9, // array, seat, boot, request_id
     // A condition and a fencing token repeat keys.
     BRANCHES_OVERHEAD_BYTES_MAX = 192 + LIMIT_KEY_BYTES,
-    COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9,
+    COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9,
 };
 
 _Static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
@@ -56,6 +59,9 @@ static bool is_for_log(const struct command *command)
 bool command_is_plain(const struct command *command)
 {
     const struct operation *operation = &command->op;
+    if (op_changes_users(operation->number)) {
+        return true;
+    }
     return op_is_write(operation->number) &&
            op_row_of(operation->number)->level == LEVEL_PLAIN && operation->ttl_ms == 0 &&
            operation->owner.bytes == 0 && operation->flags == 0 &&
@@ -103,13 +109,8 @@ static void pack_single(struct cs_buffer *out, const struct command *command)
     branches_pack(out, &branches);
 }
 
-void command_pack(struct cs_buffer *out, const struct command *command)
+static void pack_branches(struct cs_buffer *out, const struct command *command)
 {
-    CHECK(is_for_log(command));
-    if (command_is_plain(command)) {
-        pack_plain(out, command);
-        return;
-    }
     struct cs_buffer single = {0};
     struct cs_view branches = command->branches;
     if (command->op.number != OP_TXN) {
@@ -133,6 +134,23 @@ void command_pack(struct cs_buffer *out, const struct command *command)
         writer_put_u64(&packer, 1);
     }
     buffer_fini(&single);
+}
+
+void command_pack(struct cs_buffer *out, const struct command *command)
+{
+    CHECK(is_for_log(command));
+    msgpack_packer packer = writer_over(out);
+    if (command->user != 0) {
+        writer_put_array(&packer, USER_FIELDS);
+    }
+    if (command_is_plain(command)) {
+        pack_plain(out, command);
+    } else {
+        pack_branches(out, command);
+    }
+    if (command->user != 0) {
+        writer_put_u64(&packer, command->user);
+    }
 }
 
 size_t command_bytes_max(const struct command *command)
@@ -181,13 +199,18 @@ static void take_branches(struct reader *reader, uint32_t fields, struct command
 bool command_unpack(struct reader *reader, struct command *out_command)
 {
     uint32_t fields = reader_take_array(reader, 1, COMMAND_FIELDS + SESSION_FIELDS);
+    bool has_user = fields == USER_FIELDS && reader_is_at_array(reader);
     *out_command = (struct command){0};
+    if (has_user) {
+        fields = reader_take_array(reader, 1, COMMAND_FIELDS + SESSION_FIELDS);
+    }
     if (fields > BRANCHES_FIELDS_MAX) {
         take_plain(reader, fields, out_command);
     } else {
         take_branches(reader, fields, out_command);
     }
-    if (!is_for_log(out_command)) {
+    out_command->user = has_user ? reader_take_u64(reader, UINT64_MAX) : 0;
+    if (!is_for_log(out_command) || (has_user && out_command->user == 0)) {
         reader->has_failed = true;
     }
     return !reader->has_failed;

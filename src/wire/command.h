@@ -21,8 +21,7 @@ struct command_origin {
     uint64_t request_id;
 };
 
-/* True if it has the plain form, which all releases read. command_unpack() returns any other
- * write as OP_TXN. */
+/* True if it has the plain form. command_unpack() returns any other write as OP_TXN. */
 bool command_is_plain(const struct command *command);
 
 /* Appends a valid write. */

@@ -20,10 +20,12 @@ static bool same_view(struct cs_view left, struct cs_view right)
 static void check_command(const struct command *command, bool is_strict)
 {
     static struct cs_buffer packed;
-    CHECK(command->op.key.bytes >= 1 || command->op.number == OP_SESSION);
+    CHECK(command->op.key.bytes >= 1 || command->op.number == OP_SESSION ||
+          command->op.number == OP_TXN);
     CHECK(command->op.key.bytes <= LIMIT_KEY_BYTES);
     CHECK(command->op.value.bytes <= LIMIT_VALUE_BYTES);
-    CHECK(command->op.number == OP_PUT || command->op.value.bytes == 0);
+    CHECK(command->op.number == OP_PUT || command->op.number == OP_TOKEN_ADD ||
+          command->op.value.bytes == 0);
     packed.bytes = 0;
     command_pack(&packed, command);
     struct command again = {0};
@@ -35,6 +37,7 @@ static void check_command(const struct command *command, bool is_strict)
     CHECK(again.condition_revision == command->condition_revision);
     CHECK(same_view(again.op.key, command->op.key));
     CHECK(same_view(again.op.value, command->op.value));
+    CHECK(again.user == command->user);
     CHECK(again.session == command->session);
     CHECK(again.sequence == command->sequence);
     CHECK(again.acknowledged == command->acknowledged);

@@ -14,6 +14,8 @@ static void writes_have_the_numbers_that_stand_in_logs(void **state)
     assert_int_equal(OP_PUT, 1);
     assert_int_equal(OP_DELETE, 2);
     assert_int_equal(OP_SESSION, 3);
+    assert_int_equal(OP_TOKEN_ADD, 20);
+    assert_int_equal(OP_TOKEN_RM, 21);
 }
 
 static void each_operation_is_found_by_its_word(void **state)
@@ -27,7 +29,7 @@ static void each_operation_is_found_by_its_word(void **state)
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
     }
-    assert_int_equal(count, 19);
+    assert_int_equal(count, 23);
     assert_int_equal(op_find(view_of("put", 3)), OP_PUT);
     assert_int_equal(op_find(view_of("puts", 4)), 0);
     assert_int_equal(op_find(view_of("pu", 2)), 0);

@@ -19,7 +19,7 @@ static const struct rule {
 } RULES[OP_NUMBERS] = {
 #define COLUMN_HTTP(method, targets, selector) method, targets, selector
 #define COLUMN_NO_HTTP                         NULL, 0, NULL
-#define X(NAME, name, number, level, kind, takes, returns, state, http, ...)             \
+#define X(NAME, name, number, level, kind, right, takes, returns, state, http, ...)      \
     [OP_##NAME] = {COLUMN_##http},
     OPS(X)
 #undef X
