@@ -50,12 +50,16 @@ static const struct cli_command COMMANDS[] = {
     {.name = "init",
      .about = "write the files of a new secure cluster",
      .usage =
-      "usage: consens init HOST[:PORT]...\n"
+      "usage: consens init HOST[:PORT]... [--data DIR]\n"
       "\n"
       "Writes consens.cfg, secret and ca.pem into the current directory, for nodes\n"
       "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"
       "port (default 3000); the peer port is 10000 higher, the client port 20000.\n"
-      "It never overwrites a file.\n",
+      "It never overwrites a file.\n"
+      "\n"
+      "  --data DIR          data directory of the nodes, such as /var/lib/consens.\n"
+      "                      Default: ./consens-data\n",
+     .words = "--data= ",
      .run = cli_run_init},
     {.name = "ca",
      .about = "print the CA file that clients need",

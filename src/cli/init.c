@@ -1,5 +1,5 @@
 /*
- * init.c - `consens init` writes the files of a new secure cluster; `consens ca` prints its CA file.
+ * init.c - `consens init` writes the files of a secure cluster; `consens ca` prints its CA file.
  */
 #include "base/hex.h"
 #include "base/log.h"
@@ -8,6 +8,7 @@
 #include "cli/options.h"
 #include "config/address.h"
 #include "config/members.h"
+#include "config/schema.h"
 #include "crypto/authority.h"
 
 #include <errno.h>
@@ -26,7 +27,8 @@ struct new_file {
     struct cs_buffer text;
 };
 
-struct hosts {
+struct plan {
+    const char *data; // server/data; NULL: the default
     size_t count;
     struct address addresses[SETTINGS_NODES_MAX]; // of HTTP
 };
@@ -74,25 +76,25 @@ static bool do_ports_collide(const struct address *left, const struct address *r
             distance == MEMBERS_CLIENT_STEP);
 }
 
-static bool add_host(const char *argument, struct hosts *hosts, struct error *out_error)
+static bool add_host(const char *argument, struct plan *plan, struct error *out_error)
 {
-    struct address *address = &hosts->addresses[hosts->count];
+    struct address *address = &plan->addresses[plan->count];
     if (!parse_host(argument, address, out_error)) {
         return false;
     }
-    for (size_t i = 0; i < hosts->count; i++) {
-        if (do_ports_collide(&hosts->addresses[i], address)) {
+    for (size_t i = 0; i < plan->count; i++) {
+        if (do_ports_collide(&plan->addresses[i], address)) {
             return error_set(out_error,
                              "n%zu uses these ports on the same machine; give each node "
                              "its own, such as 3000, 4000 and 5000",
                              i + 1);
         }
-        if (address_is_loopback(&hosts->addresses[i]) != address_is_loopback(address)) {
+        if (address_is_loopback(&plan->addresses[i]) != address_is_loopback(address)) {
             return error_set(out_error, "other machines cannot reach a loopback address; "
                                         "use it for all nodes or for none");
         }
     }
-    hosts->count++;
+    plan->count++;
     return true;
 }
 
@@ -128,7 +130,7 @@ static void append_addresses(struct cs_buffer *out, const struct address *http)
     append_key(out, "peer-advertise", "tcp://", &peer);
 }
 
-static void append_config(struct cs_buffer *out, const struct hosts *hosts)
+static void append_config(struct cs_buffer *out, const struct plan *plan)
 {
     text_append(out,
                 "# All nodes use this file. \"consens config show --config " CONFIG_FILE
@@ -136,11 +138,16 @@ static void append_config(struct cs_buffer *out, const struct hosts *hosts)
                 "cluster\n"
                 "    secret = \"secret\"\n"
                 "    node\n");
-    for (size_t i = 0; i < hosts->count; i++) {
+    for (size_t i = 0; i < plan->count; i++) {
         text_append(out, "        n");
         text_append_u64(out, i + 1);
         text_append(out, "\n");
-        append_addresses(out, &hosts->addresses[i]);
+        append_addresses(out, &plan->addresses[i]);
+    }
+    if (plan->data != NULL) {
+        text_append(out, "server\n    data = \"");
+        text_append(out, plan->data);
+        text_append(out, "\"\n");
     }
 }
 
@@ -192,29 +199,29 @@ static int create_files(const struct new_file files[FILES])
     return CLI_OK;
 }
 
-static void print_start(const struct hosts *hosts, size_t index)
+static void print_start(const struct plan *plan, size_t index)
 {
     char host[ADDRESS_NAMED_TEXT_BYTES];
-    address_format("", &hosts->addresses[index], host, sizeof host);
-    bool is_local = address_is_loopback(&hosts->addresses[index]);
+    address_format("", &plan->addresses[index], host, sizeof host);
+    bool is_local = address_is_loopback(&plan->addresses[index]);
     *strrchr(host, ':') = '\0';
     (void)printf("    consens server --config " CONFIG_FILE " --node n%zu %s%s\n",
                  index + 1, is_local ? "&" : "   # on ", is_local ? "" : host);
 }
 
-static void print_next_steps(const struct hosts *hosts)
+static void print_next_steps(const struct plan *plan)
 {
     (void)printf(
         "Wrote " CONFIG_FILE ", secret and ca.pem. The secret gives full access, so "
         "keep it\nprivate. Clients need only ca.pem and a token.\n\n%s\n",
-        address_is_loopback(&hosts->addresses[0])
+        address_is_loopback(&plan->addresses[0])
             ? "Start the nodes:"
             : "Copy " CONFIG_FILE " and secret to each machine, and start its node:");
-    for (size_t i = 0; i < hosts->count; i++) {
-        print_start(hosts, i);
+    for (size_t i = 0; i < plan->count; i++) {
+        print_start(plan, i);
     }
     char url[ADDRESS_NAMED_TEXT_BYTES];
-    address_format("https://", &hosts->addresses[0], url, sizeof url);
+    address_format("https://", &plan->addresses[0], url, sizeof url);
     (void)printf("Then create a token, and use it:\n"
                  "    TOKEN=$(consens token add web --write web/ --config " CONFIG_FILE
                  ")\n"
@@ -223,7 +230,7 @@ static void print_next_steps(const struct hosts *hosts)
                  url);
 }
 
-static int write_cluster(const struct hosts *hosts)
+static int write_cluster(const struct plan *plan)
 {
     const struct secrets secrets = {.count = 1, .lines = {secret_generate()}};
     char digits[2 * SECRET_BYTES + 1];
@@ -233,7 +240,7 @@ static int write_cluster(const struct hosts *hosts)
                                     {.name = "ca.pem", .mode = 0644}};
     text_append(&files[0].text, digits);
     text_append(&files[0].text, "\n");
-    append_config(&files[1].text, hosts);
+    append_config(&files[1].text, plan);
     authority_append_file(&secrets, &files[2].text);
     int code = create_files(files);
     for (size_t i = 0; i < FILES; i++) {
@@ -244,7 +251,8 @@ static int write_cluster(const struct hosts *hosts)
 
 int cli_run_init(int argc, char **argv)
 {
-    const struct cli_option options[] = {{0}};
+    struct plan plan = {0};
+    const struct cli_option options[] = {{"data", .value = &plan.data}, {0}};
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, options, NULL, &arguments);
     if (code != CLI_CONTINUE) {
@@ -257,18 +265,24 @@ int cli_run_init(int argc, char **argv)
             SETTINGS_NODES_MAX);
         return CLI_USAGE;
     }
-    struct hosts hosts = {0};
+    struct settings unused;
+    struct error error;
+    if (plan.data != NULL &&
+        !schema_apply_text("server/data", plan.data, "consens init: --data", &unused,
+                           &error)) {
+        log_message("%s", error.text);
+        return CLI_USAGE;
+    }
     for (size_t i = 0; i < (size_t)arguments.count; i++) {
-        struct error error;
-        if (!add_host(arguments.values[i], &hosts, &error)) {
+        if (!add_host(arguments.values[i], &plan, &error)) {
             log_message("consens init: \"%.300s\" is invalid: %s", arguments.values[i],
                         error.text);
             return CLI_USAGE;
         }
     }
-    code = write_cluster(&hosts);
+    code = write_cluster(&plan);
     if (code == CLI_OK) {
-        print_next_steps(&hosts);
+        print_next_steps(&plan);
     }
     return code;
 }

@@ -33,17 +33,11 @@ static bool is_same_host(const char *left, const char *right)
            (rest[0] == '\0' || rest[0] == '.');
 }
 
-// With the default loopback address, a missing `http` would select the node on every machine.
-static bool has_address_of(const struct settings_node *node)
+static bool is_own_address(struct address address)
 {
-    struct address peer = peer_of(node);
-    struct error unused;
-    if (address_is_loopback(&peer) || !address_look_up(&peer, &unused)) {
-        return false;
-    }
-    peer.port = 0;
+    address.port = 0;
     struct sockaddr_storage storage;
-    socklen_t bytes = address_to_socket(&peer, &storage);
+    socklen_t bytes = address_to_socket(&address, &storage);
     int descriptor = socket(storage.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
     if (descriptor < 0) {
         return false;
@@ -55,29 +49,40 @@ static bool has_address_of(const struct settings_node *node)
 
 enum clue { CLUE_PEER_HOST, CLUE_NODE_NAME, CLUE_ADDRESS, CLUES }; // the strongest first
 
-static bool
-fits(enum clue clue, const struct settings_node *node, const char *machine_name)
+static bool fits(enum clue clue,
+                 const struct settings_node *node,
+                 const char *machine_name,
+                 bool *out_is_unknown)
 {
-    if (clue == CLUE_ADDRESS) {
-        return has_address_of(node);
-    }
     struct address peer = peer_of(node);
-    return is_same_host(clue == CLUE_PEER_HOST ? peer.name : node->name, machine_name);
+    struct error unused;
+    if (clue != CLUE_ADDRESS) {
+        return is_same_host(clue == CLUE_PEER_HOST ? peer.name : node->name,
+                            machine_name);
+    }
+    if (address_is_loopback(&peer)) {
+        return false; // every machine has that address
+    }
+    if (!address_look_up(&peer, &unused)) {
+        *out_is_unknown = true;
+        return false;
+    }
+    return is_own_address(peer);
 }
 
-bool machine_find_node(const struct settings *settings,
-                       const char *machine_name,
-                       uint32_t *out_index)
+bool machine_find_node(struct settings *settings, const char *machine_name)
 {
     uint32_t found_count = 0;
+    bool is_unknown = false;
     for (int clue = 0; clue < CLUES && found_count == 0; clue++) {
         for (uint32_t i = 0; i < settings->node_count; i++) {
-            if (fits((enum clue)clue, &settings->nodes[i], machine_name)) {
-                *out_index = i;
+            if (fits((enum clue)clue, &settings->nodes[i], machine_name, &is_unknown)) {
+                settings->node_index = i;
                 found_count++;
             }
         }
     }
+    settings->is_name_unknown = found_count == 0 && is_unknown;
     return found_count == 1;
 }
 

@@ -12,12 +12,11 @@
 void machine_read_name(char out_name[SETTINGS_TEXT_BYTES]);
 
 /*
- * Finds the node whose peer host, or else whose name, is the machine's name, or else whose peer host
- * is one of the machine's addresses. False if none fits, or several.
+ * Sets node_index to the node whose peer host, or else whose name, is the machine's name, or else
+ * whose peer host is one of the machine's addresses. False if none fits, or several. If a host that
+ * does not resolve might have fitted, it then sets is_name_unknown.
  */
-bool machine_find_node(const struct settings *settings,
-                       const char *machine_name,
-                       uint32_t *out_index);
+bool machine_find_node(struct settings *settings, const char *machine_name);
 
 /* Adds the node's hosts, http_names, the machine's name and loopback to own_hosts, each once. */
 void machine_add_hosts(struct settings *settings, const struct settings_node *own);

@@ -408,7 +408,7 @@ static bool choose_seat(const struct settings_source *source,
         char machine_name[SETTINGS_TEXT_BYTES];
         machine_read_name(machine_name);
         if (settings->node_count == 1 || source->is_any_node ||
-            machine_find_node(settings, machine_name, &settings->node_index)) {
+            machine_find_node(settings, machine_name)) {
             return true;
         }
         (void)error_set(
@@ -416,6 +416,11 @@ static bool choose_seat(const struct settings_source *source,
             "%s names %u nodes; select this one with --node NAME (or CONSENS_NODE): ",
             source->file, settings->node_count);
         list_names(settings, out_error);
+        if (settings->is_name_unknown) {
+            error_add(out_error,
+                      ". None of their hosts is \"%s\" or resolves to this machine",
+                      machine_name);
+        }
         return false;
     }
     if (find_node(settings, source->node, &settings->node_index)) {

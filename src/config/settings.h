@@ -32,8 +32,8 @@ struct fault_switch;
 struct keyring;
 
 enum settings_security {
-    SETTINGS_OPEN, // no secret: no encryption and no authentication
-    SETTINGS_MIXED, // a secret and `insecure`: both are optional while a cluster is secured
+    SETTINGS_OPEN,   // no secret: neither encryption nor authentication
+    SETTINGS_MIXED,  // a secret and `insecure`: both are optional
     SETTINGS_SECURE, // only HTTPS and CURVE
 };
 

@@ -11,6 +11,8 @@
 #include <openssl/x509v3.h>
 #include <stdio.h>
 
+#define CURVE_NAME "P-256"
+
 enum {
     SEED_BYTES = 40,  // 64 bits more than the key, so that the remainder is uniform
     POINT_BYTES = 65, // uncompressed
@@ -39,8 +41,8 @@ static EVP_PKEY *import_key(const BIGNUM *scalar, const uint8_t point[POINT_BYTE
 {
     OSSL_PARAM_BLD *builder = OSSL_PARAM_BLD_new();
     CHECK(builder != NULL);
-    CHECK(OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME,
-                                          SN_X9_62_prime256v1, 0) == 1);
+    CHECK(OSSL_PARAM_BLD_push_utf8_string(builder, OSSL_PKEY_PARAM_GROUP_NAME, CURVE_NAME,
+                                          0) == 1);
     CHECK(OSSL_PARAM_BLD_push_BN(builder, OSSL_PKEY_PARAM_PRIV_KEY, scalar) == 1);
     CHECK(OSSL_PARAM_BLD_push_octet_string(builder, OSSL_PKEY_PARAM_PUB_KEY, point,
                                            POINT_BYTES) == 1);
@@ -57,7 +59,7 @@ static EVP_PKEY *import_key(const BIGNUM *scalar, const uint8_t point[POINT_BYTE
 
 static EVP_PKEY *derive_key(const struct secret *secret)
 {
-    EC_GROUP *group = EC_GROUP_new_by_curve_name(NID_X9_62_prime256v1);
+    EC_GROUP *group = EC_GROUP_new_by_curve_name(EC_curve_nist2nid(CURVE_NAME));
     CHECK(group != NULL);
     BIGNUM *scalar = derive_scalar(secret, group);
     EC_POINT *point = EC_POINT_new(group);
@@ -214,7 +216,7 @@ X509 *authority_issue(const struct secret *secret,
 {
     EVP_PKEY *authority_key = derive_key(secret);
     X509 *authority = make_authority(secret, authority_key);
-    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", SN_X9_62_prime256v1);
+    *out_key = EVP_PKEY_Q_keygen(NULL, NULL, "EC", CURVE_NAME);
     CHECK(*out_key != NULL);
     X509 *certificate = begin_certificate(*out_key, node_name);
     CHECK(ASN1_TIME_adj(X509_getm_notBefore(certificate), (time_t)now_s,

@@ -22,7 +22,7 @@ HOME = "/run/unit/"
 UNIT_PATH = ["/etc", "/run", "/usr/local/lib", "/lib"]
 LINK = "/etc/systemd/system/multi-user.target.wants/consens.service"
 KNOWN = re.compile(
-    "Type|TimeoutStartSec|User|EnvironmentFile|ExecStart|StateDirectory(Mode)?|UMask"
+    "Type|TimeoutStartSec|User|EnvironmentFile|ExecStart|StateDirectory(Mode)?|UMask|WorkingDirectory"
     "|Restart(Sec|PreventExitStatus)?|(Protect|Private|Restrict|SystemCall).*"
     "|CapabilityBoundingSet|NoNewPrivileges|LockPersonality|MemoryDenyWriteExecute|RemoveIPC")
 STARTS_MAX = 300
@@ -66,7 +66,8 @@ def supervise(service, report):
             environment["NOTIFY_SOCKET"] = f"@notify-{os.getpid()}"
         else:
             os.write(report, b"+")
-        node = subprocess.Popen(shlex.split(service["ExecStart"]), cwd="/", env=environment,
+        node = subprocess.Popen(shlex.split(service["ExecStart"]), cwd=service.get("WorkingDirectory", "/"),
+                                env=environment,
                                 user=user.pw_uid, group=user.pw_gid, extra_groups=[],
                                 umask=int(service.get("UMask", "22"), 8))
         while node.poll() is None and not os.path.exists(HOME + "stop"):

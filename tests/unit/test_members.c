@@ -284,20 +284,23 @@ static void listeners_that_others_reach_need_insecure(void **state)
     assert_file_refused(
         "cluster\n    node\n        n1\n            http = \"0.0.0.0:3000\"\n", NULL,
         "three.cfg:3: node n1: http listens on 0.0.0.0:3000, which other machines can "
-        "reach, and the cluster has no secret; set cluster/secret (security.md), use 127.0.0.1, or set "
+        "reach, and the cluster has no secret; set cluster/secret "
+        "(security.md), use 127.0.0.1, or set "
         "insecure = 1 under cluster if that network is trusted");
     assert_file_refused(
         "cluster\n    node\n        n1\n            peer = \"tcp://10.0.0.1:13000\"\n",
         NULL,
         "three.cfg:3: node n1: peer listens on 10.0.0.1:13000, which other machines "
-        "can reach, and the cluster has no secret; set cluster/secret (security.md), use 127.0.0.1, or "
+        "can reach, and the cluster has no secret; set cluster/secret "
+        "(security.md), use 127.0.0.1, or "
         "set insecure = 1 under cluster if that network is trusted");
     assert_file_refused(
         "cluster\n    node\n        n1\n"
         "            client = \"tcp://0.0.0.0:23000\"\n",
         NULL,
         "three.cfg:3: node n1: client listens on 0.0.0.0:23000, which other machines "
-        "can reach, and the cluster has no secret; set cluster/secret (security.md), use 127.0.0.1, or "
+        "can reach, and the cluster has no secret; set cluster/secret "
+        "(security.md), use 127.0.0.1, or "
         "set insecure = 1 under cluster if that network is trusted");
     const struct settings_source source = {.file = "open.cfg"};
     scratch_write("open.cfg", "cluster\n    insecure = 1\n    node\n        n1\n"
@@ -381,7 +384,8 @@ static void ipv6_addresses_follow_the_rules_of_the_file(void **state)
     assert_file_refused(
         "cluster\n    node\n        n1\n            http = [::]:3000\n", "n1",
         "three.cfg:3: node n1: http listens on [::]:3000, which other machines can "
-        "reach, and the cluster has no secret; set cluster/secret (security.md), use [::1], or set "
+        "reach, and the cluster has no secret; set cluster/secret "
+        "(security.md), use [::1], or set "
         "insecure = 1 under cluster if that network is trusted");
     assert_file_refused("cluster\n    node\n        n1\n            http = [::1]:3000\n"
                         "        n2\n            peer = tcp://[0:0::0001]:13000\n",
