@@ -112,6 +112,8 @@ enum {
     LIMIT_HTTP_STRANGERS = 256,
     LIMIT_HTTP_QUEUE_MS =
         1000, // for admission, if server/http/threads requests are running
+    // TLS handshakes in progress; further ones wait. Each takes 50 KiB, a hostile one 250 KiB.
+    LIMIT_HTTP_HANDSHAKES = 512,
     LIMIT_HTTP_IDLE_MS = 60 * 1000,
     LIMIT_HTTP_PARTIAL_BYTES =
         32 * 1024 * 1024,             // of all incomplete request heads together

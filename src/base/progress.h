@@ -1,11 +1,14 @@
 /*
  * progress.h - startup progress and log size of a node. The log's owner writes them; the HTTP
- * server, which listens from the beginning, reports them.
+ * server, which listens from the beginning, reports them. The expiry of the HTTP server's
+ * certificates passes the other way.
  *
  * Thread: any.
  */
 #ifndef CONSENS_BASE_PROGRESS_H
 #define CONSENS_BASE_PROGRESS_H
+
+#include "base/expiry.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -21,6 +24,8 @@ struct progress {
     atomic_bool is_over; // the engine serves requests
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
+
+    struct expiry expiries[EXPIRY_SUBJECTS];
 };
 
 #endif

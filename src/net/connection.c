@@ -21,6 +21,7 @@ void connection_destroy(struct connection *connection)
     if (connection->wait != NULL) {
         connection->wait->destroy(connection->wait);
     }
+    tls_destroy(connection->tls);
     (void)close(connection->descriptor);
     buffer_fini(&connection->input);
     buffer_fini(&connection->body);
@@ -55,14 +56,33 @@ static void scan(struct connection *connection)
 // Appends to the input. Returns as read() does.
 static ssize_t receive_piece(struct connection *connection)
 {
+    if (connection->tls != NULL) {
+        return tls_receive(connection->tls, &connection->input);
+    }
     uint8_t piece[PIECE_BYTES];
     ssize_t got = read(connection->descriptor, piece, sizeof piece);
     buffer_append(&connection->input, piece, got > 0 ? (size_t)got : 0);
     return got;
 }
 
+// False: the client has closed the connection.
+static bool peek_first_byte(struct connection *connection)
+{
+    uint8_t first = 0;
+    ssize_t got = recv(connection->descriptor, &first, 1, MSG_PEEK);
+    connection->wants_tls = got == 1 && first == TLS_FIRST_BYTE;
+    connection->is_new = got != 1 || connection->wants_tls;
+    return got == 1 || (got < 0 && errno == EAGAIN);
+}
+
 bool connection_receive_head(struct connection *connection)
 {
+    if (connection->is_new) {
+        bool is_open = peek_first_byte(connection);
+        if (connection->is_new) {
+            return is_open;
+        }
+    }
     while (connection->head_bytes == 0) {
         ssize_t got = receive_piece(connection);
         if (got <= 0) {
@@ -71,6 +91,18 @@ bool connection_receive_head(struct connection *connection)
         scan(connection);
     }
     return true;
+}
+
+bool connection_has_input(const struct connection *connection)
+{
+    return connection->input.bytes > 0 ||
+           (connection->tls != NULL && tls_has_partial_input(connection->tls));
+}
+
+size_t connection_count_bytes(const struct connection *connection)
+{
+    bool has_record = connection->tls != NULL && tls_has_partial_input(connection->tls);
+    return connection->input.capacity_bytes + (has_record ? TLS_PARTIAL_BYTES : 0);
 }
 
 void connection_end_request(struct connection *connection)
@@ -114,7 +146,7 @@ static size_t take_buffered(struct connection *connection, void *out, size_t byt
 // Small reads go through the input, because civetweb reads the size of a chunk byte by byte.
 static ssize_t receive_body(struct connection *connection, void *out, size_t bytes)
 {
-    if (bytes >= PIECE_BYTES) {
+    if (bytes >= PIECE_BYTES && connection->tls == NULL) {
         return read(connection->descriptor, out, bytes);
     }
     connection->input.bytes = connection->head_bytes;
@@ -148,14 +180,20 @@ size_t connection_read(struct connection *connection,
     return got > 0 ? (size_t)got : 0;
 }
 
+ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes)
+{
+    return tls != NULL
+               ? tls_send(tls, bytes)
+               : send(descriptor, bytes.data, bytes.bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
 bool connection_write(const struct connection *connection,
                       struct cs_view bytes,
                       const atomic_bool *is_ending)
 {
     uint64_t until_ms = 0;
     while (bytes.bytes > 0) {
-        ssize_t sent =
-            send(connection->descriptor, bytes.data, bytes.bytes, MSG_NOSIGNAL);
+        ssize_t sent = connection_send(connection->descriptor, connection->tls, bytes);
         if (sent > 0) {
             bytes = view_of(bytes.data + sent, bytes.bytes - (size_t)sent);
             until_ms = 0;
@@ -186,11 +224,23 @@ void connection_keep_alive(int descriptor, int interval_s, int limit_option, int
     }
 }
 
+void connection_notice_end(struct connection *connection)
+{
+    size_t used_bytes = connection->head_bytes + connection->taken_bytes;
+    if (connection->tls != NULL &&
+        connection->input.bytes - used_bytes < CONNECTION_HEAD_BYTES_MAX) {
+        (void)receive_piece(connection);
+    }
+}
+
 int http_client_watch(struct http_client *client, bool is_long_poll)
 {
     client->may_half_close = !is_long_poll;
     if (is_long_poll) { // detects a dead machine within 25 s, as base/socket.h does
         connection_keep_alive(client->descriptor, 5, TCP_KEEPCNT, 3);
+    }
+    if (is_long_poll && client->secure != NULL) {
+        connection_notice_end(client->secure);
     }
     return client->descriptor;
 }
@@ -209,7 +259,8 @@ bool http_client_has_gone(struct http_client *client)
     }
     // A closed socket responds to data with a reset, a half-closed one does not. Every reply
     // begins with "HTTP/", so its first byte serves as the probe.
-    if (send(client->descriptor, "H", 1, MSG_NOSIGNAL | MSG_DONTWAIT) == 1) {
+    struct tls *tls = client->secure != NULL ? client->secure->tls : NULL;
+    if (connection_send(client->descriptor, tls, view_of_text("H")) == 1) {
         client->sent_bytes = 1;
     }
     return poll(&reset, 1, RESET_MS) > 0;

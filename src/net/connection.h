@@ -1,8 +1,6 @@
 /*
  * connection.h - a client's connection: its socket, and the bytes received but not yet served.
- *
- * `descriptor` may be any stream socket. For TLS, the listener can put one end of a socket pair
- * there and relay through the other.
+ * With TLS, `input` holds decrypted bytes, and the functions here behave as they do without it.
  *
  * Thread: its one owner: the listener, a worker, or whoever holds its request while it waits.
  */
@@ -11,6 +9,7 @@
 
 #include "net/http.h"
 #include "net/strangers.h"
+#include "net/tls.h"
 
 enum {
     // A head that does not fit is 400, so this exceeds our limit, for which we reply 414 or 431.
@@ -25,6 +24,9 @@ struct connection {           // starts zeroed, except `descriptor`
     struct stranger stranger; // must come first
     TAILQ_ENTRY(connection) links;
     int descriptor;         // non-blocking
+    bool is_new;            // nothing has been read, so it may begin with a handshake
+    bool wants_tls;         // it does; the first byte is still unread
+    struct tls *tls;        // or NULL
     struct cs_buffer input; // begins with the head of the current request
     size_t head_bytes;      // 0: the head is incomplete
     size_t scanned_bytes;   // of `input`, for the end of the head
@@ -37,6 +39,11 @@ struct connection {           // starts zeroed, except `descriptor`
     bool is_overdue;   // was not admitted in time
     struct http_wait *wait;
     struct cs_buffer body; // with `wait`
+    struct {               // for handshakes.c
+        TAILQ_ENTRY(connection) links;
+        uint32_t phase;
+        uint64_t since_ms;
+    } handshake;
     // For its owner:
     uint32_t state;
     uint64_t since_ms;
@@ -45,15 +52,30 @@ struct connection {           // starts zeroed, except `descriptor`
 
 struct http_client {
     int descriptor;
+    struct connection *secure; // NULL without TLS
     bool may_half_close; // otherwise a client that stops sending counts as disconnected
     size_t sent_bytes;   // of the reply, as a probe
 };
 
 /*
  * Reads what has arrived, up to the end of a head; never blocks. A head also ends where it is
- * certain to be refused. False: the client has closed the connection before a head ended.
+ * certain to be refused. False: the client has closed the connection before a head ended. At the
+ * start of a handshake, it only sets `wants_tls`.
  */
 bool connection_receive_head(struct connection *connection);
+/* Whether a part of the next request has arrived. */
+bool connection_has_input(const struct connection *connection);
+/* The memory that this part occupies. */
+size_t connection_count_bytes(const struct connection *connection);
+
+/*
+ * A client can end TLS and leave the socket open. This reads far enough to notice that; the socket
+ * then reports POLLRDHUP. Does nothing without TLS.
+ */
+void connection_notice_end(struct connection *connection);
+
+/* Sends once, without blocking, and returns as send() does. `tls` may be NULL. */
+ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes);
 
 /*
  * Reads up to `bytes` that follow the head. Returns 0 at end-of-file, after a pause, or once

@@ -27,6 +27,9 @@ enum {
 static const struct listener_limits LIMITS = {
     .address_share = LIMIT_HTTP_STRANGERS,
     .grace_ms = 250, // a new or busy client sends its request sooner
+    .handshakes = LIMIT_HTTP_HANDSHAKES,
+    .stalled_ms = 1000,
+    .handshake_ms = 10 * 1000,
     .idle_ms = LIMIT_HTTP_IDLE_MS,
     .first_head_ms = 5 * 1000,
     .later_head_ms = 15 * 1000,
@@ -42,6 +45,20 @@ open_port(const struct settings *settings, int *out_exit_code, struct error *out
     return listen_open(settings->nodes[settings->node_index].http, out_error);
 }
 
+// *out stays NULL if the node has no secret.
+static bool open_certificates(const struct settings *settings,
+                              struct certificates **out,
+                              int *out_exit_code,
+                              struct error *out_error)
+{
+    if (settings_security(settings) == SETTINGS_OPEN) {
+        return true;
+    }
+    *out_exit_code = HTTP_EXIT_CONFIGURATION;
+    *out = certificates_open(settings, clock_wall_s(), out_error);
+    return *out != NULL;
+}
+
 static bool start_threads(struct http *http, int socket)
 {
     struct rlimit files = {0};
@@ -49,7 +66,7 @@ static bool start_threads(struct http *http, int socket)
     struct listen_shares shares = listen_share_files(http->settings, files.rlim_cur);
     struct listener_limits limits = LIMITS;
     limits.connections = shares.connections;
-    http->listener = listener_start(socket, &limits, &http->queue);
+    http->listener = listener_start(socket, &limits, http->certificates, &http->queue);
     http->streams = http->listener == NULL ? NULL : streams_start(shares.streams);
     http->waits = http->streams == NULL ? NULL : waits_start(http);
     return http->waits != NULL &&
@@ -72,6 +89,7 @@ static void destroy(struct http *http)
     }
     if (has_no_threads) {
         (void)mg_exit_library();
+        certificates_close(&http->certificates);
         free(http);
     }
 }
@@ -80,6 +98,11 @@ bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error)
 {
+    struct certificates *certificates = NULL;
+    if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
+        return false;
+    }
+    certificates_close(&certificates);
     int socket = open_port(settings, out_exit_code, out_error);
     if (socket >= 0) {
         (void)close(socket);
@@ -93,8 +116,13 @@ struct http *http_start(const struct settings *settings,
                         int *out_exit_code,
                         struct error *out_error)
 {
+    struct certificates *certificates = NULL;
+    if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
+        return NULL;
+    }
     int socket = open_port(settings, out_exit_code, out_error);
     if (socket < 0) {
+        certificates_close(&certificates);
         return NULL;
     }
     struct http *http = malloc(sizeof(*http));
@@ -102,6 +130,8 @@ struct http *http_start(const struct settings *settings,
     *http = (struct http){.settings = settings,
                           .handler = handler,
                           .handler_context = context,
+                          .certificates = certificates,
+                          .requires_tls = settings_security(settings) == SETTINGS_SECURE,
                           .body_deadline_ms = BODY_DEADLINE_MS,
                           .port = listen_port(socket)};
     queue_init(&http->queue);
@@ -118,6 +148,13 @@ struct http *http_start(const struct settings *settings,
         return NULL;
     }
     return http;
+}
+
+void http_refresh(struct http *http, struct expiry out[EXPIRY_SUBJECTS])
+{
+    if (http->certificates != NULL) {
+        certificates_refresh(http->certificates, clock_wall_s(), out);
+    }
 }
 
 static bool is_serving(const struct http *http)

@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "base/expiry.h"
 #include "config/settings.h"
 
 #include <stdatomic.h>
@@ -22,6 +23,7 @@
 enum {
     HTTP_HEAD_BYTES_MAX = 16384,
     HTTP_KEPT_BYTES_MAX = 64 * 1024, // a worker frees larger buffers after each request
+    HTTP_EXIT_CONFIGURATION = 2,     // a certificate or key cannot be used
     HTTP_EXIT_UNAVAILABLE = 69,      // EX_UNAVAILABLE: cannot listen on the address
     HTTP_EXIT_OS_ERROR = 71,         // EX_OSERR: too few threads, files or sockets
 };
@@ -125,7 +127,7 @@ struct http_handler {
     void (*finish)(void *worker);
 };
 
-/* Checks that http_start() could listen, before the node changes anything on disk. */
+/* Checks the port and the certificates for http_start(), before the node changes anything on disk. */
 bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error);
@@ -135,6 +137,8 @@ struct http *http_start(const struct settings *settings,
                         void *context,
                         int *out_exit_code,
                         struct error *out_error);
+/* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
+void http_refresh(struct http *http, struct expiry out[EXPIRY_SUBJECTS]);
 /* Gives running requests a second to reply, then closes all connections. Takes up to 2 s. */
 void http_stop(struct http **http);
 /* The listening port; useful if the settings say port 0. */

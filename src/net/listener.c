@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/handshakes.h"
 #include "net/listen.h"
 
 #include <errno.h>
@@ -22,7 +23,7 @@ enum {
     DISCARD_BYTES = 64 * 1024,
 };
 
-enum state { IDLE, FIRST_HEAD, LATER_HEAD, CLOSING, STATES };
+enum state { IDLE, FIRST_HEAD, LATER_HEAD, HANDSHAKE, CLOSING, STATES };
 
 struct listener {
     struct listener_limits limits;
@@ -32,6 +33,9 @@ struct listener {
     pthread_t thread;
     atomic_bool is_ending;
     atomic_uint count; // of all connections
+    // Private to the thread:
+    struct handshakes handshakes;
+    struct tls_log log;
     pthread_mutex_t lock;
     // Under the lock:
     struct connection_list held[STATES]; // each ordered by since_ms
@@ -57,7 +61,8 @@ static void disarm(const struct listener *listener, const struct connection *con
 static void count_input(struct listener *listener, struct connection *connection)
 {
     listener->partial_bytes -= connection->counted_bytes;
-    connection->counted_bytes = connection->input.capacity_bytes;
+    connection->counted_bytes =
+        connection->state != HANDSHAKE ? connection_count_bytes(connection) : 0;
     listener->partial_bytes += connection->counted_bytes;
 }
 
@@ -72,6 +77,9 @@ hold(struct listener *listener, struct connection *connection, enum state state)
 
 static void unlist(struct listener *listener, struct connection *connection)
 {
+    if (connection->state == HANDSHAKE) {
+        handshakes_remove(&listener->handshakes, connection);
+    }
     TAILQ_REMOVE(&listener->held[connection->state], connection, links);
     listener->partial_bytes -= connection->counted_bytes;
     connection->counted_bytes = 0;
@@ -123,24 +131,92 @@ static void discard_input(struct listener *listener, struct connection *connecti
     }
 }
 
+static void await_handshake(struct listener *listener, struct connection *connection)
+{
+    unlist(listener, connection);
+    hold(listener, connection, HANDSHAKE);
+    handshakes_add(&listener->handshakes, connection,
+                   strangers_is_excess(&listener->strangers, &connection->stranger));
+}
+
 static void receive(struct listener *listener, struct connection *connection)
 {
     bool is_open = connection_receive_head(connection);
-    bool has_input = connection->input.bytes > 0;
-    if (connection->head_bytes > 0 || (!is_open && has_input)) {
+    if (connection->wants_tls) {
+        await_handshake(listener, connection);
+        return;
+    }
+    if (connection->head_bytes == 1 && connection->input.data[0] == TLS_FIRST_BYTE &&
+        listener->handshakes.certificates == NULL) {
+        tls_log_cause(&listener->log, connection->address, TLS_CAUSE_NO_TLS);
+    }
+    if (connection->head_bytes > 0 || (!is_open && connection->input.bytes > 0)) {
         hand_over(listener, connection);
         return;
     }
     if (!is_open) {
+        if (connection->tls !=
+            NULL) { // some clients check the name only after the handshake
+            tls_explain(connection->tls, connection->address, &listener->log);
+        }
         close_held(listener, connection);
         return;
     }
-    if (connection->state == IDLE && has_input) {
+    if (connection->state == IDLE && connection_has_input(connection)) {
         unlist(listener, connection);
         hold(listener, connection, connection->is_stranger ? FIRST_HEAD : LATER_HEAD);
     }
     count_input(listener, connection);
     await_input(listener, connection);
+}
+
+/* ---- handshakes -------------------------------------------------------------------- */
+
+// Ends the output. What the client still sends is then discarded, without TLS.
+static void begin_closing(struct connection *connection)
+{
+    tls_destroy(connection->tls);
+    connection->tls = NULL;
+    (void)shutdown(connection->descriptor, SHUT_WR);
+    buffer_fini(&connection->input);
+}
+
+// Computes without the lock: only this thread takes a connection from the listener.
+static void step_handshake(struct listener *listener, struct connection *connection)
+{
+    enum tls_step step = handshakes_step(&listener->handshakes, connection);
+    if (step != TLS_ESTABLISHED && step != TLS_FAILED) {
+        return;
+    }
+    if (step == TLS_FAILED) {
+        tls_explain(connection->tls, connection->address, &listener->log);
+        begin_closing(connection); // a reset could destroy the alert
+    }
+    CHECK(pthread_mutex_lock(&listener->lock) == 0);
+    unlist(listener, connection);
+    if (step == TLS_FAILED) {
+        hold(listener, connection, CLOSING);
+        await_input(listener, connection);
+    } else {
+        hold(listener, connection, IDLE);
+        receive(listener, connection);
+    }
+    CHECK(pthread_mutex_unlock(&listener->lock) == 0);
+}
+
+// Returns whether another handshake can begin at once.
+static bool step_handshakes(struct listener *listener)
+{
+    struct connection *connection = handshakes_take_ready(&listener->handshakes);
+    if (connection != NULL) {
+        step_handshake(listener, connection);
+    }
+    connection = handshakes_find_next(&listener->handshakes);
+    if (connection != NULL) {
+        step_handshake(listener, connection);
+    }
+    return handshakes_find_next(&listener->handshakes) != NULL ||
+           handshakes_find_stalled(&listener->handshakes) != NULL;
 }
 
 /* ---- limits ------------------------------------------------------------------------ */
@@ -149,8 +225,14 @@ static void receive(struct listener *listener, struct connection *connection)
 static void evict(struct listener *listener, struct connection *connection)
 {
     disarm(listener, connection);
-    if (connection->state != CLOSING && connection_receive_head(connection) &&
-        connection->head_bytes > 0) {
+    if (connection->state == HANDSHAKE) {
+        bool is_late =
+            clock_now_ms() - connection->since_ms >= listener->limits.handshake_ms;
+        tls_log_cause(&listener->log, connection->address,
+                      is_late ? TLS_CAUSE_TIMEOUT : TLS_CAUSE_OVERLOAD);
+        close_held(listener, connection);
+    } else if (connection->state != CLOSING && connection_receive_head(connection) &&
+               connection->head_bytes > 0) {
         hand_over(listener, connection);
     } else {
         close_held(listener, connection);
@@ -194,7 +276,12 @@ static void enforce_limits(struct listener *listener)
     expire(listener, IDLE, limits->idle_ms);
     expire(listener, FIRST_HEAD, limits->first_head_ms);
     expire(listener, LATER_HEAD, limits->later_head_ms);
+    expire(listener, HANDSHAKE, limits->handshake_ms);
     expire(listener, CLOSING, limits->closing_ms);
+    struct connection *stalled = handshakes_find_stalled(&listener->handshakes);
+    if (stalled != NULL) {
+        evict(listener, stalled);
+    }
     while (listener->partial_bytes > limits->partial_bytes) {
         evict(listener, find_oldest(listener, FIRST_HEAD, LATER_HEAD));
     }
@@ -225,6 +312,7 @@ adopt(struct listener *listener, int descriptor, const struct sockaddr_storage *
     CHECK(connection != NULL);
     connection->descriptor = descriptor;
     connection->is_stranger = true;
+    connection->is_new = listener->handshakes.certificates != NULL;
     listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
     strangers_add(&listener->strangers, &connection->stranger, address);
@@ -256,15 +344,19 @@ static void *run(void *context)
     struct listener *listener = context;
     struct epoll_event events[EVENTS_MAX];
     bool must_accept = false; // the listening socket is not armed
+    bool has_handshake = false;
     while (!atomic_load(&listener->is_ending)) {
         int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
-        int count = epoll_wait(listener->poll, events, EVENTS_MAX,
-                               must_accept ? RETRY_MS : wait_ms);
+        wait_ms = must_accept ? RETRY_MS : wait_ms;
+        int count =
+            epoll_wait(listener->poll, events, EVENTS_MAX, has_handshake ? 0 : wait_ms);
         CHECK(pthread_mutex_lock(&listener->lock) == 0);
         for (int i = 0; i < count; i++) {
             struct connection *connection = events[i].data.ptr;
             if (connection == NULL) {
                 must_accept = true;
+            } else if (events[i].data.ptr == &listener->handshakes) {
+                continue; // it only ends the wait
             } else if (connection->state == CLOSING) {
                 discard_input(listener, connection);
             } else {
@@ -277,14 +369,26 @@ static void *run(void *context)
             must_accept && !(accept_some(listener) &&
                              arm(listener, EPOLL_CTL_MOD, listener->socket, NULL));
         CHECK(pthread_mutex_unlock(&listener->lock) == 0);
+        has_handshake = step_handshakes(listener);
     }
     return NULL;
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
 
-struct listener *
-listener_start(int socket, const struct listener_limits *limits, struct queue *queue)
+static bool poll_handshakes(struct listener *listener)
+{
+    struct handshakes *handshakes = &listener->handshakes;
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = handshakes};
+    return handshakes_init(handshakes) &&
+           (handshakes->certificates == NULL ||
+            epoll_ctl(listener->poll, EPOLL_CTL_ADD, handshakes->poll, &event) == 0);
+}
+
+struct listener *listener_start(int socket,
+                                const struct listener_limits *limits,
+                                struct certificates *certificates,
+                                struct queue *queue)
 {
     struct listener *listener = malloc(sizeof *listener);
     CHECK(listener != NULL);
@@ -292,13 +396,18 @@ listener_start(int socket, const struct listener_limits *limits, struct queue *q
                                   .queue = queue,
                                   .socket = socket,
                                   .poll = epoll_create1(EPOLL_CLOEXEC),
+                                  .handshakes = {.certificates = certificates,
+                                                 .count_max = limits->handshakes,
+                                                 .grace_ms = limits->stalled_ms},
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .strangers.share = limits->address_share};
     for (int state = 0; state < STATES; state++) {
         TAILQ_INIT(&listener->held[state]);
     }
-    if (listener->poll < 0 || !arm(listener, EPOLL_CTL_ADD, socket, NULL) ||
+    if (!poll_handshakes(listener) || listener->poll < 0 ||
+        !arm(listener, EPOLL_CTL_ADD, socket, NULL) ||
         pthread_create(&listener->thread, NULL, run, listener) != 0) {
+        handshakes_fini(&listener->handshakes);
         (void)close(listener->poll);
         (void)close(socket);
         free(listener);
@@ -332,6 +441,7 @@ void listener_destroy(struct listener **listener)
         }
     }
     CHECK(atomic_load(&ending->count) == 0);
+    handshakes_fini(&ending->handshakes);
     (void)close(ending->poll);
     free(ending);
 }
@@ -352,7 +462,7 @@ void listener_keep(struct listener *listener, struct connection *connection)
 {
     if (connection->head_bytes > 0) {
         queue_put(listener->queue, connection);
-    } else if (connection->input.bytes > 0) {
+    } else if (connection_has_input(connection)) {
         take_back(listener, connection, LATER_HEAD);
     } else {
         buffer_fini(&connection->input);
@@ -362,7 +472,6 @@ void listener_keep(struct listener *listener, struct connection *connection)
 
 void listener_drain(struct listener *listener, struct connection *connection)
 {
-    (void)shutdown(connection->descriptor, SHUT_WR);
-    buffer_fini(&connection->input);
+    begin_closing(connection);
     take_back(listener, connection, CLOSING);
 }

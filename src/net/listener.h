@@ -17,6 +17,9 @@ struct listener_limits {
     uint32_t connections;   // including those that workers hold
     uint32_t address_share; // of strangers
     uint32_t grace_ms;      // a connection that has waited less is not replaced
+    uint32_t handshakes;    // that have begun; further ones wait
+    uint32_t stalled_ms;    // after which a handshake yields its place to a waiting one
+    uint32_t handshake_ms;  // from its first byte to its end
     uint32_t idle_ms;       // until the first byte of a request
     uint32_t first_head_ms; // from there to the end of the head
     uint32_t later_head_ms; // the same on a reused connection
@@ -24,9 +27,14 @@ struct listener_limits {
     size_t partial_bytes;   // of all incomplete heads; beyond it the oldest is closed
 };
 
-/* Takes the listening socket, even on failure. NULL: no thread or descriptor is available. */
-struct listener *
-listener_start(int socket, const struct listener_limits *limits, struct queue *queue);
+/*
+ * Takes the listening socket, even on failure. With `certificates`, clients may use TLS. NULL: no
+ * thread or descriptor is available.
+ */
+struct listener *listener_start(int socket,
+                                const struct listener_limits *limits,
+                                struct certificates *certificates,
+                                struct queue *queue);
 /* Ends the thread and closes the port. Workers may still return their connections. */
 void listener_stop(struct listener *listener);
 /* After listener_stop(), once no worker is left. Also closes the connections in the queue. */

@@ -91,6 +91,11 @@ void strangers_remove(struct strangers *all, struct stranger *stranger)
     }
 }
 
+bool strangers_is_excess(const struct strangers *all, const struct stranger *stranger)
+{
+    return stranger->origin != NULL && stranger->origin->count > all->share;
+}
+
 struct stranger *strangers_find_excess(const struct strangers *all)
 {
     const struct origin *origin = LIST_FIRST(&all->crowded);

@@ -9,6 +9,7 @@
 #define CONSENS_NET_STRANGERS_H
 
 #include <netinet/in.h>
+#include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
 
@@ -35,6 +36,8 @@ void strangers_add(struct strangers *all,
 void strangers_add_again(struct strangers *all, struct stranger *stranger);
 /* Does nothing if it is not a stranger. */
 void strangers_remove(struct strangers *all, struct stranger *stranger);
+/* Whether it is a stranger of an address that is above its share. */
+bool strangers_is_excess(const struct strangers *all, const struct stranger *stranger);
 /* The oldest stranger of an address that is above its share, or NULL. */
 struct stranger *strangers_find_excess(const struct strangers *all);
 

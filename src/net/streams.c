@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/text.h"
-#include "net/connection.h"
 #include "net/refusal.h"
 #include "net/render.h"
 
@@ -54,6 +53,7 @@ struct stream {
     struct streams *all;
     struct http_stream *source;
     int connection;
+    struct tls *tls; // or NULL
     bool is_chunked;
     bool is_source_polled;
     bool has_head;    // in `unsent`, or sent
@@ -149,8 +149,9 @@ static bool send_unsent(struct stream *stream)
     struct cs_buffer *unsent = &stream->unsent;
     ssize_t sent = 0;
     while (sent >= 0 && count_unsent(stream) > 0) {
-        sent = send(stream->connection, unsent->data + stream->sent_bytes,
-                    count_unsent(stream), MSG_DONTWAIT | MSG_NOSIGNAL);
+        sent = connection_send(
+            stream->connection, stream->tls,
+            view_of(unsent->data + stream->sent_bytes, count_unsent(stream)));
         if (sent > 0) {
             stream->sent_bytes += (size_t)sent;
             stream->active_ms = clock_now_ms();
@@ -185,6 +186,19 @@ poll_for(struct stream *stream, int operation, int descriptor, uint32_t events)
     return epoll_ctl(stream->all->poll, operation, descriptor, &event) == 0;
 }
 
+// A client can end TLS without closing the socket, which only reading shows.
+static uint32_t events_of_leaving(const struct stream *stream)
+{
+    return stream->tls != NULL ? EPOLLRDHUP | EPOLLIN : EPOLLRDHUP;
+}
+
+static void discard_input(const struct stream *stream)
+{
+    struct cs_buffer ignored = {0};
+    (void)tls_receive(stream->tls, &ignored);
+    buffer_fini(&ignored);
+}
+
 static void update_polls(struct stream *stream, bool has_output)
 {
     if (!stream->is_source_polled && stream->source->descriptor >= 0) {
@@ -195,7 +209,7 @@ static void update_polls(struct stream *stream, bool has_output)
     }
     if (stream->polls_output != has_output) {
         CHECK(poll_for(stream, EPOLL_CTL_MOD, stream->connection,
-                       has_output ? EPOLLRDHUP | EPOLLOUT : EPOLLRDHUP));
+                       events_of_leaving(stream) | (has_output ? EPOLLOUT : 0)));
         stream->polls_output = has_output;
     }
 }
@@ -236,7 +250,7 @@ static void begin(struct stream *stream)
                           LIMIT_HTTP_STREAM_UNREAD_MS);
     LIST_INSERT_HEAD(&stream->all->running, stream, links);
     stream->active_ms = clock_now_ms();
-    if (poll_for(stream, EPOLL_CTL_ADD, stream->connection, EPOLLRDHUP)) {
+    if (poll_for(stream, EPOLL_CTL_ADD, stream->connection, events_of_leaving(stream))) {
         advance(stream);
     } else {
         end(stream);
@@ -268,6 +282,10 @@ static void tick(struct streams *all, uint64_t now_ms)
                          count_unsent(stream) == 0 &&
                          now_ms >= stream->active_ms + HEARTBEAT_MS;
         next = LIST_NEXT(stream, links);
+        if (tls_find_distrust(stream->tls) != NULL) {
+            end(stream);
+            continue;
+        }
         if (is_silent) {
             put_chunk(stream, view_of_text(heartbeat));
         }
@@ -287,6 +305,7 @@ static void destroy_ended(struct streams *all)
             (void)poll_for(stream, EPOLL_CTL_DEL, stream->source->descriptor, 0);
         }
         stream->source->destroy(stream->source);
+        tls_destroy(stream->tls);
         (void)close(stream->connection);
         buffer_fini(&stream->unsent);
         free(stream);
@@ -327,6 +346,9 @@ static void *run(void *context)
             } else if ((events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
                 end(stream);
             } else {
+                if (stream->tls != NULL && (events[i].events & EPOLLIN) != 0) {
+                    discard_input(stream);
+                }
                 advance(stream);
             }
         }
@@ -381,14 +403,14 @@ void streams_stop(struct streams **streams)
 }
 
 bool streams_add(struct streams *streams,
-                 int descriptor,
+                 struct connection *connection,
                  struct http_stream *source,
                  bool is_chunked,
                  struct refusal *refusal)
 {
     bool is_allowed = atomic_fetch_add(&streams->count, 1) < streams->count_max;
-    int connection = is_allowed ? fcntl(descriptor, F_DUPFD_CLOEXEC, 0) : -1;
-    if (connection < 0) {
+    int descriptor = is_allowed ? fcntl(connection->descriptor, F_DUPFD_CLOEXEC, 0) : -1;
+    if (descriptor < 0) {
         return refuse(refusal, CS_OVERLOADED,
                       "this node cannot open another stream (%u are open, the limit is "
                       "%u): try again, or use another node",
@@ -398,8 +420,13 @@ bool streams_add(struct streams *streams,
     CHECK(stream != NULL);
     *stream = (struct stream){.all = streams,
                               .source = source,
-                              .connection = connection,
+                              .connection = descriptor,
+                              .tls = connection->tls,
                               .is_chunked = is_chunked};
+    connection->tls = NULL;
+    if (stream->tls != NULL) {
+        tls_move(stream->tls, descriptor);
+    }
     CHECK(pthread_mutex_lock(&streams->lock) == 0);
     LIST_INSERT_HEAD(&streams->arrived, stream, links);
     CHECK(pthread_mutex_unlock(&streams->lock) == 0);

@@ -10,7 +10,7 @@
 #ifndef CONSENS_NET_STREAMS_H
 #define CONSENS_NET_STREAMS_H
 
-#include "net/http.h"
+#include "net/connection.h"
 
 /* Returns NULL if no thread or descriptor is available. */
 struct streams *streams_start(uint32_t count_max);
@@ -18,11 +18,11 @@ struct streams *streams_start(uint32_t count_max);
 void streams_stop(struct streams **streams);
 
 /*
- * Takes over `source`, and duplicates the connection's descriptor, which the caller must close
- * without writing. False: the limit of streams or descriptors is reached, and `source` stays.
+ * Takes over `source` and the connection's TLS, and duplicates its descriptor, which the caller must
+ * close without writing. False: the limit of streams or descriptors is reached; nothing is taken.
  */
 bool streams_add(struct streams *streams,
-                 int descriptor,
+                 struct connection *connection,
                  struct http_stream *source,
                  bool is_chunked,
                  struct refusal *refusal);

@@ -46,6 +46,16 @@ static void check(struct waits *all, struct connection *connection, bool has_cli
     }
 }
 
+// If the client has ended TLS, reading causes another event, now with EPOLLRDHUP.
+static void take_event(struct waits *all, struct connection *connection, uint32_t events)
+{
+    bool has_client_gone = (events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0;
+    if (!has_client_gone) {
+        connection_notice_end(connection);
+    }
+    check(all, connection, has_client_gone);
+}
+
 static void expire_pools(struct http *http)
 {
     uint64_t patience_ms = atomic_load(&http->is_stopping) ? 0 : LIMIT_HTTP_QUEUE_MS;
@@ -59,7 +69,7 @@ static void tick(struct waits *all)
     struct connection *next = NULL;
     TAILQ_FOREACH_SAFE(connection, &all->waiting, links, next)
     {
-        check(all, connection, false);
+        check(all, connection, tls_find_distrust(connection->tls) != NULL);
     }
     expire_pools(all->http);
 }
@@ -86,8 +96,7 @@ static void *run(void *context)
             if (events[i].data.ptr == NULL) {
                 is_ending = true;
             } else {
-                check(all, events[i].data.ptr,
-                      (events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0);
+                take_event(all, events[i].data.ptr, events[i].events);
             }
         }
         uint64_t now_ms = clock_now_ms();
@@ -152,7 +161,8 @@ void waits_add(struct waits *waits, struct connection *connection)
     CHECK(pthread_mutex_lock(&waits->lock) == 0);
     connection->state = WAITING;
     TAILQ_INSERT_TAIL(&waits->waiting, connection, links);
-    poll_for(waits, EPOLL_CTL_ADD, connection->descriptor, EPOLLRDHUP, connection);
+    poll_for(waits, EPOLL_CTL_ADD, connection->descriptor,
+             connection->tls != NULL ? EPOLLRDHUP | EPOLLIN : EPOLLRDHUP, connection);
     poll_for(waits, EPOLL_CTL_ADD, wait->descriptor, EPOLLIN, connection);
     CHECK(pthread_mutex_unlock(&waits->lock) == 0);
 }

@@ -68,6 +68,12 @@ call_init(struct call *call, struct http_worker *worker, struct mg_connection *c
         .pool = connection->pool,
         .is_overdue = connection->is_overdue,
     };
+    if (connection->tls != NULL) {
+        call->client.secure = connection;
+        call->request.is_tls = true;
+        call->request.client_name =
+            tls_copy_client_name(connection->tls, worker->client_name);
+    }
     connection->wait = NULL;
     connection->pool = NULL;
     connection->is_overdue = false;
@@ -107,6 +113,24 @@ static bool discard_body(struct call *call)
 }
 
 /* ---- the request ------------------------------------------------------------------- */
+
+// A long poll that is over may have been applied, so it gets its reply.
+static bool check_transport(struct call *call)
+{
+    struct tls *tls = call->connection->tls;
+    if (tls == NULL && call->worker->http->requires_tls) {
+        return refuse_and_close(&call->refusal, CS_MALFORMED,
+                                "this node accepts only HTTPS: use https://");
+    }
+    const char *distrust = call->request.wait == NULL ? tls_find_distrust(tls) : NULL;
+    if (distrust != NULL) {
+        call->request.client_name = (struct cs_view){0};
+        return refuse_and_close(&call->refusal, CS_UNAUTHORIZED,
+                                "the client certificate is no longer valid: %s",
+                                distrust);
+    }
+    return true;
+}
 
 // False if civetweb has taken a malformed head for a longer or a shorter one.
 static bool is_head_exact(const struct call *call)
@@ -192,7 +216,7 @@ static const struct http_reply *run_handler(struct call *call)
         return reply;
     }
     call->body.framing.is_keep_alive = false;
-    if (streams_add(http->streams, call->client.descriptor, reply->stream,
+    if (streams_add(http->streams, call->connection, reply->stream,
                     !call->body.framing.is_http_1_0, &call->refusal)) {
         return NULL;
     }
@@ -301,7 +325,8 @@ static void serve(struct http_worker *worker,
     (void)atomic_fetch_add(&http->serving_count, 1);
     worker->parser.base = worker->feed.buffer;
     if (!parse_head(&worker->parser, info, &call.request, &call.body.framing,
-                    &call.refusal)) {
+                    &call.refusal) ||
+        !check_transport(&call)) {
         call.request.refusal = &call.refusal;
     }
     // Otherwise its length is unknown, or it was read before the wait.

@@ -15,6 +15,8 @@ struct http { // shared by all workers; mutable members are atomic or have a loc
     const struct settings *settings;
     const struct http_handler *handler;
     void *handler_context;
+    struct certificates *certificates; // NULL: the node has no secret
+    bool requires_tls;
     atomic_bool is_stopping; // each reply closes its connection
     atomic_bool is_ending;   // the time for replies is over
     atomic_uint serving_count;
@@ -36,6 +38,8 @@ struct http_worker {
     struct parser parser;
     struct cs_buffer body;
     struct cs_buffer out;
+    uint8_t
+        client_name[TLS_NAME_BYTES]; // a copy, since a stream takes the connection's TLS
 };
 
 struct http_worker *worker_new(struct http *http, struct idle_list *idle_list);

@@ -30,6 +30,7 @@ struct run {
     const struct settings *settings;
     const char *version;
     struct engine *engine;
+    struct http *http;
     struct progress progress; // of engine_load()
     sigset_t signals;
     pthread_t main_thread;
@@ -159,7 +160,7 @@ static bool start_engine(struct run *run, int *out_exit_code, struct error *out_
 }
 
 // Meanwhile it follows the files that may change at run time.
-static int wait_for_signal(const struct run *run)
+static int wait_for_signal(struct run *run)
 {
     const struct timespec pause = {.tv_nsec = KEYRING_POLL_MS * 1000L * 1000L};
     struct keyring *keyring = run->settings->keyring;
@@ -168,6 +169,7 @@ static int wait_for_signal(const struct run *run)
            0) {
         if (keyring != NULL) {
             keyring_poll(keyring);
+            http_refresh(run->http, run->progress.expiries);
         }
     }
     return number;
@@ -226,14 +228,15 @@ static int serve_once(void *context, const struct settings *settings, const char
     if (rest == NULL) {
         exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
     }
-    struct http *http = http_start(settings, &rest_handler, rest, &code, &error);
-    if (http == NULL) {
+    run.http = http_start(settings, &rest_handler, rest, &code, &error);
+    if (run.http == NULL) {
         exit_now(fail(&error, code));
     }
+    http_refresh(run.http, run.progress.expiries);
     CHECK(sem_post(&run.http_started) == 0);
     code = wait_for_engine(&run);
     unblock_stop_signals();
-    http_stop(&http);
+    http_stop(&run.http);
     rest_destroy(&rest);
     int closed = engine_close(&run.engine);
     // Do not restart if boot_mark_stale() failed: the directory must not be used again.

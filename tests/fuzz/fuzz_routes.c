@@ -154,13 +154,13 @@ void engine_client_cancel(struct engine_client *client)
 }
 
 bool streams_add(struct streams *streams,
-                 int descriptor,
+                 struct connection *connection,
                  struct http_stream *source,
                  bool is_chunked,
                  struct refusal *refusal)
 {
     (void)streams;
-    (void)descriptor;
+    (void)connection;
     (void)is_chunked;
     (void)source->begin(source, 0);
     return refuse(refusal, CS_OVERLOADED, "no streams");

@@ -1,0 +1,318 @@
+#include "net/certificates.h"
+
+#include "base/check.h"
+#include "base/digest.h"
+#include "base/log.h"
+#include "crypto/authority.h"
+#include "crypto/keyring.h"
+#include "net/tls_context.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+
+enum {
+    DAY_S = 24 * 60 * 60,
+    CLOCK_SLACK_S = 60, // a larger step back renews the certificate
+};
+
+struct source {            // the files of one subject
+    uint64_t seen_digest;  // by the last poll
+    uint64_t tried_digest; // by the last attempt to load them
+    bool is_stale;         // that attempt failed
+    struct validity validity;
+    int64_t warned_s; // of expiry; 0: never
+};
+
+struct certificates {
+    const struct settings *settings;
+    pthread_mutex_t lock;
+    SSL_CTX *context;            // changes under the lock
+    _Atomic uint64_t generation; // of `client_cas`; changes after `context`
+    // For the thread that refreshes:
+    struct identity identity;
+    STACK_OF(X509) * client_cas; // NULL: not set
+    struct source sources[EXPIRY_SUBJECTS];
+    uint64_t keyring_generation;
+    struct secrets secrets;
+    int64_t issued_s;
+    int64_t polled_s;
+};
+
+/* ---- changing the context ---------------------------------------------------------- */
+
+static bool publish(struct certificates *all,
+                    const struct identity *identity,
+                    const STACK_OF(X509) * client_cas,
+                    struct error *out_error)
+{
+    SSL_CTX *context = tls_context_new(identity, client_cas, out_error);
+    if (context == NULL) {
+        return false;
+    }
+    CHECK(pthread_mutex_lock(&all->lock) == 0);
+    SSL_CTX_free(all->context);
+    all->context = context;
+    CHECK(pthread_mutex_unlock(&all->lock) == 0);
+    return true;
+}
+
+// Takes the identity, even on failure.
+static bool
+use_identity(struct certificates *all, struct identity *identity, struct error *out_error)
+{
+    if (!publish(all, identity, all->client_cas, out_error)) {
+        identity_fini(identity);
+        return false;
+    }
+    identity_fini(&all->identity);
+    all->identity = *identity;
+    all->sources[EXPIRY_CERTIFICATE].validity = pem_find_validity(identity->chain);
+    return true;
+}
+
+static bool load_identity(struct certificates *all,
+                          const struct pem_file *certificate,
+                          const struct pem_file *key,
+                          struct error *out_error)
+{
+    struct identity identity = {0};
+    if (!pem_parse_identity(certificate, key, &identity, out_error)) {
+        return false;
+    }
+    if (!use_identity(all, &identity, out_error)) {
+        error_add(out_error, ". Replace %s (%s)", certificate->path,
+                  certificate->setting);
+        return false;
+    }
+    return true;
+}
+
+// An empty file is valid, so that the last CA can be removed.
+static bool load_client_cas(struct certificates *all,
+                            const struct pem_file *file,
+                            struct error *out_error)
+{
+    STACK_OF(X509) *client_cas = file->error == 0 && file->content.bytes == 0
+                                     ? sk_X509_new_null()
+                                     : pem_parse_certificates(file, out_error);
+    if (client_cas == NULL || !publish(all, &all->identity, client_cas, out_error)) {
+        pem_free_certificates(client_cas);
+        return false;
+    }
+    pem_free_certificates(all->client_cas);
+    all->client_cas = client_cas;
+    all->sources[EXPIRY_CLIENT_CA].validity = pem_find_validity(client_cas);
+    (void)atomic_fetch_add(&all->generation, 1);
+    return true;
+}
+
+/* ---- the certificate from the secret ----------------------------------------------- */
+
+static bool maybe_issue(struct certificates *all, int64_t now_s, struct error *out_error)
+{
+    const struct settings *settings = all->settings;
+    bool has_changed =
+        keyring_refresh(settings->keyring, &all->keyring_generation, &all->secrets);
+    if (!has_changed && now_s > all->issued_s - CLOCK_SLACK_S &&
+        now_s < all->issued_s + DAY_S) {
+        return true;
+    }
+    struct identity identity = {.chain = sk_X509_new_null()};
+    X509 *certificate = authority_issue(&all->secrets.lines[0],
+                                        settings->nodes[settings->node_index].name,
+                                        settings->own_hosts, now_s, &identity.key);
+    CHECK(sk_X509_push(identity.chain, certificate) > 0);
+    all->issued_s = now_s;
+    return use_identity(all, &identity, out_error);
+}
+
+/* ---- the operator's files ---------------------------------------------------------- */
+
+static const char *path_of(const struct settings *settings, enum expiry_subject subject)
+{
+    return subject == EXPIRY_CERTIFICATE ? settings->tls_certificate
+                                         : settings->tls_client_ca;
+}
+
+struct contents {
+    struct pem_file certificates;
+    struct pem_file key; // only for EXPIRY_CERTIFICATE
+};
+
+// Compares contents, since neither time nor inode shows every change behind a symbolic link.
+static uint64_t read_contents(const struct settings *settings,
+                              enum expiry_subject subject,
+                              struct contents *out)
+{
+    *out = (struct contents){
+        .certificates = {.setting = expiry_setting(subject),
+                         .path = path_of(settings, subject)},
+        .key = {.setting = "server/tls/key", .path = settings->tls_key}};
+    pem_read(&out->certificates);
+    if (subject == EXPIRY_CERTIFICATE) {
+        pem_read(&out->key);
+    }
+    uint64_t digest =
+        digest_64(out->key.content.data, out->key.content.bytes,
+                  (uint64_t)out->key.error << 32 | (uint32_t)out->certificates.error);
+    return digest_64(out->certificates.content.data, out->certificates.content.bytes,
+                     digest);
+}
+
+static void contents_fini(struct contents *contents)
+{
+    pem_fini(&contents->certificates);
+    pem_fini(&contents->key);
+}
+
+static bool load(struct certificates *all,
+                 enum expiry_subject subject,
+                 const struct contents *contents,
+                 struct error *out_error)
+{
+    struct source *source = &all->sources[subject];
+    source->tried_digest = source->seen_digest;
+    source->is_stale =
+        subject == EXPIRY_CERTIFICATE
+            ? !load_identity(all, &contents->certificates, &contents->key, out_error)
+            : !load_client_cas(all, &contents->certificates, out_error);
+    return !source->is_stale;
+}
+
+static bool
+load_first(struct certificates *all, enum expiry_subject subject, struct error *out_error)
+{
+    struct contents contents;
+    all->sources[subject].seen_digest = read_contents(all->settings, subject, &contents);
+    bool is_loaded = load(all, subject, &contents, out_error);
+    contents_fini(&contents);
+    return is_loaded;
+}
+
+static void maybe_reload(struct certificates *all, enum expiry_subject subject)
+{
+    struct source *source = &all->sources[subject];
+    struct contents contents;
+    struct error error;
+    uint64_t digest = read_contents(all->settings, subject, &contents);
+    bool is_due = digest == source->seen_digest && digest != source->tried_digest;
+    source->seen_digest = digest;
+    if (is_due && load(all, subject, &contents, &error)) {
+        source->warned_s = 0;
+        log_line(LOG_LEVEL_INFO, "event=tls_reloaded setting=%s",
+                 expiry_setting(subject));
+    } else if (is_due) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=tls_not_reloaded meaning=\"%s. The previous version stays in effect\"",
+            error.text);
+    }
+    contents_fini(&contents);
+}
+
+// Logs a warning when it changes, and then daily.
+static void report(struct source *source,
+                   enum expiry_subject subject,
+                   int64_t now_s,
+                   struct expiry *out)
+{
+    struct error warning;
+    uint32_t state = expiry_find_state(source->validity, now_s);
+    atomic_store(&out->until_s, source->validity.until_s);
+    atomic_store(&out->is_stale, source->is_stale);
+    bool has_changed = atomic_exchange(&out->state, state) != state;
+    if ((has_changed || now_s - source->warned_s >= DAY_S) &&
+        expiry_warn_of_time(out, subject, &warning)) {
+        source->warned_s = now_s;
+        log_line(LOG_LEVEL_WARN, "event=tls_expiry meaning=\"%s\"", warning.text);
+    }
+}
+
+/* ---- the thread that refreshes ----------------------------------------------------- */
+
+struct certificates *
+certificates_open(const struct settings *settings, int64_t now_s, struct error *out_error)
+{
+    struct certificates *all = malloc(sizeof *all);
+    CHECK(all != NULL && settings->keyring != NULL);
+    *all = (struct certificates){.settings = settings,
+                                 .lock = PTHREAD_MUTEX_INITIALIZER,
+                                 .generation = 1};
+    bool is_open = settings->tls_certificate[0] != '\0'
+                       ? load_first(all, EXPIRY_CERTIFICATE, out_error)
+                       : maybe_issue(all, now_s, out_error);
+    if (!is_open || (settings->tls_client_ca[0] != '\0' &&
+                     !load_first(all, EXPIRY_CLIENT_CA, out_error))) {
+        certificates_close(&all);
+    }
+    return all;
+}
+
+void certificates_close(struct certificates **certificates)
+{
+    struct certificates *all = *certificates;
+    *certificates = NULL;
+    if (all == NULL) {
+        return;
+    }
+    SSL_CTX_free(all->context);
+    identity_fini(&all->identity);
+    pem_free_certificates(all->client_cas);
+    OPENSSL_cleanse(&all->secrets, sizeof all->secrets);
+    free(all);
+}
+
+void certificates_refresh(struct certificates *certificates,
+                          int64_t now_s,
+                          struct expiry out[EXPIRY_SUBJECTS])
+{
+    const struct settings *settings = certificates->settings;
+    struct error error;
+    if (settings->tls_certificate[0] == '\0' &&
+        !maybe_issue(certificates, now_s, &error)) {
+        log_line(LOG_LEVEL_ERROR, "event=tls_not_renewed meaning=\"%s\"", error.text);
+    }
+    for (uint32_t subject = 0; subject < EXPIRY_SUBJECTS; subject++) {
+        if (now_s != certificates->polled_s && path_of(settings, subject)[0] != '\0') {
+            maybe_reload(certificates, subject);
+        }
+        report(&certificates->sources[subject], subject, now_s, &out[subject]);
+    }
+    certificates->polled_s = now_s;
+}
+
+/* ---- other threads ----------------------------------------------------------------- */
+
+SSL *certificates_new_ssl(struct certificates *certificates)
+{
+    CHECK(pthread_mutex_lock(&certificates->lock) == 0);
+    SSL *ssl = SSL_new(certificates->context);
+    CHECK(pthread_mutex_unlock(&certificates->lock) == 0);
+    CHECK(ssl != NULL);
+    return ssl;
+}
+
+// This may free an old context. TSan sees the lock, but not OpenSSL's reference counts.
+void certificates_free_ssl(struct certificates *certificates, SSL *ssl)
+{
+    CHECK(pthread_mutex_lock(&certificates->lock) == 0);
+    SSL_free(ssl);
+    CHECK(pthread_mutex_unlock(&certificates->lock) == 0);
+}
+
+void certificates_verify(struct certificates *certificates,
+                         const SSL *ssl,
+                         int64_t now_s,
+                         struct verdict *verdict)
+{
+    uint64_t generation = atomic_load(&certificates->generation);
+    if (verdict->result != X509_V_OK ||
+        (verdict->generation == generation && now_s <= verdict->until_s)) {
+        return;
+    }
+    verdict->generation = generation;
+    CHECK(pthread_mutex_lock(&certificates->lock) == 0);
+    verdict->result =
+        tls_context_verify(certificates->context, ssl, now_s, &verdict->until_s);
+    CHECK(pthread_mutex_unlock(&certificates->lock) == 0);
+}

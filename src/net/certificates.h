@@ -1,0 +1,49 @@
+/*
+ * certificates.h - keeps the node's certificate and the CAs of its clients up to date.
+ *
+ * The certificate comes from server/tls/certificate, or else is issued in memory from the cluster's
+ * secret. A change affects new connections; existing ones keep the context of their handshake.
+ *
+ * Thread: one thread opens, refreshes and closes. The other functions are for any thread.
+ */
+#ifndef CONSENS_NET_CERTIFICATES_H
+#define CONSENS_NET_CERTIFICATES_H
+
+#include "base/expiry.h"
+#include "config/settings.h"
+
+#include <openssl/types.h>
+
+struct certificates;
+
+/* The settings must have a keyring, and outlive the result. NULL: a file cannot be used. */
+struct certificates *certificates_open(const struct settings *settings,
+                                       int64_t now_s,
+                                       struct error *out_error);
+/* Every SSL must have been freed. Accepts NULL. */
+void certificates_close(struct certificates **certificates);
+
+/*
+ * Renews the certificate if that is due, and reads the files once in each second. Takes a changed
+ * file when it has read the same content twice in a row; logs and ignores one that cannot be used.
+ */
+void certificates_refresh(struct certificates *certificates,
+                          int64_t now_s,
+                          struct expiry out[EXPIRY_SUBJECTS]);
+
+SSL *certificates_new_ssl(struct certificates *certificates);
+void certificates_free_ssl(struct certificates *certificates, SSL *ssl);
+
+struct verdict {         // on a client's certificate; starts zeroed
+    uint64_t generation; // of the CAs
+    int64_t until_s;     // when to verify again
+    int result;          // X509_V_OK or the reason; a failure is final
+};
+
+/* Verifies the client's certificate again if the CAs have changed, or its time is up. */
+void certificates_verify(struct certificates *certificates,
+                         const SSL *ssl,
+                         int64_t now_s,
+                         struct verdict *verdict);
+
+#endif

@@ -1,0 +1,98 @@
+#include "net/handshakes.h"
+
+#include "base/clock.h"
+
+#include <sys/epoll.h>
+#include <unistd.h>
+
+enum { RESERVED_PART = 4 }; // of the places, for addresses within their share
+
+bool handshakes_init(struct handshakes *all)
+{
+    for (int phase = 0; phase < PHASES; phase++) {
+        TAILQ_INIT(&all->lists[phase]);
+    }
+    all->poll = all->certificates != NULL ? epoll_create1(EPOLL_CLOEXEC) : -1;
+    return all->certificates == NULL || all->poll >= 0;
+}
+
+void handshakes_fini(struct handshakes *all)
+{
+    if (all->poll >= 0) {
+        (void)close(all->poll);
+    }
+}
+
+static void
+enter(struct handshakes *all, struct connection *connection, enum handshake_phase phase)
+{
+    connection->handshake.phase = phase;
+    connection->handshake.since_ms = clock_now_ms();
+    TAILQ_INSERT_TAIL(&all->lists[phase], connection, handshake.links);
+    all->count += phase == PHASE_BEGUN ? 1 : 0;
+}
+
+void handshakes_add(struct handshakes *all, struct connection *connection, bool is_excess)
+{
+    enter(all, connection, is_excess ? PHASE_WAITING_EXCESS : PHASE_WAITING);
+}
+
+void handshakes_remove(struct handshakes *all, struct connection *connection)
+{
+    TAILQ_REMOVE(&all->lists[connection->handshake.phase], connection, handshake.links);
+    if (connection->handshake.phase == PHASE_BEGUN) {
+        (void)epoll_ctl(all->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
+        all->count--;
+    }
+}
+
+struct connection *handshakes_find_next(const struct handshakes *all)
+{
+    if (!TAILQ_EMPTY(&all->lists[PHASE_WAITING])) {
+        return all->count < all->count_max ? TAILQ_FIRST(&all->lists[PHASE_WAITING])
+                                           : NULL;
+    }
+    return all->count < all->count_max - all->count_max / RESERVED_PART
+               ? TAILQ_FIRST(&all->lists[PHASE_WAITING_EXCESS])
+               : NULL;
+}
+
+struct connection *handshakes_find_stalled(const struct handshakes *all)
+{
+    struct connection *oldest = TAILQ_FIRST(&all->lists[PHASE_BEGUN]);
+    bool is_awaited = !TAILQ_EMPTY(&all->lists[PHASE_WAITING]) ||
+                      !TAILQ_EMPTY(&all->lists[PHASE_WAITING_EXCESS]);
+    return oldest != NULL && is_awaited && handshakes_find_next(all) == NULL &&
+                   clock_now_ms() - oldest->handshake.since_ms >= all->grace_ms
+               ? oldest
+               : NULL;
+}
+
+struct connection *handshakes_take_ready(const struct handshakes *all)
+{
+    struct epoll_event event;
+    return all->count > 0 && epoll_wait(all->poll, &event, 1, 0) == 1 ? event.data.ptr
+                                                                      : NULL;
+}
+
+enum tls_step handshakes_step(struct handshakes *all, struct connection *connection)
+{
+    int operation = EPOLL_CTL_MOD;
+    if (connection->handshake.phase != PHASE_BEGUN) {
+        handshakes_remove(all, connection);
+        enter(all, connection, PHASE_BEGUN);
+        connection->is_new = false;
+        connection->wants_tls = false;
+        connection->tls = tls_new(all->certificates, connection->descriptor);
+        operation = EPOLL_CTL_ADD;
+    }
+    enum tls_step step = tls_shake_hands(connection->tls);
+    if (step == TLS_ESTABLISHED || step == TLS_FAILED) {
+        return step;
+    }
+    struct epoll_event event = {.events = step == TLS_WANTS_INPUT ? EPOLLIN : EPOLLOUT,
+                                .data.ptr = connection};
+    return epoll_ctl(all->poll, operation, connection->descriptor, &event) == 0
+               ? step
+               : TLS_FAILED;
+}

@@ -1,0 +1,46 @@
+/*
+ * handshakes.h - decides which TLS handshake gets the processor next.
+ *
+ * A step takes up to a millisecond, so the listener takes only two in each turn, and established
+ * connections never wait behind a crowd. A handshake that has not begun occupies no memory of
+ * OpenSSL. Those of addresses above their share of strangers begin last, and cannot take all places.
+ *
+ * Thread: the listener's. No function needs its lock.
+ */
+#ifndef CONSENS_NET_HANDSHAKES_H
+#define CONSENS_NET_HANDSHAKES_H
+
+#include "net/connection.h"
+
+enum handshake_phase { PHASE_WAITING, PHASE_WAITING_EXCESS, PHASE_BEGUN, PHASES };
+
+struct handshakes { // starts zeroed, except the first three
+    struct certificates *certificates;
+    uint32_t count_max; // of begun ones
+    uint32_t grace_ms;  // a younger one does not lose its place
+    int poll;           // readable while handshakes_take_ready() has one
+    uint32_t count;
+    struct connection_list lists[PHASES]; // oldest first
+};
+
+/* False: no descriptor is available. Call handshakes_fini() anyway. */
+bool handshakes_init(struct handshakes *all);
+void handshakes_fini(struct handshakes *all);
+
+/* The connection stays with its owner, who must remove it before closing it. */
+void handshakes_add(struct handshakes *all,
+                    struct connection *connection,
+                    bool is_excess);
+void handshakes_remove(struct handshakes *all, struct connection *connection);
+
+/* One that must be closed so that the next can begin, or NULL. */
+struct connection *handshakes_find_stalled(const struct handshakes *all);
+/* The one that can begin now, or NULL. */
+struct connection *handshakes_find_next(const struct handshakes *all);
+/* One that has begun and whose client has responded, or NULL. */
+struct connection *handshakes_take_ready(const struct handshakes *all);
+
+/* Begins or continues a handshake. */
+enum tls_step handshakes_step(struct handshakes *all, struct connection *connection);
+
+#endif

@@ -1,0 +1,305 @@
+// Issuing, loading and reloading certificates. The test passes the time.
+#include "net/certificates.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "crypto/keyring.h"
+#include "net/pem.h"
+#include "unit/support/scratch.h"
+#include "unit/support/tls_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+static struct settings settings;
+static struct certificates *certificates;
+static struct expiry expiries[EXPIRY_SUBJECTS];
+static int64_t now_s;
+
+static int set_up(void **state)
+{
+    (void)state;
+    tls_rig_settings(&settings);
+    tls_rig_issue("ca", "CA", NULL, 1000);
+    tls_rig_issue("old", "old", "ca", 100);
+    tls_rig_issue("new", "new", "ca", 200);
+    memset(expiries, 0, sizeof expiries);
+    now_s = clock_wall_s();
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    certificates_close(&certificates);
+    keyring_close(&settings.keyring);
+    return 0;
+}
+
+static void name_files(const char *certificate, const char *key, const char *client_ca)
+{
+    (void)snprintf(settings.tls_certificate, SETTINGS_PATH_BYTES, "%s", certificate);
+    (void)snprintf(settings.tls_key, SETTINGS_PATH_BYTES, "%s", key);
+    (void)snprintf(settings.tls_client_ca, SETTINGS_PATH_BYTES, "%s", client_ca);
+}
+
+static void open_with(const char *certificate, const char *key, const char *client_ca)
+{
+    struct error error = {0};
+    name_files(certificate, key, client_ca);
+    certificates = certificates_open(&settings, now_s, &error);
+    assert_string_equal(error.text, "");
+    assert_non_null(certificates);
+}
+
+static void pass(int64_t seconds)
+{
+    now_s += seconds;
+    certificates_refresh(certificates, now_s, expiries);
+}
+
+static void settle(void)
+{
+    pass(1);
+    pass(1);
+}
+
+// `is_right` compares the certificate of a new connection with NAME.pem.
+static bool serves(bool (*is_right)(X509 *served, X509 *named), const char *name)
+{
+    SSL *ssl = certificates_new_ssl(certificates);
+    X509 *named = tls_rig_read(name);
+    bool result = is_right(SSL_get_certificate(ssl), named);
+    X509_free(named);
+    certificates_free_ssl(certificates, ssl);
+    return result;
+}
+
+// NOLINTNEXTLINE(readability-non-const-parameter): the type is that of is_signed_by()
+static bool is_same(X509 *served, X509 *named)
+{
+    return X509_cmp(served, named) == 0;
+}
+
+static bool is_signed_by(X509 *served, X509 *named)
+{
+    return X509_verify(served, X509_get0_pubkey(named)) == 1;
+}
+
+static void expect_issued_at(int64_t issued_s)
+{
+    assert_int_equal(expiries[EXPIRY_CERTIFICATE].until_s,
+                     issued_s + (int64_t)30 * DAY_S);
+    assert_int_equal(expiries[EXPIRY_CERTIFICATE].state, EXPIRY_VALID);
+}
+
+static void the_certificate_is_renewed_daily_and_after_a_clock_jump(void **state)
+{
+    (void)state;
+    int64_t start_s = now_s;
+    open_with("", "", "");
+    pass(DAY_S - 1);
+    expect_issued_at(start_s);
+    pass(1);
+    expect_issued_at(now_s);
+    pass((int64_t)-400 * DAY_S);
+    expect_issued_at(now_s);
+    pass((int64_t)800 * DAY_S);
+    expect_issued_at(now_s);
+}
+
+static void the_certificate_follows_the_first_secret(void **state)
+{
+    (void)state;
+    open_with("", "", "");
+    assert_true(serves(is_signed_by, "cluster"));
+    tls_rig_write_secret('2');
+    assert_false(serves(is_signed_by, "cluster"));
+    keyring_poll(settings.keyring);
+    keyring_poll(settings.keyring);
+    pass(0);
+    assert_true(serves(is_signed_by, "cluster"));
+}
+
+static void changed_files_are_taken_once_they_have_settled(void **state)
+{
+    (void)state;
+    tls_rig_join("both", "old.key", "old.pem");
+    open_with("both", "both", "");
+    tls_rig_join("both", "new.pem", "new.key");
+    pass(1);
+    pass(0);
+    assert_true(serves(is_same, "old"));
+    pass(1);
+    assert_true(serves(is_same, "new"));
+}
+
+static void a_swapped_symbolic_link_is_followed(void **state)
+{
+    (void)state;
+    tls_rig_join("first", "old.pem", "old.key");
+    tls_rig_join("second", "new.pem", "new.key");
+    assert_int_equal(symlink("first", "link"), 0);
+    open_with("link", "link", "");
+    assert_int_equal(symlink("second", "link.new"), 0);
+    assert_int_equal(rename("link.new", "link"), 0);
+    settle();
+    assert_true(serves(is_same, "new"));
+}
+
+static void an_unusable_pair_is_a_warning_and_the_previous_one_stays(void **state)
+{
+    (void)state;
+    tls_rig_join("own.pem", "old.pem", NULL);
+    tls_rig_join("own.key", "old.key", NULL);
+    tls_rig_join("clients", "ca.pem", NULL);
+    open_with("own.pem", "own.key", "clients");
+    tls_rig_join("own.pem", "new.pem", NULL);
+    scratch_write("clients", "");
+    settle();
+    assert_true(serves(is_same, "old") && expiries[EXPIRY_CERTIFICATE].is_stale);
+    assert_int_equal(expiries[EXPIRY_CLIENT_CA].until_s,
+                     0); // it does not wait for the pair
+    tls_rig_join("own.key", "new.key", NULL);
+    tls_rig_join("own.pem", "new.pem", "ca.pem");
+    struct stat status;
+    assert_int_equal(stat("own.pem", &status), 0);
+    assert_int_equal(truncate("own.pem", status.st_size - 100), 0);
+    settle();
+    assert_true(serves(is_same, "old") && expiries[EXPIRY_CERTIFICATE].is_stale);
+    tls_rig_join("own.pem", "new.pem", "ca.pem");
+    settle();
+    assert_true(serves(is_same, "new") && !expiries[EXPIRY_CERTIFICATE].is_stale);
+}
+
+static void the_first_expiry_of_each_file_is_reported(void **state)
+{
+    (void)state;
+    tls_rig_issue("brief", "brief CA", NULL, 50);
+    tls_rig_join("clients", "ca.pem", "brief.pem");
+    open_with("old.pem", "old.key", "clients");
+    pass(0);
+    assert_int_equal((expiries[EXPIRY_CERTIFICATE].until_s - now_s + 600) / DAY_S, 100);
+    assert_int_equal(expiries[EXPIRY_CLIENT_CA].state, EXPIRY_VALID);
+    pass((int64_t)45 * DAY_S);
+    assert_int_equal(expiries[EXPIRY_CERTIFICATE].state, EXPIRY_VALID);
+    assert_int_equal(expiries[EXPIRY_CLIENT_CA].state, EXPIRY_SOON);
+    pass((int64_t)45 * DAY_S);
+    assert_int_equal(expiries[EXPIRY_CERTIFICATE].state, EXPIRY_SOON);
+    assert_int_equal(expiries[EXPIRY_CLIENT_CA].state, EXPIRY_PAST);
+}
+
+static void write_odd_files(void)
+{
+    BIO *file = BIO_new_file("old.key", "r");
+    EVP_PKEY *key = PEM_read_bio_PrivateKey(file, NULL, NULL, NULL);
+    X509 *certificate = tls_rig_read("old");
+    BIO_free(file);
+    file = BIO_new_file("encrypted", "w");
+    assert_true(PEM_write_bio_PrivateKey(file, key, EVP_aes_128_cbc(),
+                                         (const uint8_t *)"word", 4, NULL, NULL));
+    BIO_free(file);
+    file = BIO_new_file("der", "w");
+    assert_true(i2d_X509_bio(file, certificate));
+    BIO_free(file);
+    X509_free(certificate);
+    EVP_PKEY_free(key);
+    tls_rig_join("reversed", "ca.pem", "old.pem");
+    scratch_write("empty", "");
+    scratch_write("large", "");
+    assert_int_equal(truncate("large", PEM_FILE_BYTES_MAX + 1), 0);
+    assert_int_equal(mkfifo("pipe", 0600), 0);
+}
+
+static void an_unusable_file_is_explained_at_the_start(void **state)
+{
+    (void)state;
+    static const char *const CASES[][4] = {
+        {"none", "old.key", "",
+         "cannot read none (server/tls/certificate): No such file"},
+        {"old.pem", ".", "", "cannot read . (server/tls/key): Is a directory"},
+        {"pipe", "old.key", "", "it is not a regular file"},
+        {"large", "old.key", "", "File too large"},
+        {"empty", "old.key", "", "empty (server/tls/certificate) is empty"},
+        {"old.pem", "encrypted", "", "is encrypted: remove the passphrase"},
+        {"der", "old.key", "", "der (server/tls/certificate) is DER"},
+        {"old.pem", "der", "", "der (server/tls/key) is DER"},
+        {"reversed", "old.key", "", "is in the wrong order"},
+        {"old.pem", "new.key", "", "is not the key of the certificate in old.pem"},
+        {"old.key", "old.pem", "", "has no certificate in PEM format"},
+        {"old.pem", "old.pem", "", "has no complete private key"},
+        {"", "", "none", "cannot read none (server/tls/client-ca)"},
+        {"", "", "ca.key", "ca.key (server/tls/client-ca) has no certificate"},
+    };
+    write_odd_files();
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        struct error error = {0};
+        name_files(CASES[i][0], CASES[i][1], CASES[i][2]);
+        assert_null(certificates_open(&settings, now_s, &error));
+        if (strstr(error.text, CASES[i][3]) == NULL) {
+            fail_msg("expected \"%s\" in \"%s\"", CASES[i][3], error.text);
+        }
+    }
+}
+
+// Returns the server's end of a connection in memory.
+static SSL *accept_client(const char *name)
+{
+    SSL *client = tls_rig_client("cluster", name);
+    SSL *server = certificates_new_ssl(certificates);
+    BIO *ends[2];
+    assert_true(BIO_new_bio_pair(&ends[0], 0, &ends[1], 0));
+    SSL_set_bio(client, ends[0], ends[0]);
+    SSL_set_bio(server, ends[1], ends[1]);
+    for (int round = 0; round < 3; round++) {
+        (void)SSL_connect(client);
+        (void)SSL_accept(server);
+    }
+    assert_true(SSL_is_init_finished(server));
+    SSL_free(client);
+    return server;
+}
+
+static void a_client_is_distrusted_when_it_or_its_ca_expires(void **state)
+{
+    (void)state;
+    tls_rig_issue("lasting", "lasting", "ca", 2000);
+    open_with("", "", "ca.pem");
+    const struct {
+        const char *name;
+        int64_t days;
+    } CASES[] = {{"old", 100}, {"lasting", 1000}};
+    for (size_t i = 0; i < 2; i++) {
+        SSL *server = accept_client(CASES[i].name);
+        struct verdict verdict = {0};
+        certificates_verify(certificates, server, now_s + (CASES[i].days - 1) * DAY_S,
+                            &verdict);
+        assert_int_equal(verdict.result, X509_V_OK);
+        certificates_verify(certificates, server, now_s + (CASES[i].days + 1) * DAY_S,
+                            &verdict);
+        assert_int_equal(verdict.result, X509_V_ERR_CERT_HAS_EXPIRED);
+        certificates_free_ssl(certificates, server);
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_certificate_is_renewed_daily_and_after_a_clock_jump),
+        TEST(the_certificate_follows_the_first_secret),
+        TEST(changed_files_are_taken_once_they_have_settled),
+        TEST(a_swapped_symbolic_link_is_followed),
+        TEST(an_unusable_pair_is_a_warning_and_the_previous_one_stays),
+        TEST(the_first_expiry_of_each_file_is_reported),
+        TEST(an_unusable_file_is_explained_at_the_start),
+        TEST(a_client_is_distrusted_when_it_or_its_ca_expires),
+    };
+    log_set_level(LOG_LEVEL_ERROR);
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
+}
