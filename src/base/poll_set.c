@@ -17,12 +17,17 @@ static uint32_t add(struct poll_set *set, void *socket, int descriptor)
     return member;
 }
 
-uint32_t poll_set_add_socket(struct poll_set *set, void *socket)
+static int descriptor_of(void *socket)
 {
     int descriptor = -1;
     size_t bytes = sizeof descriptor;
     CHECK(zmq_getsockopt(socket, ZMQ_FD, &descriptor, &bytes) == 0);
-    return add(set, socket, descriptor);
+    return descriptor;
+}
+
+uint32_t poll_set_add_socket(struct poll_set *set, void *socket)
+{
+    return add(set, socket, descriptor_of(socket));
 }
 
 uint32_t poll_set_add_descriptor(struct poll_set *set, int descriptor)
@@ -35,6 +40,13 @@ void poll_set_ask(struct poll_set *set, uint32_t member)
     CHECK(member < set->count);
     CHECK(set->sockets[member] != NULL);
     set->must_ask[member] = true;
+}
+
+void poll_set_replace_socket(struct poll_set *set, uint32_t member, void *socket)
+{
+    poll_set_ask(set, member);
+    set->sockets[member] = socket;
+    set->descriptors[member].fd = descriptor_of(socket);
 }
 
 /*

@@ -32,6 +32,9 @@ struct poll_set {
 uint32_t poll_set_add_socket(struct poll_set *set, void *socket);
 uint32_t poll_set_add_descriptor(struct poll_set *set, int descriptor);
 
+/* Polls `socket` in place of the member's socket, which may be the same. Implies poll_set_ask(). */
+void poll_set_replace_socket(struct poll_set *set, uint32_t member, void *socket);
+
 /* Makes the next wait check the socket itself for pending messages. */
 void poll_set_ask(struct poll_set *set, uint32_t member);
 

@@ -482,6 +482,9 @@ open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
         .frame_bytes_max = LIMIT_FRAME_BYTES,
         .queue_messages_max = LIMIT_PEER_QUEUE_MESSAGES,
         .faults = settings->faults,
+        .keyring = settings->keyring,
+        .zap = engine->zap,
+        .is_mixed = settings_security(settings) == SETTINGS_MIXED,
     };
     for (uint32_t seat = 0; seat < settings->node_count; seat++) {
         endpoints[seat] = settings->nodes[seat].peer_advertise;

@@ -284,6 +284,15 @@ static void drain_lost_peers(struct engine *engine)
     }
 }
 
+static void reconnect_peers(struct engine *engine)
+{
+    void *sockets[PEERS_SOCKETS_MAX] = {0};
+    if (peers_reconnect(engine->peers, clock_now_ms())) {
+        (void)peers_sockets(engine->peers, sockets);
+        poll_set_replace_socket(&engine->input.set, engine->input.frames, sockets[0]);
+    }
+}
+
 static void on_request(void *context, uint64_t client, const struct request *request)
 {
     struct engine *engine = context;
@@ -367,7 +376,7 @@ static void drain_inputs(struct engine *engine)
         drain_lost_peers(engine);
     }
     if (engine->peers != NULL) {
-        peers_reconnect(engine->peers, clock_now_ms());
+        reconnect_peers(engine);
     }
     if (engine->zap != NULL && poll_set_is_ready(&input->set, input->zap)) {
         zap_receive(engine->zap, clock_now_ms());

@@ -1,5 +1,6 @@
 #include "node/resources.h"
 
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/spare.h"
 #include "config/cgroup.h"
@@ -42,11 +43,16 @@ static bool has_ample_threads(uint32_t threads)
 struct resource_needs resources_count_needs(const struct settings *settings)
 {
     uint32_t workers = settings_http_workers(settings);
+    // CURVE runs on the I/O thread. With their own, the peers do not wait for clients' traffic.
+    uint32_t peer_threads =
+        settings->secret[0] != '\0' && settings->node_count > 1 ? 1 : 0;
     struct resource_needs needs = {
+        .io_threads = 1 + peer_threads,
         .open_files = settings_count_files(settings) + CLIENT_FILES_MIN,
         .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * settings->node_count +
                    settings->http_threads + LIMIT_HTTP_STREAMS + OTHER_SOCKETS,
-        .threads = OTHER_THREADS + (has_ample_threads(workers) ? 0 : workers),
+        .threads =
+            OTHER_THREADS + peer_threads + (has_ample_threads(workers) ? 0 : workers),
     };
     if (needs.sockets < DEFAULT_SOCKETS) {
         needs.sockets = DEFAULT_SOCKETS;
@@ -111,7 +117,8 @@ void resources_set_mmap_threshold(void)
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
 }
 
-void *resources_open_context(uint64_t sockets, struct error *out_error)
+void *
+resources_open_context(uint64_t sockets, uint32_t io_threads, struct error *out_error)
 {
     void *context = zmq_ctx_new();
     if (context == NULL) {
@@ -128,6 +135,7 @@ void *resources_open_context(uint64_t sockets, struct error *out_error)
         (void)zmq_ctx_term(context);
         return NULL;
     }
+    CHECK(zmq_ctx_set(context, ZMQ_IO_THREADS, (int)io_threads) == 0);
     void *first = zmq_socket(context, ZMQ_PAIR);
     if (first == NULL) {
         (void)error_set(out_error, "cannot start ZeroMQ: %s", zmq_strerror(errno));

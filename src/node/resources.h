@@ -13,6 +13,7 @@
 struct resource_needs {
     uint64_t open_files; // RLIMIT_NOFILE
     uint64_t sockets;    // ZMQ_MAX_SOCKETS
+    uint32_t io_threads; // ZMQ_IO_THREADS
     // Threads to probe. If the limits are ample, this omits the HTTP workers: probing them takes a
     // fifth of the startup time, and http_start() also detects a shortage.
     uint32_t threads;
@@ -43,6 +44,7 @@ void resources_set_mmap_threshold(void);
  * Returns a ZeroMQ context that allows `sockets` sockets, or NULL with out_error set. Starts its
  * threads at once, before the HTTP workers can exhaust a limit.
  */
-void *resources_open_context(uint64_t sockets, struct error *out_error);
+void *
+resources_open_context(uint64_t sockets, uint32_t io_threads, struct error *out_error);
 
 #endif

@@ -261,7 +261,7 @@ static int serve(struct settings *settings, const char *version)
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
     resources_set_mmap_threshold();
-    void *context = resources_open_context(needs.sockets, &error);
+    void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {
         do {

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "peers/dialing.h"
 #include "peers/lookup.h"
 
 #include <arpa/inet.h>
@@ -14,14 +15,19 @@
 #include <zmq.h>
 
 enum {
-    RECONNECT_MS = 20,      // libzmq's initial backoff: finds a restarted peer quickly
-    RECONNECT_MAX_MS = 200, // ... and its maximum
-    CONNECT_MS = 1000,      // timeout of one attempt
-    UNACKED_MS = 1500,      // a connection closes if TCP gets no ACK for this long
-    HANDSHAKE_MS = 2000,    // ... or if the other end accepts it and stays silent
-    RETRY_MS = 2000,        // between lookups, and between calls of zmq_connect()
-    NAME_BYTES = 64,        // of a node, with its NUL
+    RECONNECT_MS = 20,         // libzmq's initial backoff: finds a restarted peer quickly
+    RECONNECT_MAX_MS = 200,    // ... and its maximum
+    CONNECT_MS = 1000,         // timeout of one attempt
+    UNACKED_MS = 1500,         // a connection closes if TCP gets no ACK for this long
+    HANDSHAKE_MS = 2000,       // ... or if the other end accepts it and stays silent
+    CURVE_HANDSHAKE_MS = 4000, // CURVE needs more round trips
+    RETRY_MS = 2000,           // between lookups, and between calls of zmq_connect()
+    NAME_BYTES = 64,           // of a node, with its NUL
+    RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
     ENDPOINT_BYTES = 2 * ADDRESS_TEXT_BYTES,
+    EVENTS = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
+             ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
+             ZMQ_EVENT_DISCONNECTED,
 };
 
 struct peer {
@@ -38,16 +44,38 @@ struct peer {
     bool is_looped;                // a dealer is connected to itself
     bool is_unknown_logged;        // the host name could not be looked up
     bool is_state_logged;          // a node has responded, or its silence was logged
+    bool is_secure;                // see peer_is_secure()
     uint64_t retry_at_ms;          // while it is not up
+    uint64_t now_ms;               // of the last peer_reconnect()
+    struct dialing dialing;
+    uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
+    uint64_t dialled_ms; // the time of the last zmq_connect()
+    struct attempt {     // the dealer's current TCP connection
+        uint64_t connected_ms;
+        bool is_established; // its handshake has succeeded
+        enum dialing_failure failure;
+    } attempt;
 };
 
-void peer_set_socket_options(void *socket, uint32_t frame_bytes_max)
+static int handshake_ms(bool has_secret)
 {
+    return has_secret ? CURVE_HANDSHAKE_MS : HANDSHAKE_MS;
+}
+
+static bool has_keys(const struct peer *peer)
+{
+    return peer->dialing.keys != NULL;
+}
+
+void peer_set_socket_options(void *socket, void *zmq_context, bool has_secret)
+{
+    const uint64_t last_thread = UINT64_C(1)
+                                 << (zmq_ctx_get(zmq_context, ZMQ_IO_THREADS) - 1);
+    CHECK(zmq_setsockopt(socket, ZMQ_AFFINITY, &last_thread, sizeof last_thread) == 0);
     socket_set(socket, ZMQ_LINGER, 0);
     socket_set(socket, ZMQ_TCP_MAXRT, UNACKED_MS);
     socket_keep_alive(socket);
-    socket_set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
-    socket_limit_frames(socket, frame_bytes_max);
+    socket_set(socket, ZMQ_HANDSHAKE_IVL, handshake_ms(has_secret));
 }
 
 /* Returns NULL if out of sockets. */
@@ -57,7 +85,8 @@ static void *open_dealer(void *zmq_context, const struct peer_settings *settings
     if (dealer == NULL) {
         return NULL;
     }
-    peer_set_socket_options(dealer, settings->frame_bytes_max);
+    peer_set_socket_options(dealer, zmq_context, settings->keys != NULL);
+    socket_limit_frames(dealer, settings->frame_bytes_max);
     socket_set(dealer, ZMQ_IMMEDIATE, 1);
     socket_set(dealer, ZMQ_RECONNECT_IVL, RECONNECT_MS);
     socket_set(dealer, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
@@ -75,15 +104,17 @@ open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *s
     peer->dealer = open_dealer(zmq_context, settings);
     peer->urgent = open_dealer(zmq_context, settings);
     if (peer->dealer == NULL || peer->urgent == NULL ||
-        zmq_socket_monitor(peer->dealer, endpoint, ZMQ_EVENT_DISCONNECTED) != 0) {
+        zmq_socket_monitor(peer->dealer, endpoint, EVENTS) != 0) {
         return false;
     }
     peer->monitor = zmq_socket(zmq_context, ZMQ_PAIR);
-    if (peer->monitor == NULL || zmq_connect(peer->monitor, endpoint) != 0) {
+    if (peer->monitor == NULL) {
         return false;
     }
+    socket_set(peer->monitor, ZMQ_RCVHWM,
+               0); // a full queue would block libzmq's I/O thread
     socket_set(peer->monitor, ZMQ_LINGER, 0);
-    return true;
+    return zmq_connect(peer->monitor, endpoint) == 0;
 }
 
 /* True if a connection to the address would come from the same address. Sends nothing. */
@@ -124,14 +155,25 @@ static const char *choose_source(const struct address *address)
     return address_has_same_ip(address, &localhost) ? "127.0.0.2:0;" : "127.0.0.1:0;";
 }
 
-/* Connects to the address, replacing any earlier one. */
-static void dial(struct peer *peer)
+/* The monitor does not report connections that are closed in this way. */
+static void hang_up(struct peer *peer)
 {
-    const struct address *address = &peer->address;
     if (peer->dialled[0] != '\0') {
         (void)zmq_disconnect(peer->dealer, peer->dialled);
         (void)zmq_disconnect(peer->urgent, peer->dialled);
     }
+    peer->dialled[0] = '\0';
+}
+
+/* Connects to the address, replacing any earlier one. */
+static void dial(struct peer *peer)
+{
+    const struct address *address = &peer->address;
+    hang_up(peer);
+    peer->dial_at_ms = 0;
+    peer->dialled_ms = peer->now_ms;
+    dialing_prepare(&peer->dialing, peer->dealer);
+    dialing_prepare(&peer->dialing, peer->urgent);
     address_format("", address, peer->text, sizeof peer->text);
     (void)snprintf(peer->dialled, sizeof peer->dialled, "tcp://%s%s",
                    choose_source(address), peer->text);
@@ -157,6 +199,7 @@ struct peer *peer_open(void *zmq_context,
     struct peer *peer = calloc(1, sizeof *peer);
     CHECK(peer != NULL);
     peer->name = settings->name;
+    dialing_init(&peer->dialing, settings->keys, settings->seat, settings->is_mixed);
     if (!open_sockets(peer, zmq_context, settings)) {
         (void)error_set(out_error,
                         "cannot open a socket to the other nodes: %s. Raise the limit "
@@ -219,11 +262,25 @@ void peer_send_urgent(struct peer *peer, struct cs_view frame)
 }
 
 /* An event has two parts: number and value, then the address. */
-static bool receive_event(void *monitor)
+static bool receive_event(void *monitor, uint16_t *out_event, uint32_t *out_value)
 {
     char part[ENDPOINT_BYTES];
-    bool has_event = zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) >= 0;
-    return has_event && zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) >= 0;
+    if (zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) < 0) {
+        return false;
+    }
+    memcpy(out_event, part, sizeof *out_event);
+    memcpy(out_value, part + sizeof *out_event, sizeof *out_value);
+    return zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) >= 0;
+}
+
+/* The length of PEER_SECURE_SUFFIX if the response ends with it, otherwise 0. */
+static int measure_suffix(const char response[RESPONSE_BYTES], int bytes)
+{
+    const int length = (int)strlen(PEER_SECURE_SUFFIX);
+    bool has_suffix =
+        bytes > length && bytes <= RESPONSE_BYTES &&
+        memcmp(response + bytes - length, PEER_SECURE_SUFFIX, (size_t)length) == 0;
+    return has_suffix ? length : 0;
 }
 
 /* The name in a response, or "no node" if it is unfit for a log line. */
@@ -239,17 +296,19 @@ static void read_name(const char *text, int bytes, char out_name[NAME_BYTES])
 
 static void take_responses(struct peer *peer)
 {
-    char response[NAME_BYTES];
+    char response[RESPONSE_BYTES];
     char name[NAME_BYTES];
     int bytes = zmq_recv(peer->dealer, response, sizeof response, ZMQ_DONTWAIT);
     for (; bytes >= 0;
          bytes = zmq_recv(peer->dealer, response, sizeof response, ZMQ_DONTWAIT)) {
-        read_name(response, bytes, name);
+        int suffix_bytes = measure_suffix(response, bytes);
+        read_name(response, bytes - suffix_bytes, name);
         peer->is_looped = peer->is_looped || bytes == 0; // its own name query
         bool is_expected = strcmp(name, peer->name) == 0;
         peer->is_state_logged = true;
         if (is_expected && !peer->is_up) {
             peer->is_up = true;
+            peer->is_secure = suffix_bytes > 0;
             peer->wrong_name[0] = '\0';
             log_line(LOG_LEVEL_INFO, "event=peer_connected peer=%s address=%s",
                      peer->name, peer->text);
@@ -267,23 +326,100 @@ static void take_responses(struct peer *peer)
     }
 }
 
-bool peer_receive_lost(struct peer *peer)
+static void mark_lost(struct peer *peer)
 {
-    bool is_lost = false;
-    // The monitor reports nothing but DISCONNECTED.
-    while (receive_event(peer->monitor)) {
-        is_lost = true;
-    }
-    if (is_lost) {
-        // A response from the closed connection must not mark the peer as up afterwards.
-        take_responses(peer);
-    }
-    if (is_lost && peer->is_up) {
+    // A response from the closed connection must not mark the peer as up afterwards.
+    take_responses(peer);
+    if (peer->is_up) {
         peer->is_up = false;
         log_line(LOG_LEVEL_WARN, "event=peer_lost peer=%s address=%s", peer->name,
                  peer->text);
     }
+}
+
+/* Returns true if the connection has closed. */
+static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
+{
+    struct attempt *attempt = &peer->attempt;
+    if (event == ZMQ_EVENT_CONNECTED) {
+        *attempt = (struct attempt){.connected_ms = peer->now_ms};
+    } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+        attempt->is_established = true;
+    } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) {
+        attempt->failure = DIALING_DENIED;
+    } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
+               value == ZMQ_PROTOCOL_ERROR_ZMTP_MECHANISM_MISMATCH) {
+        attempt->failure = DIALING_MISMATCH;
+    }
+    return event == ZMQ_EVENT_DISCONNECTED;
+}
+
+/* A peer that hangs lets the handshake time out, which says nothing about its keys. */
+static bool was_refused(const struct peer *peer)
+{
+    uint64_t timeout_ms = (uint64_t)handshake_ms(has_keys(peer));
+    return !peer->attempt.is_established &&
+           peer->now_ms - peer->attempt.connected_ms < timeout_ms - timeout_ms / 4;
+}
+
+static void take_refusal(struct peer *peer, enum dialing_failure failure)
+{
+    uint64_t dial_at_ms = dialing_fail(&peer->dialing, failure, peer->now_ms);
+    dialing_maybe_log(&peer->dialing, peer->name, peer->text, peer->now_ms);
+    if (!has_keys(peer)) {
+        return; // there is no other method to try
+    }
+    if (dial_at_ms <= peer->now_ms) {
+        dial(peer);
+    } else {
+        hang_up(peer);
+        peer->dial_at_ms = dial_at_ms;
+    }
+}
+
+bool peer_receive_lost(struct peer *peer)
+{
+    bool is_lost = false;
+    bool is_refused = false;
+    enum dialing_failure failure = DIALING_CLOSED;
+    uint16_t event = 0;
+    uint32_t value = 0;
+    // libzmq may have retried meanwhile. All these attempts count as one.
+    while (receive_event(peer->monitor, &event, &value)) {
+        if (take_event(peer, event, value)) {
+            is_lost = is_lost || peer->attempt.is_established || !has_keys(peer);
+            is_refused = was_refused(peer);
+            failure = peer->attempt.failure;
+        } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+            is_refused = false;
+            dialing_succeed(&peer->dialing);
+        }
+    }
+    if (is_lost) {
+        mark_lost(peer);
+    }
+    if (is_refused && peer->dial_at_ms == 0) {
+        take_refusal(peer, failure);
+    }
     return is_lost;
+}
+
+void peer_follow_keys(struct peer *peer)
+{
+    if (!dialing_follow_keys(&peer->dialing) && peer->address.port != 0) {
+        mark_lost(peer);
+        dial(peer);
+    }
+}
+
+bool peer_is_secure(const struct peer *peer)
+{
+    return peer->is_secure;
+}
+
+bool peer_explain(const struct peer *peer, struct error *out)
+{
+    return dialing_explain(&peer->dialing, peer->name, peer->now_ms, out);
 }
 
 /* Takes the result of a lookup. If it failed, the last address stays in use. */
@@ -307,10 +443,44 @@ static void take_address(struct peer *peer)
     }
 }
 
+/* True if the handshake that followed the last zmq_connect() has had its time. */
+static bool may_dial_again(const struct peer *peer)
+{
+    return !has_keys(peer) || peer->now_ms >= peer->dialled_ms + CURVE_HANDSHAKE_MS;
+}
+
+/*
+ * The second dealer has no monitor. If it met the peer's port just before that changed its
+ * mechanism, libzmq has given up on it.
+ */
+static void maybe_redial_urgent(struct peer *peer)
+{
+    int events = 0;
+    size_t bytes = sizeof events;
+    if (!has_keys(peer) || !may_dial_again(peer)) {
+        return;
+    }
+    peer->dialled_ms = peer->now_ms;
+    if (zmq_getsockopt(peer->urgent, ZMQ_EVENTS, &events, &bytes) == 0 &&
+        (events & ZMQ_POLLOUT) == 0) {
+        (void)zmq_disconnect(peer->urgent, peer->dialled);
+        CHECK(zmq_connect(peer->urgent, peer->dialled) == 0);
+    }
+}
+
 void peer_reconnect(struct peer *peer, uint64_t now_ms)
 {
+    if (peer->now_ms == 0) { // peer_open() has no clock
+        peer->dialled_ms = now_ms;
+        peer->attempt.connected_ms = now_ms;
+    }
+    peer->now_ms = now_ms;
     take_responses(peer);
+    if (peer->dial_at_ms != 0 && now_ms >= peer->dial_at_ms) {
+        dial(peer);
+    }
     if (peer->is_up && !peer->is_looped) {
+        maybe_redial_urgent(peer);
         return;
     }
     // The name query fails while there is no connection.
@@ -331,7 +501,8 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     if (peer->lookup != NULL) {
         task_start(peer->lookup);
     }
-    if ((!is_connected || peer->is_looped) && peer->address.port != 0) {
+    bool is_stuck = !is_connected && may_dial_again(peer);
+    if ((is_stuck || peer->is_looped) && peer->address.port != 0) {
         dial(peer);
     }
 }

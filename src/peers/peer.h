@@ -12,6 +12,10 @@
 
 #include "base/bytes.h"
 #include "config/address.h"
+#include "peers/keys.h"
+
+// Follows the name in the response of a node that accepts only CURVE.
+#define PEER_SECURE_SUFFIX " secure"
 
 struct peer;
 
@@ -21,10 +25,13 @@ struct peer_settings {
     bool is_ipv6_only;    // the node accepts no IPv4, whatever its host name resolves to
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
+    const struct peer_keys *keys; // NULL: this node has no secret; must outlive the peer
+    uint32_t seat;                // of the peer, in `keys`
+    bool is_mixed; // this node has a secret, but may also connect without it
 };
 
 /* Sets the options that all sockets between nodes share. README.md has the reasons. */
-void peer_set_socket_options(void *socket, uint32_t frame_bytes_max);
+void peer_set_socket_options(void *socket, void *zmq_context, bool has_secret);
 
 /* Returns NULL and sets out_error on failure. */
 struct peer *peer_open(void *zmq_context,
@@ -45,6 +52,14 @@ bool peer_receive_lost(struct peer *peer);
 
 /* Tries to reach the peer unless it is connected. Call it often. */
 void peer_reconnect(struct peer *peer, uint64_t now_ms);
+
+/* Call it when the keys have changed. Closes the connections if their line is gone. */
+void peer_follow_keys(struct peer *peer);
+
+/* True if the peer's last response said that it accepts only CURVE. */
+bool peer_is_secure(const struct peer *peer);
+/* Appends why the peer refuses this node's handshakes, and what to do. False: it does not. */
+bool peer_explain(const struct peer *peer, struct error *out);
 
 /* NULL until the host name is resolved. */
 const struct address *peer_address(const struct peer *peer);

@@ -2,53 +2,46 @@
 
 #include "base/check.h"
 #include "base/log.h"
-#include "base/socket.h"
 #include "peers/peer.h"
+#include "peers/peer_port.h"
 
 #include <stdlib.h>
-#include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
-#include <zmq.h>
 
-enum {
-    RECONNECT_POLL_MS = 100, // between two calls of peer_reconnect()
-    LISTEN_BACKLOG = 64,
-};
+enum { RECONNECT_POLL_MS = 100 }; // between two calls of peer_reconnect()
 
 struct peers {
     struct peers_settings settings;
-    void *router;
+    struct peer_keys keys; // if there is a keyring
+    struct peer_port *port;
     struct peer *others[PEERS_SEATS_MAX]; // by seat; NULL: this node's own
-    zmq_msg_t connection;                 // of the last frame
-    zmq_msg_t frame;
+    bool has_secure_peer;
     uint64_t reconnect_at_ms;
     // This node's listen address, if other machines cannot reach it. Port 0: they can, or the
     // warning has been logged.
     struct address hidden;
 };
 
-static bool open_router(struct peers *peers, void *zmq_context, struct error *out_error)
+static const struct peer_keys *keys_of(const struct peers *peers)
 {
-    const char *endpoint = peers->settings.bind_endpoint;
-    peers->router = zmq_socket(zmq_context, ZMQ_ROUTER);
-    if (peers->router == NULL) {
-        return error_set(out_error,
-                         "cannot open the socket for the other nodes: %s. Raise the "
-                         "limit of open files (ulimit -n)",
-                         zmq_strerror(zmq_errno()));
-    }
-    peer_set_socket_options(peers->router, peers->settings.frame_bytes_max);
-    socket_set(peers->router, ZMQ_RCVHWM, (int)peers->settings.queue_messages_max);
-    socket_set(peers->router, ZMQ_SNDHWM, 1); // it sends only this node's name
-    socket_set(peers->router, ZMQ_BACKLOG, LISTEN_BACKLOG);
-    socket_set(peers->router, ZMQ_IPV6, strchr(endpoint, '[') != NULL);
-    if (zmq_bind(peers->router, endpoint) != 0) {
-        bind_error_format("peer", endpoint, zmq_errno(), out_error->text,
-                          sizeof out_error->text);
-        return false;
-    }
-    return true;
+    return peers->settings.keyring == NULL ? NULL : &peers->keys;
+}
+
+static bool open_port(struct peers *peers, void *zmq_context, struct error *out_error)
+{
+    const struct peers_settings *settings = &peers->settings;
+    const struct peer_port_settings port_settings = {
+        .name = settings->names[settings->seat],
+        .endpoint = settings->bind_endpoint,
+        .frame_bytes_max = settings->frame_bytes_max,
+        .queue_messages_max = settings->queue_messages_max,
+        .keys = keys_of(peers),
+        .zap = settings->zap,
+        .is_mixed = settings->is_mixed,
+    };
+    peers->port = peer_port_open(zmq_context, &port_settings, out_error);
+    return peers->port != NULL;
 }
 
 static bool open_others(struct peers *peers, void *zmq_context, struct error *out_error)
@@ -61,6 +54,9 @@ static bool open_others(struct peers *peers, void *zmq_context, struct error *ou
             .is_ipv6_only = settings->is_ipv6_only[seat],
             .frame_bytes_max = settings->frame_bytes_max,
             .queue_messages_max = settings->queue_messages_max,
+            .keys = keys_of(peers),
+            .seat = seat,
+            .is_mixed = settings->is_mixed,
         };
         if (seat == settings->seat) {
             continue;
@@ -111,9 +107,11 @@ struct peers *peers_open(void *zmq_context,
     struct peers *peers = calloc(1, sizeof *peers);
     CHECK(peers != NULL);
     peers->settings = *settings;
-    (void)zmq_msg_init(&peers->connection);
-    (void)zmq_msg_init(&peers->frame);
-    if (!open_router(peers, zmq_context, out_error) ||
+    if (settings->keyring != NULL) {
+        peer_keys_init(&peers->keys, settings->keyring, settings->names,
+                       settings->seat_count, settings->seat);
+    }
+    if (!open_port(peers, zmq_context, out_error) ||
         !open_others(peers, zmq_context, out_error)) {
         peers_close(&peers);
         return NULL;
@@ -131,11 +129,7 @@ void peers_close(struct peers **peers_slot)
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         peer_close(&peers->others[seat]);
     }
-    if (peers->router != NULL) {
-        (void)zmq_close(peers->router);
-    }
-    (void)zmq_msg_close(&peers->connection);
-    (void)zmq_msg_close(&peers->frame);
+    peer_port_close(&peers->port);
     free(peers);
     *peers_slot = NULL;
 }
@@ -143,7 +137,7 @@ void peers_close(struct peers **peers_slot)
 uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX])
 {
     uint32_t count = 0;
-    out_sockets[count++] = peers->router;
+    out_sockets[count++] = peer_port_socket(peers->port);
     for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
         if (peers->others[seat] != NULL) {
             out_sockets[count++] = peer_monitor(peers->others[seat]);
@@ -180,47 +174,16 @@ void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
     }
 }
 
-/* Discards the remaining parts of a message. Returns true if there were any. */
-static bool skip_rest(void *socket, zmq_msg_t *message)
-{
-    bool has_rest = false;
-    while (zmq_msg_more(message) != 0) {
-        has_rest = true;
-        if (zmq_msg_recv(message, socket, ZMQ_DONTWAIT) < 0) {
-            break;
-        }
-    }
-    return has_rest;
-}
-
-/* Sends this node's name to the last frame's sender, which asks again if it is lost. */
-static void send_name(struct peers *peers)
-{
-    const char *name = peers->settings.names[peers->settings.seat];
-    if (zmq_msg_send(&peers->connection, peers->router, ZMQ_SNDMORE | ZMQ_DONTWAIT) >=
-        0) {
-        (void)zmq_send(peers->router, name, strlen(name), ZMQ_DONTWAIT);
-    }
-}
-
 bool peers_receive(struct peers *peers, struct cs_view *out_frame)
 {
-    zmq_msg_t *frame = &peers->frame;
-    while (zmq_msg_recv(&peers->connection, peers->router, ZMQ_DONTWAIT) >= 0) {
-        if (zmq_msg_more(&peers->connection) == 0) {
+    while (peer_port_receive(peers->port, out_frame)) {
+        if (is_isolated(peers)) {
             continue;
         }
-        if (zmq_msg_recv(frame, peers->router, ZMQ_DONTWAIT) < 0) {
-            return false;
-        }
-        if (skip_rest(peers->router, frame) || is_isolated(peers)) {
-            continue;
-        }
-        if (zmq_msg_size(frame) > 0) {
-            *out_frame = view_of(zmq_msg_data(frame), zmq_msg_size(frame));
+        if (out_frame->bytes > 0) {
             return true;
         }
-        send_name(peers);
+        peer_port_send_name(peers->port);
     }
     return false;
 }
@@ -283,16 +246,47 @@ static void warn_if_hidden(struct peers *peers)
     }
 }
 
-void peers_reconnect(struct peers *peers, uint64_t now_ms)
+static void reconnect_others(struct peers *peers, uint64_t now_ms)
 {
-    if (now_ms < peers->reconnect_at_ms) {
-        return;
-    }
-    peers->reconnect_at_ms = now_ms + RECONNECT_POLL_MS;
+    peers->has_secure_peer = false;
     for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
-        if (peers->others[seat] != NULL) {
-            peer_reconnect(peers->others[seat], now_ms);
+        struct peer *peer = peers->others[seat];
+        if (peer != NULL) {
+            peer_reconnect(peer, now_ms);
+            peers->has_secure_peer = peers->has_secure_peer || peer_is_secure(peer);
         }
     }
-    warn_if_hidden(peers);
+}
+
+static void follow_keyring(struct peers *peers)
+{
+    if (keys_of(peers) == NULL || !peer_keys_refresh(&peers->keys)) {
+        return;
+    }
+    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+        if (peers->others[seat] != NULL) {
+            peer_follow_keys(peers->others[seat]);
+        }
+    }
+}
+
+bool peers_reconnect(struct peers *peers, uint64_t now_ms)
+{
+    follow_keyring(peers);
+    if (now_ms >= peers->reconnect_at_ms) {
+        peers->reconnect_at_ms = now_ms + RECONNECT_POLL_MS;
+        reconnect_others(peers, now_ms);
+        warn_if_hidden(peers);
+    }
+    return peer_port_update(peers->port, peers->has_secure_peer, now_ms);
+}
+
+bool peers_explain(const struct peers *peers, struct error *out)
+{
+    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+        if (peers->others[seat] != NULL && peer_explain(peers->others[seat], out)) {
+            return true;
+        }
+    }
+    return false;
 }

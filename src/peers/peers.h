@@ -13,15 +13,16 @@
 #include "base/bytes.h"
 #include "base/error.h"
 #include "base/fault_switch.h"
+#include "peers/keys.h"
 
 #include <stdbool.h>
 
 enum {
-    PEERS_SEATS_MAX = 7,
-    PEERS_SOCKETS_MAX = PEERS_SEATS_MAX, // the ROUTER and a monitor for each other seat
-};
+    PEERS_SOCKETS_MAX = PEERS_SEATS_MAX
+}; // the ROUTER and a monitor for each other seat
 
 struct peers;
+struct zap;
 
 struct peers_settings {
     uint32_t seat;
@@ -33,6 +34,9 @@ struct peers_settings {
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct fault_switch *faults; // NULL: no fault injection
+    struct keyring *keyring;           // NULL: all connections are plain
+    struct zap *zap;                   // needed with a keyring; must outlive the peers
+    bool is_mixed; // with a keyring: plain connections are allowed too
 };
 
 /* Returns NULL and sets out_error on failure. */
@@ -51,7 +55,13 @@ void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
 /* Returns true if a connection to `out_seat` has closed; it may already be back. */
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat);
-/* Tries to reach disconnected peers. Call it at least ten times a second. */
-void peers_reconnect(struct peers *peers, uint64_t now_ms);
+/*
+ * Tries to reach disconnected peers, and follows the keyring. Call it in every turn, at least ten
+ * times a second. Returns true if it has used or replaced the first of peers_sockets().
+ */
+bool peers_reconnect(struct peers *peers, uint64_t now_ms);
+
+/* Appends why a peer refuses this node's handshakes, and what to do. False: none does. */
+bool peers_explain(const struct peers *peers, struct error *out);
 
 #endif

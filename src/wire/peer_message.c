@@ -531,6 +531,18 @@ enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame)
     return status;
 }
 
+bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat)
+{
+    struct reader reader = reader_over(bytes, true);
+    (void)reader_take_array(&reader, FRAME_FIELDS, UINT32_MAX);
+    uint64_t version = reader_take_u64(&reader, UINT64_MAX);
+    if (reader_take_u64(&reader, UINT64_MAX) == WIRE_CORE) {
+        (void)reader_take_u64(&reader, UINT64_MAX); // the message's type
+    }
+    *out_seat = (uint32_t)reader_take_u64(&reader, UINT32_MAX);
+    return !reader.has_failed && version == WIRE_VERSION;
+}
+
 const char *wire_status_text(enum wire_status status)
 {
     switch (status) {

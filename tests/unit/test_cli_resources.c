@@ -129,7 +129,7 @@ static void a_context_allows_the_sockets_it_was_asked_for(void **state)
 {
     (void)state;
     struct error error = {0};
-    void *context = resources_open_context(5000, &error);
+    void *context = resources_open_context(5000, 1, &error);
     assert_non_null(context);
     assert_int_equal(zmq_ctx_get(context, ZMQ_MAX_SOCKETS), 5000);
     assert_int_equal(zmq_ctx_term(context), 0);
@@ -139,9 +139,9 @@ static void more_sockets_than_libzmq_allows_are_refused(void **state)
 {
     (void)state;
     struct error error = {0};
-    assert_null(resources_open_context((uint64_t)INT_MAX + 1, &error));
+    assert_null(resources_open_context((uint64_t)INT_MAX + 1, 1, &error));
     assert_non_null(strstr(error.text, "this node needs 2147483648 ZeroMQ sockets"));
-    assert_null(resources_open_context(70000, &error));
+    assert_null(resources_open_context(70000, 1, &error));
     assert_non_null(strstr(error.text, "lower server/http/threads"));
 }
 

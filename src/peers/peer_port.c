@@ -1,0 +1,305 @@
+#include "peers/peer_port.h"
+
+#include "base/log.h"
+#include "base/socket.h"
+#include "handshake/guard.h"
+#include "peers/peer.h"
+#include "wire/peer_message.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+enum {
+    LISTEN_BACKLOG = 1024,
+    BIND_QUIET_MS =
+        2000, // zmq_unbind() frees the port late, so a bind may fail for a while
+    LOG_INTERVAL_MS = 60 * 1000,
+    TEXT_BYTES = 128,
+    USER_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key in Z85
+};
+
+struct peer_port {
+    struct peer_port_settings settings;
+    void *plain;                         // a ROUTER; NULL if only CURVE is allowed
+    void *curve;                         // a ROUTER; NULL without a secret
+    void *router;                        // the one in use
+    struct guard *guard;                 // only with CURVE
+    char bound[TEXT_BYTES];              // the endpoint as libzmq names it; "": not bound
+    uint8_t public_key[CURVE_KEY_BYTES]; // with CURVE
+    zmq_msg_t connection;                // of the last frame
+    zmq_msg_t frame;
+    uint64_t now_ms; // of the last update
+    uint64_t log_bind_at_ms;
+    uint64_t log_sender_at_ms;
+};
+
+static enum zap_verdict judge(void *context, struct zap_request *request)
+{
+    const struct peer_port *port = context;
+    uint32_t seat = 0;
+    if (!peer_keys_find(port->settings.keys, request->key, &seat)) {
+        return ZAP_REFUSE;
+    }
+    _Static_assert(sizeof request->user_id > USER_ID_LENGTH, "a key fits a user id");
+    CHECK(zmq_z85_encode(request->user_id, request->key, CURVE_KEY_BYTES) != NULL);
+    return ZAP_ADMIT;
+}
+
+static bool is_curve(const struct peer_port *port)
+{
+    return port->router == port->curve;
+}
+
+/* Takes effect with the next bind. */
+static void set_mechanism(struct peer_port *port, bool needs_curve)
+{
+    const struct peer_port_settings *settings = &port->settings;
+    port->router = needs_curve ? port->curve : port->plain;
+    if (!needs_curve) {
+        guard_close(&port->guard);
+        return;
+    }
+    const struct curve_pair *own = &settings->keys->own[0];
+    memcpy(port->public_key, own->public_key, CURVE_KEY_BYTES);
+    zap_require(port->router, CURVE_PORT_PEER, own->secret_key);
+    if (port->guard == NULL) {
+        port->guard = guard_open(CURVE_PORT_PEER, settings->endpoint);
+    }
+}
+
+static bool bind_port(struct peer_port *port, struct error *out_error)
+{
+    const char *endpoint = port->settings.endpoint;
+    size_t bytes = sizeof port->bound;
+    if (zmq_bind(port->router, endpoint) != 0) {
+        bind_error_format("peer", endpoint, zmq_errno(), out_error->text,
+                          sizeof out_error->text);
+        return false;
+    }
+    CHECK(zmq_getsockopt(port->router, ZMQ_LAST_ENDPOINT, port->bound, &bytes) == 0);
+    if (port->settings.keys != NULL) {
+        log_line(LOG_LEVEL_INFO, "event=peer_port transport=%s",
+                 is_curve(port) ? "curve" : "plain");
+    }
+    return true;
+}
+
+/* Returns NULL if out of sockets. */
+static void *open_router(void *zmq_context,
+                         const struct peer_port_settings *settings,
+                         uint32_t overhead_bytes)
+{
+    void *router = zmq_socket(zmq_context, ZMQ_ROUTER);
+    if (router == NULL) {
+        return NULL;
+    }
+    peer_set_socket_options(router, zmq_context, settings->keys != NULL);
+    socket_limit_frames(router, (int64_t)settings->frame_bytes_max + overhead_bytes);
+    socket_set(router, ZMQ_RCVHWM, (int)settings->queue_messages_max);
+    socket_set(router, ZMQ_SNDHWM, 1); // it sends only this node's name
+    socket_set(router, ZMQ_BACKLOG, LISTEN_BACKLOG);
+    socket_set(router, ZMQ_IPV6, strchr(settings->endpoint, '[') != NULL);
+    return router;
+}
+
+/* A plain client can set its own User-Id, so the mechanisms never share a socket. */
+static bool
+open_routers(struct peer_port *port, void *zmq_context, struct error *out_error)
+{
+    const struct peer_port_settings *settings = &port->settings;
+    bool needs_curve = settings->keys != NULL;
+    bool needs_plain = !needs_curve || settings->is_mixed;
+    port->plain = needs_plain ? open_router(zmq_context, settings, 0) : NULL;
+    port->curve =
+        needs_curve ? open_router(zmq_context, settings, CURVE_FRAME_BYTES) : NULL;
+    if ((needs_plain && port->plain == NULL) || (needs_curve && port->curve == NULL)) {
+        return error_set(out_error,
+                         "cannot open the socket for the other nodes: %s. Raise the "
+                         "limit of open files (ulimit -n)",
+                         zmq_strerror(zmq_errno()));
+    }
+    set_mechanism(port, !needs_plain);
+    return true;
+}
+
+struct peer_port *peer_port_open(void *zmq_context,
+                                 const struct peer_port_settings *settings,
+                                 struct error *out_error)
+{
+    struct peer_port *port = calloc(1, sizeof *port);
+    CHECK(port != NULL);
+    port->settings = *settings;
+    (void)zmq_msg_init(&port->connection);
+    (void)zmq_msg_init(&port->frame);
+    if (settings->keys != NULL) {
+        zap_serve(settings->zap, CURVE_PORT_PEER, judge, port);
+    }
+    if (!open_routers(port, zmq_context, out_error) || !bind_port(port, out_error)) {
+        peer_port_close(&port);
+    }
+    return port;
+}
+
+void peer_port_close(struct peer_port **port_slot)
+{
+    struct peer_port *port = *port_slot;
+    *port_slot = NULL;
+    if (port == NULL) {
+        return;
+    }
+    if (port->settings.keys != NULL) {
+        zap_serve(port->settings.zap, CURVE_PORT_PEER, NULL, NULL);
+    }
+    if (port->plain != NULL) {
+        (void)zmq_close(port->plain);
+    }
+    if (port->curve != NULL) {
+        (void)zmq_close(port->curve);
+    }
+    guard_close(&port->guard);
+    (void)zmq_msg_close(&port->connection);
+    (void)zmq_msg_close(&port->frame);
+    free(port);
+}
+
+void *peer_port_socket(const struct peer_port *port)
+{
+    return port->router;
+}
+
+/* Discards the remaining parts of a message. Returns true if there were any. */
+static bool skip_rest(void *socket, zmq_msg_t *message)
+{
+    bool has_rest = false;
+    while (zmq_msg_more(message) != 0) {
+        has_rest = true;
+        if (zmq_msg_recv(message, socket, ZMQ_DONTWAIT) < 0) {
+            break;
+        }
+    }
+    return has_rest;
+}
+
+/* The keys may have changed since the handshake, while the frame waited in the queue. */
+static bool find_seat(const struct peer_port *port, uint32_t *out_seat)
+{
+    const char *user_id = zmq_msg_gets(&port->frame, "User-Id");
+    uint8_t key[CURVE_KEY_BYTES];
+    return user_id != NULL && strlen(user_id) == USER_ID_LENGTH &&
+           zmq_z85_decode(key, user_id) != NULL &&
+           peer_keys_find(port->settings.keys, key, out_seat);
+}
+
+static void log_wrong_sender(struct peer_port *port, uint32_t seat)
+{
+    if (port->now_ms < port->log_sender_at_ms) {
+        return;
+    }
+    port->log_sender_at_ms = port->now_ms + LOG_INTERVAL_MS;
+    const char *name = port->settings.keys->names[seat];
+    log_line(
+        LOG_LEVEL_WARN,
+        "event=peer_wrong_sender peer=%s meaning=\"messages from %s name another node "
+        "as their sender and are dropped. Use the same list of nodes in the "
+        "configuration of all nodes\"",
+        name, name);
+}
+
+static bool is_authentic(struct peer_port *port, struct cs_view frame)
+{
+    uint32_t seat = 0;
+    uint32_t sender = 0;
+    if (!find_seat(port, &seat)) {
+        return false;
+    }
+    if (wire_read_sender(frame, &sender) && sender != seat) {
+        log_wrong_sender(port, seat);
+        return false;
+    }
+    return true;
+}
+
+bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
+{
+    while (zmq_msg_recv(&port->connection, port->router, ZMQ_DONTWAIT) >= 0) {
+        if (zmq_msg_more(&port->connection) == 0) {
+            continue;
+        }
+        if (zmq_msg_recv(&port->frame, port->router, ZMQ_DONTWAIT) < 0) {
+            return false;
+        }
+        if (skip_rest(port->router, &port->frame)) {
+            continue;
+        }
+        *out_frame = view_of(zmq_msg_data(&port->frame), zmq_msg_size(&port->frame));
+        if (!is_curve(port) || is_authentic(port, *out_frame)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+void peer_port_send_name(struct peer_port *port)
+{
+    const struct peer_port_settings *settings = &port->settings;
+    bool is_secure = settings->keys != NULL && !settings->is_mixed;
+    char response[TEXT_BYTES];
+    (void)snprintf(response, sizeof response, "%s%s", settings->name,
+                   is_secure ? PEER_SECURE_SUFFIX : "");
+    if (zmq_msg_send(&port->connection, port->router, ZMQ_SNDMORE | ZMQ_DONTWAIT) >= 0) {
+        (void)zmq_send(port->router, response, strlen(response), ZMQ_DONTWAIT);
+    }
+}
+
+static bool is_outdated(const struct peer_port *port, bool needs_curve)
+{
+    const uint8_t *key = port->settings.keys->own[0].public_key;
+    return needs_curve != is_curve(port) ||
+           (needs_curve && memcmp(key, port->public_key, CURVE_KEY_BYTES) != 0);
+}
+
+/* libzmq closes the connections of an unbound socket only after their frames have been read. */
+static void drain_unused(const struct peer_port *port)
+{
+    void *unused = is_curve(port) ? port->plain : port->curve;
+    while (unused != NULL && zmq_recv(unused, NULL, 0, ZMQ_DONTWAIT) >= 0) {
+    }
+}
+
+static void bind_again(struct peer_port *port)
+{
+    struct error why;
+    if (!bind_port(port, &why) && port->now_ms >= port->log_bind_at_ms) {
+        port->log_bind_at_ms = port->now_ms + LOG_INTERVAL_MS;
+        log_line(
+            LOG_LEVEL_ERROR,
+            "event=peer_port_lost meaning=\"the other nodes cannot reach this node; it "
+            "keeps trying to open the port\"");
+        log_message("%s", why.text);
+    }
+}
+
+bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
+{
+    if (port->settings.keys == NULL) {
+        return false;
+    }
+    port->now_ms = now_ms;
+    bool needs_curve = !port->settings.is_mixed || has_secure_peer;
+    if (is_outdated(port, needs_curve)) {
+        CHECK(port->bound[0] == '\0' || zmq_unbind(port->router, port->bound) == 0);
+        port->bound[0] = '\0';
+        port->log_bind_at_ms = now_ms + BIND_QUIET_MS;
+        set_mechanism(port, needs_curve);
+    }
+    drain_unused(port);
+    if (port->guard != NULL) {
+        guard_review(port->guard, now_ms);
+    }
+    if (port->bound[0] != '\0') {
+        return false;
+    }
+    bind_again(port);
+    return true;
+}

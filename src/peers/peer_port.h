@@ -1,0 +1,51 @@
+/*
+ * peer_port.h - the ROUTER socket on which a node receives frames from its peers.
+ *
+ * A bound ZeroMQ endpoint has one mechanism and one key. To change either, the port is bound again,
+ * which closes all its connections.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_PEERS_PEER_PORT_H
+#define CONSENS_PEERS_PEER_PORT_H
+
+#include "base/bytes.h"
+#include "base/error.h"
+#include "handshake/zap.h"
+#include "peers/keys.h"
+
+struct peer_port;
+
+struct peer_port_settings { // the pointers must outlive the port
+    const char *name;       // of this node
+    const char *endpoint;   // tcp://127.0.0.1:13000, numeric
+    uint32_t frame_bytes_max;
+    uint32_t queue_messages_max;
+    const struct peer_keys *keys; // NULL: this node has no secret
+    struct zap *zap;              // needed with keys
+    bool is_mixed;                // with keys: the port is plain until CURVE is needed
+};
+
+/* Returns NULL and sets out_error on failure. */
+struct peer_port *peer_port_open(void *zmq_context,
+                                 const struct peer_port_settings *settings,
+                                 struct error *out_error);
+void peer_port_close(struct peer_port **port);
+
+void *peer_port_socket(const struct peer_port *port);
+
+/*
+ * Returns false if no frame is pending. The frame is valid until the next call. With CURVE it comes
+ * from the node that it names as its sender. An empty frame asks for peer_port_send_name().
+ */
+bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
+/* Responds to the last frame. Its sender asks again if the response is lost. */
+void peer_port_send_name(struct peer_port *port);
+
+/*
+ * Follows the first line of the keys, and `has_secure_peer` in mixed mode. Call it in every turn.
+ * Returns true if it has used or replaced peer_port_socket().
+ */
+bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms);
+
+#endif
