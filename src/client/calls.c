@@ -7,6 +7,7 @@
  *     sent     a retryable refusal (certainly not applied)  waiting
  *     sent     silence, a lost connection, or "unknown"     waiting if the request is repeatable,
  *                                                           otherwise done (OUTCOME_UNKNOWN)
+ *     waiting  the nodes deny the credential                done
  *     any      the deadline                                 done
  *
  * is_in_doubt: the response to one try of this write was lost, so the write may have been applied.
@@ -75,6 +76,7 @@ void calls_take(struct calls *calls, struct consens_future *future)
     tries_add(&calls->tries, future);
     holds_begin(future);
     future->call.state = CALL_WAITING;
+    future->call.failures_before = calls->links.failure_count;
     TAILQ_INSERT_TAIL(&calls->active, future, call.links);
     calls->must_scan = true;
 }
@@ -108,7 +110,9 @@ complete(struct calls *calls, struct consens_future *future, struct outcome *out
     if (future->request->base.consistency != CONSENS_LOCAL) {
         outcome->answer.lag_ms = 0; // only a local read can be stale
     }
-    if (future == calls->opener) {
+    if (future == calls->opener && outcome->answer.code == CONSENS_UNAUTHORIZED) {
+        outcome_fini(outcome); // later writes find out for themselves
+    } else if (future == calls->opener) {
         outcome_move(&calls->session_refusal, outcome);
     } else {
         future_finish(future, outcome);
@@ -164,6 +168,17 @@ static void complete_refused(struct calls *calls,
     complete(calls, future, refusal);
 }
 
+/* Completes a call for which no connection could be opened with the client's credential. */
+static void complete_denied(struct calls *calls, struct consens_future *future)
+{
+    struct error detail = {"no node accepted the connection"};
+    links_add_errors(&calls->links, &detail);
+    struct outcome refusal =
+        outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, NULL);
+    complete_refused(calls, future, &refusal);
+    calls->must_scan = true; // if it was the opener, later writes need another
+}
+
 /* ---- tries ------------------------------------------------------------------------- */
 
 static void scan_by(struct calls *calls, uint64_t time_ms)
@@ -196,6 +211,7 @@ static void schedule_retry(struct calls *calls, struct call *call, uint64_t now_
     uint32_t rounds = tries < nodes ? 0 : tries - nodes + 1;
     uint32_t doublings = rounds < BACKOFF_DOUBLINGS_MAX ? rounds : BACKOFF_DOUBLINGS_MAX;
     call->state = CALL_WAITING;
+    call->failures_before = calls->links.failure_count;
     call->due_ms = rounds == 0 ? now_ms : now_ms + ((uint64_t)BACKOFF_MS << doublings);
     calls->must_scan = true;
 }
@@ -331,7 +347,11 @@ static void complete_unsent(struct calls *calls, struct consens_future *future)
     if (opener != NULL && outcome_is_set(&opener->call.refusal)) {
         refusal = &opener->call.refusal;
     }
-    if (needs_number(future) && outcome_is_set(refusal)) {
+    bool was_answered = needs_number(future) && outcome_is_set(refusal) &&
+                        refusal->answer.endpoint != NULL;
+    if (!was_answered && links_have_denial(&calls->links)) {
+        complete_denied(calls, future);
+    } else if (needs_number(future) && outcome_is_set(refusal)) {
         struct outcome outcome = outcome_without_session(&refusal->answer, what);
         complete(calls, future, &outcome);
     } else if (needs_number(future) && opener != NULL && opener->call.try_count > 0) {
@@ -379,6 +399,11 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
     }
     if (now_ms >= future->deadline_ms) {
         complete_at_deadline(calls, future);
+        return;
+    }
+    if (call->state == CALL_WAITING &&
+        links_are_denied(&calls->links, call->failures_before)) {
+        complete_denied(calls, future);
         return;
     }
     scan_by(calls, future->deadline_ms);

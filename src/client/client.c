@@ -63,6 +63,24 @@ static bool receive(struct calls *calls, uint32_t index, uint64_t now_ms)
     return true;
 }
 
+static void note_server_key(struct consens_client *client, const struct link *link)
+{
+    const struct credential_key *key =
+        credential_key_at(link->credential, link->key_index);
+    if (key != NULL) {
+        client_lock(client);
+        memcpy(client->server_key, key->server_key, CURVE_KEY_BYTES);
+        client_unlock(client);
+    }
+}
+
+void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES])
+{
+    client_lock(client);
+    memcpy(out, client->server_key, CURVE_KEY_BYTES);
+    client_unlock(client);
+}
+
 /* Reads responses before connection events: the node may have responded and then disconnected. */
 static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
 {
@@ -82,6 +100,7 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
         links_fail(&calls->links, index, now_ms);
         calls_lose_link(calls, index, now_ms);
     } else if (link->state != before) {
+        note_server_key(calls->client, link);
         calls->must_scan = true;
     }
 }
@@ -172,6 +191,7 @@ static bool has_resources(struct error *out_error)
 
 static bool start(struct consens_client *client,
                   const struct endpoints *endpoints,
+                  const struct credential *credential,
                   struct error *out_error)
 {
     static const char shortage[] = "cannot create a client: out of files or threads";
@@ -179,6 +199,7 @@ static bool start(struct consens_client *client,
     if (client->wake_descriptor < 0 || client->calls == NULL) {
         return error_set(out_error, "%s", shortage);
     }
+    client->calls->links.credential = *credential;
     if (!links_await_address(&client->calls->links, out_error)) {
         return false;
     }
@@ -186,14 +207,13 @@ static bool start(struct consens_client *client,
            error_set(out_error, "%s", shortage);
 }
 
-consens_client_t *
-consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
+consens_client_t *client_new(const char *endpoints,
+                             const struct credential *credential,
+                             struct error *out_error)
 {
     struct endpoints list;
-    struct error error = {0};
     const char *text = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
-    if (!endpoints_parse(text, &list, &error)) {
-        (void)snprintf(out_error, error_bytes, "%s", error.text);
+    if (!endpoints_parse(text, &list, out_error)) {
         return NULL;
     }
     // The client's threads start with all signals blocked, so that no handler runs on them.
@@ -201,13 +221,40 @@ consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
     sigset_t before;
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
-    struct consens_client *client = has_resources(&error) ? client_alloc() : NULL;
-    if (client != NULL && !start(client, &list, &error)) {
+    struct consens_client *client = has_resources(out_error) ? client_alloc() : NULL;
+    if (client != NULL && !start(client, &list, credential, out_error)) {
         calls_destroy(&client->calls);
         client_release(client);
         client = NULL;
     }
     CHECK(pthread_sigmask(SIG_SETMASK, &before, NULL) == 0);
+    return client;
+}
+
+consens_client_t *
+consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
+{
+    const struct credential none = {0};
+    struct error error = {0};
+    consens_client_t *client = client_new(endpoints, &none, &error);
+    if (client == NULL) {
+        (void)snprintf(out_error, error_bytes, "%s", error.text);
+    }
+    return client;
+}
+
+consens_client_t *consens_client_new_secure(const char *endpoints,
+                                            const char *token,
+                                            const char *ca_file,
+                                            char *out_error,
+                                            size_t error_bytes)
+{
+    struct credential credential;
+    struct error error = {0};
+    consens_client_t *client = credential_from_token(token, ca_file, &credential, &error)
+                                   ? client_new(endpoints, &credential, &error)
+                                   : NULL;
+    credential_fini(&credential);
     if (client == NULL) {
         (void)snprintf(out_error, error_bytes, "%s", error.text);
     }

@@ -10,6 +10,13 @@
 
 #include "client/calls.h"
 
+/* Like consens_client_new(), with any credential, which is copied. Thread: any. */
+consens_client_t *client_new(const char *endpoints,
+                             const struct credential *credential,
+                             struct error *out_error);
+/* The key that a node proved last; zeros if no secure connection was made. Thread: any. */
+void client_copy_server_key(struct consens_client *client, uint8_t out[CURVE_KEY_BYTES]);
+
 /* Turns the submitted requests into calls. Returns false if the client is closing. */
 bool client_take_submitted(struct consens_client *client);
 /* Reads the links, scans the calls and runs callbacks. Returns true if a callback ran: it may have

@@ -7,6 +7,7 @@
 #ifndef CONSENS_CLIENT_FUTURE_H
 #define CONSENS_CLIENT_FUTURE_H
 
+#include "base/curve.h"
 #include "client/outcome.h"
 #include "client/request.h"
 
@@ -31,6 +32,7 @@ struct consens_client {
     struct future_queue callbacks; // done futures whose callback has not been called yet
     uint32_t in_flight_count;
     size_t in_flight_bytes;
+    uint8_t server_key[CURVE_KEY_BYTES]; // of the last secure connection
     bool is_woken;
     bool is_closing;
     bool is_closed; // the I/O thread has exited
@@ -51,6 +53,7 @@ struct call { // the I/O thread's state of one request
     uint32_t slot;
     uint32_t try_count;
     uint32_t link;            // of the last try
+    uint64_t failures_before; // the links' failure_count when it began to wait
     uint64_t session;         // 0: it has no sequence number yet
     uint64_t sequence;        // in its session
     uint32_t event_tries;     // watch: tries up to its last event

@@ -14,6 +14,7 @@ enum {
     DOUBLINGS_MAX = 5,
     QUEUE_MESSAGES = 2 * CONSENS_IN_FLIGHT_MAX, // some belong to cancelled requests
     RESPONSE_BYTES_MAX = 4 * LIMIT_VALUE_BYTES, // a full list and one more value, twice
+    ZAP_DENIED = 400,
     EVENTS = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |
              ZMQ_EVENT_HANDSHAKE_FAILED_AUTH,
@@ -22,7 +23,7 @@ enum {
 static void set_options(void *dealer, const char *address)
 {
     socket_set(dealer, ZMQ_IPV6, strchr(address, '[') != NULL);
-    socket_limit_frames(dealer, RESPONSE_BYTES_MAX);
+    socket_limit_frames(dealer, RESPONSE_BYTES_MAX + CURVE_FRAME_BYTES);
     socket_set(dealer, ZMQ_LINGER, 0);
     socket_set(dealer, ZMQ_IMMEDIATE, 1);
     socket_set(dealer, ZMQ_RECONNECT_IVL, -1);
@@ -31,14 +32,15 @@ static void set_options(void *dealer, const char *address)
     socket_set(dealer, ZMQ_RCVHWM, QUEUE_MESSAGES);
 }
 
-static bool open_monitor(struct link *link, void *zmq_context)
+static bool open_monitor(struct link *link)
 {
     char name[64];
-    (void)snprintf(name, sizeof name, "inproc://monitor-%p", (void *)link);
+    (void)snprintf(name, sizeof name, "inproc://monitor-%p-%u", (void *)link,
+                   link->socket_count++);
     if (zmq_socket_monitor(link->dealer, name, EVENTS) != 0) {
         return false;
     }
-    link->monitor = zmq_socket(zmq_context, ZMQ_PAIR);
+    link->monitor = zmq_socket(link->zmq_context, ZMQ_PAIR);
     if (link->monitor == NULL) {
         return false;
     }
@@ -46,27 +48,7 @@ static bool open_monitor(struct link *link, void *zmq_context)
     return zmq_connect(link->monitor, name) == 0;
 }
 
-void link_connect(struct link *link, void *zmq_context, uint64_t now_ms)
-{
-    CHECK(link->state == LINK_CLOSED);
-    // libzmq does not report when it runs out of file descriptors for the connection.
-    link->dealer = spare_files(LINK_FILES) ? zmq_socket(zmq_context, ZMQ_DEALER) : NULL;
-    if (link->dealer == NULL) {
-        link_fail(link, "too many files are open", now_ms);
-        return;
-    }
-    set_options(link->dealer, link->address);
-    if (!open_monitor(link, zmq_context) ||
-        zmq_connect(link->dealer, link->address) != 0) {
-        link_fail(link, "the connection could not be opened", now_ms);
-        return;
-    }
-    link->state = LINK_CONNECTING;
-    link->since_ms = now_ms;
-    link->due_ms = now_ms + LINK_CONNECT_MS;
-}
-
-void link_close(struct link *link)
+static void close_sockets(struct link *link)
 {
     if (link->dealer != NULL) {
         (void)zmq_socket_monitor(link->dealer, NULL, 0);
@@ -77,6 +59,55 @@ void link_close(struct link *link)
     }
     link->dealer = NULL;
     link->monitor = NULL;
+}
+
+/* Always returns false. */
+static bool set_error(struct link *link, enum link_denial denial, const char *error)
+{
+    link->denial = denial;
+    link->error = error;
+    return false;
+}
+
+/* Starts a connection with new sockets. Returns false and sets the error on failure. */
+static bool dial(struct link *link, uint64_t now_ms)
+{
+    int type = link->is_asking ? ZMQ_STREAM : ZMQ_DEALER;
+    close_sockets(link);
+    // libzmq does not report when it runs out of file descriptors for the connection.
+    link->dealer = spare_files(LINK_FILES) ? zmq_socket(link->zmq_context, type) : NULL;
+    if (link->dealer == NULL) {
+        return set_error(link, LINK_NOT_DENIED, "too many files are open");
+    }
+    set_options(link->dealer, link->address);
+    if (!link->is_asking) {
+        credential_apply(link->credential, link->key_index, link->dealer);
+    }
+    link->due_ms = now_ms + LINK_CONNECT_MS;
+    return (open_monitor(link) && zmq_connect(link->dealer, link->address) == 0) ||
+           set_error(link, LINK_NOT_DENIED, "the connection could not be opened");
+}
+
+void link_connect(struct link *link, void *zmq_context, uint64_t now_ms)
+{
+    CHECK(link->state == LINK_CLOSED);
+    if (link->denial != LINK_NOT_DENIED) {
+        credential_reload(link->credential);
+    }
+    link->zmq_context = zmq_context;
+    link->keys_tried = 0;
+    if (!dial(link, now_ms)) {
+        link_fail(link, link->error, now_ms);
+        return;
+    }
+    link->state = LINK_CONNECTING;
+    link->since_ms = now_ms;
+}
+
+void link_close(struct link *link)
+{
+    close_sockets(link);
+    link->is_asking = false;
     link->state = LINK_CLOSED;
 }
 
@@ -99,7 +130,7 @@ bool link_send(struct link *link, struct cs_view bytes)
 
 bool link_receive(struct link *link, zmq_msg_t *message, bool *out_is_one)
 {
-    if (zmq_msg_recv(message, link->dealer, ZMQ_DONTWAIT) < 0) {
+    if (link->is_asking || zmq_msg_recv(message, link->dealer, ZMQ_DONTWAIT) < 0) {
         return false;
     }
     // An empty delimiter frame may precede the response, as for REQ.
@@ -114,15 +145,21 @@ bool link_receive(struct link *link, zmq_msg_t *message, bool *out_is_one)
     return true;
 }
 
-/* Returns 0 if there is no event. */
-static int take_event(struct link *link)
+struct event {
+    uint16_t kind; // 0: there is no event
+    uint32_t value;
+};
+
+static struct event take_event(struct link *link)
 {
     zmq_msg_t message;
-    uint16_t event = 0;
+    struct event event = {0};
     (void)zmq_msg_init(&message);
     bool is_received = zmq_msg_recv(&message, link->monitor, ZMQ_DONTWAIT) >= 0;
-    if (is_received && zmq_msg_size(&message) >= sizeof event) {
-        memcpy(&event, zmq_msg_data(&message), sizeof event);
+    if (is_received && zmq_msg_size(&message) >= sizeof event.kind + sizeof event.value) {
+        const uint8_t *bytes = zmq_msg_data(&message);
+        memcpy(&event.kind, bytes, sizeof event.kind);
+        memcpy(&event.value, bytes + sizeof event.kind, sizeof event.value);
     }
     while (is_received && zmq_msg_more(&message)) {
         is_received = zmq_msg_recv(&message, link->monitor, ZMQ_DONTWAIT) >= 0;
@@ -131,27 +168,100 @@ static int take_event(struct link *link)
     return event;
 }
 
+static bool has_keys(const struct link *link)
+{
+    return link->credential->key_count > 0;
+}
+
+/* After a failed handshake: tries the next key, or asks for the greeting after the last one. */
+static bool dial_next(struct link *link, uint64_t now_ms)
+{
+    link->key_index++;
+    link->keys_tried++;
+    link->is_asking = link->keys_tried >= link->credential->key_count;
+    link->greeting = (struct greeting){0};
+    return dial(link, now_ms);
+}
+
+/* Sets the error of a link whose handshakes have all failed. Always returns false. */
+static bool explain(struct link *link, enum greeting_result greeting)
+{
+    if (greeting == GREETING_CURVE && has_keys(link)) {
+        bool is_first = link->denial == LINK_NOT_DENIED;
+        return set_error(link, is_first ? LINK_SUSPECTED : LINK_DENIED,
+                         link->credential->mismatch);
+    }
+    if (greeting == GREETING_CURVE) {
+        return set_error(link, LINK_DENIED,
+                         "the node is secure and needs a token, but none was given");
+    }
+    if (greeting == GREETING_PLAIN && has_keys(link)) {
+        return set_error(
+            link, LINK_DENIED,
+            "this port is not encrypted, so the token was not used; if the "
+            "node has no secret, connect without a token, and if it is being "
+            "secured, use its client-secure address");
+    }
+    return set_error(link, LINK_NOT_DENIED, LINK_IS_OTHER);
+}
+
+static bool poll_greeting(struct link *link, uint64_t now_ms)
+{
+    bool is_over = now_ms >= link->due_ms;
+    // The events come first, so that all bytes of a closed connection are read below.
+    for (struct event event = take_event(link); event.kind != 0;
+         event = take_event(link)) {
+        is_over = is_over || event.kind != ZMQ_EVENT_HANDSHAKE_SUCCEEDED;
+    }
+    enum greeting_result greeting = greeting_poll(&link->greeting, link->dealer);
+    return (greeting == GREETING_PENDING && !is_over) || explain(link, greeting);
+}
+
+static bool handle_failure(struct link *link, struct event event, uint64_t now_ms)
+{
+    if (event.kind == ZMQ_EVENT_DISCONNECTED) {
+        return set_error(link, LINK_NOT_DENIED, "the connection was closed");
+    }
+    if (event.kind == ZMQ_EVENT_CLOSED) {
+        return set_error(link, LINK_NOT_DENIED, "the connection was refused");
+    }
+    if (link->state == LINK_READY) { // its calls are lost, so it must not dial again
+        return set_error(link, LINK_NOT_DENIED, LINK_IS_OTHER);
+    }
+    if (event.kind != ZMQ_EVENT_HANDSHAKE_FAILED_AUTH || !has_keys(link)) {
+        return dial_next(link, now_ms);
+    }
+    if (event.value != ZAP_DENIED) {
+        return set_error(link, LINK_NOT_DENIED, "the node could not check the token");
+    }
+    return set_error(link, LINK_UNKNOWN_USER,
+                     "the node does not accept the token: it is unknown, revoked or for "
+                     "HTTPS only");
+}
+
 bool link_poll(struct link *link, uint64_t now_ms)
 {
-    for (int event = take_event(link); event != 0; event = take_event(link)) {
-        if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
+    if (link->is_asking) {
+        return poll_greeting(link, now_ms);
+    }
+    for (struct event event = take_event(link); event.kind != 0;
+         event = take_event(link)) {
+        if (event.kind == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             link->state = LINK_READY;
             link->failure_count = 0;
             link->error = "";
-        } else if (event == ZMQ_EVENT_DISCONNECTED) {
-            link->error = "the connection was closed";
-            return false;
-        } else if (event == ZMQ_EVENT_CLOSED) {
-            link->error = "the connection was refused";
-            return false;
-        } else if (event != ZMQ_EVENT_MONITOR_STOPPED) {
-            link->error = LINK_IS_OTHER;
-            return false;
+            link->denial = LINK_NOT_DENIED;
+        } else if (event.kind != ZMQ_EVENT_MONITOR_STOPPED) {
+            return handle_failure(link, event, now_ms);
         }
     }
     if (link->state == LINK_CONNECTING && now_ms >= link->due_ms) {
-        link->error = "the connection attempt timed out";
-        return false;
+        return set_error(link, LINK_NOT_DENIED,
+                         has_keys(link)
+                             ? "the connection attempt timed out; a node that "
+                               "is starting or lacks a quorum may be unable to "
+                               "check the token"
+                             : "the connection attempt timed out");
     }
     return true;
 }

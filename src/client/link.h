@@ -5,13 +5,18 @@
  * libzmq's automatic reconnect is off. A failed link gets a new socket, so that requests queued for
  * the old connection are never sent over the new one.
  *
+ * One attempt to connect tries the credential's server keys in turn. If no handshake succeeds, it
+ * ends by reading the node's greeting, to explain why. A link with keys never connects without one.
+ *
  * Thread: the client's I/O thread.
  */
 #ifndef CONSENS_CLIENT_LINK_H
 #define CONSENS_CLIENT_LINK_H
 
 #include "base/bytes.h"
+#include "client/credential.h"
 #include "client/endpoints.h"
+#include "client/greeting.h"
 
 #include <zmq.h>
 
@@ -32,6 +37,13 @@ enum link_state {
     LINK_READY,
 };
 
+enum link_denial { // whether the last failure was due to the credential
+    LINK_NOT_DENIED,
+    LINK_SUSPECTED,    // no server key fitted, once: a busy node also closes connections
+    LINK_DENIED,       // by this node; another one may accept the credential
+    LINK_UNKNOWN_USER, // the node has proved its key, and is sure that the token is invalid
+};
+
 struct link_health {    // of the link's node; see holds.h
     uint64_t ready_ms;  // when it last confirmed that it is ready
     uint64_t probed_ms; // when the last probe was sent
@@ -48,6 +60,15 @@ struct link {
     uint32_t failure_count; // since it was last ready
     struct link_health health;
     const char *error; // the reason for the last failure; "": none
+    enum link_denial denial;
+    uint64_t failure_number;       // of its last failure, among those of all links
+    struct credential *credential; // shared by all links
+    uint32_t key_index;            // of the credential's keys: the one in use
+    uint32_t keys_tried;           // without success, in this attempt
+    bool is_asking;                // `dealer` is a stream socket that reads the greeting
+    struct greeting greeting;
+    uint32_t socket_count; // makes the monitor's name unique: libzmq frees it late
+    void *zmq_context;
     void *dealer;
     void *monitor;
 };
@@ -61,8 +82,8 @@ void link_close(struct link *link);
 bool link_send(struct link *link, struct cs_view bytes);
 /* Returns false if there is no message. *out_is_one: it has one frame, as a response must. */
 bool link_receive(struct link *link, zmq_msg_t *message, bool *out_is_one);
-/* Reads the monitor's events and checks the connect timeout; the state may become LINK_READY.
- * Returns false and sets `error` if the connection has failed. */
+/* Reads the monitor's events and checks the connect timeout; the state may become LINK_READY, and
+ * the sockets may be replaced. Returns false and sets `error` and `denial` if the link has failed. */
 bool link_poll(struct link *link, uint64_t now_ms);
 
 #endif

@@ -59,6 +59,7 @@ bool links_init(struct links *links, const struct endpoints *endpoints)
         for (uint32_t k = 0; k < name->count; k++) {
             links->items[name->first + k].endpoint = links->endpoints.items[i].name;
             links->items[name->first + k].error = "";
+            links->items[name->first + k].credential = &links->credential;
         }
         if (name->task == NULL) {
             struct link *link = &links->items[name->first];
@@ -79,6 +80,7 @@ void links_fini(struct links *links)
         task_destroy(&links->names[i].task);
     }
     free(links->items);
+    credential_fini(&links->credential);
     (void)zmq_ctx_term(links->zmq_context);
 }
 
@@ -145,6 +147,8 @@ take_addresses(struct links *links, const struct name *name, const struct host *
             !has_address(host, link->address)) {
             link->address[0] = '\0';
             link->error = "";
+            link->denial = LINK_NOT_DENIED;
+            link->failure_number = 0;
             links->address_count--;
         }
     }
@@ -250,11 +254,58 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
 {
     struct link *link = &links->items[index];
     link_fail(link, link->error, now_ms);
+    link->failure_number = ++links->failure_count;
     for (uint32_t i = 0; i < links->endpoints.count; i++) {
         struct name *name = &links->names[i];
         bool is_its = index >= name->first && index < name->first + name->count;
         name->must_look_up = name->must_look_up || (is_its && name->task != NULL);
     }
+}
+
+bool links_are_denied(const struct links *links, uint64_t since)
+{
+    bool is_by_all = true;
+    bool is_unknown_user = false;
+    for (uint32_t i = 0; i < links->count; i++) {
+        const struct link *link = &links->items[i];
+        if (link->address[0] == '\0') {
+            continue;
+        }
+        if (link->state == LINK_READY || link->failure_number <= since) {
+            return false;
+        }
+        is_by_all = is_by_all && link->denial >= LINK_DENIED;
+        is_unknown_user = is_unknown_user || link->denial == LINK_UNKNOWN_USER;
+    }
+    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+        const struct name *name = &links->names[i];
+        if (name->is_resolving && links->items[name->first].address[0] == '\0') {
+            return false; // its node has not been tried
+        }
+    }
+    return is_unknown_user || (is_by_all && links->address_count > 0);
+}
+
+bool links_have_denial(const struct links *links)
+{
+    bool is_any = false;
+    for (uint32_t i = 0; i < links->count; i++) {
+        is_any = is_any || links->items[i].denial >= LINK_DENIED;
+    }
+    return is_any;
+}
+
+/* True if the next link with an address has the same denial: its long text is then shown once. */
+static bool is_denial_repeated(const struct links *links, uint32_t index)
+{
+    const struct link *link = &links->items[index];
+    for (uint32_t i = index + 1; i < links->count; i++) {
+        if (links->items[i].address[0] != '\0') {
+            return link->denial != LINK_NOT_DENIED &&
+                   links->items[i].error == link->error;
+        }
+    }
+    return false;
 }
 
 void links_add_errors(const struct links *links, struct error *message)
@@ -275,7 +326,10 @@ void links_add_errors(const struct links *links, struct error *message)
     }
     for (uint32_t i = 0; i < links->count; i++) {
         const struct link *link = &links->items[i];
-        if (link->error[0] != '\0') {
+        if (is_denial_repeated(links, i)) {
+            error_add(message, "%s%s", separator, link->address);
+            separator = ", ";
+        } else if (link->error[0] != '\0') {
             error_add(message, "%s%s: %s", separator, link->address, link->error);
             separator = "; ";
         }

@@ -26,8 +26,10 @@ struct links {
     struct name names[CONSENS_ENDPOINTS_MAX]; // of the endpoints
     struct link *items;                       // in the order of the endpoints
     uint32_t count;
-    uint32_t address_count; // links that have an address
-    uint32_t preferred;     // is tried first
+    uint32_t address_count;       // links that have an address
+    uint32_t preferred;           // is tried first
+    struct credential credential; // set before the first connection
+    uint64_t failure_count;       // of all links
 };
 
 /* Returns false if too many files are open. */
@@ -54,6 +56,12 @@ bool links_choose(struct links *links,
 void links_avoid(struct links *links, uint32_t index);
 /* Closes a failed link, whose `error` is set, and schedules a new lookup of its name. */
 void links_fail(struct links *links, uint32_t index, uint64_t now_ms);
+/* True if it is useless to wait for a connection. Only failures after `since`, an earlier
+ * failure_count, are considered: every node has denied the credential, or one knows that the token
+ * is invalid and the others have failed too. */
+bool links_are_denied(const struct links *links, uint64_t since);
+/* True if the last failure of some link was a denial. */
+bool links_have_denial(const struct links *links);
 /* Appends the errors of all names and links to the message. */
 void links_add_errors(const struct links *links, struct error *message);
 

@@ -243,8 +243,7 @@ static void each_code_has_its_word(void **state)
         enum cs_status status = (enum cs_status)i;
         reply = (struct response){.result.status = status};
         outcome = outcome_from_reply(&reply, "e");
-        bool is_of_http =
-            status == CS_METHOD || status == CS_HEAD_TOO_LARGE || status == CS_FORBIDDEN;
+        bool is_of_http = status == CS_METHOD || status == CS_HEAD_TOO_LARGE;
         assert_int_equal(outcome.answer.code == CONSENS_OTHER, is_of_http);
         if (!is_of_http) {
             assert_string_equal(consens_code_word(outcome.answer.code),

@@ -1,0 +1,148 @@
+#define _GNU_SOURCE // explicit_bzero(), memmem(), and a strerror_r() that returns the text
+
+#include "client/credential.h"
+
+#include "base/check.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+#include <zmq.h>
+
+enum { CA_FILE_BYTES_MAX = 1024 * 1024 }; // a system's whole trust store fits
+
+#define PEM_START "-----BEGIN "
+
+static const char TOKEN_MISMATCH[] =
+    "the node does not have the server key in the token; the token belongs to another "
+    "cluster, or the secret was rotated and the client needs the current ca.pem";
+static const char CA_MISMATCH[] =
+    "the node has none of the server keys in the CA file; the file is outdated or belongs "
+    "to another cluster (\"consens ca\" prints the current one)";
+
+/* Reads at most CA_FILE_BYTES_MAX. Returns 0 or an errno. */
+static int read_file(const char *path, int flags, struct cs_buffer *out)
+{
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC | flags);
+    if (descriptor < 0) {
+        return errno;
+    }
+    uint8_t chunk[4096];
+    int error = 0;
+    for (ssize_t got = 1; got != 0 && error == 0 && out->bytes < CA_FILE_BYTES_MAX;) {
+        got = read(descriptor, chunk, sizeof chunk);
+        error = got < 0 && errno != EINTR ? errno : 0;
+        buffer_append(out, chunk, got > 0 ? (size_t)got : 0);
+    }
+    (void)close(descriptor);
+    return error;
+}
+
+/* The server keys of a CA file replace the previous ones, including the token's. */
+static void take_server_keys(struct credential *credential, struct cs_view text)
+{
+    struct server_keys found = server_keys_find(text);
+    for (uint32_t i = 0; i < found.count; i++) {
+        credential->keys[i].own = credential->keys[0].own;
+        memcpy(credential->keys[i].server_key, found.keys[i], CURVE_KEY_BYTES);
+    }
+    if (found.count > 0) {
+        credential->key_count = found.count;
+        credential->mismatch = CA_MISMATCH;
+    }
+}
+
+static void reload_ca_file(struct credential *credential)
+{
+    struct cs_buffer text = {0};
+    // Without O_NONBLOCK, a pipe that has no writer would stop the I/O thread.
+    if (read_file(credential->file, O_NONBLOCK, &text) == 0) {
+        take_server_keys(credential, view_of_buffer(&text));
+    }
+    buffer_fini(&text);
+}
+
+/* The process may change its directory. Symbolic links are kept, because they may be replaced. */
+static bool set_file(struct credential *credential, const char *path)
+{
+    char directory[CREDENTIAL_PATH_BYTES] = "";
+    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
+    int bytes = snprintf(credential->file, sizeof credential->file, "%s%s%s",
+                         is_joined ? directory : "", is_joined ? "/" : "", path);
+    return bytes >= 0 && (size_t)bytes < sizeof credential->file;
+}
+
+static bool
+load_ca_file(struct credential *credential, const char *path, struct error *out_error)
+{
+    struct cs_buffer text = {0};
+    char reason[128];
+    int error = set_file(credential, path) ? read_file(path, 0, &text) : ENAMETOOLONG;
+    take_server_keys(credential, view_of_buffer(&text));
+    bool is_ca = credential->mismatch == CA_MISMATCH ||
+                 (text.bytes > 0 &&
+                  memmem(text.data, text.bytes, PEM_START, strlen(PEM_START)) != NULL);
+    buffer_fini(&text);
+    credential->reload = reload_ca_file;
+    if (error != 0) {
+        return error_set(out_error, "cannot read the CA file %s: %s", path,
+                         strerror_r(error, reason, sizeof reason));
+    }
+    return is_ca || error_set(out_error,
+                              "%s is not a CA file: it has no certificate and no server "
+                              "key; use the cluster's ca.pem",
+                              path);
+}
+
+bool credential_from_token(const char *token,
+                           const char *ca_file,
+                           struct credential *out_credential,
+                           struct error *out_error)
+{
+    struct token parsed;
+    *out_credential = (struct credential){.key_count = 1, .mismatch = TOKEN_MISMATCH};
+    if (!token_parse(view_of_text(token), &parsed, out_error)) {
+        return false;
+    }
+    out_credential->keys[0].own = curve_pair_of(parsed.secret);
+    memcpy(out_credential->keys[0].server_key, parsed.server_key, CURVE_KEY_BYTES);
+    explicit_bzero(&parsed, sizeof parsed);
+    return ca_file == NULL || load_ca_file(out_credential, ca_file, out_error);
+}
+
+void credential_fini(struct credential *credential)
+{
+    explicit_bzero(credential->keys, sizeof credential->keys);
+}
+
+void credential_reload(struct credential *credential)
+{
+    if (credential->reload != NULL) {
+        credential->reload(credential);
+    }
+}
+
+const struct credential_key *credential_key_at(const struct credential *credential,
+                                               uint32_t index)
+{
+    uint32_t count = credential->key_count;
+    return count > 0 ? &credential->keys[index % count] : NULL;
+}
+
+static void set_key(void *socket, int option, const uint8_t key[CURVE_KEY_BYTES])
+{
+    CHECK(zmq_setsockopt(socket, option, key, CURVE_KEY_BYTES) == 0);
+}
+
+void credential_apply(const struct credential *credential, uint32_t index, void *socket)
+{
+    const struct credential_key *key = credential_key_at(credential, index);
+    if (key == NULL) {
+        return;
+    }
+    set_key(socket, ZMQ_CURVE_SERVERKEY, key->server_key);
+    set_key(socket, ZMQ_CURVE_PUBLICKEY, key->own.public_key);
+    set_key(socket, ZMQ_CURVE_SECRETKEY, key->own.secret_key);
+}

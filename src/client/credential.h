@@ -1,0 +1,44 @@
+/*
+ * credential.h - the CURVE keys with which a client connects: its own, and those it expects of the
+ * nodes. While a cluster's secret is rotated, its nodes have different keys, so there are several.
+ *
+ * Thread: any; one at a time. Loading and reloading read a small file.
+ */
+#ifndef CONSENS_CLIENT_CREDENTIAL_H
+#define CONSENS_CLIENT_CREDENTIAL_H
+
+#include "api/token.h"
+
+enum { CREDENTIAL_PATH_BYTES = 4096 };
+
+struct credential_key {
+    struct curve_pair own;
+    uint8_t server_key[CURVE_KEY_BYTES];
+};
+
+struct credential {
+    uint32_t key_count; // 0: the client connects in plain
+    struct credential_key keys[SERVER_KEYS_MAX];
+    const char *mismatch; // the error if no server key fits; a constant
+    char file[CREDENTIAL_PATH_BYTES];
+    // Replaces the keys by those of `file`, or keeps them if it has none. NULL: there is no file.
+    void (*reload)(struct credential *credential);
+};
+
+/* `ca_file` may be NULL. The errors never quote the token. */
+bool credential_from_token(const char *token,
+                           const char *ca_file,
+                           struct credential *out_credential,
+                           struct error *out_error);
+/* Erases the keys. */
+void credential_fini(struct credential *credential);
+
+/* Calls `reload`, if there is one. */
+void credential_reload(struct credential *credential);
+/* Any index is valid, because it wraps around. NULL: there are no keys. */
+const struct credential_key *credential_key_at(const struct credential *credential,
+                                               uint32_t index);
+/* Makes the socket a CURVE client with that key, if there is one. */
+void credential_apply(const struct credential *credential, uint32_t index, void *socket);
+
+#endif
