@@ -166,9 +166,10 @@ static const struct cli_command COMMANDS[] = {
       "lock is released or expires. Only the fencing token protects against a paused\n"
       "machine: COMMAND receives it in CONSENS_FENCE, and its consens writes fail\n"
       "once the lock is lost. Over HTTP, send the token in the header Consens-Fence.\n"
+      "COMMAND inherits the endpoints, the CA file and the access token.\n"
       "\n"
       "Exit codes: that of COMMAND; 3 the lock is held by another process or was\n"
-      "lost; 4 no node responded; 126, 127 COMMAND cannot be run.\n",
+      "lost; 4 no node responded; 6 access denied; 126, 127 COMMAND cannot be run.\n",
      .is_client = true,
      .words = "--ttl= --wait= ",
      .run = cli_run_lock},
@@ -228,10 +229,45 @@ static const struct cli_command COMMANDS[] = {
      .is_client = true,
      .operation = OP_LEADER,
      .run = cli_run_leader},
+    {.name = "token",
+     .about = "add, list or revoke the tokens of a secure cluster",
+     .usage =
+      "usage: consens token add NAME [--read PREFIX]... [--write PREFIX]...\n"
+      "                         [--monitor] [--admin] [--https-only] [OPTIONS]\n"
+      "       consens token ls [OPTIONS]\n"
+      "       consens token rm NAME [OPTIONS]\n"
+      "       consens token root --config FILE\n",
+     .notes =
+      "\n"
+      "add prints a new token, which cannot be shown again. Its rights are:\n"
+      "  --read PREFIX       read the keys that begin with PREFIX; \"\" is all keys\n"
+      "  --write PREFIX      write and read them\n"
+      "  --monitor           read the status, the members and the metrics\n"
+      "  --admin             everything, including tokens, backups and leadership\n"
+      "  --https-only        deny the token the client port, and thus this program\n"
+      "\n"
+      "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
+      "its watches and waits. These three need the secret of --config, or a token\n"
+      "with --admin. root prints the root token, and needs no running node.\n"
+      "\n"
+      "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
+     .is_client = true,
+     .words = "add ls rm root --read= --write= --monitor --admin --https-only ",
+     .run = cli_run_token},
+    {.name = "whoami",
+     .about = "show the name and the rights of the token in use",
+     .usage = "usage: consens whoami [OPTIONS]\n",
+     .notes =
+      "\n"
+      "The exit code is 6 if the cluster does not accept the token.\n",
+     .is_client = true,
+     .operation = OP_WHOAMI,
+     .run = cli_run_whoami},
     {.name = "snapshot",
      .about = "save, verify or restore a backup",
      .usage =
       "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
+      "                                  [--token-file FILE] [--ca FILE]\n"
       "                                  [--local] [--timeout TIME]\n"
       "       consens snapshot verify FILE [--json]\n"
       "       consens snapshot restore FILE [--config FILE] [--node NAME]\n"
@@ -253,10 +289,11 @@ static const struct cli_command COMMANDS[] = {
       "the old ones, and sessions end. It takes --config, --node, --data and:\n"
       "  --word WORD         cluster token: only nodes with the same WORD connect\n"
       "\n"
-      "Exit codes: 0 success, 2 usage error, 4 no node responded, 65 FILE is damaged,\n"
-      "73 the data directory is not empty or unusable, 74 a file cannot be written.\n",
+      "Exit codes: 0 success, 2 usage error, 4 no node responded, 6 access denied,\n"
+      "65 FILE is damaged, 73 the data directory is not empty or unusable, 74 a file\n"
+      "cannot be written.\n",
      .words = "save verify restore --endpoints= --config= --node= --data= --word= "
-      "--local --timeout= --json ",
+      "--local --timeout= --json --token-file= --ca= ",
      .run = cli_run_snapshot},
     {.name = "recover",
      .about = "make a backup from a stopped node after quorum loss",
@@ -356,7 +393,7 @@ void cli_print_help(const struct cli_command *command)
         text_append(&out,
                     "\nExit codes: 0 success, 1 no such key, 2 invalid request, 3 a\n"
                     "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
-                    "7 timed out and not applied.\n");
+                    "6 access denied, 7 timed out and not applied.\n");
     }
     (void)fwrite(out.data, 1, out.bytes, stdout);
     buffer_fini(&out);

@@ -16,6 +16,7 @@ enum {
     CLI_CONFLICT = 3,     // a condition failed, or a lock is held or lost
     CLI_NOT_APPLIED = 4,  // the request failed and was definitely not applied
     CLI_UNKNOWN = 5,      // the request may or may not have been applied
+    CLI_DENIED = 6,       // no valid token, or it lacks the right
     CLI_TIMED_OUT = 7,    // a wait timed out, and nothing was applied
     CLI_DAMAGED = 65,     // a backup or a data directory
     CLI_UNAVAILABLE = 69, // a port is in use
@@ -70,8 +71,10 @@ int cli_run_server(int argc, char **argv);
 int cli_run_snapshot(int argc, char **argv);
 int cli_run_snapshot_save(int argc, char **argv); // argv is without "save"
 int cli_run_status(int argc, char **argv);
+int cli_run_token(int argc, char **argv);
 int cli_run_txn(int argc, char **argv);
 int cli_run_version(int argc, char **argv);
 int cli_run_watch(int argc, char **argv);
+int cli_run_whoami(int argc, char **argv);
 
 #endif

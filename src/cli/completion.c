@@ -79,7 +79,7 @@ static void print_bash(void)
         "    esac\n"
         "    case $previous,$current in\n"
         "    txn,-* | import,-*) ;;\n"
-        "    --config,* | --data,* | check,* | save,* | verify,* | restore,* | txn,* | "
+        "    --config,* | --ca,* | --token-file,* | --data,* | check,* | save,* | verify,* | restore,* | txn,* | "
         "import,*)\n"
         "        compopt -o filenames 2>/dev/null\n"
         "        mapfile -t COMPREPLY < <(compgen -f -- \"$current\")\n"
@@ -128,13 +128,13 @@ static void print_zsh(void)
         "        _normal\n"
         "        return\n"
         "    fi\n"
-        "    if [[ $PREFIX == (--config=|--data=|@)* ]]; then\n"
-        "        compset -P '(--config=|--data=|@)'\n"
+        "    if [[ $PREFIX == (--config=|--ca=|--token-file=|--data=|@)* ]]; then\n"
+        "        compset -P '(--config=|--ca=|--token-file=|--data=|@)'\n"
         "        _files\n"
         "        return\n"
         "    fi\n"
         "    case $previous in\n"
-        "    --config | --data | check | save | verify | restore | txn | import)\n"
+        "    --config | --ca | --token-file | --data | check | save | verify | restore | txn | import)\n"
         "        _files ;;\n"
         "    --log-level) compadd " LEVELS " ;;\n"
         "    --durability) compadd " DURABILITIES " ;;\n"
@@ -155,6 +155,8 @@ static void print_fish_word(const char *command, const char *word, int bytes)
         const char *option;
         const char *values;
     } VALUES[] = {{"--config=", "-r -F"},
+                  {"--ca=", "-r -F"},
+                  {"--token-file=", "-r -F"},
                   {"--data=", "-r -F"},
                   {"--log-level=", "-x -a '" LEVELS "'"},
                   {"--durability=", "-x -a '" DURABILITIES "'"}};

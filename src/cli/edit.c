@@ -191,9 +191,10 @@ static int run_editor(const struct edit *edit)
 
 static int read_key(struct edit *edit)
 {
-    consens_client_t *client = remote_connect(edit->remote);
-    if (client == NULL) {
-        return CLI_USAGE;
+    consens_client_t *client = NULL;
+    int code = remote_connect(edit->remote, &client);
+    if (code != CLI_OK) {
+        return code;
     }
     consens_future_t *future = remote_call(
         edit->remote, client, consens_request_get(edit->key, strlen(edit->key)));
@@ -202,7 +203,7 @@ static int read_key(struct edit *edit)
         return CLI_USAGE;
     }
     const struct consens_answer *answer = consens_future_get(future);
-    int code =
+    code =
         answer->code == CONSENS_NOT_FOUND ? CLI_OK : remote_check(edit->remote, answer);
     if (answer->code == CONSENS_OK) {
         buffer_append(&edit->before, answer->value, answer->value_bytes);

@@ -400,7 +400,7 @@ int cli_run_import(int argc, char **argv)
     import = (struct import){.remote = &remote, .file.input = &import.input};
     code = CLI_USAGE;
     if (input_open(&import.input, &remote)) {
-        import.client = remote_connect(&remote);
+        code = remote_connect(&remote, &import.client);
     }
     if (import.client != NULL) {
         catch_interrupts();

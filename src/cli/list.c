@@ -57,14 +57,15 @@ static int print_keys(const struct remote *remote,
                       struct key_scan *scan,
                       struct list_output *listing)
 {
-    consens_client_t *client = remote_connect(remote);
-    if (client == NULL) {
-        return CLI_USAGE;
+    consens_client_t *client = NULL;
+    int code = remote_connect(remote, &client);
+    if (code != CLI_OK) {
+        return code;
     }
     scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : NULL;
     scan->visit = print_page;
     scan->context = listing;
-    int code = key_scan_run(remote, client, scan);
+    code = key_scan_run(remote, client, scan);
     console_clear_progress();
     consens_client_destroy(&client);
     buffer_fini(&listing->out);

@@ -32,7 +32,7 @@ enum {
     HOST_BYTES = 256,     // the POSIX limit
 };
 
-enum state { HELD, UNRENEWED, LOST };
+enum state { HELD, UNRENEWED, LOST, DENIED }; // DENIED: the token is no longer accepted
 
 struct lock {
     const struct remote *remote;
@@ -50,6 +50,7 @@ struct lock {
     atomic_bool is_deleted;    // set by the watch
     atomic_bool needs_renewal; // a write may have changed the TTL
     enum state state;
+    struct error denial; // the message for DENIED
     struct job job;
 };
 
@@ -246,6 +247,11 @@ static bool indicates_loss(const struct consens_answer *answer)
            answer->code == CONSENS_NOT_FOUND;
 }
 
+static bool is_denial(const struct consens_answer *answer)
+{
+    return remote_exit_code(answer) == CLI_DENIED;
+}
+
 /* False: the lock had already been lost. */
 static bool release(struct lock *lock)
 {
@@ -277,7 +283,8 @@ static void handle_event(const struct consens_event *event, void *context)
             atomic_store(&lock->is_deleted, true);
         }
     }
-    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0) {
+    bool is_denied = event->answer != NULL && event->answer->code == CONSENS_UNAUTHORIZED;
+    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_denied) {
         atomic_store(&lock->needs_renewal, true);
     }
     job_wake();
@@ -339,6 +346,11 @@ static void finish_renewal(struct lock *lock)
         watch_key(lock);
     } else if (indicates_loss(answer)) {
         lock->state = LOST;
+    } else if (is_denial(answer)) {
+        lock->state = DENIED;
+        (void)error_set(&lock->denial, "cannot be renewed (%s); it is left to expire",
+                        answer->detail);
+        console_sanitize(lock->denial.text);
     } else {
         atomic_store(&lock->needs_renewal, true);
         lock->retry_ms = clock_boot_ms() + (uint64_t)poll_ms_of(lock);
@@ -415,16 +427,20 @@ static int hold(struct lock *lock)
     if (lock->state == HELD) {
         return job->code;
     }
-    if (lock->state == LOST) { // otherwise the guard's deadline has passed
+    if (lock->state != UNRENEWED) { // otherwise the guard's deadline has passed
         job_end(job, LOST_GRACE_MS);
     }
-    report(lock, lock->state == LOST
+    if (lock->state == DENIED) {
+        error_add(&lock->denial, "; terminating the command");
+    }
+    report(lock, lock->state == DENIED ? lock->denial.text
+                 : lock->state == LOST
                      ? "was lost; terminating the command"
                      : "could not be renewed in time; terminating the command");
     while (job_is_running(job)) {
         (void)job_wait(job, -1, 0, -1);
     }
-    return CLI_CONFLICT;
+    return lock->state == DENIED ? CLI_DENIED : CLI_CONFLICT;
 }
 
 /* After a long wait, little of the TTL may be known to remain. The lock is then renewed before the
@@ -438,6 +454,10 @@ static int run(struct lock *lock, char *const *child_argv)
         renew(lock);
         if (lock->state == HELD && !is_due(lock, clock_boot_ms())) {
             break;
+        }
+        if (lock->state == DENIED) {
+            report(lock, lock->denial.text);
+            return CLI_DENIED;
         }
         if (lock->state != HELD || clock_boot_ms() >= end_ms) {
             lock->state = LOST;
@@ -511,12 +531,13 @@ int cli_run_lock(int argc, char **argv)
     lock.name = remote.arguments.values[0];
     remote.values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
     remote.values[OPTION_WAIT] = NULL;
-    bool may_be_foreign = differs_from_variable(remote.endpoints, "CONSENS_ENDPOINTS") ||
-                          differs_from_variable(remote.config, "CONSENS_CONFIG");
-    remote_export_endpoints(&remote);
-    lock.client = remote_connect(&remote);
-    if (lock.client == NULL) {
-        return CLI_USAGE;
+    bool may_be_foreign =
+        differs_from_variable(remote.target.endpoints, "CONSENS_ENDPOINTS") ||
+        differs_from_variable(remote.target.config, "CONSENS_CONFIG");
+    target_export(&remote.target);
+    code = remote_connect(&remote, &lock.client);
+    if (code != CLI_OK) {
+        return code;
     }
     job_open(&lock.job);
     code = inherit_fences(&lock, may_be_foreign);

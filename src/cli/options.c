@@ -83,6 +83,17 @@ static int reject_option(const char *command,
     return CLI_USAGE;
 }
 
+static void store(const struct cli_option *option, const char *value)
+{
+    if (option->flag != NULL) {
+        *option->flag = true;
+    } else if (option->list == NULL) {
+        *option->value = value;
+    } else if (option->list->count++ < option->list->capacity) {
+        option->list->values[option->list->count - 1] = value;
+    }
+}
+
 int cli_parse(int argc,
               char **argv,
               const struct cli_option *options,
@@ -115,11 +126,7 @@ int cli_parse(int argc,
         }
         CHECK(options != NULL);
         const struct cli_option *option = &options[value - FIRST_VALUE];
-        if (option->flag != NULL) {
-            *option->flag = true;
-        } else {
-            *option->value = optarg;
-        }
+        store(option, optarg);
     }
     *out_arguments =
         (struct cli_arguments){.count = argc - optind, .values = argv + optind};

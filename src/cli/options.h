@@ -11,11 +11,18 @@
 
 enum { OPTIONS_MAX = 24 };
 
-/* An option has either `value` or `flag`. A table of options ends with {0}. */
+struct cli_list { // the values of an option that may be repeated
+    const char **values;
+    size_t capacity;
+    size_t count; // may exceed the capacity: further values are only counted
+};
+
+/* An option has one of `value`, `flag` and `list`. A table of options ends with {0}. */
 struct cli_option {
     const char *name;   // without dashes
     const char **value; // receives the option's value; the last occurrence wins
     bool *flag;         // set to true if the option is present
+    struct cli_list *list;
 };
 
 struct cli_arguments { // the positional arguments, in order

@@ -1,126 +1,27 @@
 #include "cli/remote.h"
 
-#include "base/check.h"
 #include "base/json.h"
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/fencing.h"
-#include "config/environment.h"
-#include "config/members.h"
-#include "config/settings.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 #include <string.h>
 
 enum {
-    ENDPOINTS_BYTES = CONSENS_ENDPOINTS_MAX * ENDPOINT_BYTES + 1,
     SHOWN_BYTES = 1024,
     PATH_BYTES_MAX = 128, // the hint repeats the key four times
 };
 
 /* ---- the client -------------------------------------------------------------------- */
 
-/* Lists the client endpoints of the file's nodes, in the file's order. */
-static bool
-read_config(const struct remote *remote, const char *file, char *out, size_t bytes)
+int remote_connect(const struct remote *remote, consens_client_t **out_client)
 {
-    const struct settings_source source = {.file = file, .is_any_node = true};
-    struct settings settings = {0};
-    struct error error = {0};
-    size_t used = 0;
-    if (settings_load(&source, &settings, error.text, sizeof error.text) != 0) {
-        log_message("consens %s: %s", remote->command, error.text);
-        return false;
-    }
-    if (!settings.is_file_cluster) {
-        log_message("consens %s: %s lists no nodes; pass their client endpoints with "
-                    "--endpoints tcp://HOST:PORT,...",
-                    remote->command, file);
-        return false;
-    }
-    for (uint32_t i = 0; i < settings.node_count && used < bytes; i++) {
-        char endpoint[SETTINGS_TEXT_BYTES];
-        members_client_endpoint(&settings.nodes[i], endpoint);
-        int count =
-            snprintf(out + used, bytes - used, "%s%s", i > 0 ? "," : "", endpoint);
-        used += count > 0 ? (size_t)count : 0;
-    }
-    return true;
-}
-
-/* NULL unsets the variable. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe) */
-static void set_variable(const char *name, const char *value)
-{
-    bool is_set = (value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0;
-    CHECK(is_set);
-}
-// NOLINTEND(concurrency-mt-unsafe)
-
-void remote_export_endpoints(const struct remote *remote)
-{
-    if (remote->endpoints != NULL || remote->config != NULL) {
-        set_variable("CONSENS_ENDPOINTS", remote->endpoints);
-        set_variable("CONSENS_CONFIG", remote->config);
-    }
-}
-
-bool remote_find_endpoints(const struct remote *remote, struct endpoints *out_endpoints)
-{
-    char variables[2][ENVIRONMENT_TEXT_BYTES];
-    char from_file[ENDPOINTS_BYTES] = "";
-    struct error error = {0};
-    bool is_given = remote->endpoints != NULL || remote->config != NULL;
-    const char *endpoints = is_given
-                                ? remote->endpoints
-                                : environment_read("CONSENS_ENDPOINTS", variables[0]);
-    const char *file =
-        is_given ? remote->config : environment_read("CONSENS_CONFIG", variables[1]);
-    if (endpoints == NULL && file != NULL) {
-        if (!read_config(remote, file, from_file, sizeof from_file)) {
-            return false;
-        }
-        endpoints = from_file;
-    }
-    endpoints = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
-    if (!endpoints_parse(endpoints, out_endpoints, &error)) {
-        bool is_other = endpoints[0] != '\0' && strncmp(endpoints, "tcp://", 6) != 0;
-        log_message("consens %s: %s%s", remote->command, error.text,
-                    is_other ? "; use the client port, by default the HTTP port + "
-                               "20000: tcp://localhost:23000"
-                             : "");
-        return false;
-    }
-    return true;
-}
-
-consens_client_t *remote_connect_to(const struct remote *remote,
-                                    const struct endpoints *endpoints,
-                                    uint32_t mask)
-{
-    char list[ENDPOINTS_BYTES] = "";
-    char error[ERROR_BYTES] = "";
-    for (uint32_t i = 0; i < endpoints->count; i++) {
-        size_t used = strlen(list);
-        if ((mask >> i & 1u) != 0) {
-            (void)snprintf(list + used, sizeof list - used, "%s,",
-                           endpoints->items[i].name);
-        }
-    }
-    consens_client_t *client = consens_client_new(list, error, sizeof error);
-    if (client == NULL) {
-        log_message("consens %s: %s", remote->command, error);
-    }
-    return client;
-}
-
-consens_client_t *remote_connect(const struct remote *remote)
-{
-    struct endpoints endpoints;
-    return remote_find_endpoints(remote, &endpoints)
-               ? remote_connect_to(remote, &endpoints, UINT32_MAX)
-               : NULL;
+    struct target target;
+    int code = target_find(remote->command, &remote->target, &target);
+    *out_client = code == CLI_OK ? target_connect(&target, UINT32_MAX) : NULL;
+    return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
 }
 
 /* ---- responses --------------------------------------------------------------------- */
@@ -147,6 +48,9 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_WRITTEN_TWICE:
     case CONSENS_OTHER_REQUEST:
         return CLI_USAGE;
+    case CONSENS_UNAUTHORIZED:
+    case CONSENS_FORBIDDEN:
+        return CLI_DENIED;
     case CONSENS_TIMED_OUT:
         return CLI_TIMED_OUT;
     default:
@@ -177,6 +81,13 @@ static void print_error(const struct remote *remote, const struct consens_answer
     char hint[SHOWN_BYTES] = "";
     if (answer->code == CONSENS_NOT_FOUND && remote->arguments.count > 0) {
         explain_slash(remote->arguments.values[0], hint, sizeof hint);
+    }
+    if (remote_exit_code(answer) == CLI_DENIED &&
+        target_overrides_root(&remote->target)) {
+        (void)snprintf(hint, sizeof hint,
+                       "; %s takes precedence over the secret of the configuration file",
+                       remote->target.token_file != NULL ? "--token-file"
+                                                         : "CONSENS_TOKEN");
     }
     (void)snprintf(shown, sizeof shown, "%s: %s%s", answer->word, answer->detail, hint);
     console_sanitize(shown);
@@ -269,16 +180,17 @@ int remote_run(const struct remote *remote,
                remote_printer *print_text,
                remote_printer *print_json)
 {
-    consens_client_t *client =
-        remote_set_options(remote, request) ? remote_connect(remote) : NULL;
-    if (client == NULL) {
+    consens_client_t *client = NULL;
+    int code =
+        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
+    if (code != CLI_OK) {
         consens_request_destroy(&request);
-        return CLI_USAGE;
+        return code;
     }
     consens_future_t *future = remote_call(remote, client, request);
     consens_client_destroy(&client);
     const struct consens_answer *answer = consens_future_get(future);
-    int code = remote_check(remote, answer);
+    code = remote_check(remote, answer);
     if (code == CLI_OK && !remote->is_quiet) {
         (remote->is_json ? print_json : print_text)(remote, answer);
         code = console_flush(code);

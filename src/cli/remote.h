@@ -10,20 +10,19 @@
 #include "api/options.h"
 #include "cli/commands.h"
 #include "cli/options.h"
-#include "client/endpoints.h"
+#include "cli/target.h"
 #include "config/environment.h"
 
 #include <consens/client.h>
 
 struct remote {
-    const char *command;   // argv[0]
-    uint32_t operation;    // enum op, set by remote_parse()
-    const char *endpoints; // --endpoints
-    const char *config;    // --config
-    const char *text;      // --text: the value
-    bool is_json;          // --json
-    bool is_quiet;         // --quiet
-    bool at_most_once;     // --at-most-once
+    const char *command; // argv[0]
+    uint32_t operation;  // enum op, set by remote_parse()
+    struct target_options target;
+    const char *text;  // --text: the value
+    bool is_json;      // --json
+    bool is_quiet;     // --quiet
+    bool at_most_once; // --at-most-once
     // The options of api/options.h with an argument (NULL: not given), and those without.
     const char *values[OPTION_COUNT];
     bool flags[OPTION_COUNT];
@@ -40,6 +39,12 @@ bool remote_parse(struct remote *remote,
                   int *out_code);
 /* Parses the options selected by `takes` (enum op_takes). Returns as cli_parse() does. */
 int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv);
+/* The same for a command with further options of its own; `own` ends with {0}. */
+int remote_parse_more(struct remote *remote,
+                      uint32_t takes,
+                      const struct cli_option *own,
+                      int argc,
+                      char **argv);
 /* Append the help lines of those options, and their completion words. */
 void remote_append_help(struct cs_buffer *out, uint32_t takes);
 void remote_append_words(struct cs_buffer *out, uint32_t takes);
@@ -53,17 +58,8 @@ bool remote_parse_duration(const struct remote *remote,
                            uint64_t max_ms,
                            uint64_t *out_ms);
 
-/* Exports --endpoints and --config to the environment, so that child processes use the same
- * cluster. Call it before any thread is started. */
-void remote_export_endpoints(const struct remote *remote);
-/* Creates a client. Flags override the environment, and endpoints override a configuration file.
- * NULL: an error was printed. */
-consens_client_t *remote_connect(const struct remote *remote);
-/* The two steps of remote_connect(). `mask` has a bit for each endpoint that the client may use. */
-bool remote_find_endpoints(const struct remote *remote, struct endpoints *out_endpoints);
-consens_client_t *remote_connect_to(const struct remote *remote,
-                                    const struct endpoints *endpoints,
-                                    uint32_t mask);
+/* Creates a client for the target (target.h). Returns CLI_OK, or the exit code of a printed error. */
+int remote_connect(const struct remote *remote, consens_client_t **out_client);
 
 /* Sets the options, sends the request, destroys it and waits for the response. The caller destroys
  * the future. NULL: an option is invalid, and an error was printed. */

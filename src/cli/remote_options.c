@@ -36,11 +36,18 @@ static const struct row ROWS[] = {
     {"endpoints", "LIST", TAKES_NOTHING,
      "client endpoints, the preferred one first:\n"
      "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)",
-     OWN(endpoints)},
+     OWN(target.endpoints)},
     {"config", "FILE", TAKES_NOTHING,
      "take the endpoints from a configuration file (or\n"
-     "CONSENS_CONFIG). Default: tcp://127.0.0.1:23000",
-     OWN(config)},
+     "CONSENS_CONFIG). Default: tcp://127.0.0.1:23000.\n"
+     "Without a token, act as root with its secret",
+     OWN(target.config)},
+    {"token-file", "FILE", TAKES_NOTHING,
+     "read the token from FILE (or set CONSENS_TOKEN)", OWN(target.token_file)},
+    {"ca", "FILE", TAKES_NOTHING,
+     "trust the server keys in this ca.pem instead of the\n"
+     "one in the token (or CONSENS_CA)",
+     OWN(target.ca)},
     {"json", NULL, TAKES_NOTHING, "print the response or the error as JSON",
      OWN(is_json)},
     {"quiet", NULL, TAKES_CONDITION, "print nothing on success", OWN(is_quiet)},
@@ -127,9 +134,13 @@ static struct cli_option bind_option(struct remote *remote, const struct row *ro
                                .value = is_own ? own : &remote->values[row->id]};
 }
 
-int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv)
+int remote_parse_more(struct remote *remote,
+                      uint32_t takes,
+                      const struct cli_option *own,
+                      int argc,
+                      char **argv)
 {
-    struct cli_option options[ROW_COUNT + 1] = {0};
+    struct cli_option options[ROW_COUNT + OPTIONS_MAX + 1] = {0};
     size_t count = 0;
     *remote = (struct remote){.command = argv[0]};
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
@@ -137,12 +148,24 @@ int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char *
             options[count++] = bind_option(remote, row);
         }
     }
+    for (size_t i = 0; i < OPTIONS_MAX && own[i].name != NULL; i++) {
+        options[count++] = own[i];
+    }
     int code = cli_parse(argc, argv, options, dash_advice_of(takes), &remote->arguments);
     if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
         remote->values[OPTION_FENCE] =
             environment_read("CONSENS_FENCE", remote->fence_variable);
     }
+    if (code == CLI_CONTINUE && target_read_token(argv[0], &remote->target) != CLI_OK) {
+        return CLI_DENIED;
+    }
     return code;
+}
+
+int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv)
+{
+    const struct cli_option none[] = {{0}};
+    return remote_parse_more(remote, takes, none, argc, argv);
 }
 
 static const char *surplus_advice(const struct remote *remote, uint32_t operation)

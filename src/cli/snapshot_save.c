@@ -26,7 +26,7 @@ enum {
 
 struct save {
     struct remote remote;
-    struct endpoints endpoints;
+    struct target target;
     struct output output;
     uint64_t timeout_ms; // for a response
     uint64_t part_ms;    // for one part of the file
@@ -42,7 +42,7 @@ struct save {
 
 static const char *endpoint_of(const struct save *save)
 {
-    return save->endpoints.items[save->index].name;
+    return save->target.endpoints.items[save->index].name;
 }
 
 /* Sends and destroys the request. */
@@ -62,7 +62,7 @@ send_request(consens_client_t *client, consens_request_t *request, uint64_t time
 /* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
 static int choose_confirmed(struct save *save, uint32_t mask)
 {
-    consens_client_t *client = remote_connect_to(&save->remote, &save->endpoints, mask);
+    consens_client_t *client = target_connect(&save->target, mask);
     if (client == NULL) {
         return CLI_USAGE;
     }
@@ -73,13 +73,13 @@ static int choose_confirmed(struct save *save, uint32_t mask)
     int code =
         answer->code == CONSENS_NOT_FOUND ? CLI_OK : remote_check(&save->remote, answer);
     save->revision = answer->revision;
-    for (uint32_t i = 0; i < save->endpoints.count && code == CLI_OK; i++) {
+    for (uint32_t i = 0; i < save->target.endpoints.count && code == CLI_OK; i++) {
         if ((mask >> i & 1u) != 0 &&
-            strcmp(save->endpoints.items[i].name, answer->endpoint) == 0) {
+            strcmp(save->target.endpoints.items[i].name, answer->endpoint) == 0) {
             save->index = i;
         }
     }
-    if (code != CLI_OK && answer->code != CONSENS_UNREACHABLE) {
+    if (code != CLI_OK && code != CLI_DENIED && answer->code != CONSENS_UNREACHABLE) {
         log_message("consens snapshot: no node could confirm that it has every "
                     "acknowledged write. If the quorum is permanently lost, --local "
                     "saves the state of one node; do not overwrite an earlier backup "
@@ -90,19 +90,19 @@ static int choose_confirmed(struct save *save, uint32_t mask)
     return code;
 }
 
-/* Returns 0 if the node is empty or does not respond. */
-static uint64_t fetch_revision(const struct save *save, uint32_t index)
+/* Returns 0 if the node is empty or does not respond, and sets *is_denied if it denies access. */
+static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is_denied)
 {
-    consens_client_t *client =
-        remote_connect_to(&save->remote, &save->endpoints, 1u << index);
+    consens_client_t *client = target_connect(&save->target, 1u << index);
     if (client == NULL) {
         return 0;
     }
     consens_future_t *future =
         send_request(client, consens_request_status(), save->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
-    uint64_t revision =
-        remote_check(&save->remote, answer) == CLI_OK ? answer->revision : 0;
+    int code = remote_check(&save->remote, answer);
+    uint64_t revision = code == CLI_OK ? answer->revision : 0;
+    *is_denied = *is_denied || code == CLI_DENIED;
     consens_future_destroy(&future);
     consens_client_destroy(&client);
     return revision;
@@ -111,13 +111,18 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index)
 /* Chooses the endpoint of the mask with the highest revision. */
 static int choose_newest(struct save *save, uint32_t mask)
 {
+    bool is_denied = false;
     save->revision = 0;
-    for (uint32_t i = 0; i < save->endpoints.count; i++) {
-        uint64_t revision = (mask >> i & 1u) != 0 ? fetch_revision(save, i) : 0;
+    for (uint32_t i = 0; i < save->target.endpoints.count; i++) {
+        uint64_t revision =
+            (mask >> i & 1u) != 0 ? fetch_revision(save, i, &is_denied) : 0;
         if (revision > save->revision) {
             save->revision = revision;
             save->index = i;
         }
+    }
+    if (save->revision == 0 && is_denied) {
+        return CLI_DENIED;
     }
     if (save->revision == 0) {
         log_message("consens snapshot: no reachable node has any writes");
@@ -252,7 +257,7 @@ static int verify(const struct save *save)
 
 static int try_node(struct save *save)
 {
-    save->client = remote_connect_to(&save->remote, &save->endpoints, 1u << save->index);
+    save->client = target_connect(&save->target, 1u << save->index);
     int code = save->client != NULL ? download(save) : CLI_NOT_APPLIED;
     consens_client_destroy(&save->client);
     return code == CLI_OK ? verify(save) : code;
@@ -267,7 +272,7 @@ static bool is_final(const struct save *save, int code)
 static int try_nodes(struct save *save, uint32_t mask)
 {
     int code = CLI_NOT_APPLIED;
-    for (uint32_t left = save->endpoints.count; left > 0 && mask != 0; left--) {
+    for (uint32_t left = save->target.endpoints.count; left > 0 && mask != 0; left--) {
         code = save->remote.flags[OPTION_CONSISTENCY] ? choose_newest(save, mask)
                                                       : choose_confirmed(save, mask);
         if (code != CLI_OK) {
@@ -303,7 +308,7 @@ static int save_to(struct save *save, const char *path)
         return fail_output(&error);
     }
     save->part_ms = save->timeout_ms;
-    int code = try_nodes(save, (1u << save->endpoints.count) - 1);
+    int code = try_nodes(save, (1u << save->target.endpoints.count) - 1);
     if (!is_final(save, code) && save->slow_mask != 0) {
         save->part_ms = CONSENS_TIMEOUT_MAX_MS;
         code = try_nodes(save, save->slow_mask);
@@ -325,8 +330,10 @@ int cli_run_snapshot_save(int argc, char **argv)
                         .has_progress = isatty(STDERR_FILENO)};
     struct remote *remote = &save.remote;
     const struct cli_option options[] = {
-        {"endpoints", .value = &remote->endpoints},
-        {"config", .value = &remote->config},
+        {"endpoints", .value = &remote->target.endpoints},
+        {"config", .value = &remote->target.config},
+        {"token-file", .value = &remote->target.token_file},
+        {"ca", .value = &remote->target.ca},
         {"timeout", .value = &remote->values[OPTION_TIMEOUT]},
         {"local", .flag = &remote->flags[OPTION_CONSISTENCY]},
         {0}};
@@ -337,9 +344,14 @@ int cli_run_snapshot_save(int argc, char **argv)
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
         (remote->values[OPTION_TIMEOUT] != NULL &&
          !remote_parse_duration(remote, "timeout", remote->values[OPTION_TIMEOUT], 1,
-                                CONSENS_TIMEOUT_MAX_MS, &save.timeout_ms)) ||
-        !remote_find_endpoints(remote, &save.endpoints)) {
+                                CONSENS_TIMEOUT_MAX_MS, &save.timeout_ms))) {
         return CLI_USAGE;
+    }
+    code = target_read_token(remote->command, &remote->target);
+    code = code == CLI_OK ? target_find(remote->command, &remote->target, &save.target)
+                          : code;
+    if (code != CLI_OK) {
+        return code;
     }
     code = save_to(&save, remote->arguments.values[0]);
     output_close(&save.output);

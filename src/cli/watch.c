@@ -468,11 +468,12 @@ static int run(struct watch *watch)
 {
     const struct remote *remote = watch->remote;
     watch->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : "";
-    consens_client_t *client = remote_connect(remote);
-    if (client == NULL) {
-        return CLI_USAGE;
+    consens_client_t *client = NULL;
+    int code = remote_connect(remote, &client);
+    if (code != CLI_OK) {
+        return code;
     }
-    int code = begin(watch, client);
+    code = begin(watch, client);
     if (code == CLI_OK) {
         consens_request_t *request = request_watch(watch);
         consens_future_t *future = consens_watch(client, request, forward_event, watch);
@@ -527,7 +528,7 @@ int cli_run_watch(int argc, char **argv)
     if (!read_since(&remote, &watch)) {
         return CLI_USAGE;
     }
-    remote_export_endpoints(&remote);
+    target_export(&remote.target);
     open_pipe(&watch);
     watch_queue_init(&watch.queue);
     code = run(&watch);

@@ -1,0 +1,170 @@
+/* Which endpoints and which credential a command gets from options, variables and files. */
+#include "cli/cli.h"
+#include "cli/commands.h"
+#include "cli/target.h"
+#include "unit/support/curve_node.h"
+#include "unit/support/scratch.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define DIGITS(pair) pair pair pair pair pair pair pair pair
+#define LINE(pair)   DIGITS(pair pair pair pair)
+#define TOKEN(pair)  "cs1_" LINE(pair) "_" LINE("09")
+#define NODES(more)                                                                      \
+    "    node\n        n1\n            http = 127.0.0.1:1\n"                             \
+    "        n2\n            http = 127.0.0.1:2\n" more
+
+static struct target target;
+
+/* NULL unsets the variable. */
+static void set_variable(const char *name, const char *value)
+{
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): there is one thread
+    assert_int_equal(value != NULL ? setenv(name, value, 1) : unsetenv(name), 0);
+}
+
+static int write_files(void **state)
+{
+    static const char *const NAMES[] = {"CONSENS_TOKEN", "CONSENS_CA", "CONSENS_CONFIG",
+                                        "CONSENS_ENDPOINTS"};
+    (void)state;
+    for (size_t i = 0; i < sizeof NAMES / sizeof *NAMES; i++) {
+        set_variable(NAMES[i], NULL);
+    }
+    scratch_write("secret", LINE("01") "\n" LINE("02") "\n");
+    scratch_write("token", TOKEN("06") "\n");
+    scratch_write("empty", "");
+    scratch_write("secure.cfg", "cluster\n    secret = secret\n" NODES(""));
+    scratch_write("lost.cfg", "cluster\n    secret = lost\n" NODES(""));
+    scratch_write("early.cfg",
+                  "cluster\n    secret = secret\n    insecure = 1\n" NODES(""));
+    scratch_write("mixed.cfg", "cluster\n    secret = secret\n    insecure = 1\n" NODES(
+                                   "            client-secure = tcp://127.0.0.1:7\n"));
+    return 0;
+}
+
+static void find(struct target_options options)
+{
+    assert_int_equal(target_read_token("test", &options), CLI_OK);
+    assert_int_equal(target_find("test", &options, &target), CLI_OK);
+}
+
+static void assert_root(uint32_t index, uint8_t value)
+{
+    const struct secret secret = curve_node_secret(value);
+    const struct token root = secret_root_token(&secret);
+    assert_memory_equal(target.credential.keys[index].own.secret_key, root.secret,
+                        CURVE_KEY_BYTES);
+    assert_memory_equal(target.credential.keys[index].server_key, root.server_key,
+                        CURVE_KEY_BYTES);
+}
+
+static void a_secret_yields_a_root_key_for_each_line(void **state)
+{
+    (void)state;
+    find((struct target_options){.config = "secure.cfg"});
+    assert_int_equal(target.endpoints.count, 2);
+    assert_int_equal(target.credential.key_count, 2);
+    assert_root(0, 1);
+    assert_root(1, 2);
+    scratch_write("secret", LINE("03") "\n");
+    credential_reload(&target.credential);
+    assert_int_equal(target.credential.key_count, 1);
+    assert_root(0, 3);
+    find((struct target_options){.config = "secure.cfg",
+                                 .endpoints = "tcp://127.0.0.1:5"});
+    assert_int_equal(target.endpoints.items[0].address.port, 5);
+    assert_root(0, 3);
+}
+
+static void a_token_wins_over_the_secret_and_a_file_over_the_variable(void **state)
+{
+    (void)state;
+    set_variable("CONSENS_TOKEN", TOKEN("05"));
+    find((struct target_options){.config = "secure.cfg"});
+    assert_int_equal(target.credential.key_count, 1);
+    assert_int_equal(target.credential.keys[0].own.secret_key[0], 5);
+    find((struct target_options){.config = "lost.cfg", .token_file = "token"});
+    assert_int_equal(target.credential.keys[0].own.secret_key[0], 6);
+}
+
+static void a_mixed_cluster_is_secure_only_at_client_secure(void **state)
+{
+    (void)state;
+    find((struct target_options){.config = "mixed.cfg"});
+    assert_int_equal(target.endpoints.count, 1);
+    assert_string_equal(target.endpoints.items[0].name, "tcp://127.0.0.1:7");
+    assert_root(0, 1);
+    find(
+        (struct target_options){.config = "mixed.cfg", .endpoints = "tcp://127.0.0.1:7"});
+    assert_int_equal(target.credential.key_count, 2);
+    find((struct target_options){.config = "mixed.cfg",
+                                 .endpoints = "tcp://127.0.0.1:20001"});
+    assert_int_equal(target.credential.key_count, 0);
+    find((struct target_options){.config = "early.cfg"});
+    assert_string_equal(target.endpoints.items[0].name, "tcp://127.0.0.1:20001");
+    assert_int_equal(target.credential.key_count, 0);
+}
+
+/* No row reaches a node. */
+static void a_credential_that_cannot_be_used_is_explained(void **state)
+{
+    static const struct {
+        const char *words[8];
+        int code;
+        const char *message;
+    } ROWS[] = {
+        {{"consens", "get", "k", "--config=lost.cfg"},
+         6,
+         "Without the secret, pass a token"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=empty"},
+         6,
+         "is empty"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=secret"},
+         6,
+         "cs1_"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=no"},
+         6,
+         "No such file"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=" TOKEN("01")},
+         6,
+         "name of a file"},
+        {{"consens", "get", "k", "--config=early.cfg", "--ca=ca.pem"}, 6, "but no token"},
+        {{"consens", "token", "ls", "--config=early.cfg"}, 2, "client-secure"},
+        {{"consens", "get", "k", "--config=early.cfg", "--token-file=token"},
+         2,
+         "client-secure"},
+        {{"consens", "token", "root"}, 2, "--config FILE"},
+        {{"consens", "token", "root", "--config=lost.cfg"}, 6, "lost"},
+    };
+    static struct scratch_run run;
+    (void)state;
+    for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
+        scratch_run(cli_main, ROWS[i].words, &run);
+        if (run.code != ROWS[i].code || strstr(run.err, ROWS[i].message) == NULL) {
+            fail_msg("row %zu: exit code %d, %s", i, run.code, run.err);
+        }
+        assert_null(strstr(run.err, DIGITS("01")));
+        assert_string_equal(run.out, "");
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_setup(a_secret_yields_a_root_key_for_each_line, write_files),
+        cmocka_unit_test_setup(a_token_wins_over_the_secret_and_a_file_over_the_variable,
+                               write_files),
+        cmocka_unit_test_setup(a_mixed_cluster_is_secure_only_at_client_secure,
+                               write_files),
+        cmocka_unit_test_setup(a_credential_that_cannot_be_used_is_explained,
+                               write_files),
+    };
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
+}
