@@ -429,6 +429,11 @@ static void create_replica(struct engine *engine)
 
 static void create_service(struct engine *engine, const char *version)
 {
+    static const uint32_t SECURITY[] = {
+        [SETTINGS_OPEN] = SERVICE_OPEN,
+        [SETTINGS_MIXED] = SERVICE_MIXED,
+        [SETTINGS_SECURE] = SERVICE_SECURE,
+    };
     bool is_direct = engine->files.is_direct(engine->files.context);
     bool has_port_warning =
         outgoing_warn(OUTGOING_DIRECTORY, engine->settings, &engine->port_warning);
@@ -442,6 +447,8 @@ static void create_service(struct engine *engine, const char *version)
         .port_warning = has_port_warning ? engine->port_warning.text : NULL,
         .traffic = &engine->traffic,
         .progress = engine->progress,
+        .security = SECURITY[settings_security(engine->settings)],
+        .audits_writes = engine->settings->audits_writes,
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);
     engine->service = service_new(engine->replica, &settings, &callbacks);
@@ -452,6 +459,7 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
 {
     create_replica(engine);
     create_service(engine, version);
+    security_update(engine);
     enum engine_exit code = load_snapshot(engine, out_error);
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;

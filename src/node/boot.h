@@ -15,6 +15,7 @@
 #include "handshake/zap.h"
 #include "node/engine.h"
 #include "node/operator_log.h"
+#include "node/security.h"
 #include "node/step_trace.h"
 #include "peers/peers.h"
 #include "service/service.h"
@@ -64,6 +65,7 @@ struct engine {
     int wake_fd;                         // eventfd, written by engine_ask_stop()
     atomic_bool is_stop_requested;
     struct operator_log operator_log;
+    struct security security;
     int exit_code; // 0 while the loop runs
 };
 

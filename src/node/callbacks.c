@@ -78,6 +78,12 @@ static bool can_send(void *context, uint64_t client)
     return router_has_drained(engine->routers[router_number_of(client)], client);
 }
 
+static void audit(void *context, const char *line)
+{
+    (void)context;
+    log_line(LOG_LEVEL_INFO, "%s", line);
+}
+
 static void trace(void *context, const struct paxos_trace *trace)
 {
     const struct engine *engine = context;
@@ -139,5 +145,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .respond = respond,
                                       .send_event = send_event,
                                       .can_send = can_send,
-                                      .has_hung_up = has_hung_up};
+                                      .has_hung_up = has_hung_up,
+                                      .audit = audit,
+                                      .describe = security_describe};
 }

@@ -392,6 +392,7 @@ static void turn(struct engine *engine)
     uint64_t next_ms = has_remainders(engine) ? now_ms : service_next_tick_ms(service);
     uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
     poll_set_wait(&engine->input.set, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS);
+    security_update(engine);
     drain_inputs(engine);
     if (engine->exit_code != ENGINE_EXIT_OK) {
         return; // nothing is acknowledged after a failed write (I22)

@@ -7,7 +7,7 @@
 #define CONSENS_SERVICE_HEALTH_H
 
 #include "base/error.h"
-#include "service/service.h"
+#include "service/figures.h"
 
 /* ---- health.c ---- */
 
@@ -24,6 +24,7 @@ uint32_t health_count_tolerated(const struct replica *replica);
 /* Appends each warning as a NUL-terminated string. Returns their number. */
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
+                          const struct security_figures *figures,
                           struct cs_buffer *out);
 
 /* The node also logs these warnings. */

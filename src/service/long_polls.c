@@ -107,6 +107,19 @@ void long_polls_note_change(struct long_polls *polls, struct cs_view key)
     }
 }
 
+struct own_key { // each user has its own idempotency keys
+    uint8_t bytes[sizeof(uint64_t) + LIMIT_ONCE_KEY_BYTES];
+};
+
+static struct cs_view own_key_of(uint64_t user, struct cs_view key, struct own_key *out)
+{
+    store_u64(out->bytes, user);
+    if (key.bytes > 0) {
+        memcpy(out->bytes + sizeof user, key.data, key.bytes);
+    }
+    return view_of(out->bytes, sizeof user + key.bytes);
+}
+
 void long_polls_note_applied(struct long_polls *polls, const struct command *command)
 {
     const struct subscription_list *copies = NULL;
@@ -114,8 +127,9 @@ void long_polls_note_applied(struct long_polls *polls, const struct command *com
         !kv_has_stored_response(replica_state(polls->replica), command)) {
         return;
     }
-    while ((copies = subscriptions_of(&polls->idempotency_keys, command->once, false)) !=
-           NULL) {
+    struct own_key storage;
+    struct cs_view key = own_key_of(command->user, command->once, &storage);
+    while ((copies = subscriptions_of(&polls->idempotency_keys, key, false)) != NULL) {
         wake_first(polls, copies);
     }
 }
@@ -141,9 +155,11 @@ void long_polls_hold_write(struct long_polls *polls,
     hold(polls, waiter);
     queues_add(&polls->queues, waiter, obstacle);
     if (idempotency_key.bytes > 0) {
+        struct own_key storage;
         waiter->idempotency_key.owner = waiter;
         subscriptions_add(&polls->idempotency_keys, &waiter->idempotency_key,
-                          idempotency_key, false);
+                          own_key_of(waiter->identity.user, idempotency_key, &storage),
+                          false);
     }
 }
 

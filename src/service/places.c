@@ -14,7 +14,7 @@ struct kept_place {
 
 static uint64_t digest_write(const struct command *command)
 {
-    const uint64_t words[] = {command->op.number, command->condition};
+    const uint64_t words[] = {command->op.number, command->condition, command->user};
     uint64_t digest = digest_64(words, sizeof words, 0);
     digest = digest_64(command->op.key.data, command->op.key.bytes, digest);
     digest = digest_64(command->op.value.data, command->op.value.bytes, digest);

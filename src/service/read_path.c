@@ -4,6 +4,9 @@
 #include "base/work.h"
 #include "kv/pace.h"
 #include "wire/client_response.h"
+#include "wire/user.h"
+
+enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
 
 /* ---- lists ---- */
 
@@ -85,6 +88,23 @@ static void read_page(const struct kv *kv,
     response->result.value = view_of_buffer(items);
 }
 
+/* ---- tokens ---- */
+
+/* The limits of the users' number and size bound it. */
+static void list_users(const struct kv *kv, struct cs_buffer *text)
+{
+    struct json json = json_over(text);
+    text->bytes = 0;
+    json_open_object(&json, NULL);
+    json_open_array(&json, "tokens");
+    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
+         user = kv_user_after(kv, user->name)) {
+        user_put_json(&json, user);
+    }
+    json_close_array(&json);
+    json_close_object(&json);
+}
+
 /* ---- reads ---- */
 
 static void
@@ -102,6 +122,13 @@ static struct response read_item(struct read_path *reads,
 {
     struct kv_item item = {0};
     struct response response = {.revision = kv_revision(replica_state(reads->replica))};
+    if (operation == OP_TOKENS) {
+        list_users(replica_state(reads->replica), &reads->page);
+        response.result.value = view_of_buffer(&reads->page);
+        count_read(reads, &response,
+                   reads->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES);
+        return response;
+    }
     if (operation == OP_LIST) {
         read_page(replica_state(reads->replica), key, listing, &reads->page, &response);
         // A page also steps over marked keys, and seeks again after each common prefix.

@@ -1,5 +1,5 @@
 /*
- * read_path.h - GET, HEAD and LIST. A linearizable read passes a barrier first. A local read is
+ * read_path.h - GET, HEAD, LIST and TOKENS. A linearizable read passes a barrier first. A local read is
  * served immediately, unless it waits for a minimum revision.
  *
  * Reads that arrive after the turn's work budget is spent wait in lanes, by a hash of their

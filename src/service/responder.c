@@ -2,6 +2,8 @@
 
 #include "service/errors.h"
 
+#include <stdlib.h>
+
 struct response_item response_item_of(const struct kv_item *item, bool has_value)
 {
     return (struct response_item){
@@ -16,8 +18,9 @@ struct response_item response_item_of(const struct kv_item *item, bool has_value
     };
 }
 
-void responder_send(struct responder *responder,
+static void deliver(struct responder *responder,
                     uint64_t client,
+                    const struct identity *identity,
                     struct response *response)
 {
     // A replay repeats the revision of the first response, even if that is 0.
@@ -26,7 +29,18 @@ void responder_send(struct responder *responder,
     }
     response->leader = view_of_text(replica_leader_name(responder->replica));
     response->lag_ms = replica_lag_ms(responder->replica);
+    identity_redact(identity, response);
     responder->callbacks.respond(responder->callbacks.context, client, response);
+}
+
+void responder_send(struct responder *responder,
+                    uint64_t client,
+                    struct response *response)
+{
+    audit_finish(responder->audit, responder->audit_line, response->result.status);
+    free(responder->audit_line);
+    responder->audit_line = NULL;
+    deliver(responder, client, &responder->identity, response);
 }
 
 void responder_forget(struct responder *responder, struct waiter *waiter)
@@ -39,13 +53,39 @@ void responder_forget(struct responder *responder, struct waiter *waiter)
     waiters_remove(&responder->waiters, waiter);
 }
 
+static void
+finish(struct responder *responder, struct waiter *waiter, struct response *response)
+{
+    response->id = waiter->ticket;
+    audit_finish(responder->audit, waiter->audit_line, response->result.status);
+    deliver(responder, waiter->client, &waiter->identity, response);
+    responder_forget(responder, waiter);
+}
+
+bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter)
+{
+    static const char OF_WRITE[] =
+        CALLER_REVOKED ". This attempt was not applied; an earlier one may have been";
+    if (!callers_is_revoked(responder->callers, &waiter->identity)) {
+        return false;
+    }
+    struct response response = response_of(
+        CS_UNAUTHORIZED, view_of_text(waiter->item != NULL ? OF_WRITE : CALLER_REVOKED));
+    responder->callers->denials[DENIAL_REVOKED]++;
+    finish(responder, waiter, &response);
+    return true;
+}
+
 void responder_finish(struct responder *responder,
                       struct waiter *waiter,
                       struct response *response)
 {
-    response->id = waiter->ticket;
-    responder_send(responder, waiter->client, response);
-    responder_forget(responder, waiter);
+    bool is_change = waiter->item != NULL || waiter->state == WAITER_HANDOVER;
+    bool is_outcome =
+        is_change && status_applied(response->result.status) != CS_APPLIED_NO;
+    if (is_outcome || !responder_maybe_end_revoked(responder, waiter)) {
+        finish(responder, waiter, response);
+    }
 }
 
 /* ---- errors ---- */
@@ -60,6 +100,11 @@ static enum cs_status for_client(const struct replica *replica, enum cs_status s
 static void set_overloaded(const struct responder *responder, struct error *out)
 {
     const struct waiters *waiters = &responder->waiters;
+    if (responder->identity.sight != SEES_ALL) {
+        (void)error_set(out, "this node has too many pending requests. Nothing was "
+                             "applied; retry later");
+        return;
+    }
     (void)error_set(
         out,
         "%s has too many pending requests: %u with %llu bytes (the limits are %u and "
@@ -67,6 +112,18 @@ static void set_overloaded(const struct responder *responder, struct error *out)
         replica_own_name(responder->replica), waiters->count,
         (unsigned long long)waiters->held_bytes, waiters->capacity,
         (unsigned long long)waiters->held_bytes_max);
+}
+
+void responder_refuse_text(struct responder *responder,
+                           uint64_t client,
+                           uint64_t ticket,
+                           enum cs_status status,
+                           const char *text)
+{
+    struct response response = response_of(status, view_of_text(text));
+    response.id = ticket;
+    responder->refused_count++;
+    responder_send(responder, client, &response);
 }
 
 void responder_refuse(struct responder *responder,
@@ -80,11 +137,8 @@ void responder_refuse(struct responder *responder,
     } else {
         errors_set_status(responder->replica, status, NULL, &why);
     }
-    struct response response = {.id = ticket,
-                                .result.status = for_client(responder->replica, status),
-                                .detail = view_of_text(why.text)};
-    responder->refused_count++;
-    responder_send(responder, client, &response);
+    responder_refuse_text(responder, client, ticket,
+                          for_client(responder->replica, status), why.text);
 }
 
 struct waiter *responder_await(struct responder *responder,
@@ -104,6 +158,9 @@ struct waiter *responder_await(struct responder *responder,
     }
     struct waiter *waiter =
         waiters_add(&responder->waiters, client, request, replica_now_ms(replica));
+    waiter->identity = responder->identity;
+    waiter->audit_line = responder->audit_line;
+    responder->audit_line = NULL;
     if (request_needs_client(request)) {
         long_polls_begin(responder->polls, waiter);
     }

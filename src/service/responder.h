@@ -5,18 +5,27 @@
  * while it is not in flight. A write that was proposed or forwarded gets its result when it is
  * applied, or 504 (outcome unknown) at its deadline (I15).
  *
+ * A caller that has been revoked meanwhile gets 401 instead of any response but the outcome of a
+ * change (U3).
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_SERVICE_RESPONDER_H
 #define CONSENS_SERVICE_RESPONDER_H
 
+#include "service/audit.h"
 #include "service/long_polls.h"
 #include "service/service.h"
 
 struct responder {
     struct replica *replica;
     struct long_polls *polls;
+    struct callers *callers;
+    struct audit *audit;
     struct service_callbacks callbacks;
+    // Of the request that is being dispatched (authorizer.h). Its waiter takes them over.
+    struct identity identity;
+    char *audit_line;
     struct waiters waiters;
     uint64_t refused_count;
 };
@@ -32,7 +41,7 @@ static inline struct response response_of(enum cs_status status, struct cs_view 
 
 struct response_item response_item_of(const struct kv_item *item, bool has_value);
 
-/* These respond to a request that has no waiter. */
+/* These respond to the request that is being dispatched. */
 void responder_send(struct responder *responder,
                     uint64_t client,
                     struct response *response);
@@ -40,6 +49,11 @@ void responder_refuse(struct responder *responder,
                       uint64_t client,
                       uint64_t ticket,
                       enum cs_status status);
+void responder_refuse_text(struct responder *responder,
+                           uint64_t client,
+                           uint64_t ticket,
+                           enum cs_status status,
+                           const char *text);
 
 /* Adds the request to the pending ones. Returns NULL if it refused the request instead. */
 struct waiter *responder_await(struct responder *responder,
@@ -59,6 +73,8 @@ void responder_finish_error(struct responder *responder,
                             enum cs_status status);
 /* The request's deadline has passed. */
 void responder_finish_late(struct responder *responder, struct waiter *waiter);
+/* Returns true if it has ended the request with 401. A write must not be in flight. */
+bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter);
 /* Removes a request without a response. */
 void responder_forget(struct responder *responder, struct waiter *waiter);
 

@@ -61,6 +61,7 @@ static void advanced(void *context, const struct read_barriers *barriers)
     barrier_advance(&service->barrier, barriers);
     serve_passed(service);
     admission_advance(&service->admission, barriers);
+    callers_advance(&service->callers, barriers);
 }
 
 static bool snapshot_read(void *context,
@@ -99,6 +100,15 @@ static void connect_parts(struct service *service)
     service->admission = (struct admission){.replica = replica,
                                             .responder = responder,
                                             .watches = &service->watches};
+    service->callers.replica = replica;
+    service->audit.callbacks = &responder->callbacks;
+    service->authorizer.replica = replica;
+    service->authorizer.settings = &service->settings;
+    service->authorizer.responder = responder;
+    service->authorizer.callers = &service->callers;
+    service->authorizer.audit = &service->audit;
+    service->revocation =
+        (struct revocation){.responder = responder, .watches = &service->watches};
 }
 
 struct service *service_new(struct replica *replica,
@@ -112,6 +122,8 @@ struct service *service_new(struct replica *replica,
     service->settings = *settings;
     service->responder = (struct responder){.replica = replica,
                                             .polls = &service->polls,
+                                            .callers = &service->callers,
+                                            .audit = &service->audit,
                                             .callbacks = *callbacks};
     waiters_init(&service->responder.waiters, limits->requests_waiting_max,
                  limits->request_bytes_waiting_max);
@@ -143,6 +155,8 @@ void service_destroy(struct service **service_slot)
         responder_forget(&service->responder, waiter);
     }
     waiters_fini(waiters);
+    undecided_fini(&service->authorizer.undecided);
+    audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
     places_fini(&service->writes.places);
@@ -172,9 +186,18 @@ static bool can_serve(const struct replica *replica, const struct request *reque
 static void
 serve_local(struct service *service, uint64_t client, const struct request *request)
 {
+    const struct service_callbacks *callbacks = &service->responder.callbacks;
+    struct security_figures figures = {0};
+    if (callbacks->describe != NULL &&
+        op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
+        callbacks->describe(callbacks->context, &figures);
+    }
     const struct status_facts facts = {
         .replica = service->replica,
         .settings = &service->settings,
+        .figures = &figures,
+        .callers = &service->callers,
+        .user = callers_user_of(&service->callers, &service->responder.identity),
         .requests_waiting = service->responder.waiters.count,
         .watches = service->watches.count,
         .reads_answered = service->reads.answered_count,
@@ -227,6 +250,21 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
         }
     }
     watches_cancel(&service->watches, client, ticket);
+    authorizer_cancel(&service->authorizer, client, ticket);
+}
+
+/* The only way to dispatch(). */
+static void
+check_and_serve(struct service *service, uint64_t client, struct request *request)
+{
+    if (!authorizer_check(&service->authorizer, client, request)) {
+        return;
+    }
+    if (!can_serve(service->replica, request)) {
+        responder_refuse(&service->responder, client, request->ticket, CS_STARTING);
+    } else {
+        dispatch(service, client, request);
+    }
 }
 
 void service_on_request(struct service *service,
@@ -240,12 +278,45 @@ void service_on_request(struct service *service,
     }
     if (request->command.op.number == OP_CANCEL) {
         cancel(service, client, request->ticket);
-    } else if (!command_is_valid(&request->command)) {
-        responder_refuse(&service->responder, client, request->ticket, CS_MALFORMED);
-    } else if (!can_serve(service->replica, request)) {
-        responder_refuse(&service->responder, client, request->ticket, CS_STARTING);
     } else {
-        dispatch(service, client, request);
+        struct request own = *request;
+        check_and_serve(service, client, &own);
+    }
+}
+
+/* ---- credentials ---- */
+
+void service_set_roots(struct service *service,
+                       const struct token_digests *roots,
+                       uint32_t count)
+{
+    callers_set_roots(&service->callers, roots, count);
+}
+
+enum service_verdict
+service_identify(struct service *service, const struct caller *caller, uint64_t *barrier)
+{
+    struct identity identity;
+    if (callers_find(&service->callers, caller, &identity) != NULL) {
+        return SERVICE_KNOWN;
+    }
+    if (barrier == NULL) {
+        return SERVICE_UNKNOWN;
+    }
+    if (*barrier == 0) {
+        *barrier = callers_want_barrier(&service->callers);
+    }
+    return callers_has_passed(&service->callers, *barrier) ? SERVICE_UNKNOWN
+                                                           : SERVICE_UNDECIDED;
+}
+
+static void serve_undecided(struct service *service)
+{
+    struct undecided_request *known = NULL;
+    callers_note_applied(&service->callers);
+    while ((known = authorizer_take_known(&service->authorizer)) != NULL) {
+        check_and_serve(service, known->client, &known->request);
+        free(known);
     }
 }
 
@@ -318,11 +389,15 @@ void service_flush(struct service *service, uint64_t now_ms)
     if (!replica_flush_slots(replica, now_ms)) {
         return;
     }
+    revocation_flush(&service->revocation);
+    audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
+    serve_undecided(service);
     serve_passed(service);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
     bool has_watches = admission_flush(&service->admission);
-    if (barrier_flush(&service->barrier) || has_watches) {
+    bool has_callers = callers_needs_barrier(&service->callers);
+    if (barrier_flush(&service->barrier) || has_watches || has_callers) {
         replica_ask_barrier(replica);
     }
     backups_flush(&service->backups);
@@ -346,12 +421,13 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (service->reads.has_ready) {
+    if (service->reads.has_ready || revocation_has_work(&service->revocation)) {
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, waiters->count > 0);
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
+    next_ms = earlier(next_ms, authorizer_next_ms(&service->authorizer));
     next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));
     next_ms = earlier(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =
@@ -377,5 +453,6 @@ bool service_is_drained(const struct service *service)
     uint32_t own_mask = 1u << replica_settings_of(replica)->core.seat;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 &&
+           service->authorizer.undecided.count == 0 &&
            (!replica_is_candidate(replica) || is_alone);
 }

@@ -16,6 +16,7 @@
 #include "base/progress.h"
 #include "replica/replica.h"
 
+struct security_figures;
 struct service;
 struct traffic;
 
@@ -30,9 +31,23 @@ struct service_callbacks {
     bool (*can_send)(void *context, uint64_t client);
     // True if the request's connection is closed (base/socket.h). NULL: never.
     bool (*has_hung_up)(int descriptor);
+    // A user or a root credential has been removed: service_identify() may no longer know a
+    // connection's key. Called from service_flush(), after the requests of those callers have
+    // ended, apart from writes in flight. May be NULL.
+    void (*revoked)(void *context);
+    // A line of the audit log, which begins with event=. May be NULL.
+    void (*audit)(void *context, const char *line);
+    // Fills in the figures (figures.h). May be NULL.
+    void (*describe)(void *context, struct security_figures *out);
 };
 
 enum service_log_io { SERVICE_IO_UNKNOWN = 0, SERVICE_IO_DIRECT, SERVICE_IO_BUFFERED };
+
+enum service_security {
+    SERVICE_OPEN = 0, // credentials are ignored
+    SERVICE_MIXED,    // a caller without a credential may do all but manage tokens
+    SERVICE_SECURE,
+};
 
 /* Facts for /-/status, /-/members and /-/metrics. Pointers must outlive the service. */
 struct service_settings {
@@ -45,6 +60,8 @@ struct service_settings {
     const char *port_warning;        // outgoing_warn(); NULL: none
     const struct traffic *traffic;   // NULL: not counted
     const struct progress *progress; // NULL: the size of the log is unknown
+    uint32_t security;               // enum service_security
+    bool audits_writes;
 };
 
 /* Registers as the observer of a replica that is not loaded yet. The replica must outlive it. */
@@ -61,6 +78,34 @@ void service_on_request(struct service *service,
                         uint64_t client,
                         const struct request *request,
                         uint64_t now_ms);
+
+/* ---- credentials ---- */
+
+enum { SERVICE_ROOTS_MAX = 4 };
+
+/* Replaces root's tokens, one for each secret. One that is no longer among them is revoked. */
+void service_set_roots(struct service *service,
+                       const struct token_digests *roots,
+                       uint32_t count);
+
+enum service_verdict {
+    SERVICE_KNOWN,
+    SERVICE_UNKNOWN,   // certainly: no such token had been created before the first call
+    SERVICE_UNDECIDED, // this node may lag: call again after each service_flush()
+};
+
+// After this time, an undecided credential is refused as one that this node cannot know.
+enum { SERVICE_UNDECIDED_MS = 1000 };
+
+/*
+ * Looks a credential up, as for a handshake. `*barrier` is 0 in the first call, and is kept for
+ * further calls about the same handshake; the service itself keeps nothing. With a NULL `barrier`,
+ * it only looks at this node's state, and never returns SERVICE_UNDECIDED.
+ */
+enum service_verdict
+service_identify(struct service *service, const struct caller *caller, uint64_t *barrier);
+
+/* ---- turns ---- */
 
 /* These also drive the replica. A turn ticks if a tick is due, and ends with a flush. */
 uint64_t service_next_tick_ms(const struct service *service);

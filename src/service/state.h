@@ -7,15 +7,19 @@
 #define CONSENS_SERVICE_STATE_H
 
 #include "service/admission.h"
+#include "service/authorizer.h"
 #include "service/backups.h"
 #include "service/handover.h"
 #include "service/read_path.h"
+#include "service/revocation.h"
 #include "service/watches.h"
 #include "service/write_path.h"
 
 struct service {
     struct replica *replica;
     struct service_settings settings;
+    struct callers callers;
+    struct audit audit;
     struct responder responder;
     struct long_polls polls;
     struct barrier barrier;
@@ -25,6 +29,8 @@ struct service {
     struct backups backups;
     struct watches watches;
     struct admission admission;
+    struct authorizer authorizer;
+    struct revocation revocation;
 };
 
 #endif

@@ -5,6 +5,7 @@
 #include "paxos/member.h"
 #include "service/health.h"
 #include "wire/traffic.h"
+#include "wire/user.h"
 
 #include <stdio.h>
 
@@ -131,7 +132,8 @@ static void write_members(const struct replica *replica, struct json *json)
 static void write_warnings(const struct status_facts *facts, struct json *json)
 {
     struct cs_buffer texts = {0};
-    uint32_t count = warnings_collect(facts->replica, facts->settings, &texts);
+    uint32_t count =
+        warnings_collect(facts->replica, facts->settings, facts->figures, &texts);
     const char *text = (const char *)texts.data;
     json_open_array(json, "warnings");
     for (uint32_t i = 0; i < count; i++, text += strlen(text) + 1) {
@@ -147,6 +149,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     struct json json = json_over(text);
     json_open_object(&json, NULL);
     write_identity(facts, &json);
+    figures_write_status(facts->figures, facts->settings->security, &json);
     write_progress(facts->replica, &json);
     write_log(facts, &json);
     write_disk(facts, &json);
@@ -233,8 +236,9 @@ static void write_health(const struct status_facts *facts, struct cs_buffer *out
     metric_write_gauge(out, "consens_ready",
                        "1 if this node can serve writes and linearizable reads.",
                        health_is_ready(facts->replica));
-    metric_write_gauge(out, "consens_warnings", "Number of warnings in /-/status.",
-                       warnings_collect(facts->replica, facts->settings, &texts));
+    metric_write_gauge(
+        out, "consens_warnings", "Number of warnings in /-/status.",
+        warnings_collect(facts->replica, facts->settings, facts->figures, &texts));
     metric_write_gauge(out, "consens_failures_tolerated",
                        "Number of additional voters that can fail before writes stop.",
                        health_count_tolerated(facts->replica));
@@ -382,6 +386,9 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_peers(replica, out);
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
+    if (facts->settings->security != SERVICE_OPEN) {
+        figures_write_metrics(facts->figures, facts->callers, out);
+    }
     if (traffic != NULL) {
         write_requests(traffic, out);
         write_durations(traffic, out);
@@ -389,7 +396,15 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     return CS_OK;
 }
 
-/* ---- /-/ready, and the dispatch ---- */
+/* ---- /-/whoami, /-/ready, and the dispatch ---- */
+
+static enum cs_status respond_whoami(const struct status_facts *facts,
+                                     struct cs_buffer *text)
+{
+    struct json json = json_over(text);
+    user_put_json(&json, facts->user);
+    return CS_OK;
+}
 
 static enum cs_status respond_ready(const struct status_facts *facts,
                                     struct cs_buffer *text)
@@ -408,6 +423,7 @@ status_write(const struct status_facts *facts, uint32_t operation, struct cs_buf
 #define X(NAME, name, ...) [OP_##NAME] = respond_##name,
         LOCAL_OPS(X)
 #undef X
+            [OP_WHOAMI] = respond_whoami,
     };
     return HANDLERS[operation](facts, out);
 }

@@ -1,16 +1,20 @@
 /*
- * status.h - responses from the node's own view: /-/status, /-/members, /-/ready and /-/metrics.
+ * status.h - responses from the node's own view: /-/status, /-/members, /-/ready, /-/metrics
+ * and /-/whoami.
  *
  * Thread: engine only.
  */
 #ifndef CONSENS_SERVICE_STATUS_H
 #define CONSENS_SERVICE_STATUS_H
 
-#include "service/service.h"
+#include "service/figures.h"
 
 struct status_facts {
     const struct replica *replica;
     const struct service_settings *settings;
+    const struct security_figures *figures;
+    const struct callers *callers;
+    const struct user *user; // that asks; NULL: none
     uint32_t requests_waiting;
     uint32_t watches;
     uint64_t reads_answered;

@@ -15,6 +15,7 @@
 #define CONSENS_SERVICE_WAITERS_H
 
 #include "api/request.h"
+#include "service/callers.h"
 #include "service/heap.h"
 #include "service/subscriptions.h"
 
@@ -48,9 +49,11 @@ struct waiter_list { // first in, first out; a waiter is in at most one
 };
 
 struct waiter {
-    uint64_t id;             // increases by one with each request
-    uint64_t client;         // as given to service_on_request()
-    uint64_t ticket;         // the client's id of the request
+    uint64_t id;     // increases by one with each request
+    uint64_t client; // as given to service_on_request()
+    uint64_t ticket; // the client's id of the request
+    struct identity identity;
+    char *audit_line;        // audit_begin(); NULL: the request is not logged
     uint64_t min_revision;   // reads; 0: any
     uint64_t read_id;        // ASKED
     cs_slot slot;            // CONFIRMED: served once this slot is applied
@@ -117,7 +120,7 @@ void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64
 /* Returns NULL if the request has ended or belongs to an earlier run. */
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id);
 uint32_t waiters_index_of(const struct waiters *waiters, const struct waiter *waiter);
-/* The waiter must be in no list and hold no item. Frees its key. */
+/* The waiter must be in no list and hold no item. Frees its key and its audit line. */
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
 
 /* UINT64_MAX: none. */

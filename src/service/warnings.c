@@ -137,6 +137,11 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
 static void warn_of_settings(const struct service_settings *settings, struct list *list)
 {
     warn(list, settings->port_warning);
+    if (settings->security == SERVICE_MIXED) {
+        warn(list, "insecure is set, so clients without a token can read and write all "
+                   "keys. Remove it and restart each node once "
+                   "consens_requests_without_credential_total has stopped rising");
+    }
     if (settings->durability != WAL_SYNC) {
         warn(list,
              "durability is not sync: a power failure can lose acknowledged writes");
@@ -185,11 +190,15 @@ static void warn_of_space(const struct replica *replica, struct list *list)
 
 uint32_t warnings_collect(const struct replica *replica,
                           const struct service_settings *settings,
+                          const struct security_figures *figures,
                           struct cs_buffer *out)
 {
     struct list list = {.texts = out};
     warn_of_cluster(replica, &list);
     warn_of_settings(settings, &list);
+    for (uint32_t i = 0; i < FIGURES_WARNINGS; i++) {
+        warn(&list, figures->warnings[i].text);
+    }
     warn_of_space(replica, &list);
     warn(&list, replica_is_stopping(replica) ? "this node is shutting down" : NULL);
     return list.count;

@@ -19,6 +19,7 @@ void watches_init(struct watches *watches, const struct responder *responder)
     *watches = (struct watches){.replica = responder->replica, .responder = responder};
     watches->events.ring_bytes = EVENTS_RING_BYTES;
     watches->links.ring_bytes = LINKS_RING_BYTES;
+    TAILQ_INIT(&watches->all);
     TAILQ_INIT(&watches->pending);
     TAILQ_INIT(&watches->due);
     TAILQ_INIT(&watches->resyncing);
@@ -43,6 +44,7 @@ void watches_move(const struct watches *watches,
 static void forget(struct watches *watches, struct watcher *watcher)
 {
     TAILQ_REMOVE(watcher->queue, watcher, links);
+    TAILQ_REMOVE(&watches->all, watcher, all_links);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
     buffer_fini(&watcher->cursor);
@@ -88,6 +90,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     const struct request_name name = {client, request->ticket};
     struct watcher *watcher = calloc(1, sizeof *watcher + key.bytes);
     CHECK(watcher != NULL);
+    watcher->identity = watches->responder->identity;
     watcher->client = client;
     watcher->ticket = request->ticket;
     watcher->watching = request->watching;
@@ -104,6 +107,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     subscriptions_add(&watches->names, &watcher->name, view_of(&name, sizeof name),
                       false);
     watches_move(watches, watcher, &watches->pending);
+    TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
     watches->count++;
     return watcher;
 }
@@ -113,7 +117,7 @@ void watches_end(struct watches *watches,
                  enum cs_status status,
                  const char *message)
 {
-    const struct response response = {
+    struct response response = {
         .id = watcher->ticket,
         .result.status = status,
         .revision = watcher->is_resyncing ? watcher->since : watcher->sent_revision,
@@ -121,9 +125,21 @@ void watches_end(struct watches *watches,
         .detail = view_of_text(message),
     };
     uint64_t client = watcher->client;
+    identity_redact(&watcher->identity, &response);
     forget(watches, watcher);
     watches->responder->callbacks.respond(watches->responder->callbacks.context, client,
                                           &response);
+}
+
+bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
+{
+    struct callers *callers = watches->responder->callers;
+    if (!callers_is_revoked(callers, &watcher->identity)) {
+        return false;
+    }
+    callers->denials[DENIAL_REVOKED]++;
+    watches_end(watches, watcher, CS_UNAUTHORIZED, CALLER_REVOKED);
+    return true;
 }
 
 void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket)

@@ -261,6 +261,9 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
 
 static void serve(struct watches *watches, struct watcher *watcher)
 {
+    if (watches_maybe_end_revoked(watches, watcher)) {
+        return;
+    }
     if (!watcher->has_begun) {
         begin(watches, watcher);
     }

@@ -22,6 +22,8 @@ TAILQ_HEAD(watcher_queue, watcher);
 
 struct watcher {
     TAILQ_ENTRY(watcher) links;
+    TAILQ_ENTRY(watcher) all_links;
+    struct identity identity;
     struct watcher_queue *queue;
     uint64_t at_ms; // when it entered that queue
     uint64_t client;
@@ -57,6 +59,7 @@ struct watches {
     const struct replica *replica;
     const struct responder *responder;
     uint32_t count;
+    struct watcher_queue all;       // by all_links, for revocation.c
     struct watcher_queue pending;   // not admitted yet
     struct watcher_queue due;       // to be served
     struct watcher_queue resyncing; // to be served within resync_work
@@ -121,6 +124,8 @@ void watches_end(struct watches *watches,
                  struct watcher *watcher,
                  enum cs_status status,
                  const char *message);
+/* Returns true if it has ended the watch, because its caller has been revoked. */
+bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher);
 /* Does nothing if that watch has already ended. */
 void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket);
 /* Ends all watches with CS_STOPPING. Their clients can resume on another node. */

@@ -206,6 +206,9 @@ static bool maybe_hold(struct write_path *writes, struct waiter *waiter)
     if (waiter->wait_until_ms == 0 || replica_is_stopping(writes->replica)) {
         return false;
     }
+    if (callers_is_revoked(writes->responder->callers, &waiter->identity)) {
+        return false; // it was in flight, so the sweep has passed it by
+    }
     if (replica_now_ms(writes->replica) >= waiter->wait_until_ms) {
         keep_place(writes, waiter);
         return false;
@@ -278,11 +281,11 @@ void write_path_finish(struct write_path *writes,
         complete_single(response);
     }
     struct error message;
-    if (status == CS_PRECONDITION) {
-        explain_failure(writes, waiter, response);
-    } else if (response->trace.cause != CAUSE_NONE) {
+    if (response->trace.cause != CAUSE_NONE) {
         explain_cause(waiter, response->trace, &message);
         response->detail = view_of_text(message.text);
+    } else if (status == CS_PRECONDITION) {
+        explain_failure(writes, waiter, response);
     }
     responder_finish(writes->responder, waiter, response);
 }
@@ -309,6 +312,9 @@ void write_path_retry(struct write_path *writes, struct waiter *waiter)
     if (callbacks->has_hung_up != NULL && callbacks->has_hung_up(waiter->descriptor)) {
         refuse_disconnected(writes, waiter);
         return;
+    }
+    if (responder_maybe_end_revoked(writes->responder, waiter)) {
+        return; // the state machine would not notice that root's token is gone
     }
     long_polls_resume(writes->polls, waiter, WAITER_SUBMITTED);
     waiter->is_untried = false;

@@ -1,0 +1,55 @@
+/*
+ * audit.h - the lines of the audit log. They have names and keys, never values or credentials.
+ *
+ *   event=audit user=ops address=::1 operation=token_rm key="web" result=deleted
+ *   event=refused user=web address=::1 operation=get key="db/password" result=forbidden
+ *   event=refusals_not_logged count=1520
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_AUDIT_H
+#define CONSENS_SERVICE_AUDIT_H
+
+#include "api/txn.h"
+#include "service/service.h"
+
+enum {
+    AUDIT_PERIOD_MS = 1000,
+    AUDIT_PERIOD_REFUSALS = 10, // logged for strangers, and as many for users
+    AUDIT_KEY_BYTES = 256,      // the rest of a key is cut
+};
+
+struct audit {
+    const struct service_callbacks *callbacks;
+    uint64_t period_end_ms;
+    uint32_t stranger_lines; // in this period
+    uint32_t user_lines;
+    uint64_t skipped_count;
+    struct cs_buffer line; // scratch
+};
+
+struct audit_subject {
+    const struct user *user; // NULL: none
+    const struct request *request;
+    const struct branches *branches; // their keys are logged; NULL: `key` is
+    struct cs_view key;
+};
+
+void audit_fini(struct audit *audit);
+
+/* Returns a line that lacks only the result. The caller frees it. */
+char *audit_begin(struct audit *audit, const struct audit_subject *subject);
+/* Does nothing if `begun` is NULL. */
+void audit_finish(struct audit *audit, const char *begun, enum cs_status result);
+
+void audit_refusal(struct audit *audit,
+                   const struct audit_subject *subject,
+                   enum cs_status result,
+                   uint64_t now_ms);
+/* Logs the number of skipped refusals once their period has ended. */
+void audit_flush(struct audit *audit, uint64_t now_ms);
+
+/* Appends the key in double quotes, escaped, and cut after AUDIT_KEY_BYTES. */
+void audit_quote(struct cs_buffer *out, struct cs_view key);
+
+#endif

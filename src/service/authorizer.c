@@ -1,0 +1,273 @@
+#include "service/authorizer.h"
+
+#include "base/error.h"
+#include "service/rights.h"
+#include "wire/branches.h"
+
+#include <stdlib.h>
+
+static const char NO_SECRET[] =
+    "this cluster has no secret, so it has no users or tokens and everybody has all "
+    "rights. consens init creates a secure cluster; security.md explains how to secure "
+    "a running one";
+static const char NO_CREDENTIAL[] =
+    "this request needs a token. An administrator creates one with consens token add";
+static const char UNKNOWN_TOKEN[] =
+    "the token is unknown: it was revoked, is mistyped, or belongs to another cluster. "
+    "An administrator creates one with consens token add";
+static const char UNKNOWN_NAME[] =
+    "the CN of the client certificate is not the name of a user. An administrator "
+    "creates that user with consens token add";
+static const char UNDECIDED[] =
+    "this node does not know the credential, and cannot tell at present whether it is "
+    "new. Nothing was applied; retry, or use another node";
+
+/* ---- strangers ---- */
+
+/* The response says nothing about the cluster. */
+static void refuse_stranger(struct authorizer *authorizer,
+                            uint64_t client,
+                            const struct request *request,
+                            enum denial_kind kind)
+{
+    struct responder *responder = authorizer->responder;
+    const struct audit_subject subject = {.request = request,
+                                          .key = request->command.op.key};
+    const char *unknown =
+        request->caller.kind == CREDENTIAL_NAME ? UNKNOWN_NAME : UNKNOWN_TOKEN;
+    const char *message = kind == DENIAL_MISSING ? NO_CREDENTIAL : unknown;
+    const struct response response = {
+        .id = request->ticket,
+        .result.status = kind == DENIAL_UNDECIDED ? CS_TIMED_OUT : CS_UNAUTHORIZED,
+        .detail = view_of_text(kind == DENIAL_UNDECIDED ? UNDECIDED : message),
+    };
+    authorizer->callers->denials[kind]++;
+    responder->refused_count++;
+    audit_refusal(authorizer->audit, &subject, response.result.status,
+                  replica_now_ms(authorizer->replica));
+    responder->callbacks.respond(responder->callbacks.context, client, &response);
+}
+
+static bool can_decide(const struct replica *replica)
+{
+    return !replica_lacks_quorum(replica) && !replica_is_stopping(replica);
+}
+
+static void
+postpone(struct authorizer *authorizer, uint64_t client, const struct request *request)
+{
+    struct undecided_request *added = can_decide(authorizer->replica)
+                                          ? undecided_add(&authorizer->undecided, request)
+                                          : NULL;
+    if (added == NULL) {
+        refuse_stranger(authorizer, client, request, DENIAL_UNDECIDED);
+        return;
+    }
+    uint64_t timeout_ms = request->timeout_ms;
+    timeout_ms = timeout_ms < SERVICE_UNDECIDED_MS ? timeout_ms : SERVICE_UNDECIDED_MS;
+    added->client = client;
+    added->barrier = callers_want_barrier(authorizer->callers);
+    added->arrival_ms = replica_now_ms(authorizer->replica);
+    added->deadline_ms = added->arrival_ms + timeout_ms;
+}
+
+static void
+refuse_undecided(struct authorizer *authorizer, uint32_t index, enum denial_kind kind)
+{
+    struct undecided_request *taken = undecided_take(&authorizer->undecided, index);
+    refuse_stranger(authorizer, taken->client, &taken->request, kind);
+    free(taken);
+}
+
+struct undecided_request *authorizer_take_known(struct authorizer *authorizer)
+{
+    uint64_t now_ms = replica_now_ms(authorizer->replica);
+    for (uint32_t i = 0; i < authorizer->undecided.count;) {
+        struct undecided_request *next = authorizer->undecided.requests[i];
+        struct identity identity;
+        if (now_ms >= next->deadline_ms || !can_decide(authorizer->replica)) {
+            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
+        } else if (callers_find(authorizer->callers, &next->request.caller, &identity) !=
+                   NULL) {
+            next->request.timeout_ms -= now_ms - next->arrival_ms;
+            return undecided_take(&authorizer->undecided, i);
+        } else if (callers_has_passed(authorizer->callers, next->barrier)) {
+            refuse_undecided(authorizer, i, DENIAL_UNKNOWN);
+        } else {
+            i++;
+        }
+    }
+    return NULL;
+}
+
+void authorizer_cancel(struct authorizer *authorizer, uint64_t client, uint64_t ticket)
+{
+    for (uint32_t i = 0; i < authorizer->undecided.count; i++) {
+        const struct undecided_request *next = authorizer->undecided.requests[i];
+        if (next->client == client && next->request.ticket == ticket) {
+            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
+            return;
+        }
+    }
+}
+
+uint64_t authorizer_next_ms(const struct authorizer *authorizer)
+{
+    uint64_t now_ms = replica_now_ms(authorizer->replica);
+    uint64_t next_ms = callers_needs_barrier(authorizer->callers) ? now_ms : UINT64_MAX;
+    for (uint32_t i = 0; i < authorizer->undecided.count; i++) {
+        const struct undecided_request *next = authorizer->undecided.requests[i];
+        if (callers_has_passed(authorizer->callers, next->barrier) ||
+            !can_decide(authorizer->replica)) {
+            return now_ms;
+        }
+        next_ms = next->deadline_ms < next_ms ? next->deadline_ms : next_ms;
+    }
+    return next_ms;
+}
+
+/* ---- users ---- */
+
+static void explain_missing(const struct user *user,
+                            uint32_t operation,
+                            const struct missing_right *missing,
+                            struct error *out)
+{
+    (void)error_set(out, "the user %.*s lacks the right %s", (int)user->name.bytes,
+                    (const char *)user->name.data, missing->right);
+    if (missing->role == NULL) {
+        error_add(out, ", which %s needs. Use a token that was created with --%s",
+                  op_row_of(operation)->word, missing->right);
+        return;
+    }
+    struct cs_buffer key = {0};
+    audit_quote(&key, missing->key);
+    error_add(out,
+              " on the %s %.*s. Stay within one of the prefixes that whoami shows, or "
+              "use a token that was created with --%s for a prefix of it",
+              missing->role, (int)key.bytes, (const char *)key.data, missing->right);
+    buffer_fini(&key);
+}
+
+static void forbid(struct authorizer *authorizer,
+                   uint64_t client,
+                   const struct audit_subject *asked,
+                   const struct missing_right *missing)
+{
+    const struct request *request = asked->request;
+    const struct audit_subject subject = {
+        .user = asked->user,
+        .request = request,
+        .key = missing->role != NULL ? missing->key : asked->key,
+    };
+    struct error why;
+    explain_missing(asked->user, request->command.op.number, missing, &why);
+    authorizer->callers->denials[DENIAL_FORBIDDEN]++;
+    audit_refusal(authorizer->audit, &subject, CS_FORBIDDEN,
+                  replica_now_ms(authorizer->replica));
+    responder_refuse_text(authorizer->responder, client, request->ticket, CS_FORBIDDEN,
+                          why.text);
+}
+
+/* A backup is logged once, not with each of its parts. */
+static bool is_audited(const struct service_settings *settings,
+                       const struct request *request)
+{
+    enum op_right right = op_row_of(request->command.op.number)->right;
+    if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
+        return (settings->security != SERVICE_OPEN || settings->audits_writes) &&
+               (request->snapshot_slot == 0 || request->offset == 0);
+    }
+    return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES);
+}
+
+/* `user` is NULL for a caller that needs no credential. */
+static bool check_rights(struct authorizer *authorizer,
+                         uint64_t client,
+                         const struct request *request,
+                         const struct user *user)
+{
+    const struct command *command = &request->command;
+    bool is_limited = user != NULL && !user->is_admin;
+    bool is_logged = is_audited(authorizer->settings, request);
+    struct branches branches = {0};
+    struct audit_subject subject = {user, request, NULL, command->op.key};
+    struct missing_right missing;
+    if ((is_limited || is_logged) && op_takes(command->op.number, TAKES_BRANCHES)) {
+        const char *reason = NULL;
+        if (!branches_unpack(command->branches, &authorizer->storage, &branches,
+                             &reason)) {
+            responder_refuse(authorizer->responder, client, request->ticket,
+                             CS_MALFORMED);
+            return false;
+        }
+        subject.branches = &branches;
+    }
+    if (user != NULL && !rights_suffice(user, command, &branches, &missing)) {
+        forbid(authorizer, client, &subject, &missing);
+        return false;
+    }
+    if (is_logged) {
+        authorizer->responder->audit_line = audit_begin(authorizer->audit, &subject);
+    }
+    return true;
+}
+
+/* ---- the check ---- */
+
+/* For a caller without a credential, or any caller in SERVICE_OPEN. */
+static bool check_anonymous(struct authorizer *authorizer,
+                            uint64_t client,
+                            const struct request *request)
+{
+    uint32_t security = authorizer->settings->security;
+    uint32_t number = request->command.op.number;
+    enum op_right right = op_row_of(number)->right;
+    bool needs_credential = right == NEEDS_TOKENS || number == OP_WHOAMI;
+    if (security == SERVICE_OPEN || security == SERVICE_MIXED) {
+        authorizer->responder->identity.sight = SEES_ALL;
+    } else {
+        needs_credential = right != NEEDS_NOTHING;
+    }
+    if (needs_credential && security == SERVICE_OPEN) {
+        responder_refuse_text(authorizer->responder, client, request->ticket,
+                              CS_FORBIDDEN, NO_SECRET);
+        return false;
+    }
+    if (needs_credential) {
+        refuse_stranger(authorizer, client, request, DENIAL_MISSING);
+        return false;
+    }
+    authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
+    return check_rights(authorizer, client, request, NULL);
+}
+
+bool authorizer_check(struct authorizer *authorizer,
+                      uint64_t client,
+                      struct request *request)
+{
+    struct identity *identity = &authorizer->responder->identity;
+    *identity = (struct identity){0};
+    request->command.user = 0;
+    if (!command_is_valid(&request->command)) {
+        identity->sight =
+            authorizer->settings->security == SERVICE_OPEN ? SEES_ALL : SEES_NOTHING;
+        responder_refuse(authorizer->responder, client, request->ticket, CS_MALFORMED);
+        return false;
+    }
+    if (authorizer->settings->security == SERVICE_OPEN ||
+        request->caller.kind == CREDENTIAL_NONE) {
+        return check_anonymous(authorizer, client, request);
+    }
+    const struct user *user =
+        callers_find(authorizer->callers, &request->caller, identity);
+    if (user != NULL) {
+        request->command.user = user->id;
+        return check_rights(authorizer, client, request, user);
+    }
+    if (op_row_of(request->command.op.number)->right == NEEDS_NOTHING) {
+        return true; // as a stranger
+    }
+    postpone(authorizer, client, request);
+    return false;
+}

@@ -1,0 +1,40 @@
+/*
+ * figures.h - what the node knows about its secrets, certificates and handshakes, for /-/status and
+ * /-/metrics. The service asks for it with each such request (service_callbacks.describe).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_FIGURES_H
+#define CONSENS_SERVICE_FIGURES_H
+
+#include "base/error.h"
+#include "base/json.h"
+#include "service/callers.h"
+
+enum { FIGURES_FINGERPRINT_BYTES = 16 };
+
+enum figures_warning {
+    FIGURES_WARNING_PEERS,       // a peer has another secret, or none
+    FIGURES_WARNING_CERTIFICATE, // it expires soon, or cannot be reloaded
+    FIGURES_WARNINGS,
+};
+
+struct security_figures { // all 0 before the node fills it in
+    uint32_t secret_count;
+    char fingerprints[SERVICE_ROOTS_MAX][FIGURES_FINGERPRINT_BYTES]; // in file order
+    uint64_t certificate_expiry_s; // Unix time; 0: no certificate
+    uint64_t client_ca_expiry_s;   // likewise, of server/tls/client-ca
+    uint64_t client_handshakes_refused;
+    uint64_t peer_handshakes_refused;
+    struct error warnings[FIGURES_WARNINGS]; // "": none
+};
+
+/* `security` is an enum service_security. */
+void figures_write_status(const struct security_figures *figures,
+                          uint32_t security,
+                          struct json *json);
+void figures_write_metrics(const struct security_figures *figures,
+                           const struct callers *callers,
+                           struct cs_buffer *out);
+
+#endif

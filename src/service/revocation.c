@@ -1,0 +1,54 @@
+#include "service/revocation.h"
+
+/* A write in flight and a transfer of leadership may take effect, so they get their outcome. */
+static void visit_waiter(struct responder *responder, struct waiter *waiter)
+{
+    if (waiter->state == WAITER_FREE || waiter->state == WAITER_HANDOVER ||
+        (waiter->item != NULL && write_item_is_in_flight(waiter->item))) {
+        return;
+    }
+    (void)responder_maybe_end_revoked(responder, waiter);
+}
+
+/* The list is rotated, so the sweep needs no pointer to a watcher that may end meanwhile. */
+static void visit_watcher(struct watches *watches)
+{
+    struct watcher *watcher = TAILQ_FIRST(&watches->all);
+    if (watcher != NULL && !watches_maybe_end_revoked(watches, watcher)) {
+        TAILQ_REMOVE(&watches->all, watcher, all_links);
+        TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
+    }
+}
+
+bool revocation_has_work(const struct revocation *revocation)
+{
+    return revocation->is_sweeping ||
+           revocation->generation != callers_generation(revocation->responder->callers);
+}
+
+void revocation_flush(struct revocation *revocation)
+{
+    struct responder *responder = revocation->responder;
+    if (!revocation_has_work(revocation)) {
+        return;
+    }
+    if (!revocation->is_sweeping) {
+        revocation->is_sweeping = true;
+        revocation->generation = callers_generation(responder->callers);
+        revocation->next_waiter = 0;
+        revocation->watchers_left = revocation->watches->count;
+    }
+    for (uint32_t i = 0; i < REVOCATION_TURN_STEPS && revocation->is_sweeping; i++) {
+        if (revocation->next_waiter < responder->waiters.used) {
+            visit_waiter(responder, &responder->waiters.table[revocation->next_waiter++]);
+        } else if (revocation->watchers_left > 0) {
+            revocation->watchers_left--;
+            visit_watcher(revocation->watches);
+        } else {
+            revocation->is_sweeping = false;
+        }
+    }
+    if (!revocation->is_sweeping && responder->callbacks.revoked != NULL) {
+        responder->callbacks.revoked(responder->callbacks.context);
+    }
+}

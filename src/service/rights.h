@@ -1,0 +1,24 @@
+/*
+ * rights.h - compares a user's rights with those that a command needs (U1). The column `right` of
+ * api/ops.h says which. The outcome depends on no stored key, so a refusal reveals none.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_SERVICE_RIGHTS_H
+#define CONSENS_SERVICE_RIGHTS_H
+
+#include "api/txn.h"
+
+struct missing_right {
+    const char *right; // "read", "write", "monitor" or "admin"
+    const char *role; // of the key in the command, such as "owner"; NULL: there is no key
+    struct cs_view key;
+};
+
+/* `branches` are those of a transaction, and empty otherwise. Returns false if a right is missing. */
+bool rights_suffice(const struct user *user,
+                    const struct command *command,
+                    const struct branches *branches,
+                    struct missing_right *out_missing);
+
+#endif

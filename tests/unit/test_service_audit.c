@@ -1,0 +1,138 @@
+/* The audit log has administration, some refusals and, on request, writes; never a secret. */
+#include "base/log.h"
+#include "service/audit.h"
+#include "unit/support/secure_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static const char *logged(void)
+{
+    return (const char *)secure.audit.data;
+}
+
+static int count_logged(const char *text)
+{
+    int count = 0;
+    for (const char *at = logged(); (at = strstr(at, text)) != NULL; at++) {
+        count++;
+    }
+    return count;
+}
+
+static void administration_is_logged_with_its_result(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    secure_expect(secure_request("ops", OP_TOKEN_RM, "none"), CS_NOT_FOUND, "");
+    secure_expect(secure_request("ops", OP_TOKENS, ""), CS_OK, "");
+    secure_expect(secure_request("ops", OP_PUT, "k"), CS_CREATED, "");
+    secure_expect(secure_request("ops", OP_STATUS, ""), CS_OK, "");
+    service_stop(secure.nodes->node[secure.leader].service, secure.nodes->now_ms);
+    struct request part = secure_request("ops", OP_SNAPSHOT, "");
+    part.snapshot_slot = 2;
+    secure_expect(part, CS_STOPPING, "");
+    part.offset = CLIENT_PART_ALIGN_BYTES;
+    secure_expect(part, CS_STOPPING, "");
+    assert_string_equal(
+        logged(),
+        "event=audit user=root address=::1 operation=token_add key=\"ops\" result=created\n"
+        "event=audit user=ops address=::1 operation=token_rm key=\"none\" "
+        "result=not_found\n"
+        "event=audit user=ops address=::1 operation=tokens result=ok\n"
+        "event=audit user=ops address=::1 operation=snapshot result=stopping\n");
+}
+
+static void writes_are_logged_on_request_without_their_values(void **state)
+{
+    (void)state;
+    struct request put = secure_request("web", OP_PUT, "web/\" result=ok\n\xff\\");
+    put.command.op.value = view_of_text("hunter2");
+    secure_set_mode(SERVICE_MIXED, true);
+    secure_expect(put, CS_CREATED, "");
+    secure_expect(secure_request("web", OP_GET, "web/k"), CS_NOT_FOUND, "");
+    secure_expect(secure_txn(NULL, "{'then':[['put','a','hunter2'],['clear','b']]}"),
+                  CS_OK, "");
+    assert_string_equal(
+        logged(), "event=audit user=web address=::1 operation=put "
+                  "key=\"web/\\x22 result=ok\\n\\xff\\\\\" result=created\n"
+                  "event=audit user=- address=::1 operation=txn key=\"a\" key=\"b\" "
+                  "result=ok\n");
+}
+
+static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
+{
+    (void)state;
+    char key[600] = {0};
+    struct cs_buffer json = {0};
+    memset(key, 0x7f, sizeof key - 1);
+    buffer_append(&json, "{'then':[", 9);
+    for (int i = 0; i < 5; i++) {
+        key[0] = (char)('a' + i);
+        buffer_append(&json, "['delete','", 11);
+        buffer_append(&json, key, strlen(key));
+        buffer_append(&json, i < 4 ? "']," : "']]}", i < 4 ? 3 : 5);
+    }
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(secure_txn("root", (const char *)json.data), CS_OK, "");
+    assert_int_equal(count_logged("\\x7f\"... more_keys=3 result=ok\n"), 1);
+    assert_true(strlen(logged()) < LOG_LINE_BYTES - 256);
+    buffer_fini(&json);
+}
+
+static void a_token_in_place_of_a_name_is_not_logged(void **state)
+{
+    (void)state;
+    char token[134] = "cs1_";
+    memset(token + 4, 'a', sizeof token - 5);
+    secure_expect(secure_request("web", OP_TOKEN_RM, token), CS_FORBIDDEN, "");
+    assert_string_equal(
+        logged(),
+        "event=refused user=web address=::1 operation=token_rm result=forbidden\n");
+}
+
+static void a_refusal_names_the_key_that_was_missed(void **state)
+{
+    (void)state;
+    struct request get = secure_request(NULL, OP_GET, "k");
+    get.caller = secure_caller("no one", CREDENTIAL_NAME);
+    secure_expect(get, CS_UNAUTHORIZED, "");
+    secure_expect(secure_txn("web", "{'then':[['delete','web/k'],['delete','db/k']]}"),
+                  CS_FORBIDDEN, "");
+    assert_string_equal(logged(),
+                        "event=refused user=- certificate=\"no one\" address=::1 "
+                        "operation=get key=\"k\" result=unauthorized\n"
+                        "event=refused user=web address=::1 operation=txn "
+                        "key=\"db/k\" result=forbidden\n");
+}
+
+static void refusals_beyond_the_limit_are_only_counted(void **state)
+{
+    (void)state;
+    for (int i = 0; i < AUDIT_PERIOD_REFUSALS + 15; i++) {
+        secure_expect(secure_request(NULL, OP_GET, "k"), CS_UNAUTHORIZED, "");
+    }
+    secure_expect(secure_request("web", OP_GET, "k"), CS_FORBIDDEN, "");
+    assert_int_equal(count_logged("user=-"), AUDIT_PERIOD_REFUSALS);
+    assert_int_equal(count_logged("user=web"), 1);
+    nodes_run(secure.nodes, 2ULL * AUDIT_PERIOD_MS);
+    assert_int_equal(count_logged("event=refusals_not_logged"), 1);
+    assert_int_equal(count_logged("event=refusals_not_logged count=15\n"), 1);
+    secure_expect(secure_request(NULL, OP_GET, "k"), CS_UNAUTHORIZED, "");
+    assert_int_equal(count_logged("user=-"), AUDIT_PERIOD_REFUSALS + 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SECURE_TEST(administration_is_logged_with_its_result),
+        SECURE_TEST(writes_are_logged_on_request_without_their_values),
+        SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
+        SECURE_TEST(a_token_in_place_of_a_name_is_not_logged),
+        SECURE_TEST(a_refusal_names_the_key_that_was_missed),
+        SECURE_TEST(refusals_beyond_the_limit_are_only_counted),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}

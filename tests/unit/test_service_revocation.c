@@ -1,0 +1,211 @@
+/* A revoked caller gets nothing that was written after its revocation (U3). */
+#include "service/state.h"
+#include "unit/support/secure_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static struct request waiting(const char *name, uint32_t operation, const char *key)
+{
+    struct request request = secure_request(name, operation, key);
+    request.command.condition = operation == OP_PUT ? COMMAND_IF_ABSENT : COMMAND_ALWAYS;
+    request.wait_ms = 50000;
+    return request;
+}
+
+/* Without a tick of the clock, in which an idle watcher would be served anyway. */
+static void assert_revoked(uint64_t ticket)
+{
+    assert_int_equal(nodes_status_of(secure.nodes, ticket), CS_UNAUTHORIZED);
+    secure_assert_bare(secure_await(ticket, CS_UNAUTHORIZED, "revoked"));
+}
+
+/* Keeps the sweep of the leader busy, as thousands of other requests would. */
+static void delay_the_sweep(void)
+{
+    struct revocation *revocation =
+        &secure.nodes->node[secure.leader].service->revocation;
+    revocation->is_sweeping = true;
+    revocation->next_waiter = UINT32_MAX;
+    revocation->watchers_left = UINT32_MAX;
+}
+
+static void a_removal_ends_the_watches_and_waits_of_that_user_on_all_nodes(void **state)
+{
+    (void)state;
+    uint64_t ended[9];
+    uint64_t kept[3];
+    secure_expect(secure_request("web", OP_PUT, "web/lock"), CS_CREATED, "");
+    for (size_t seat = 0; seat < 3; seat++) {
+        uint32_t node = (uint32_t)seat;
+        kept[seat] = secure_send(node, secure_request("root", OP_WATCH, "web/"));
+        ended[3 * seat] = secure_send(node, secure_request("web", OP_WATCH, "web/"));
+        ended[3 * seat + 1] = secure_send(node, waiting("web", OP_GET, "web/k"));
+        ended[3 * seat + 2] = secure_send(node, waiting("web", OP_PUT, "web/lock"));
+    }
+    nodes_run(secure.nodes, 50);
+    secure_remove("web");
+    nodes_run(secure.nodes, 50);
+    for (size_t i = 0; i < 9; i++) {
+        assert_revoked(ended[i]);
+        assert_null(nodes_answer_to(secure.nodes, kept[i / 3]));
+    }
+    assert_int_equal(secure.revoked_calls, 3);
+    secure_expect(secure_request("root", OP_METRICS, ""), CS_OK, "\"revoked\"} 3\n");
+    secure_expect(secure_request("web", OP_GET, "web/k"), CS_UNAUTHORIZED, "unknown");
+}
+
+static void no_later_change_reaches_a_caller_that_the_sweep_has_not_reached(void **state)
+{
+    (void)state;
+    uint64_t watch = secure_send(secure.leader, secure_request("web", OP_WATCH, "web/"));
+    uint64_t poll = secure_send(secure.leader, waiting("web", OP_GET, "web/k"));
+    nodes_run(secure.nodes, 50);
+    delay_the_sweep();
+    secure.nodes->node[secure.leader].service->revocation.watches =
+        &secure.nodes->node[secure.follower].service->watches; // it has none
+    (void)secure_send(secure.leader, secure_request("root", OP_TOKEN_RM, "web"));
+    secure_expect(secure_request("root", OP_PUT, "web/k"), CS_CREATED, "");
+    nodes_run(secure.nodes, 20);
+    assert_revoked(watch);
+    assert_revoked(poll);
+    assert_int_equal(secure.change_count, 0);
+}
+
+static void a_new_user_of_the_same_name_inherits_no_request(void **state)
+{
+    (void)state;
+    uint64_t watch = secure_send(secure.leader, secure_request("web", OP_WATCH, "web/"));
+    nodes_run(secure.nodes, 50);
+    (void)secure_send(secure.leader, secure_request("root", OP_TOKEN_RM, "web"));
+    secure_add("web", "{'read':['pub/']}");
+    nodes_run(secure.nodes, 1);
+    assert_revoked(watch);
+}
+
+static void a_lagging_node_serves_no_read_or_write_of_a_removed_user(void **state)
+{
+    (void)state;
+    secure_cut_follower(true);
+    secure_remove("web");
+    struct request local = secure_request("web", OP_GET, "web/k");
+    local.consistency = REQUEST_LOCAL;
+    secure_await(secure_send(secure.follower, local), CS_NOT_FOUND, ""); // the old rights
+    uint64_t get = secure_send(secure.follower, secure_request("web", OP_GET, "web/k"));
+    uint64_t put = secure_send(secure.follower, secure_request("web", OP_PUT, "web/k"));
+    nodes_run(secure.nodes, 10);
+    secure_cut_follower(false);
+    secure_await(get, CS_UNAUTHORIZED, "revoked");
+    secure_await(put, CS_UNAUTHORIZED, "This attempt was not applied");
+    secure_expect(secure_request("root", OP_GET, "web/k"), CS_NOT_FOUND, "");
+}
+
+static void a_removal_ends_a_backup(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    uint64_t backup = secure_send(secure.leader, secure_request("ops", OP_SNAPSHOT, ""));
+    nodes_run(secure.nodes, 20);
+    assert_null(nodes_answer_to(secure.nodes, backup)); // these nodes make no snapshots
+    secure_remove("ops");
+    nodes_run(secure.nodes, 1);
+    assert_revoked(backup);
+}
+
+static void an_admin_that_removes_itself_gets_the_outcome(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    secure_expect(secure_request("ops", OP_TOKEN_RM, "ops"), CS_DELETED, "");
+}
+
+static void dropping_a_secret_revokes_only_its_root_token(void **state)
+{
+    (void)state;
+    uint64_t old = secure_send(secure.leader, secure_request("root", OP_WATCH, ""));
+    secure_set_roots("root", "root2");
+    uint64_t new = secure_send(secure.leader, secure_request("root2", OP_WATCH, ""));
+    secure_set_roots("root2", "root");
+    nodes_run(secure.nodes, 20);
+    assert_null(nodes_answer_to(secure.nodes, old));
+    secure_set_roots("root2", NULL);
+    assert_int_equal(service_next_tick_ms(secure.nodes->node[secure.leader].service),
+                     secure.nodes->now_ms);
+    nodes_flush(secure.nodes, secure.leader);
+    assert_revoked(old);
+    assert_null(nodes_answer_to(secure.nodes, new));
+    secure_expect(secure_request("root", OP_GET, "k"), CS_UNAUTHORIZED, "");
+}
+
+static void a_write_in_flight_gets_its_outcome_but_does_not_wait(void **state)
+{
+    (void)state;
+    uint64_t put = secure_send(secure.leader, secure_request("root", OP_PUT, "k"));
+    uint64_t lock = secure_send(secure.leader, waiting("root", OP_PUT, "db/password"));
+    nodes_flush(secure.nodes, secure.leader);
+    secure_set_roots("root2", NULL);
+    nodes_flush(secure.nodes, secure.leader);
+    secure_await(put, CS_CREATED, "");
+    assert_revoked(lock);
+}
+
+static void a_transfer_of_leadership_gets_its_outcome(void **state)
+{
+    (void)state;
+    const char *heir = replica_own_name(secure.nodes->node[secure.follower].replica);
+    uint64_t order = secure_send(secure.leader, secure_request("root", OP_LEADER, heir));
+    nodes_flush(secure.nodes, secure.leader);
+    secure_set_roots("root2", NULL);
+    nodes_flush(secure.nodes, secure.leader);
+    secure_await(order, CS_OK, "is now the leader");
+}
+
+static void a_blocked_write_of_a_dropped_root_is_not_tried_again(void **state)
+{
+    (void)state;
+    uint64_t lock = secure_send(secure.leader, waiting("root", OP_PUT, "db/password"));
+    nodes_run(secure.nodes, 20);
+    delay_the_sweep();
+    secure_set_roots("root2", NULL);
+    secure_expect(secure_request("root2", OP_DELETE, "db/password"), CS_DELETED, "");
+    secure_await(lock, CS_UNAUTHORIZED, "revoked");
+    secure_expect(secure_request("root2", OP_GET, "db/password"), CS_NOT_FOUND, "");
+}
+
+static void a_sweep_of_many_watches_takes_several_turns(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 2 * REVOCATION_TURN_STEPS; i++) {
+        (void)secure_send(secure.leader, secure_request("web", OP_WATCH, "web/"));
+    }
+    uint64_t last = secure_send(secure.leader, secure_request("root", OP_WATCH, ""));
+    nodes_run(secure.nodes, 100);
+    secure_set_roots("root2", NULL);
+    nodes_flush(secure.nodes, secure.leader);
+    nodes_flush(secure.nodes, secure.leader);
+    assert_null(nodes_answer_to(secure.nodes, last));
+    assert_int_equal(secure.revoked_calls, 0);
+    nodes_flush(secure.nodes, secure.leader);
+    assert_revoked(last);
+    assert_int_equal(secure.revoked_calls, 1);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        SECURE_TEST(a_removal_ends_the_watches_and_waits_of_that_user_on_all_nodes),
+        SECURE_TEST(no_later_change_reaches_a_caller_that_the_sweep_has_not_reached),
+        SECURE_TEST(a_new_user_of_the_same_name_inherits_no_request),
+        SECURE_TEST(a_lagging_node_serves_no_read_or_write_of_a_removed_user),
+        SECURE_TEST(a_removal_ends_a_backup),
+        SECURE_TEST(an_admin_that_removes_itself_gets_the_outcome),
+        SECURE_TEST(dropping_a_secret_revokes_only_its_root_token),
+        SECURE_TEST(a_write_in_flight_gets_its_outcome_but_does_not_wait),
+        SECURE_TEST(a_transfer_of_leadership_gets_its_outcome),
+        SECURE_TEST(a_blocked_write_of_a_dropped_root_is_not_tried_again),
+        SECURE_TEST(a_sweep_of_many_watches_takes_several_turns),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
