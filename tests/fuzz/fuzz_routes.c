@@ -177,6 +177,11 @@ bool feed_write(const struct feed *feed, struct cs_view bytes)
     return true;
 }
 
+bool feed_write_at_once(const struct feed *feed, struct cs_view bytes)
+{
+    return feed_write(feed, bytes);
+}
+
 struct connection *feed_release(struct feed *feed)
 {
     struct connection *released = feed->serving;
@@ -333,7 +338,7 @@ static const char *path_of(const struct mg_request_info *info)
 static void check_call(const struct mg_connection *conn)
 {
     static struct cs_buffer key;
-    if (!op_takes(engine.operation, TAKES_KEY)) {
+    if (!op_takes(engine.operation, TAKES_KEY) || op_changes_users(engine.operation)) {
         return;
     }
     CHECK(decode_key(path_of(&conn->info), &key));
@@ -362,7 +367,7 @@ static void check_outcome(const struct answered *answered)
     } else if (is_write) {
         CHECK(answered->status == status_http(engine.reply.result.status) ||
               status_http(engine.reply.result.status) == 200 ||
-              engine.operation == OP_TXN);
+              engine.operation == OP_TXN || op_changes_users(engine.operation));
         CHECK(!is_refused || status_applied(engine.reply.result.status) == CS_APPLIED_NO);
     }
 }

@@ -60,7 +60,7 @@ examples() {
         '$ '*) command=${line#'$ '} ;;
         *) expected+=$line$'\n' ;;
         esac
-    done <"$root/$1"
+    done < <(sed '/^```console$/,/^```$/d' "$root/$1") # those need a secure cluster
     is "$1 has examples" yes "$([ $count -ge 5 ] && echo yes)"
 }
 examples include/consens/http.md # on a new cluster: it shows revisions

@@ -97,7 +97,7 @@ static void the_servers_own_routes_are_found(void **state)
     } rows[] = {{"/-/status", ROUTE_STATUS},   {"/-/live", ROUTE_LIVE},
                 {"/-/ready", ROUTE_READY},     {"/-/version", ROUTE_VERSION},
                 {"/-/metrics", ROUTE_METRICS}, {"/-/limits", ROUTE_LIMITS},
-                {"/-/members", ROUTE_MEMBERS}, {"/-/snapshot", ROUTE_SNAPSHOT}};
+                {"/-/members", ROUTE_REPORT},  {"/-/snapshot", ROUTE_SNAPSHOT}};
     for (size_t i = 0; i < sizeof(rows) / sizeof(rows[0]); i++) {
         assert_true(find("GET", rows[i].path));
         assert_int_equal(route.kind, rows[i].kind);

@@ -75,9 +75,9 @@ bool admin_serve_version(struct exchange *exchange)
     return close_body(exchange, &json);
 }
 
-bool admin_serve_members(struct exchange *exchange)
+bool admin_serve_report(struct exchange *exchange)
 {
-    return forward(exchange, OP_MEMBERS);
+    return forward(exchange, exchange->route.operation);
 }
 
 // The engine responds once the leader transfer is complete.
@@ -154,6 +154,10 @@ bool admin_serve_limits(struct exchange *exchange)
         {"sessions", LIMIT_SESSIONS},
         {"session_results", LIMIT_SESSION_RESULTS},
         {"session_idle_ms", LIMIT_SESSION_IDLE_MS},
+        {"tokens", LIMIT_USERS},
+        {"token_name_bytes", LIMIT_USER_NAME_BYTES},
+        {"token_prefixes", LIMIT_USER_GRANTS},
+        {"tokens_text_bytes", LIMIT_USERS_TEXT_BYTES},
         {"log_bytes", LIMIT_LOG_BYTES},
         {"cluster_nodes", SETTINGS_NODES_MAX},
     };

@@ -20,9 +20,14 @@ bool admin_serve_live(struct exchange *exchange);
 bool admin_serve_ready(struct exchange *exchange);
 bool admin_serve_version(struct exchange *exchange);
 bool admin_serve_limits(struct exchange *exchange);
-bool admin_serve_members(struct exchange *exchange);
+bool admin_serve_report(struct exchange *exchange);
 bool admin_serve_leader(struct exchange *exchange);
 bool metrics_serve(struct exchange *exchange);
+
+// Enough for the longest prefixes, with every byte as a JSON escape.
+enum { TOKENS_BODY_BYTES_MAX = 8 * LIMIT_USER_GRANTS * LIMIT_KEY_BYTES };
+bool tokens_serve_add(struct exchange *exchange);
+bool tokens_serve_remove(struct exchange *exchange);
 
 /* Replies with the first part of the snapshot. */
 bool backup_serve(struct exchange *exchange);

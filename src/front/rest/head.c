@@ -39,6 +39,7 @@ bool head_read(const struct http_request *request,
                struct refusal *refusal)
 {
     struct cs_view unknown = {0};
+    head->is_tls = request->is_tls;
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         int rule = find_rule(field->name);

@@ -29,6 +29,7 @@ enum head_field {
 struct head {
     struct cs_view fields[HEAD_FIELDS]; // data is NULL if the field is absent
     struct accept accept;
+    bool is_tls;
 };
 
 /* `head` starts zeroed. False: a field is repeated or unknown, or the server refused the head. */

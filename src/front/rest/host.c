@@ -90,7 +90,7 @@ bool host_check(const struct head *head,
     if (!is_well_formed(host)) {
         return refuse(refusal, CS_MALFORMED, "the header Host is malformed");
     }
-    if (!is_from_browser(head) || is_trusted(without_port(host), names)) {
+    if (!is_from_browser(head) || head->is_tls || is_trusted(without_port(host), names)) {
         return true;
     }
     char shown[TEXT_SHOWN_BYTES];
@@ -110,9 +110,11 @@ static bool is_same_origin(const struct head *head)
     if (site.data != NULL) {
         return view_is_text(site, "same-origin") || view_is_text(site, "none");
     }
-    size_t scheme_bytes =
-        text_starts_any_case(origin, "https://") ? strlen("https://") : strlen("http://");
-    return origin.bytes == scheme_bytes + host.bytes && host.bytes > 0 &&
+    // A proxy may have ended TLS, but a page that came without it is never this node's over TLS.
+    bool is_https = text_starts_any_case(origin, "https://");
+    size_t scheme_bytes = is_https ? strlen("https://") : strlen("http://");
+    return (is_https || !head->is_tls) && origin.bytes == scheme_bytes + host.bytes &&
+           host.bytes > 0 &&
            memcmp(origin.data + scheme_bytes, host.data, host.bytes) == 0;
 }
 
@@ -126,4 +128,12 @@ bool host_check_post(const struct head *head, bool is_admin, struct refusal *ref
         is_admin
             ? "web pages may not transfer leadership: use curl or consens leader NAME"
             : "cross-site POST requests from web pages are not allowed");
+}
+
+bool host_check_ambient(const struct head *head, struct refusal *refusal)
+{
+    return !is_from_browser(head) || is_same_origin(head) ||
+           refuse(refusal, CS_FORBIDDEN,
+                  "pages and links of other sites may not use the browser's password or "
+                  "certificate for this node: enter the address yourself");
 }

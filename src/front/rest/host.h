@@ -3,6 +3,7 @@
  *
  * In DNS rebinding, a page points its own domain at this node, and the browser then treats the node
  * as part of that site. So browsers are served only under host names that no third party can own.
+ * Over TLS any name is safe, because the browser has found it in the node's certificate.
  *
  * Thread: any.
  */
@@ -22,5 +23,8 @@ bool host_check(const struct head *head,
  * `is_admin`: refuse all pages, even those of this node. False: 403.
  */
 bool host_check_post(const struct head *head, bool is_admin, struct refusal *refusal);
+
+/* For a credential that the browser attaches by itself: refuses every cross-site request (403). */
+bool host_check_ambient(const struct head *head, struct refusal *refusal);
 
 #endif

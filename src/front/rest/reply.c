@@ -5,8 +5,9 @@
 
 #include <stdio.h>
 
-#define TYPE(type) "Content-Type: " type "\r\nX-Content-Type-Options: nosniff\r\n"
-#define UNBUFFERED "X-Accel-Buffering: no\r\n" // otherwise nginx holds back up to 4 KiB
+#define TYPE(type)        "Content-Type: " type "\r\nX-Content-Type-Options: nosniff\r\n"
+#define CHALLENGE(scheme) "WWW-Authenticate: " scheme " realm=\"consens\"\r\n"
+#define UNBUFFERED        "X-Accel-Buffering: no\r\n" // otherwise nginx holds back up to 4 KiB
 
 static const char *const content_fields[] = {
     [CONTENT_NONE] = NULL,
@@ -165,6 +166,10 @@ void reply_put_labels(struct http_reply *reply,
     }
     put_text(fields, "Consens-Durability: ", view_of_text(labels->durability), "\r\n");
     put_text(fields, "Allow: ", view_of_text(labels->allow), "\r\n");
+    if (reply->status == 401) {
+        text_append(fields, CHALLENGE("Bearer"));
+        text_append(fields, labels->offers_basic ? CHALLENGE("Basic") : "");
+    }
     if (reply->status == 429 || reply->status == 503) {
         text_append(fields, "Retry-After: 1\r\n");
     }

@@ -42,6 +42,8 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     uint64_t lag_ms;        // with LABEL_LOCAL
     const char *durability; // NULL: sync
     const char *allow;
+    bool
+        offers_basic; // in a 401; without TLS a browser would send the token in the clear
 };
 
 struct error_format {

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "front/rest/auth.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/host.h"
 
@@ -88,22 +89,26 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
     exchange->worker = worker;
     exchange->request = request;
     exchange->labels = reply_node_labels(worker->shared->settings);
-    if (!check_request(exchange)) {
-        if (request->refusal != NULL && request->refusal->status == CS_METHOD) {
-            (void)route_refuse_method(request->method, &exchange->refusal);
-        }
+    exchange->is_refused = !check_request(exchange);
+    if (request->refusal != NULL && request->refusal->status == CS_METHOD) {
+        (void)route_refuse_method(request->method, &exchange->refusal);
+    }
+    if (!auth_check_head(exchange) || exchange->is_refused) {
         exchange->is_refused = true;
         return false;
     }
-    // A leader transfer can block as long as a request for a key, and a backup longer.
-    if (route_is_data(route) || route->kind == ROUTE_LEADER ||
-        route->kind == ROUTE_SNAPSHOT) {
+    out->is_stranger = auth_is_stranger(exchange);
+    // The other requests never wait for the cluster.
+    if (op_row_of(route->operation)->kind != OP_IS_LOCAL) {
         out->pool = exchange->options.request.wait_ms > 0 ? HTTP_POOL_LONG_POLL
                                                           : HTTP_POOL_REGULAR;
     }
     if (route->operation == OP_TXN) {
         out->body_name = "txn";
         out->body_bytes_max = LIMIT_VALUE_BYTES;
+    } else if (route->operation == OP_TOKEN_ADD) {
+        out->body_name = "list of rights";
+        out->body_bytes_max = TOKENS_BODY_BYTES_MAX;
     } else if (op_takes(route->operation, TAKES_VALUE)) {
         out->body_name = "value";
         out->body_bytes_max = worker->shared->settings->limit_value_bytes;
@@ -133,14 +138,17 @@ static bool dispatch(struct exchange *exchange)
         return admin_serve_version(exchange);
     case ROUTE_LIMITS:
         return admin_serve_limits(exchange);
-    case ROUTE_MEMBERS:
-        return admin_serve_members(exchange);
+    case ROUTE_REPORT:
+        return admin_serve_report(exchange);
     case ROUTE_LEADER:
         return admin_serve_leader(exchange);
     case ROUTE_METRICS:
         return metrics_serve(exchange);
     case ROUTE_SNAPSHOT:
         return backup_serve(exchange);
+    case ROUTE_TOKEN:
+        return operation == OP_TOKEN_ADD ? tokens_serve_add(exchange)
+                                         : tokens_serve_remove(exchange);
     case ROUTE_METHODS:
         break;
     }
@@ -176,8 +184,10 @@ static const struct http_reply *respond(void *state)
         exchange->is_refused = true;
     }
     if (exchange->is_refused || (!dispatch(exchange) && exchange->reply.wait == NULL)) {
+        auth_review_refusal(exchange);
         put_error(exchange);
     }
+    auth_review_reply(exchange);
     reply_put_labels(&exchange->reply, &exchange->labels, &worker->fields);
     return &exchange->reply;
 }

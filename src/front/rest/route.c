@@ -9,8 +9,10 @@
 #define PREFIX_METHODS "GET, HEAD, POST, DELETE, OPTIONS"
 #define SERVER_METHODS "GET, HEAD, OPTIONS"
 #define POST_METHODS   "POST, OPTIONS"
+#define TOKEN_METHODS  "PUT, POST, DELETE, OPTIONS"
 #define SERVER_PREFIX  "/-/"
 #define KEY_PREFIX     "/-/kv/"
+#define TOKENS_PREFIX  "/-/tokens/"
 
 static const struct rule {
     const char *method;   // NULL: the operation is not offered
@@ -36,10 +38,12 @@ static const struct {
     {"/-/version", ROUTE_VERSION, OP_STATUS},
     {"/-/metrics", ROUTE_METRICS, OP_METRICS},
     {"/-/limits", ROUTE_LIMITS, OP_STATUS},
-    {"/-/members", ROUTE_MEMBERS, OP_MEMBERS},
+    {"/-/members", ROUTE_REPORT, OP_MEMBERS},
     {"/-/leader", ROUTE_LEADER, OP_LEADER},
     {"/-/snapshot", ROUTE_SNAPSHOT, OP_SNAPSHOT},
     {"/-/txn", ROUTE_TXN, OP_TXN},
+    {"/-/tokens", ROUTE_REPORT, OP_TOKENS},
+    {"/-/whoami", ROUTE_REPORT, OP_WHOAMI},
 };
 
 enum {
@@ -71,7 +75,8 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
             (size_t)snprintf(pages + bytes, sizeof(pages) - bytes, ", %s", PAGES[i].path);
         CHECK(bytes < sizeof(pages));
     }
-    return refuse(refusal, CS_NOT_FOUND, "this release has no %s: it has /-/kv/KEY%s",
+    return refuse(refusal, CS_NOT_FOUND,
+                  "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX "NAME",
                   shown, pages);
 }
 
@@ -111,10 +116,21 @@ decode_key(struct cs_view encoded, struct route *route, struct refusal *refusal)
     return true;
 }
 
+static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
+{
+    size_t skipped = strlen(TOKENS_PREFIX);
+    route->kind = ROUTE_TOKEN;
+    route->allow = TOKEN_METHODS;
+    return decode_key(view_of(path.data + skipped, path.bytes - skipped), route, refusal);
+}
+
 // Sets kind, allow and key, and the operation of a page.
 static bool find_path(struct cs_view path, struct route *route, struct refusal *refusal)
 {
     bool is_any_key = has_prefix(path, KEY_PREFIX);
+    if (has_prefix(path, TOKENS_PREFIX)) {
+        return find_token(path, route, refusal);
+    }
     if (has_prefix(path, SERVER_PREFIX) && !is_any_key) {
         return find_page(path, route, refusal);
     }
@@ -250,6 +266,17 @@ static bool choose_operation(struct cs_view method,
     return check_suffix(route, refusal);
 }
 
+// curl -d sends POST, which proxies, unlike PUT, never repeat.
+static bool choose_token_operation(struct cs_view method,
+                                   struct route *route,
+                                   struct refusal *refusal)
+{
+    bool is_removal = has_method(&RULES[OP_TOKEN_RM], method);
+    route->operation = is_removal ? OP_TOKEN_RM : OP_TOKEN_ADD;
+    return is_removal || has_method(&RULES[OP_TOKEN_ADD], method) ||
+           view_is_text(method, "POST") || refuse_method(route, method, refusal);
+}
+
 bool route_find(struct cs_view method,
                 struct cs_view path,
                 struct cs_view query,
@@ -271,6 +298,9 @@ bool route_find(struct cs_view method,
     }
     if (out_route->kind == ROUTE_KEY || out_route->kind == ROUTE_PREFIX) {
         return choose_operation(method, query, out_route, refusal);
+    }
+    if (out_route->kind == ROUTE_TOKEN) {
+        return choose_token_operation(method, out_route, refusal);
     }
     return has_method(&RULES[out_route->operation], method) ||
            refuse_method(out_route, method, refusal);

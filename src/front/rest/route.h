@@ -24,9 +24,10 @@ enum route_kind {
     ROUTE_VERSION,
     ROUTE_METRICS,
     ROUTE_LIMITS,
-    ROUTE_MEMBERS,
+    ROUTE_REPORT, // the engine responds with the page
     ROUTE_LEADER,
     ROUTE_SNAPSHOT,
+    ROUTE_TOKEN,   // the key is its name
     ROUTE_METHODS, // OPTIONS, for any path
 };
 

@@ -36,8 +36,9 @@ bool serve_check_start(struct exchange *exchange)
     if (atomic_load(&progress->is_over)) {
         return true;
     }
-    unsigned long long slots = atomic_load(&progress->slots);
-    unsigned long long files = atomic_load(&progress->files);
+    bool is_known = exchange->trust == TRUST_KNOWN;
+    unsigned long long slots = is_known ? atomic_load(&progress->slots) : 0;
+    unsigned long long files = is_known ? atomic_load(&progress->files) : 0;
     if (slots > 0) {
         return refuse(
             &exchange->refusal, CS_STARTING,
@@ -139,9 +140,8 @@ static bool resume_long_poll(struct exchange *exchange,
     return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
 }
 
-bool serve_call(struct exchange *exchange,
-                struct request *request,
-                struct response *out_response)
+static bool
+call(struct exchange *exchange, struct request *request, struct response *out_response)
 {
     struct worker *worker = exchange->worker;
     if (exchange->request->wait != NULL && !exchange->has_resumed) {
@@ -152,6 +152,7 @@ bool serve_call(struct exchange *exchange,
     }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
+    request->caller = credential_caller(&exchange->credential);
     if (request->wait_ms > 0) {
         begin_long_poll(exchange, request);
         return false;
@@ -165,6 +166,29 @@ bool serve_call(struct exchange *exchange,
     exchange->has_response = engine_client_call(
         worker->client, request, request->timeout_ms + WAIT_MARGIN_MS, out_response);
     return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
+}
+
+// The service gives these only to a caller whom it knows.
+static bool proves_credential(enum cs_status status)
+{
+    return response_is_result(status) || status == CS_FORBIDDEN ||
+           status_applied(status) == CS_APPLIED_UNKNOWN;
+}
+
+bool serve_call(struct exchange *exchange,
+                struct request *request,
+                struct response *out_response)
+{
+    if (!call(exchange, request, out_response)) {
+        return false;
+    }
+    enum cs_status status = out_response->result.status;
+    if (status == CS_UNAUTHORIZED) {
+        exchange->trust = TRUST_STRANGER;
+    } else if (exchange->trust == TRUST_UNCHECKED && proves_credential(status)) {
+        exchange->trust = TRUST_KNOWN;
+    }
+    return true;
 }
 
 void serve_label(struct exchange *exchange, const struct response *response)

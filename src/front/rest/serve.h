@@ -9,6 +9,7 @@
 #define CONSENS_FRONT_REST_SERVE_H
 
 #include "base/progress.h"
+#include "front/rest/credential.h"
 #include "front/rest/long_poll.h"
 #include "front/rest/options.h"
 #include "front/rest/reply.h"
@@ -23,11 +24,19 @@ struct rest { // shared by all threads
         *progress; // of replaying the log; the engine responds afterwards
     atomic_uint backup_count;
     struct long_poll_store long_polls;
+    atomic_uint whoami_count; // of auth.c, in progress
+    _Atomic uint64_t next_refusal_line_ms;
     // For /-/metrics:
     int64_t started_s; // wall time
     atomic_uint watch_count;
     _Atomic uint64_t refusals[CS_STATUS_COUNT]; // without a response from the engine
     atomic_bool is_measuring_disk;
+};
+
+enum trust {
+    TRUST_STRANGER,  // learns only the node's name, and whether it is live and ready
+    TRUST_UNCHECKED, // the service has not judged the credential yet
+    TRUST_KNOWN,     // the credential is valid, or none is needed
 };
 
 struct exchange { // one request and its reply
@@ -36,6 +45,8 @@ struct exchange { // one request and its reply
     struct head head;
     struct route route;
     struct options options;
+    struct credential credential;
+    enum trust trust;
     struct refusal refusal;
     struct cs_view failed; // the failed conditions of a txn, as JSON
     bool is_refused;       // before reaching its endpoint
@@ -66,12 +77,12 @@ bool serve_add_prefix(struct exchange *exchange);
 /* The request for the engine that route and options describe, without a value. */
 struct request serve_request_of(const struct exchange *exchange);
 
-/* False: the node is still replaying its log, and the refusal reports the progress. */
+/* False: the node is still replaying its log, and the refusal tells a known caller how far. */
 bool serve_check_start(struct exchange *exchange);
 
 /*
- * Calls the engine and waits at most for the request's timeout. True: it responded, possibly with
- * an error. The response's views are valid until the next call.
+ * Calls the engine as the exchange's caller, and waits at most for the request's timeout. True: it
+ * responded, possibly with an error. The response's views are valid until the next call.
  *
  * A long poll sets reply.wait and returns false. The endpoint later runs again from its start, and
  * its first call then yields the response.

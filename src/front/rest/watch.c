@@ -32,6 +32,7 @@ struct watch {
     const atomic_bool *is_stopping;
     struct error_format format;
     struct request request;
+    struct credential credential;
     struct engine_client *client; // NULL: the request has not been sent yet
     struct response response;
     bool has_response; // received, but not yet written
@@ -194,9 +195,11 @@ bool watch_serve(struct exchange *exchange)
     watch->is_stopping = exchange->request->is_stopping;
     watch->format.is_events = is_events;
     watch->format.is_json = accept_wants_problem(&exchange->head.accept);
-    // The key is the only view in the request of a watch.
+    // The key and the caller are the only views in the request of a watch.
     memcpy(watch->key, exchange->route.key, key_bytes);
+    watch->credential = exchange->credential;
     watch->request = serve_request_of(exchange);
+    watch->request.caller = credential_caller(&watch->credential);
     watch->request.command.op.key = view_of(watch->key, key_bytes);
     watch->request.watching.is_exact = exchange->route.kind == ROUTE_KEY;
     (void)atomic_fetch_add(&watch->rest->watch_count, 1);

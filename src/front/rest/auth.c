@@ -1,0 +1,173 @@
+#include "front/rest/auth.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "front/rest/host.h"
+
+#define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
+
+enum { LOG_PAUSE_MS = 10 * 1000 }; // between two lines about refused credentials
+
+static enum settings_security security_of(const struct exchange *exchange)
+{
+    return settings_security(exchange->worker->shared->settings);
+}
+
+// The service may hold an unknown credential until it is sure that no such user was just added.
+// These calls are in no pool, so they stop waiting for that before they occupy all workers.
+static bool call_whoami(struct exchange *exchange, struct response *out_response)
+{
+    struct rest *rest = exchange->worker->shared;
+    struct request request = {.command = {.op.number = OP_WHOAMI}};
+    uint64_t *timeout_ms = &exchange->options.request.timeout_ms;
+    uint64_t own_timeout_ms = *timeout_ms;
+    if (atomic_fetch_add(&rest->whoami_count, 1) >= rest->settings->http_threads) {
+        *timeout_ms = 1;
+    } else if (own_timeout_ms == 0 || own_timeout_ms > CLIENT_TIMEOUT_DEFAULT_MS) {
+        *timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
+    }
+    bool has_response = serve_call(exchange, &request, out_response);
+    (void)atomic_fetch_sub(&rest->whoami_count, 1);
+    *timeout_ms = own_timeout_ms;
+    return has_response;
+}
+
+// If the caller is known, the exchange keeps its refusal.
+static bool verify(struct exchange *exchange)
+{
+    const struct refusal earlier = exchange->refusal;
+    bool had_response = exchange->has_response;
+    struct response response;
+    exchange->refusal = (struct refusal){.must_close = earlier.must_close};
+    exchange->labels.leader = view_of(NULL, 0); // points into the last response
+    if (!call_whoami(exchange, &response) ||
+        (response.result.status != CS_OK && !serve_refuse(exchange, &response))) {
+        exchange->trust = TRUST_STRANGER;
+        return false;
+    }
+    exchange->trust = TRUST_KNOWN;
+    exchange->refusal = earlier;
+    exchange->has_response = had_response;
+    return true;
+}
+
+// True if the request goes straight to the engine, and follows one of a known caller.
+static bool is_ordinary(const struct exchange *exchange)
+{
+    const struct http_request *request = exchange->request;
+    return !request->is_stranger && request->has_whole_body && !exchange->is_refused &&
+           route_is_data(&exchange->route) && exchange->route.operation != OP_WATCH &&
+           exchange->options.request.wait_ms == 0;
+}
+
+static bool is_health_check(const struct exchange *exchange)
+{
+    enum route_kind kind = exchange->route.kind;
+    return !exchange->is_refused && (kind == ROUTE_LIVE || kind == ROUTE_READY);
+}
+
+static bool find_credential(struct exchange *exchange, struct refusal *refusal)
+{
+    const struct http_request *request = exchange->request;
+    struct credential *credential = &exchange->credential;
+    enum settings_security security = security_of(exchange);
+    if (!credential_read(request, security, credential, refusal)) {
+        return false;
+    }
+    bool is_missing = credential->kind == CREDENTIAL_NONE && security == SETTINGS_SECURE;
+    // A valid request may have a key that looks like a token.
+    if ((is_missing || exchange->is_refused) &&
+        !credential_check_query(request->query, refusal)) {
+        return false;
+    }
+    if (is_missing) {
+        return refuse(refusal, CS_UNAUTHORIZED, "this cluster requires a token");
+    }
+    return !credential->is_ambient || host_check_ambient(&exchange->head, refusal);
+}
+
+// The service logs the refusals of the requests that reach it.
+static void maybe_log_refusal(const struct exchange *exchange)
+{
+    _Atomic uint64_t *next_ms = &exchange->worker->shared->next_refusal_line_ms;
+    uint64_t due_ms = atomic_load(next_ms);
+    uint64_t now_ms = clock_now_ms();
+    const struct credential *credential = &exchange->credential;
+    if (now_ms >= due_ms &&
+        atomic_compare_exchange_strong(next_ms, &due_ms, now_ms + LOG_PAUSE_MS)) {
+        log_line(LOG_LEVEL_INFO,
+                 "event=refused user=- address=%.*s result=%s reason=\"%s\"",
+                 (int)credential->address_bytes, (const char *)credential->address,
+                 status_word(exchange->refusal.status), exchange->refusal.detail);
+    }
+}
+
+// The server refuses plain HTTP, but by then a token has crossed the network.
+static void warn_of_plain_token(struct exchange *exchange)
+{
+    const struct refusal earlier = exchange->refusal;
+    struct credential ignored;
+    struct refusal warning = {0};
+    if (!credential_read(exchange->request, SETTINGS_MIXED, &ignored, &warning)) {
+        (void)refuse(&exchange->refusal, earlier.status, "%s; %s",
+                     refusal_detail(&earlier), warning.detail);
+    }
+}
+
+bool auth_check_head(struct exchange *exchange)
+{
+    const struct http_request *request = exchange->request;
+    const struct caller anonymous = {.address = view_of_text(request->address)};
+    enum settings_security security = security_of(exchange);
+    exchange->credential = credential_of(&anonymous);
+    exchange->trust = security == SETTINGS_SECURE ? TRUST_STRANGER : TRUST_KNOWN;
+    if (security == SETTINGS_SECURE && request->refusal != NULL && !request->is_tls) {
+        warn_of_plain_token(exchange);
+    }
+    // The server's refusal of a head is the same on every node.
+    if (security == SETTINGS_OPEN || request->refusal != NULL ||
+        is_health_check(exchange)) {
+        return true;
+    }
+    struct refusal refusal = {.must_close = exchange->refusal.must_close};
+    if (!find_credential(exchange, &refusal)) {
+        exchange->refusal = refusal;
+        exchange->trust = TRUST_STRANGER;
+        maybe_log_refusal(exchange);
+        return false;
+    }
+    // A long poll was verified before it began to wait.
+    if (exchange->credential.kind == CREDENTIAL_NONE || request->wait != NULL) {
+        exchange->trust = TRUST_KNOWN;
+        return true;
+    }
+    exchange->trust = TRUST_UNCHECKED;
+    return is_ordinary(exchange) || verify(exchange);
+}
+
+bool auth_is_stranger(const struct exchange *exchange)
+{
+    return exchange->trust == TRUST_STRANGER && security_of(exchange) == SETTINGS_SECURE;
+}
+
+void auth_review_refusal(struct exchange *exchange)
+{
+    struct refusal *refusal = &exchange->refusal;
+    if (exchange->trust == TRUST_UNCHECKED && status_http(refusal->status) < 500) {
+        (void)verify(exchange);
+    }
+    if (refusal->status == CS_UNAUTHORIZED && security_of(exchange) != SETTINGS_OPEN) {
+        const struct refusal plain = *refusal;
+        (void)refuse(refusal, CS_UNAUTHORIZED, "%s" HOW_TO_SEND, refusal_detail(&plain));
+    }
+}
+
+void auth_review_reply(struct exchange *exchange)
+{
+    struct labels *labels = &exchange->labels;
+    if (exchange->trust != TRUST_KNOWN) {
+        *labels = (struct labels){.node = labels->node, .allow = labels->allow};
+    }
+    exchange->reply.is_stranger = auth_is_stranger(exchange);
+    labels->offers_basic = exchange->request->is_tls;
+}

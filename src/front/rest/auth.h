@@ -1,0 +1,31 @@
+/*
+ * auth.h - keeps strangers out: callers whose credential is missing, or not known to be valid.
+ *
+ * The service checks every request that reaches it. This file asks it separately (`whoami`) where
+ * that check would come too late or not at all: for a connection's first request, before a slow
+ * body, a long poll or a watch, and before a page or an error of the front itself. Nothing is
+ * remembered from one request to the next.
+ *
+ * Thread: a worker.
+ */
+#ifndef CONSENS_FRONT_REST_AUTH_H
+#define CONSENS_FRONT_REST_AUTH_H
+
+#include "front/rest/serve.h"
+
+/*
+ * Sets exchange->credential and trust, once the head has been examined. False: the caller is
+ * refused, which replaces any earlier refusal.
+ */
+bool auth_check_head(struct exchange *exchange);
+
+/* Whether the server must neither wait for the caller nor keep the connection. */
+bool auth_is_stranger(const struct exchange *exchange);
+
+/* Call before an error is sent. A stranger gets 401 instead of any other 4xx. */
+void auth_review_refusal(struct exchange *exchange);
+
+/* Call last. Removes the labels that a stranger may not see, and marks the reply. */
+void auth_review_reply(struct exchange *exchange);
+
+#endif

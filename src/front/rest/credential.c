@@ -1,0 +1,169 @@
+#include "front/rest/credential.h"
+
+#include "base/check.h"
+#include "base/json.h"
+#include "base/text.h"
+#include "crypto/secret.h"
+
+_Static_assert((int)CREDENTIAL_BYTES <= (int)LIMIT_USER_NAME_BYTES, "a hash fits");
+
+struct authorization { // one header field
+    bool is_ours;      // a part of it begins like a token
+    struct cs_view token;
+    const char *problem; // why `token` could not be found; or NULL
+};
+
+static bool begins_like_token(struct cs_view text)
+{
+    return view_begins_with(text, view_of_text(TOKEN_PREFIX));
+}
+
+// The token points into `decoded`.
+static struct authorization split_basic(struct cs_view digits, struct cs_buffer *decoded)
+{
+    struct cs_view user = {0};
+    if (!json_decode_base64(digits, decoded)) {
+        return (struct authorization){.is_ours = begins_like_token(digits),
+                                      .problem = "the Basic credentials are not base64"};
+    }
+    struct cs_view password = view_of_buffer(decoded);
+    (void)text_take_part(&password, ':', &user);
+    if (begins_like_token(user) && !begins_like_token(password)) {
+        return (struct authorization){
+            .is_ours = true,
+            .problem = "with Basic, the token must be the password, not the user name"};
+    }
+    return (struct authorization){.is_ours = begins_like_token(password),
+                                  .token = password};
+}
+
+static struct authorization split(struct cs_view field, struct cs_buffer *decoded)
+{
+    struct cs_view scheme = {0};
+    (void)text_take_part(&field, ' ', &scheme);
+    struct cs_view rest = text_trim(field);
+    if (text_equals_any_case(scheme, "Bearer")) {
+        return (struct authorization){.is_ours = begins_like_token(rest), .token = rest};
+    }
+    if (text_equals_any_case(scheme, "Basic")) {
+        return split_basic(rest, decoded);
+    }
+    return (struct authorization){
+        .is_ours = begins_like_token(scheme) || begins_like_token(rest),
+        .problem = "the header Authorization does not begin with Bearer or Basic"};
+}
+
+static bool is_ours(struct cs_view field)
+{
+    struct cs_buffer decoded = {0};
+    bool has_token = split(field, &decoded).is_ours;
+    buffer_fini(&decoded);
+    return has_token;
+}
+
+// Only the secret counts: the server key of a token is outdated after a rotation.
+static bool
+read_token(struct cs_view field, struct credential *out, struct refusal *refusal)
+{
+    struct cs_buffer decoded = {0};
+    struct token token;
+    struct error error;
+    struct authorization found = split(field, &decoded);
+    bool is_read = found.problem == NULL && token_parse(found.token, &token, &error);
+    out->is_ambient = decoded.bytes > 0;
+    buffer_fini(&decoded);
+    if (!is_read) {
+        return refuse(refusal, CS_UNAUTHORIZED, "%s",
+                      found.problem != NULL ? found.problem : error.text);
+    }
+    out->kind = CREDENTIAL_HASH;
+    out->bytes = CREDENTIAL_BYTES;
+    token_hash(&token, out->data);
+    return true;
+}
+
+static bool
+read_certificate(struct cs_view name, struct credential *out, struct refusal *refusal)
+{
+    if (name.bytes == 0 || name.bytes > sizeof out->data) {
+        return refuse(refusal, CS_UNAUTHORIZED,
+                      "the client certificate names no user: it needs exactly one CN of "
+                      "up to %d bytes",
+                      LIMIT_USER_NAME_BYTES);
+    }
+    out->kind = CREDENTIAL_NAME;
+    out->is_ambient = true;
+    out->bytes = (uint8_t)name.bytes;
+    memcpy(out->data, name.data, name.bytes);
+    return true;
+}
+
+bool credential_read(const struct http_request *request,
+                     enum settings_security security,
+                     struct credential *out,
+                     struct refusal *refusal)
+{
+    const struct http_field *found = NULL;
+    size_t count = 0;
+    for (size_t i = 0; i < request->field_count; i++) {
+        const struct http_field *field = &request->fields[i];
+        if (text_equals_any_case(field->name, "Authorization")) {
+            count++;
+            found = security == SETTINGS_SECURE || is_ours(field->value) ? field : found;
+        }
+    }
+    if (found == NULL) {
+        return request->client_name.data == NULL ||
+               read_certificate(request->client_name, out, refusal);
+    }
+    if (!request->is_tls) {
+        return refuse(refusal, CS_UNAUTHORIZED,
+                      "the token was sent over plain HTTP, where others may have read "
+                      "it: replace it");
+    }
+    if (count > 1) {
+        return refuse(refusal, CS_MALFORMED, "the header Authorization is given twice");
+    }
+    return read_token(found->value, out, refusal);
+}
+
+bool credential_check_query(struct cs_view query, struct refusal *refusal)
+{
+    struct cs_view value = {0};
+    struct cs_view name = {0};
+    while (text_take_part(&query, '&', &value)) {
+        (void)text_take_part(&value, '=', &name);
+        if (begins_like_token(name) ||
+            (begins_like_token(value) && value.bytes == TOKEN_TEXT_BYTES - 1)) {
+            return refuse(refusal, CS_UNAUTHORIZED,
+                          "a token in the query string is not accepted, because proxies "
+                          "and browsers record URLs");
+        }
+    }
+    return true;
+}
+
+static uint8_t copy(uint8_t *to, size_t capacity_bytes, struct cs_view from)
+{
+    CHECK(from.bytes <= capacity_bytes);
+    if (from.bytes > 0) {
+        memcpy(to, from.data, from.bytes);
+    }
+    return (uint8_t)from.bytes;
+}
+
+struct credential credential_of(const struct caller *caller)
+{
+    struct credential kept = {.kind = caller->kind};
+    kept.bytes = copy(kept.data, sizeof kept.data, caller->credential);
+    kept.address_bytes = copy(kept.address, sizeof kept.address, caller->address);
+    return kept;
+}
+
+struct caller credential_caller(const struct credential *credential)
+{
+    return (struct caller){.kind = credential->kind,
+                           .credential = view_of(credential->data, credential->bytes),
+                           .address =
+                               view_of(credential->address, credential->address_bytes)};
+}

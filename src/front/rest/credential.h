@@ -1,0 +1,47 @@
+/*
+ * credential.h - finds the credential of an HTTP request. Only the service can tell whether it is
+ * valid. In order of precedence:
+ *
+ *   Authorization: Bearer TOKEN
+ *   Authorization: Basic BASE64(ANY_NAME:TOKEN)
+ *   the CN of a verified client certificate
+ *
+ * No error message quotes any part of a credential.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_FRONT_REST_CREDENTIAL_H
+#define CONSENS_FRONT_REST_CREDENTIAL_H
+
+#include "api/access.h"
+#include "net/http.h"
+#include "net/refusal.h"
+
+enum { CREDENTIAL_ADDRESS_BYTES = 64 };
+
+struct credential {  // a struct caller that owns its bytes, so that it can be copied
+    uint32_t kind;   // enum credential_kind
+    bool is_ambient; // browsers attach it by themselves, also to requests of other sites
+    uint8_t bytes;
+    uint8_t address_bytes;
+    uint8_t data[LIMIT_USER_NAME_BYTES];
+    uint8_t address[CREDENTIAL_ADDRESS_BYTES];
+};
+
+/*
+ * Sets all of `out` but the address; a request without a credential leaves it alone. In
+ * SETTINGS_MIXED, an Authorization without one of our tokens is ignored. False: 400 or 401.
+ */
+bool credential_read(const struct http_request *request,
+                     enum settings_security security,
+                     struct credential *out,
+                     struct refusal *refusal);
+
+/* False: the raw query has a token, which is 401. */
+bool credential_check_query(struct cs_view query, struct refusal *refusal);
+
+struct credential credential_of(const struct caller *caller);
+/* The result points into `credential`. */
+struct caller credential_caller(const struct credential *credential);
+
+#endif

@@ -1,0 +1,127 @@
+/*
+ * tokens.c - PUT, POST and DELETE /-/tokens/NAME. The worker generates the secret and sends only
+ * its digests to the engine, so the reply is the only copy of a token.
+ */
+#include "base/json.h"
+#include "base/text.h"
+#include "crypto/keyring.h"
+#include "front/rest/endpoints.h"
+#include "wire/user.h"
+
+#include <openssl/crypto.h>
+
+static bool refuse_malformed(struct exchange *exchange, const struct error *error)
+{
+    exchange->refusal.status = CS_MALFORMED;
+    refusal_take_detail(&exchange->refusal, view_of_text(error->text));
+    return false;
+}
+
+static bool check_name(struct exchange *exchange, struct cs_view name)
+{
+    struct error error;
+    if (name.bytes > LIMIT_USER_NAME_BYTES &&
+        view_begins_with(name, view_of_text(TOKEN_PREFIX))) {
+        return refuse(&exchange->refusal, CS_MALFORMED,
+                      "the path must end in the name of a token, not in the token: GET "
+                      "/-/whoami with a token tells its name");
+    }
+    return user_check_name(name, &error) || refuse_malformed(exchange, &error);
+}
+
+// A node without a secret has no server key; its service refuses the request, and says why.
+static struct token generate(struct keyring *keyring)
+{
+    struct secrets secrets = {0};
+    struct curve_pair port = {0};
+    uint64_t generation = 0;
+    if (keyring != NULL && keyring_refresh(keyring, &generation, &secrets)) {
+        port = secret_port_pair(&secrets.lines[0]);
+    }
+    struct token token = token_generate(port.public_key);
+    OPENSSL_cleanse(&secrets, sizeof secrets);
+    OPENSSL_cleanse(&port, sizeof port);
+    return token;
+}
+
+static bool submit(struct exchange *exchange, struct request *request)
+{
+    struct response response;
+    if (!serve_call(exchange, request, &response)) {
+        return false;
+    }
+    serve_label(exchange, &response);
+    return response.applied == CS_APPLIED_YES || serve_refuse(exchange, &response);
+}
+
+// The same request again would have another secret, and fail if the name is taken.
+static bool explain_unknown(struct refusal *refusal)
+{
+    return refusal->status == CS_UNKNOWN &&
+           refuse(refusal, CS_UNKNOWN,
+                  "the token may or may not have been created, and its secret is lost: "
+                  "send the request again; if the name then exists (412), DELETE it and "
+                  "send the request once more");
+}
+
+static void
+put_token(struct exchange *exchange, struct cs_view name, const struct token *token)
+{
+    struct cs_buffer *body = &exchange->worker->body;
+    bool is_json = accept_choose_list(&exchange->head.accept) != ACCEPT_TEXT;
+    char text[TOKEN_TEXT_BYTES];
+    token_format(token, text);
+    body->bytes = 0;
+    if (is_json) {
+        struct json json = json_over(body);
+        json_open_object(&json, NULL);
+        json_put_string(&json, "name", name);
+        json_put_text(&json, "token", text);
+        json_close_line(&json);
+    } else {
+        text_append(body, text);
+        text_append(body, "\n");
+    }
+    serve_put_body(exchange, is_json ? CONTENT_JSON : CONTENT_TEXT, view_of_buffer(body));
+    exchange->reply.status = status_http(CS_CREATED);
+}
+
+bool tokens_serve_add(struct exchange *exchange)
+{
+    struct worker *worker = exchange->worker;
+    struct request request = serve_request_of(exchange);
+    struct cs_view name = request.command.op.key;
+    struct user user;
+    struct error error;
+    if (!check_name(exchange, name)) {
+        return false;
+    }
+    if (exchange->request->body.bytes == 0) {
+        return refuse(&exchange->refusal, CS_MALFORMED,
+                      "the body is empty: send the rights as JSON, such as "
+                      "{\"write\":[\"web/\"]}");
+    }
+    if (!user_read_json(name, exchange->request->body, &worker->body, &user, &error)) {
+        return refuse_malformed(exchange, &error);
+    }
+    const struct token token = generate(worker->shared->settings->keyring);
+    user.digests = token_digests_of(&token);
+    worker->notes.bytes = 0;
+    user_pack(&worker->notes, &user);
+    request.command.op.value = view_of_buffer(&worker->notes);
+    if (!submit(exchange, &request)) {
+        return explain_unknown(&exchange->refusal);
+    }
+    put_token(exchange, name, &token);
+    return true;
+}
+
+bool tokens_serve_remove(struct exchange *exchange)
+{
+    struct request request = serve_request_of(exchange);
+    if (!check_name(exchange, request.command.op.key) || !submit(exchange, &request)) {
+        return false;
+    }
+    serve_put_body(exchange, CONTENT_TEXT, view_of_text("deleted\n"));
+    return true;
+}

@@ -1,0 +1,121 @@
+// Where the REST API finds a credential, and what it says about a malformed one.
+#include "unit/support/auth_rig.h"
+
+static void expect_served_as(enum credential_kind kind)
+{
+    assert_int_equal(ask("GET", "/k"), 200);
+    assert_int_equal(engine.count, 1);
+    assert_int_equal(engine.calls[0].credential.kind, kind);
+    assert_true(has(reply->fields, "Consens-Leader: n2") && !reply->is_stranger);
+}
+
+static void a_token_is_a_bearer_token_or_a_password(void **state)
+{
+    (void)state;
+    authorize("bEARER  " ANN);
+    expect_served_as(CREDENTIAL_HASH);
+    authorize_basic("anybody:" ANN);
+    expect_served_as(CREDENTIAL_HASH);
+    authorize("Bearer cs1_" SECRET "_" TIMES_8("66666666")); // from before a rotation
+    expect_served_as(CREDENTIAL_HASH);
+}
+
+static void a_token_wins_over_a_certificate(void **state)
+{
+    (void)state;
+    next.client_name = view_of_text("ann");
+    expect_served_as(CREDENTIAL_NAME);
+    authorize("Bearer " WRONG);
+    expect_401("GET", "/k", "unknown");
+    authorize("Bearer other");
+    expect_401("GET", "/k", "does not begin with cs1_");
+    next.field_count = 0;
+    next.client_name = view_of_text("");
+    expect_401("GET", "/k", "names no user");
+    next.client_name = view_of_text(SECRET "x");
+    expect_401("GET", "/k", "names no user");
+}
+
+static void a_misplaced_or_damaged_token_is_named_but_not_echoed(void **state)
+{
+    (void)state;
+    static const char *const rows[][2] = {
+        {"Bearer", "is empty"},
+        {"Bearer cs1_" SECRET, "68 characters instead of 133"},
+        {"Bearer cs1_" SECRET "-" SERVER_KEY, "damaged"},
+        {ANN, "Bearer or Basic"},
+        {"Token " ANN, "Bearer or Basic"},
+        {"Basic " ANN, "not base64"},
+    };
+    expect_401("GET", "/k", "requires a token");
+    expect_401("GET", "/k?access_token=" ANN, "query string");
+    expect_401("GET", "/k?after=" ANN, "query string");
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        authorize(rows[i][0]);
+        expect_401("PUT", "/k", rows[i][1]);
+        assert_true(!is_planned && engine.count == 0);
+    }
+    authorize_basic(ANN ":");
+    expect_401("GET", "/k", "must be the password");
+    authorize("Bearer " ANN);
+    expect_401("GET", "/k?" ANN, "query string");
+    assert_int_equal(ask("DELETE", "/k?fence=cs1_x=1"), 200);
+    add_field("Authorization", "Bearer " ANN);
+    assert_int_equal(ask("GET", "/k"), 400);
+    assert_true(has(reply->body, "Authorization is given twice") && reply->is_stranger);
+}
+
+static void an_open_node_ignores_authorization(void **state)
+{
+    (void)state;
+    set_mode(SETTINGS_OPEN);
+    next.is_tls = false;
+    next.is_stranger = true;
+    authorize("Bearer " WRONG);
+    add_field("Authorization", "Bearer cs1_");
+    expect_served_as(CREDENTIAL_NONE);
+}
+
+static void a_mixed_node_checks_only_its_own_tokens(void **state)
+{
+    (void)state;
+    set_mode(SETTINGS_MIXED);
+    expect_served_as(CREDENTIAL_NONE);
+    authorize("Bearer " WRONG);
+    expect_401("GET", "/-/version", "unknown");
+    next.is_tls = false;
+    authorize_basic("proxy:password");
+    add_field("Authorization", "Bearer of.a.cs1_proxy");
+    expect_served_as(CREDENTIAL_NONE);
+    assert_int_equal(ask("GET", "/-/version"), 200);
+    expect_401("GET", "/k?token=" ANN, "query string");
+    authorize("Bearer " ANN);
+    expect_401("GET", "/k", "plain HTTP");
+    authorize_basic(":" ANN);
+    expect_401("GET", "/k", "plain HTTP");
+    assert_int_equal(engine.count, 0);
+}
+
+static void no_caller_survives_its_request(void **state)
+{
+    (void)state;
+    authorize("Bearer " ANN);
+    expect_served_as(CREDENTIAL_HASH);
+    next.field_count = 0;
+    expect_401("GET", "/k", "requires a token");
+    set_mode(SETTINGS_MIXED);
+    expect_served_as(CREDENTIAL_NONE);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_token_is_a_bearer_token_or_a_password),
+        TEST(a_token_wins_over_a_certificate),
+        TEST(a_misplaced_or_damaged_token_is_named_but_not_echoed),
+        TEST(an_open_node_ignores_authorization),
+        TEST(a_mixed_node_checks_only_its_own_tokens),
+        TEST(no_caller_survives_its_request),
+    };
+    return cmocka_run_group_tests(tests, open_node, close_node);
+}
