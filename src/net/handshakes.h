@@ -1,9 +1,10 @@
 /*
  * handshakes.h - decides which TLS handshake gets the processor next.
  *
- * A step takes up to a millisecond, so the listener takes only two in each turn, and established
- * connections never wait behind a crowd. A handshake that has not begun occupies no memory of
- * OpenSSL. Those of addresses above their share of strangers begin last, and cannot take all places.
+ * A step takes about 1 ms, or 8 ms with P-384. So the listener takes only two in each turn, and
+ * established connections do not wait behind a crowd. A handshake that has not begun occupies no
+ * memory of OpenSSL. Those of addresses above their share of strangers begin last, and cannot take
+ * all places.
  *
  * Thread: the listener's. No function needs its lock.
  */

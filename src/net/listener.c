@@ -17,9 +17,10 @@
 
 enum {
     EVENTS_MAX = 64,
-    ACCEPTS_MAX = 64, // in one turn
-    TICK_MS = 100,    // the precision of the deadlines
-    RETRY_MS = 10,    // while no connection can be accepted
+    ACCEPTS_MAX = 64,    // in one turn
+    BUSY_TURNS_MAX = 16, // in a row without a step of a handshake
+    TICK_MS = 100,       // the precision of the deadlines
+    RETRY_MS = 10,       // while no connection can be accepted
     DISCARD_BYTES = 64 * 1024,
 };
 
@@ -345,6 +346,7 @@ static void *run(void *context)
     struct epoll_event events[EVENTS_MAX];
     bool must_accept = false; // the listening socket is not armed
     bool has_handshake = false;
+    uint32_t busy_turns = 0;
     while (!atomic_load(&listener->is_ending)) {
         int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
@@ -369,7 +371,9 @@ static void *run(void *context)
             must_accept && !(accept_some(listener) &&
                              arm(listener, EPOLL_CTL_MOD, listener->socket, NULL));
         CHECK(pthread_mutex_unlock(&listener->lock) == 0);
-        has_handshake = step_handshakes(listener);
+        // Requests may be among the events that are still pending, so those come first.
+        busy_turns = count == EVENTS_MAX ? (busy_turns + 1) % BUSY_TURNS_MAX : 0;
+        has_handshake = busy_turns > 0 || step_handshakes(listener);
     }
     return NULL;
 }

@@ -9,7 +9,7 @@ enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024, CLIENT_CHAIN_DEPTH_MAX = 6 };
 // In the order of preference, each after its length.
 static const unsigned char PROTOCOLS[] = "\x08http/1.1\x08http/1.0";
 
-// Without the finite-field groups, with which a client could demand 100 times the work.
+// Without the finite-field groups and P-521, with which a client could demand far more work.
 #define GROUPS "X25519:P-256:P-384"
 
 static int select_protocol(SSL *ssl,
