@@ -8,7 +8,7 @@
 #ifndef CONSENS_BASE_PROGRESS_H
 #define CONSENS_BASE_PROGRESS_H
 
-#include "base/expiry.h"
+#include "base/validity.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -25,7 +25,7 @@ struct progress {
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
 
-    struct expiry expiries[EXPIRY_SUBJECTS];
+    struct validity_report expiries[VALIDITY_SUBJECTS];
 };
 
 #endif

@@ -31,7 +31,7 @@ struct certificates {
     // For the thread that refreshes:
     struct identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
-    struct source sources[EXPIRY_SUBJECTS];
+    struct source sources[VALIDITY_SUBJECTS];
     uint64_t keyring_generation;
     struct secrets secrets;
     int64_t issued_s;
@@ -66,7 +66,7 @@ use_identity(struct certificates *all, struct identity *identity, struct error *
     }
     identity_fini(&all->identity);
     all->identity = *identity;
-    all->sources[EXPIRY_CERTIFICATE].validity = pem_find_validity(identity->chain);
+    all->sources[VALIDITY_CERTIFICATE].validity = pem_find_validity(identity->chain);
     return true;
 }
 
@@ -101,7 +101,7 @@ static bool load_client_cas(struct certificates *all,
     }
     pem_free_certificates(all->client_cas);
     all->client_cas = client_cas;
-    all->sources[EXPIRY_CLIENT_CA].validity = pem_find_validity(client_cas);
+    all->sources[VALIDITY_CLIENT_CA].validity = pem_find_validity(client_cas);
     (void)atomic_fetch_add(&all->generation, 1);
     return true;
 }
@@ -128,28 +128,28 @@ static bool maybe_issue(struct certificates *all, int64_t now_s, struct error *o
 
 /* ---- the operator's files ---------------------------------------------------------- */
 
-static const char *path_of(const struct settings *settings, enum expiry_subject subject)
+static const char *path_of(const struct settings *settings, enum validity_subject subject)
 {
-    return subject == EXPIRY_CERTIFICATE ? settings->tls_certificate
-                                         : settings->tls_client_ca;
+    return subject == VALIDITY_CERTIFICATE ? settings->tls_certificate
+                                           : settings->tls_client_ca;
 }
 
 struct contents {
     struct pem_file certificates;
-    struct pem_file key; // only for EXPIRY_CERTIFICATE
+    struct pem_file key; // only for VALIDITY_CERTIFICATE
 };
 
 // Compares contents, since neither time nor inode shows every change behind a symbolic link.
 static uint64_t read_contents(const struct settings *settings,
-                              enum expiry_subject subject,
+                              enum validity_subject subject,
                               struct contents *out)
 {
     *out = (struct contents){
-        .certificates = {.setting = expiry_setting(subject),
+        .certificates = {.setting = validity_setting(subject),
                          .path = path_of(settings, subject)},
         .key = {.setting = "server/tls/key", .path = settings->tls_key}};
     pem_read(&out->certificates);
-    if (subject == EXPIRY_CERTIFICATE) {
+    if (subject == VALIDITY_CERTIFICATE) {
         pem_read(&out->key);
     }
     uint64_t digest =
@@ -166,21 +166,22 @@ static void contents_fini(struct contents *contents)
 }
 
 static bool load(struct certificates *all,
-                 enum expiry_subject subject,
+                 enum validity_subject subject,
                  const struct contents *contents,
                  struct error *out_error)
 {
     struct source *source = &all->sources[subject];
     source->tried_digest = source->seen_digest;
     source->is_stale =
-        subject == EXPIRY_CERTIFICATE
+        subject == VALIDITY_CERTIFICATE
             ? !load_identity(all, &contents->certificates, &contents->key, out_error)
             : !load_client_cas(all, &contents->certificates, out_error);
     return !source->is_stale;
 }
 
-static bool
-load_first(struct certificates *all, enum expiry_subject subject, struct error *out_error)
+static bool load_first(struct certificates *all,
+                       enum validity_subject subject,
+                       struct error *out_error)
 {
     struct contents contents;
     all->sources[subject].seen_digest = read_contents(all->settings, subject, &contents);
@@ -189,7 +190,7 @@ load_first(struct certificates *all, enum expiry_subject subject, struct error *
     return is_loaded;
 }
 
-static void maybe_reload(struct certificates *all, enum expiry_subject subject)
+static void maybe_reload(struct certificates *all, enum validity_subject subject)
 {
     struct source *source = &all->sources[subject];
     struct contents contents;
@@ -200,7 +201,7 @@ static void maybe_reload(struct certificates *all, enum expiry_subject subject)
     if (is_due && load(all, subject, &contents, &error)) {
         source->warned_s = 0;
         log_line(LOG_LEVEL_INFO, "event=tls_reloaded setting=%s",
-                 expiry_setting(subject));
+                 validity_setting(subject));
     } else if (is_due) {
         log_line(
             LOG_LEVEL_WARN,
@@ -212,17 +213,17 @@ static void maybe_reload(struct certificates *all, enum expiry_subject subject)
 
 // Logs a warning when it changes, and then daily.
 static void report(struct source *source,
-                   enum expiry_subject subject,
+                   enum validity_subject subject,
                    int64_t now_s,
-                   struct expiry *out)
+                   struct validity_report *out)
 {
     struct error warning;
-    uint32_t state = expiry_find_state(source->validity, now_s);
+    uint32_t state = validity_find_state(source->validity, now_s);
     atomic_store(&out->until_s, source->validity.until_s);
     atomic_store(&out->is_stale, source->is_stale);
     bool has_changed = atomic_exchange(&out->state, state) != state;
     if ((has_changed || now_s - source->warned_s >= DAY_S) &&
-        expiry_warn_of_time(out, subject, &warning)) {
+        validity_warn_of_time(out, subject, &warning)) {
         source->warned_s = now_s;
         log_line(LOG_LEVEL_WARN, "event=tls_expiry meaning=\"%s\"", warning.text);
     }
@@ -239,10 +240,10 @@ certificates_open(const struct settings *settings, int64_t now_s, struct error *
                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                  .generation = 1};
     bool is_open = settings->tls_certificate[0] != '\0'
-                       ? load_first(all, EXPIRY_CERTIFICATE, out_error)
+                       ? load_first(all, VALIDITY_CERTIFICATE, out_error)
                        : maybe_issue(all, now_s, out_error);
     if (!is_open || (settings->tls_client_ca[0] != '\0' &&
-                     !load_first(all, EXPIRY_CLIENT_CA, out_error))) {
+                     !load_first(all, VALIDITY_CLIENT_CA, out_error))) {
         certificates_close(&all);
     }
     return all;
@@ -264,7 +265,7 @@ void certificates_close(struct certificates **certificates)
 
 void certificates_refresh(struct certificates *certificates,
                           int64_t now_s,
-                          struct expiry out[EXPIRY_SUBJECTS])
+                          struct validity_report out[VALIDITY_SUBJECTS])
 {
     const struct settings *settings = certificates->settings;
     struct error error;
@@ -272,7 +273,7 @@ void certificates_refresh(struct certificates *certificates,
         !maybe_issue(certificates, now_s, &error)) {
         log_line(LOG_LEVEL_ERROR, "event=tls_not_renewed meaning=\"%s\"", error.text);
     }
-    for (uint32_t subject = 0; subject < EXPIRY_SUBJECTS; subject++) {
+    for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
         if (now_s != certificates->polled_s && path_of(settings, subject)[0] != '\0') {
             maybe_reload(certificates, subject);
         }

@@ -9,7 +9,7 @@
 #ifndef CONSENS_NET_CERTIFICATES_H
 #define CONSENS_NET_CERTIFICATES_H
 
-#include "base/expiry.h"
+#include "base/validity.h"
 #include "config/settings.h"
 
 #include <openssl/types.h>
@@ -29,7 +29,7 @@ void certificates_close(struct certificates **certificates);
  */
 void certificates_refresh(struct certificates *certificates,
                           int64_t now_s,
-                          struct expiry out[EXPIRY_SUBJECTS]);
+                          struct validity_report out[VALIDITY_SUBJECTS]);
 
 SSL *certificates_new_ssl(struct certificates *certificates);
 void certificates_free_ssl(struct certificates *certificates, SSL *ssl);

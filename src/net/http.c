@@ -150,7 +150,7 @@ struct http *http_start(const struct settings *settings,
     return http;
 }
 
-void http_refresh(struct http *http, struct expiry out[EXPIRY_SUBJECTS])
+void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS])
 {
     if (http->certificates != NULL) {
         certificates_refresh(http->certificates, clock_wall_s(), out);

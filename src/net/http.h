@@ -15,7 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
-#include "base/expiry.h"
+#include "base/validity.h"
 #include "config/settings.h"
 
 #include <stdatomic.h>
@@ -138,7 +138,7 @@ struct http *http_start(const struct settings *settings,
                         int *out_exit_code,
                         struct error *out_error);
 /* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
-void http_refresh(struct http *http, struct expiry out[EXPIRY_SUBJECTS]);
+void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS]);
 /* Gives running requests a second to reply, then closes all connections. Takes up to 2 s. */
 void http_stop(struct http **http);
 /* The listening port; useful if the settings say port 0. */

@@ -7,7 +7,7 @@
 #define CONSENS_NET_PEM_H
 
 #include "base/bytes.h"
-#include "base/expiry.h"
+#include "base/validity.h"
 
 #include <openssl/x509.h>
 

@@ -36,13 +36,13 @@ void security_describe(void *engine, struct security_figures *out)
     for (uint32_t i = 0; i < secrets->count; i++) {
         secret_fingerprint(&secrets->lines[i], out->fingerprints[i]);
     }
-    const struct expiry *expiries = own->progress->expiries;
-    for (uint32_t subject = 0; subject < EXPIRY_SUBJECTS; subject++) {
-        expiry_add_warnings(&expiries[subject], subject,
-                            &out->warnings[FIGURES_WARNING_CERTIFICATE]);
+    const struct validity_report *expiries = own->progress->expiries;
+    for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
+        validity_add_warnings(&expiries[subject], subject,
+                              &out->warnings[FIGURES_WARNING_CERTIFICATE]);
     }
-    out->certificate_expiry_s = (uint64_t)expiries[EXPIRY_CERTIFICATE].until_s;
-    out->client_ca_expiry_s = (uint64_t)expiries[EXPIRY_CLIENT_CA].until_s;
+    out->certificate_expiry_s = (uint64_t)expiries[VALIDITY_CERTIFICATE].until_s;
+    out->client_ca_expiry_s = (uint64_t)expiries[VALIDITY_CLIENT_CA].until_s;
     out->client_handshakes_refused = refusals_count_all(CURVE_PORT_CLIENT) +
                                      refusals_count_all(CURVE_PORT_CLIENT_SECURE);
     out->peer_handshakes_refused = refusals_count_all(CURVE_PORT_PEER);

@@ -461,7 +461,7 @@ static void only_a_single_cn_of_a_verified_certificate_is_a_name(void **state)
 static void removing_a_ca_ends_all_that_its_clients_have_open(void **state)
 {
     (void)state;
-    struct expiry expiries[EXPIRY_SUBJECTS] = {0};
+    struct validity_report expiries[VALIDITY_SUBJECTS] = {0};
     SSL *kept = prepare("alice");
     SSL *waiting = prepare("alice");
     SSL *streaming = prepare("alice");

@@ -1,50 +1,50 @@
-#include "base/expiry.h"
+#include "base/validity.h"
 
 #include <time.h>
 
 enum { NOTICE_PART = 5, NOTICE_S_MAX = 30 * 24 * 60 * 60, DATE_BYTES = 32 };
 
-static const char *const SETTINGS[EXPIRY_SUBJECTS] = {
-    [EXPIRY_CERTIFICATE] = "server/tls/certificate",
-    [EXPIRY_CLIENT_CA] = "server/tls/client-ca",
+static const char *const SETTINGS[VALIDITY_SUBJECTS] = {
+    [VALIDITY_CERTIFICATE] = "server/tls/certificate",
+    [VALIDITY_CLIENT_CA] = "server/tls/client-ca",
 };
 
-enum expiry_state expiry_find_state(struct validity validity, int64_t now_s)
+enum validity_state validity_find_state(struct validity validity, int64_t now_s)
 {
     if (validity.until_s == 0) {
-        return EXPIRY_VALID;
+        return VALIDITY_GOOD;
     }
     if (now_s > validity.until_s) {
-        return EXPIRY_PAST;
+        return VALIDITY_PAST;
     }
     if (now_s < validity.from_s) {
-        return EXPIRY_EARLY;
+        return VALIDITY_EARLY;
     }
     int64_t notice_s = (validity.until_s - validity.from_s) / NOTICE_PART;
     notice_s = notice_s < NOTICE_S_MAX ? notice_s : NOTICE_S_MAX;
-    return validity.until_s - now_s <= notice_s ? EXPIRY_SOON : EXPIRY_VALID;
+    return validity.until_s - now_s <= notice_s ? VALIDITY_ENDS_SOON : VALIDITY_GOOD;
 }
 
-const char *expiry_setting(enum expiry_subject subject)
+const char *validity_setting(enum validity_subject subject)
 {
     return SETTINGS[subject];
 }
 
-bool expiry_warn_of_time(const struct expiry *expiry,
-                         enum expiry_subject subject,
-                         struct error *out)
+bool validity_warn_of_time(const struct validity_report *report,
+                           enum validity_subject subject,
+                           struct error *out)
 {
-    uint32_t state = atomic_load(&expiry->state);
-    if (state == EXPIRY_VALID) {
+    uint32_t state = atomic_load(&report->state);
+    if (state == VALIDITY_GOOD) {
         return false;
     }
-    if (state == EXPIRY_EARLY) {
+    if (state == VALIDITY_EARLY) {
         (void)error_set(
             out, "a certificate in %s is not valid yet: check this machine's clock",
             SETTINGS[subject]);
         return true;
     }
-    const time_t until_s = (time_t)atomic_load(&expiry->until_s);
+    const time_t until_s = (time_t)atomic_load(&report->until_s);
     struct tm parts = {0};
     char date[DATE_BYTES] = "";
     (void)gmtime_r(&until_s, &parts);
@@ -52,25 +52,25 @@ bool expiry_warn_of_time(const struct expiry *expiry,
     (void)error_set(out,
                     "a certificate in %s %s on %s. Replace it: the node reloads the file "
                     "without a restart",
-                    SETTINGS[subject], state == EXPIRY_PAST ? "expired" : "expires",
+                    SETTINGS[subject], state == VALIDITY_PAST ? "expired" : "expires",
                     date);
     return true;
 }
 
-void expiry_add_warnings(const struct expiry *expiry,
-                         enum expiry_subject subject,
-                         struct error *out)
+void validity_add_warnings(const struct validity_report *report,
+                           enum validity_subject subject,
+                           struct error *out)
 {
     struct error warning;
-    if (expiry_warn_of_time(expiry, subject, &warning)) {
+    if (validity_warn_of_time(report, subject, &warning)) {
         error_add(out, "%s%s", out->text[0] != '\0' ? "; " : "", warning.text);
     }
-    if (atomic_load(&expiry->is_stale)) {
+    if (atomic_load(&report->is_stale)) {
         error_add(
             out,
             "%s%s%s has changed but cannot be used, so the previous version stays in "
             "effect and a restart would fail. The node's log has the reason",
             out->text[0] != '\0' ? "; " : "", SETTINGS[subject],
-            subject == EXPIRY_CERTIFICATE ? " or its key" : "");
+            subject == VALIDITY_CERTIFICATE ? " or its key" : "");
     }
 }

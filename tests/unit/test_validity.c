@@ -1,5 +1,5 @@
 // When a certificate's expiry is a warning, and its words.
-#include "base/expiry.h"
+#include "base/validity.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -15,27 +15,28 @@ static void the_notice_is_a_fifth_of_the_validity_and_at_most_30_days(void **sta
     (void)state;
     const struct validity brief = {START_S, START_S + 5 * DAY_S};
     const struct validity year = {START_S, START_S + 365 * DAY_S};
-    assert_int_equal(expiry_find_state(brief, START_S - 1), EXPIRY_EARLY);
-    assert_int_equal(expiry_find_state(brief, START_S + 4 * DAY_S - 1), EXPIRY_VALID);
-    assert_int_equal(expiry_find_state(brief, START_S + 4 * DAY_S), EXPIRY_SOON);
-    assert_int_equal(expiry_find_state(brief, brief.until_s + 1), EXPIRY_PAST);
-    assert_int_equal(expiry_find_state(year, START_S + 334 * DAY_S), EXPIRY_VALID);
-    assert_int_equal(expiry_find_state(year, START_S + 335 * DAY_S), EXPIRY_SOON);
-    assert_int_equal(expiry_find_state((struct validity){0}, START_S), EXPIRY_VALID);
+    assert_int_equal(validity_find_state(brief, START_S - 1), VALIDITY_EARLY);
+    assert_int_equal(validity_find_state(brief, START_S + 4 * DAY_S - 1), VALIDITY_GOOD);
+    assert_int_equal(validity_find_state(brief, START_S + 4 * DAY_S), VALIDITY_ENDS_SOON);
+    assert_int_equal(validity_find_state(brief, brief.until_s + 1), VALIDITY_PAST);
+    assert_int_equal(validity_find_state(year, START_S + 334 * DAY_S), VALIDITY_GOOD);
+    assert_int_equal(validity_find_state(year, START_S + 335 * DAY_S),
+                     VALIDITY_ENDS_SOON);
+    assert_int_equal(validity_find_state((struct validity){0}, START_S), VALIDITY_GOOD);
 }
 
 static void a_warning_names_the_setting_and_the_date(void **state)
 {
     (void)state;
-    struct expiry expiry = {.until_s = START_S};
+    struct validity_report expiry = {.until_s = START_S};
     struct error warning = {0};
-    expiry_add_warnings(&expiry, EXPIRY_CLIENT_CA, &warning);
+    validity_add_warnings(&expiry, VALIDITY_CLIENT_CA, &warning);
     assert_string_equal(warning.text, "");
-    expiry.state = EXPIRY_SOON;
-    expiry_add_warnings(&expiry, EXPIRY_CLIENT_CA, &warning);
-    expiry.state = EXPIRY_PAST;
+    expiry.state = VALIDITY_ENDS_SOON;
+    validity_add_warnings(&expiry, VALIDITY_CLIENT_CA, &warning);
+    expiry.state = VALIDITY_PAST;
     expiry.is_stale = true;
-    expiry_add_warnings(&expiry, EXPIRY_CERTIFICATE, &warning);
+    validity_add_warnings(&expiry, VALIDITY_CERTIFICATE, &warning);
     assert_non_null(strstr(warning.text, "client-ca expires on 2027-01-15 08:00 UTC"));
     assert_non_null(strstr(warning.text, "tls/certificate expired on 2027-01-15"));
     assert_non_null(
