@@ -265,6 +265,10 @@ static void maybe_ask_for_leader(struct world *world, struct node *node, uint32_
 
 void clients_deliver(struct world *world, struct node *node, uint32_t index)
 {
+    if (tokens_is_client(index)) {
+        tokens_deliver(world, node, index);
+        return;
+    }
     maybe_ask_for_leader(world, node, index);
     const struct sim_operation *operation = &world->history.operations[index];
     struct cs_buffer *value = &world->scratch;
@@ -371,6 +375,10 @@ void clients_answer(struct world *world,
 {
     struct history *history = &world->history;
     if (id == LEADER_ASK_CLIENT) {
+        return;
+    }
+    if (tokens_is_client(id)) {
+        tokens_take_response(world, node, id, reply);
         return;
     }
     if (id >= history->count || reply->id != id || history->operations[id].is_answered ||

@@ -69,6 +69,7 @@ static const char usage[] =
     "  --damage         what lies on disks rots in every seed\n"
     "  --snapshots      nodes make snapshots in every seed\n"
     "  --distant        links are long or thin in every seed\n"
+    "  --tokens         clients with tokens in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
@@ -138,6 +139,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.has_damage = true;
     } else if (strcmp(name, "--distant") == 0) {
         options->swarm.is_distant = true;
+    } else if (strcmp(name, "--tokens") == 0) {
+        options->swarm.has_tokens = true;
     } else if (strcmp(name, "--restores") == 0) {
         options->has_restores_alone = true;
     } else if (strcmp(name, "--stats") == 0) {

@@ -122,13 +122,12 @@ static void make_settings(struct world *world,
     core->now_ms = clock_own_ms(world, node);
 }
 
-static void make_service(struct node *node)
+static void make_service(struct node *node, enum service_security security)
 {
-    const struct service_settings settings = {
-        .cluster_name = "sim",
-        .durability = WAL_SYNC,
-        .version = "simulated",
-    };
+    const struct service_settings settings = {.cluster_name = "sim",
+                                              .durability = WAL_SYNC,
+                                              .version = "simulated",
+                                              .security = security};
     const struct service_callbacks callbacks = {.context = &contexts[node->index],
                                                 .respond = answer,
                                                 .send_event = tell};
@@ -196,7 +195,7 @@ void node_start(struct world *world, struct node *node)
         .stepped = monitoring_stepped,
     };
     node->replica = replica_new(&settings, &callbacks, &recovery);
-    make_service(node);
+    make_service(node, world->swarm.has_tokens ? SERVICE_MIXED : SERVICE_OPEN);
     node->is_up = true;
     node->stop_until_ms = NEVER;
     keeping_begin(node);
@@ -589,7 +588,8 @@ static void answer(void *context, uint64_t client, const struct response *reply)
 static bool tell(void *context, uint64_t client, const struct response *reply)
 {
     const struct port_context *port = context;
-    return watchers_take_line(port->world, port->node, client, reply);
+    return (tokens_is_client(client) ? tokens_take_event : watchers_take_line)(
+        port->world, port->node, client, reply);
 }
 
 static void trace(void *context, const struct paxos_trace *trace)

@@ -39,6 +39,9 @@ struct stats {
     uint64_t resets;           // ... the whole state
     uint64_t watches_unserved; // ended or refused by a node that was out of date
     uint64_t watches_void;     // told that the store has not reached their revision
+    uint64_t token_calls_served;
+    uint64_t token_calls_revoked;   // refused, after their token had been added
+    uint64_t token_calls_overtaken; // ... and sent before its removal was acknowledged
     uint64_t condition_held;
     uint64_t condition_failed;
     uint64_t frames_sent;

@@ -10,7 +10,7 @@
 
 enum { FAR_MESSAGE_ENTRIES = 4, FAR_MESSAGE_BYTES = 2048 };
 enum { BEYOND_PERMILLE = 50, DAMAGE_PERMILLE = 200, TROUBLE_PERMILLE = 250 };
-enum { TIGHT_PERMILLE = 250, DISTANT_PERMILLE = 125 };
+enum { TIGHT_PERMILLE = 250, DISTANT_PERMILLE = 125, TOKEN_PERMILLE = 125 };
 enum { SNAPSHOT_PERMILLE = 333, SNAPSHOT_SLOTS = 20, SNAPSHOT_SLOTS_MAX = 300 };
 
 static void draw_size(struct swarm *swarm, struct random *random);
@@ -43,6 +43,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
     draw_tight(swarm, seed);
     draw_sessions(swarm, seed);
     draw_options(swarm, seed);
+    swarm->has_tokens = swarm->has_tokens || options->has_tokens;
     draw_snapshots(swarm, seed, options);
     draw_faults(swarm, &random, options);
     draw_distance(swarm, seed, options);
@@ -234,6 +235,7 @@ static void draw_options(struct swarm *swarm, uint64_t seed)
     bool has_watchers = random_permille(&random, 500);
     uint32_t watchers = (uint32_t)random_between(&random, 1, WATCHERS_MAX);
     swarm->watcher_count = has_watchers ? watchers : 0;
+    swarm->has_tokens = random_permille(&random, TOKEN_PERMILLE);
 }
 
 /* Of the seeds with snapshots half make one each 20 slots, the others anything. */

@@ -79,6 +79,7 @@ struct swarm_options {
     bool is_long;       // 120 s and 1,000 operations
     bool has_damage;    // disks rot in every seed, not in a fifth
     bool is_distant;    // links are long or thin in every seed, not in an eighth
+    bool has_tokens;    // clients use them in every seed, not in an eighth
     bool has_snapshots; // they are made in every seed, not in a third
 };
 
@@ -95,6 +96,7 @@ struct swarm {
     uint64_t sessions_max;     // of the state machine
     uint64_t session_idle_ms;
     uint32_t watcher_count;
+    bool has_tokens;
     uint32_t option_permille; // of requests: life times, waiting, txn and others
     uint32_t turn_delay_us;   // of a node's loop, at most
     // Network.

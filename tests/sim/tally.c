@@ -48,6 +48,11 @@ static void print_pairs(const struct stats *workload_stats)
          "its node was out of date");
     line("watch", "void", workload_stats->watches_void, "must",
          "the store lacked its revision");
+    line("token", "served", workload_stats->token_calls_served, "must", "a user's call");
+    line("token", "revoked", workload_stats->token_calls_revoked, "must",
+         "its user was gone");
+    line("token", "overtaken", workload_stats->token_calls_overtaken, "must",
+         "by the removal of its user");
     line("work", "read-over-change", workload->reads_over_change, "must",
          "reads that a change of leader overtook");
     line("work", "write-over-change", workload->writes_over_change, "must",

@@ -206,9 +206,9 @@ void variant_print(const struct variant *variant,
                    size_t bytes)
 {
     struct text out = {.at = text, .room = bytes};
-    append(&out, "%s%s%s%s", options->is_long ? " --long" : "",
+    append(&out, "%s%s%s%s%s", options->is_long ? " --long" : "",
            options->is_distant ? " --distant" : "",
-           options->has_damage ? " --damage" : "",
+           options->has_tokens ? " --tokens" : "", options->has_damage ? " --damage" : "",
            options->has_snapshots ? " --snapshots" : "");
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);

@@ -134,6 +134,7 @@ static void reset(struct world *world, uint64_t seed)
     random_init(&world->snapshot_random, seed, 12);
     random_init(&world->option_random, seed, 14);
     random_init(&world->watch_random, seed, 15);
+    random_init(&world->token_random, seed, 16);
     events_clear(&world->events);
     network_reset(world);
     judge_reset(&world->judge);
@@ -148,6 +149,7 @@ static void reset(struct world *world, uint64_t seed)
     clients_reset(world);
     sessions_reset(world);
     watchers_reset(world);
+    tokens_reset(world);
     faults_plan_next(world);
     events_plan(&world->events, world->safety_us, SIM_PHASE, 0, PHASE_LIVENESS);
 }
@@ -247,6 +249,9 @@ static void happen(struct world *world, const struct sim_event *event)
         return;
     case SIM_WATCHER:
         watchers_act(world, event->node);
+        return;
+    case SIM_TOKEN:
+        tokens_act(world);
         return;
     case SIM_CANCEL:
         options_cancel(world, (uint32_t)event->argument);

@@ -14,6 +14,7 @@
  *   clients.c   operations, answers; history.c what must hold of them, verdict.c of all together
  *   options.c   life times, locks, txn, lists; folders.c and times.c what must hold of these
  *   watchers.c  clients that watch keys
+ *   tokens.c    clients with tokens, and their admins
  *   sessions.c  clients that write in sessions, and what must hold of those answers
  *   judge.c     invariants of the logs; claims.c of what is said in messages; recovery.c of
  *               what starts find
@@ -48,6 +49,7 @@
 #include "sim/stats.h"
 #include "sim/swarm.h"
 #include "sim/times.h"
+#include "sim/tokens.h"
 #include "sim/variant.h"
 #include "sim/watchers.h"
 #include "support/disk.h"
@@ -352,6 +354,8 @@ struct world {
     struct random snapshot_random;
     struct random option_random;
     struct random watch_random;
+    struct random token_random;
+    struct sim_tokens tokens;
     struct sim_watcher watchers[WATCHERS_MAX];
     struct times times;
     struct request_names names;

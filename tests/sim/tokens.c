@@ -1,0 +1,278 @@
+/*
+ * Each token is added by one call only, so a token that was removed stays removed. Every third one
+ * is an admin's. Calls prefer the newest tokens, whose news has not reached all nodes.
+ */
+#include "sim/tokens.h"
+
+#include "sim/world.h"
+
+#include "wire/user.h"
+
+#include <stdio.h>
+
+enum {
+    ROOT = TOKENS_MAX,
+    RECENT_TOKENS = 4,
+    PAUSE_MAX_MS = 500,
+    TIMEOUT_MS = 500,
+    WAIT_MS = 300,
+    QUIET_US = 2 * 1000 *
+               1000, // before the first phase ends: its calls must not disturb the next
+    NAME_BYTES = 16,
+};
+
+#define MISSING_KEY "u/none"
+
+/* ---- what is sent ---- */
+
+static void plan(struct world *world)
+{
+    uint64_t at_us =
+        world->now_us + random_skewed(&world->token_random, 1, PAUSE_MAX_MS) * MS;
+    if (at_us + QUIET_US < world->safety_us &&
+        world->tokens.call_count < TOKEN_CALLS_MAX) {
+        events_plan(&world->events, at_us, SIM_TOKEN, 0, 0);
+    }
+}
+
+void tokens_reset(struct world *world)
+{
+    world->tokens.token_count = 0;
+    world->tokens.call_count = 0;
+    if (world->swarm.has_tokens) {
+        plan(world);
+    }
+}
+
+static bool is_admin(uint32_t token)
+{
+    return token % 3 == 0;
+}
+
+static uint32_t draw_recent(struct world *world)
+{
+    uint32_t count = world->tokens.token_count;
+    uint64_t back =
+        random_below(&world->token_random, count < RECENT_TOKENS ? count : RECENT_TOKENS);
+    return count - 1 - (uint32_t)back;
+}
+
+static struct token_call draw_call(struct world *world)
+{
+    static const uint32_t OPERATIONS[] = {OP_TOKEN_ADD, OP_TOKEN_RM, OP_DELETE,
+                                          OP_DELETE,    OP_DELETE,   OP_GET,
+                                          OP_GET,       OP_GET,      OP_WATCH};
+    struct sim_tokens *tokens = &world->tokens;
+    struct token_call call = {.operation = OP_TOKEN_ADD, .caller = ROOT};
+    call.variant = (uint32_t)random_draw(&world->token_random);
+    if (tokens->token_count > 0) {
+        call.operation = OPERATIONS[random_below(&world->token_random,
+                                                 sizeof OPERATIONS / sizeof *OPERATIONS)];
+        call.caller = draw_recent(world);
+        call.target = draw_recent(world);
+    }
+    if (call.operation == OP_TOKEN_ADD && tokens->token_count == TOKENS_MAX) {
+        call.operation = OP_GET;
+    }
+    if (op_changes_users(call.operation) &&
+        (!is_admin(call.caller) || call.caller == call.target)) {
+        call.caller = ROOT;
+    }
+    if (call.operation == OP_TOKEN_ADD) {
+        call.target = tokens->token_count++;
+        tokens->tokens[call.target] = (struct sim_token){0};
+    } else if (call.operation == OP_TOKEN_RM) {
+        tokens->tokens[call.target].is_threatened = true;
+    }
+    return call;
+}
+
+void tokens_act(struct world *world)
+{
+    struct sim_tokens *tokens = &world->tokens;
+    struct node *node =
+        &world->nodes[random_below(&world->token_random, world->swarm.node_count)];
+    const struct inbox_item item = {.kind = INBOX_REQUEST,
+                                    .index = TOKEN_FIRST_CLIENT + tokens->call_count};
+    if (node_push(world, node, &item)) {
+        tokens->calls[tokens->call_count++] = draw_call(world);
+    }
+    plan(world);
+}
+
+bool tokens_is_client(uint64_t client)
+{
+    return client >= TOKEN_FIRST_CLIENT && client < TOKEN_FIRST_CLIENT + TOKEN_CALLS_MAX;
+}
+
+static struct cs_view name_of(uint32_t token, char out[NAME_BYTES])
+{
+    (void)snprintf(out, NAME_BYTES, "t%u", token);
+    return view_of_text(out);
+}
+
+static struct token_digests digests_of(uint32_t token)
+{
+    return (struct token_digests){.hash = {'h', (uint8_t)token},
+                                  .key = {'k', (uint8_t)token}};
+}
+
+static struct cs_view pack_user(struct world *world, uint32_t token)
+{
+    const struct user user = {
+        .digests = digests_of(token),
+        .is_admin = is_admin(token),
+        .grant_count = 2,
+        .grants = {{view_of_text("k"), false}, {view_of_text("u/"), true}}};
+    world->scratch.bytes = 0;
+    user_pack(&world->scratch, &user);
+    return view_of_buffer(&world->scratch);
+}
+
+void tokens_deliver(struct world *world, struct node *node, uint64_t client)
+{
+    const struct token_call *call = &world->tokens.calls[client - TOKEN_FIRST_CLIENT];
+    const struct token_digests root = digests_of(ROOT);
+    const struct token_digests own = digests_of(call->caller);
+    bool uses_key = (call->variant & 1) != 0;
+    bool is_varied = (call->variant & 2) != 0;
+    char name[NAME_BYTES];
+    struct request request = {
+        .ticket = client,
+        .command.op = {.number = call->operation, .key = view_of_text(MISSING_KEY)},
+        .caller = {.kind = uses_key ? CREDENTIAL_KEY : CREDENTIAL_HASH,
+                   .credential =
+                       view_of(uses_key ? own.key : own.hash, CREDENTIAL_BYTES)},
+        .timeout_ms = TIMEOUT_MS,
+    };
+    struct command *command = &request.command;
+    if (op_changes_users(call->operation)) {
+        command->op.key = name_of(call->target, name);
+    }
+    if (call->operation == OP_TOKEN_ADD) {
+        command->op.value = pack_user(world, call->target);
+    } else if (call->operation == OP_DELETE && is_varied) {
+        command->once = view_of_text("shared"); // all but the first are replays
+    } else if (call->operation == OP_GET && is_varied) {
+        request.wait_ms = WAIT_MS;
+    } else if (call->operation == OP_WATCH) {
+        command->op.key = view_of_text("k");
+    }
+    TRACE(world, node, "call %llu of t%u: %s %.*s",
+          (unsigned long long)(client - TOKEN_FIRST_CLIENT), call->caller,
+          op_row_of(call->operation)->word, (int)command->op.key.bytes,
+          (const char *)command->op.key.data);
+    if (call->caller == ROOT) {
+        service_set_roots(node->service, &root, 1);
+    }
+    service_on_request(node->service, client, &request, clock_own_ms(world, node));
+}
+
+/* ---- what must hold ---- */
+
+static void fail(struct world *world,
+                 const struct node *node,
+                 const char *rule,
+                 uint32_t index,
+                 const char *what)
+{
+    const struct token_call *call = &world->tokens.calls[index];
+    report_fail(world, rule, node, 0, NO_BALLOT, "call %u, %s with token t%u: %s", index,
+                op_row_of(call->operation)->word, call->caller, what);
+}
+
+/* True if that had happened when the call was sent. */
+static bool is_before(uint32_t at, uint32_t index)
+{
+    return at != 0 && at <= index;
+}
+
+/* The node has executed the call, or sent an event for it. */
+static void judge_served(struct world *world, const struct node *node, uint32_t index)
+{
+    const struct token_call *call = &world->tokens.calls[index];
+    char name[NAME_BYTES];
+    if (call->caller == ROOT) {
+        return;
+    }
+    const struct sim_token *token = &world->tokens.tokens[call->caller];
+    // A watch, like a local read, may be served by a node that lags.
+    if (call->operation != OP_WATCH && is_before(token->removed_at, index)) {
+        fail(world, node, "I23", index,
+             "it is served after its revocation was acknowledged");
+    } else if (kv_user_by_name(replica_state(node->replica),
+                               name_of(call->caller, name)) == NULL) {
+        fail(world, node, "I23", index, "it is served from a state that lacks its user");
+    } else if (token->is_refused) {
+        fail(world, node, "I15", index, "it is served, but its token_add was refused");
+    }
+    world->stats->token_calls_served++;
+}
+
+static void
+judge_unauthorized(struct world *world, const struct node *node, uint32_t index)
+{
+    const struct token_call *call = &world->tokens.calls[index];
+    const struct sim_token *token =
+        call->caller == ROOT ? NULL : &world->tokens.tokens[call->caller];
+    if (token == NULL || (is_before(token->added_at, index) && !token->is_threatened)) {
+        fail(world, node, "I24", index, "a valid token gets 401");
+    } else if (token->is_threatened && is_before(token->added_at, index)) {
+        world->stats->token_calls_revoked++;
+        world->stats->token_calls_overtaken += !is_before(token->removed_at, index);
+    }
+}
+
+static void note_change(struct world *world,
+                        const struct node *node,
+                        uint32_t index,
+                        enum cs_status status)
+{
+    struct sim_tokens *tokens = &world->tokens;
+    const struct token_call *call = &tokens->calls[index];
+    struct sim_token *token = &tokens->tokens[call->target];
+    if (call->operation == OP_TOKEN_ADD) {
+        token->added_at = status == CS_CREATED ? tokens->call_count : 0;
+        token->is_refused = status_applied(status) == CS_APPLIED_NO;
+    } else if (status == CS_DELETED && token->removed_at != 0) {
+        fail(world, node, "I23", index, "it removes a token that was removed before");
+    } else if (status == CS_DELETED) {
+        token->removed_at = tokens->call_count;
+    }
+}
+
+void tokens_take_response(struct world *world,
+                          struct node *node,
+                          uint64_t client,
+                          const struct response *response)
+{
+    uint32_t index = (uint32_t)(client - TOKEN_FIRST_CLIENT);
+    struct token_call *call = &world->tokens.calls[index];
+    enum cs_status status = response->result.status;
+    TRACE(world, node, "call %u ends: %s", index, status_word(status));
+    report_hash(world, client << 8 | status);
+    if (call->is_answered) {
+        fail(world, node, "answer", index, "it gets a second response");
+    }
+    call->is_answered = true;
+    if (status == CS_CREATED || status == CS_DELETED || status == CS_NOT_FOUND) {
+        judge_served(world, node, index);
+    } else if (status == CS_UNAUTHORIZED) {
+        judge_unauthorized(world, node, index);
+    } else if (!status_is_retryable(status)) {
+        fail(world, node, "I24", index, status_word(status));
+    }
+    if (op_changes_users(call->operation)) {
+        note_change(world, node, index, status);
+    }
+}
+
+bool tokens_take_event(struct world *world,
+                       struct node *node,
+                       uint64_t client,
+                       const struct response *response)
+{
+    report_hash(world, response->revision << 8 | response->event);
+    judge_served(world, node, (uint32_t)(client - TOKEN_FIRST_CLIENT));
+    return true;
+}
