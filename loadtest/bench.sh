@@ -3,8 +3,10 @@
 # beside etcd's, of the same run.
 # Durability sync, values of 100 bytes. Every row is measured RUNS (3) times for BENCH_SECONDS (5),
 # row after row, so that a slow minute of the machine meets ours and the raw rows alike.
+# ROWS=secure measures only a secure cluster beside the plain one.
 # Prints a markdown table; exits 1 if any request failed.
 set -u
+unset CONSENS_TOKEN CONSENS_CA
 seconds=${BENCH_SECONDS:-5}
 case $seconds in # 10s or 1m, as the options of the load test take them
     *[0-9]m) seconds=$((${seconds%m} * 60)) ;;
@@ -24,6 +26,7 @@ results=$directory/results
 node_pids=()
 raw_pids=()
 etcd_pids=()
+secure_pids=()
 
 wait_until_gone() {
     local deadline=$((SECONDS + 15)) pid
@@ -37,8 +40,9 @@ wait_until_gone() {
 
 stop_all() {
     trap '' INT TERM
-    kill "${node_pids[@]}" "${raw_pids[@]}" "${etcd_pids[@]}" 2>/dev/null
-    wait_until_gone "${node_pids[@]}" "${raw_pids[@]}" "${etcd_pids[@]}"
+    local all=("${node_pids[@]}" "${raw_pids[@]}" "${etcd_pids[@]}" "${secure_pids[@]}")
+    kill "${all[@]}" 2>/dev/null
+    wait_until_gone "${all[@]}"
     rm -rf "$directory"
 }
 trap stop_all EXIT
@@ -54,7 +58,7 @@ fail() {
     exit 1
 }
 
-mapfile -t ports < <("$here/../config/free-ports.sh" 12)
+mapfile -t ports < <("$here/../config/free-ports.sh" 15)
 nodes=("${ports[@]:0:3}")
 hop_port=${ports[3]}
 ceiling_port=${ports[4]}
@@ -62,6 +66,7 @@ follower_ports=("${ports[@]:5:2}")
 fast_ceiling_port=${ports[7]}
 etcd_ports=("${ports[@]:8:3}") # peers: + 10000
 single_port=${ports[11]}
+secure_ports=("${ports[@]:12:3}")
 
 # ---- the cluster ----------------------------------------------------------------------------
 
@@ -234,6 +239,56 @@ measure_zeromq() {
                 --mix get --pids "$pids"
         done
     done
+}
+
+# A second cluster, with a secret. The load's token has only the right to its prefix.
+start_secure() {
+    local i
+    mkdir "$directory/secure"
+    (cd "$directory/secure" && "$program" init "${secure_ports[@]/#/127.0.0.1:}") \
+        >"$directory/init.log" 2>&1 || fail "cannot create a secure cluster"
+    for i in 0 1 2; do
+        (cd "$directory/secure" && exec "$program" server --config consens.cfg --node "n$((i + 1))" \
+            --data data) >>"$directory/secure-$i.log" 2>&1 &
+        secure_pids[i]=$!
+        disown
+    done
+    "$program" token add bench --write bench- --config "$directory/secure/consens.cfg" \
+        >"$directory/secure/token" || fail "cannot add a token"
+}
+
+# The leaders of both clusters take turns, so that each ratio compares neighboring seconds.
+measure_secure_rows() {
+    local leader plain mix at scheme clients
+    local access=(--token-file "$directory/secure/token" --ca "$directory/secure/ca.pem")
+    leader=$(find_leader) || exit 1
+    plain=${nodes[leader]}
+    "$program" leader n1 --config "$directory/secure/consens.cfg" >/dev/null ||
+        fail "n1 of the secure cluster does not lead"
+    for mix in put get; do
+        for at in http.1 http.64 tcp.1 tcp.64 tcp.1024; do
+            scheme=${at%.*} clients=${at#*.}
+            local step=0 secure_scheme=https
+            [ "$scheme" = http ] || step=20000 secure_scheme=tcp
+            load "plain.$mix.$at" --endpoints "$scheme://127.0.0.1:$((plain + step))" --preload \
+                --clients "$clients" --mix $mix --pids "$(pid_list "${node_pids[@]}")"
+            load "secure.$mix.$at" "${access[@]}" --preload --clients "$clients" --mix $mix \
+                --endpoints "$secure_scheme://127.0.0.1:$((secure_ports[0] + step))" \
+                --pids "$(pid_list "${secure_pids[@]}")"
+        done
+    done
+}
+
+measure_secure() {
+    local run
+    start_secure
+    for ((run = 1; run <= runs; run++)); do
+        say "secure beside plain, run $run of $runs"
+        measure_secure_rows
+    done
+    kill "${secure_pids[@]}"
+    wait_until_gone "${secure_pids[@]}"
+    secure_pids=()
 }
 
 # A node of its own, with its data; the cluster has nothing to do meanwhile.
@@ -409,14 +464,49 @@ print_etcd_table() {
     row "processor of all nodes for a put, 1024 under way" "us" zput.1024.1.cpu eput.1024.cpu
 }
 
-print_table() {
-    local connections at
+print_secure_table() {
+    local mix at text
+    echo
+    echo "A secure cluster beside a plain one, with as many requests in flight:"
+    echo
+    echo "| what | unit | median | min-max | plain | secure / plain |"
+    echo "|---|---|---|---|---|---|"
+    for at in http.1 http.64 tcp.1 tcp.64 tcp.1024; do
+        text="$([ "${at%.*}" = http ] && echo HTTPS || echo CURVE), ${at#*.}"
+        for mix in put get; do
+            row "$mix over $text" "/s" "secure.$mix.$at.rate" "plain.$mix.$at.rate"
+            if [ "${at#*.}" = 64 ]; then
+                row "processor of all nodes for a $mix over $text" "us" \
+                    "secure.$mix.$at.cpu" "plain.$mix.$at.cpu"
+            fi
+        done
+    done
+}
+
+# Exits 1 if any request failed.
+finish() {
+    local errors
+    errors=$(awk '$1 == "errors" { sum += $2 } END { print sum + 0 }' "$results")
+    if [ "$errors" -ne 0 ]; then
+        echo
+        echo "$errors requests failed: these figures do not count."
+        exit 1
+    fi
+    exit 0
+}
+
+print_conditions() {
     echo
     echo "Commit $(git rev-parse --short HEAD 2>/dev/null || echo none)$(
         git diff --quiet HEAD 2>/dev/null || echo ' with changes'), $(date -u +%F)," \
         "$(nproc) cores of $(sed -n 's/^model name[^:]*: //p' /proc/cpuinfo | head -n 1)," \
         "Linux $(uname -r), three nodes and the load test on it, durability sync, 100-byte values," \
         "medians of $runs runs of $seconds s."
+}
+
+print_table() {
+    local connections at
+    print_conditions
     echo
     echo "| what | unit | median | min-max | raw | ours / raw |"
     echo "|---|---|---|---|---|---|"
@@ -444,12 +534,19 @@ print_table() {
     print_single_rows
     print_beside_rows
     print_etcd_table
+    print_secure_table
 }
 
 for i in 0 1 2; do
     start_node $i
 done
 wait_until_ready
+if [ "${ROWS:-}" = secure ]; then
+    measure_secure
+    print_conditions
+    print_secure_table
+    finish
+fi
 sleep 2
 say "idle, $idle_s s"
 measure_idle
@@ -473,6 +570,7 @@ for ((run = 1; run <= runs; run++)); do
     say "run $run of $runs"
     measure_rows
 done
+measure_secure
 for ((run = 1; run <= kills; run++)); do
     say "kill $run of $kills"
     measure_failover
@@ -484,9 +582,4 @@ say "watches, lists and transfers"
 measure_beside
 
 print_table
-errors=$(awk '$1 == "errors" { sum += $2 } END { print sum + 0 }' "$results")
-if [ "$errors" -ne 0 ]; then
-    echo
-    echo "$errors requests failed: these figures do not count."
-    exit 1
-fi
+finish

@@ -4,6 +4,8 @@
 
 #include "base/check.h"
 #include "loadtest/now.h"
+#include "loadtest/security.h"
+#include "loadtest/tls.h"
 #include "loadtest/words.h"
 
 #include <arpa/inet.h>
@@ -11,6 +13,7 @@
 #include <fcntl.h>
 #include <ftw.h>
 #include <netinet/in.h>
+#include <openssl/ssl.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -83,7 +86,8 @@ static bool write_configs(struct cluster *cluster)
         if (file == NULL) {
             return false;
         }
-        (void)fprintf(file, "cluster\n    name = \"loadtest\"\n    node\n");
+        (void)fprintf(file, "cluster\n    name = \"loadtest\"\n%s    node\n",
+                      cluster->tls != NULL ? "    secret = \"secret\"\n" : "");
         for (uint32_t j = 0; j < cluster->count; j++) {
             const struct cluster_node *node = &cluster->nodes[j];
             uint16_t peer = cluster->relay != NULL && i != j
@@ -139,10 +143,25 @@ bool cluster_restart(struct cluster *cluster, uint32_t node)
     return true;
 }
 
-static bool is_ready(const struct cluster_node *node)
+/* Sends GET /-/ready on a connected socket, and reads the start of the response. */
+static bool ask_ready(const struct cluster *cluster, int socket, char *out, size_t bytes)
 {
     static const char request[] = "GET /-/ready HTTP/1.1\r\nHost: loadtest\r\n"
                                   "Connection: close\r\n\r\n";
+    if (cluster->tls == NULL) {
+        return send(socket, request, sizeof request - 1, MSG_NOSIGNAL) > 0 &&
+               recv(socket, out, bytes, MSG_WAITALL) > 0;
+    }
+    SSL *tls = tls_client_new(cluster->tls, socket, "127.0.0.1");
+    bool is_asked = tls_client_shake(tls) == TLS_CLIENT_READY &&
+                    tls_client_send(tls, request, sizeof request - 1) > 0 &&
+                    tls_client_receive(tls, out, bytes) > 0;
+    SSL_free(tls);
+    return is_asked;
+}
+
+static bool is_ready(const struct cluster *cluster, const struct cluster_node *node)
+{
     const struct sockaddr_in address = {.sin_family = AF_INET,
                                         .sin_port = htons(node->http),
                                         .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
@@ -155,9 +174,7 @@ static bool is_ready(const struct cluster_node *node)
     (void)setsockopt(asked, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience);
     bool is_asked =
         connect(asked, (const struct sockaddr *)&address, sizeof address) == 0 &&
-        send(asked, request, sizeof request - 1, MSG_NOSIGNAL) ==
-            (ssize_t)(sizeof request - 1) &&
-        recv(asked, answer, sizeof answer - 1, MSG_WAITALL) > 0;
+        ask_ready(cluster, asked, answer, sizeof answer - 1);
     (void)close(asked);
     return is_asked && strncmp(answer + strlen("HTTP/1.1 "), "200", 3) == 0;
 }
@@ -187,7 +204,7 @@ static bool wait_until_ready(struct cluster *cluster)
 {
     uint64_t deadline = now_ns() + READY_S * NS_PER_S;
     for (uint32_t i = 0; i < cluster->count; i++) {
-        while (!is_ready(&cluster->nodes[i])) {
+        while (!is_ready(cluster, &cluster->nodes[i])) {
             int how = 0;
             if (waitpid(cluster->nodes[i].pid, &how, WNOHANG) == cluster->nodes[i].pid) {
                 cluster->nodes[i].pid = 0;
@@ -221,6 +238,11 @@ bool cluster_start(struct cluster *cluster, struct plan *plan)
         return fail(cluster, "cannot create the data directory: %s",
                     words_of(errno, words));
     }
+    struct error error = {0};
+    if (plan->is_secure && !security_create(plan, cluster->directory, &error)) {
+        return fail(cluster, "%s", error.text);
+    }
+    cluster->tls = plan->tls;
     if (!take_ports(cluster)) {
         return fail(cluster, "no free ports: %s", words_of(errno, words));
     }

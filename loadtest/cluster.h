@@ -26,6 +26,7 @@ struct cluster {
     const char *program;
     struct cluster_node nodes[PLAN_NODES_MAX];
     uint32_t count;
+    SSL_CTX *tls;        // the plan's; NULL: the nodes have no secret
     struct relay *relay; // NULL: no partitions are planned
     char error[CLUSTER_ERROR_BYTES];
 };

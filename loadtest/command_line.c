@@ -63,18 +63,21 @@ static bool next_item(const char **list, char out_item[ITEM_BYTES_MAX])
     return true;
 }
 
-/* tcp://HOST:PORT or http://HOST:PORT */
+/* tcp://HOST:PORT, http://HOST:PORT or https://HOST:PORT */
 static bool read_endpoint(struct reading *reading, const char *text)
 {
     struct plan *plan = reading->plan;
     bool is_tcp = strncmp(text, "tcp://", 6) == 0;
-    bool is_http = strncmp(text, "http://", 7) == 0;
-    const char *host = text + (is_tcp ? 6 : 7);
-    const char *colon = is_tcp || is_http ? strrchr(host, ':') : NULL;
+    bool is_https = strncmp(text, "https://", 8) == 0;
+    bool is_known = is_tcp || is_https || strncmp(text, "http://", 7) == 0;
+    const char *host = is_known ? strstr(text, "//") + 2 : text;
+    const char *colon = is_known ? strrchr(host, ':') : NULL;
     uint64_t port = 0;
     if (colon == NULL || colon == host || colon - host >= PLAN_ADDRESS_BYTES ||
         !read_number(colon + 1, UINT16_MAX, &port) || port == 0) {
-        return refuse(reading, text, "expected tcp://HOST:PORT or http://HOST:PORT");
+        return refuse(
+            reading, text,
+            "expected tcp://HOST:PORT or http://HOST:PORT, or https:// for TLS");
     }
     struct address address = {0};
     struct error why = {0};
@@ -85,9 +88,12 @@ static bool read_endpoint(struct reading *reading, const char *text)
         return refuse(reading, text, "at most 16 endpoints are allowed");
     }
     enum plan_protocol protocol = is_tcp ? PLAN_ZEROMQ : PLAN_HTTP;
-    if (plan->endpoint_count > 0 && protocol != reading->endpoints_speak) {
-        return refuse(reading, text, "the endpoints must be all tcp:// or all http://");
+    if (plan->endpoint_count > 0 &&
+        (protocol != reading->endpoints_speak || is_https != plan->is_https)) {
+        return refuse(reading, text,
+                      "the endpoints must be all tcp:// or all http://, or all https://");
     }
+    plan->is_https = is_https;
     struct plan_endpoint *endpoint = &plan->endpoints[plan->endpoint_count++];
     memcpy(endpoint->host, host, (size_t)(colon - host));
     endpoint->host[colon - host] = '\0';
@@ -254,10 +260,14 @@ struct flag {
 
 // clang-format off
 static const struct flag flags[] = {
-    {"endpoints", "LIST", "tcp://HOST:PORT,... (ZeroMQ) or http://HOST:PORT,...",
+    {"endpoints", "LIST", "tcp://HOST:PORT,... (ZeroMQ) or http[s]://HOST:PORT,...",
      FORM_OWN, 0, 0, 0, read_endpoints},
     {"protocol", "NAME", "zeromq, http or etcd (JSON gateway) [from the endpoints]",
      FORM_OWN, 0, 0, 0, read_protocol},
+    {"token-file", "FILE", "a file with the token for a secure cluster [CONSENS_TOKEN]",
+     FORM_TEXT, AT(token_file), 0, 0, NULL},
+    {"ca", "FILE", "the cluster's ca.pem [CONSENS_CA]",
+     FORM_TEXT, AT(ca_file), 0, 0, NULL},
     {"clients", "N", "concurrent clients, one message in flight each [1]",
      FORM_NUMBER, AT(clients), 1, PLAN_CLIENTS_MAX, NULL},
     {"batch", "N", "operations per message, ZeroMQ only [1]",
@@ -294,6 +304,8 @@ static const struct flag flags[] = {
      FORM_TEXT, AT(history_path), 0, 0, NULL},
     {"local", "N", "start a local cluster of N nodes for the run",
      FORM_NUMBER, AT(local_nodes), 1, PLAN_NODES_MAX, NULL},
+    {"secure", NULL, "give the local cluster a secret: HTTPS and CURVE",
+     FORM_SWITCH, AT(is_secure), 0, 0, NULL},
     {"program", "FILE", "the consens binary for --local [build/consens]",
      FORM_TEXT, AT(program), 0, 0, NULL},
     {"nemesis", "LIST", "faults to inject with --local: kill, pause, partition",
@@ -412,6 +424,16 @@ static struct plan preset(void)
     return plan;
 }
 
+static const char *find_security_conflict(const struct plan *plan)
+{
+    if (plan->is_secure && plan->local_nodes == 0) {
+        return "--secure requires --local; pass other clusters' tokens with --token-file";
+    }
+    return plan->local_nodes > 0 && (plan->token_file != NULL || plan->ca_file != NULL)
+               ? "--token-file and --ca require --endpoints; with --local, use --secure"
+               : NULL;
+}
+
 /* Returns an error message if two options conflict, otherwise NULL. */
 static const char *find_conflict(const struct reading *reading)
 {
@@ -447,7 +469,7 @@ static const char *find_conflict(const struct reading *reading)
         return "--threads must not exceed --clients";
     }
     return plan->rate > 0 && plan->rate < plan->batch ? "--rate must be at least --batch"
-                                                      : NULL;
+                                                      : find_security_conflict(plan);
 }
 
 static bool finish_reading(struct reading *reading)

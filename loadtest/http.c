@@ -6,10 +6,12 @@
 
 #include "base/check.h"
 #include "loadtest/now.h"
+#include "loadtest/tls.h"
 
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <openssl/ssl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -20,6 +22,7 @@ enum { EVENTS_MAX = 256, READ_BYTES = 16 * 1024, CLOSED = -1 };
 
 struct connection {
     int socket; // CLOSED
+    SSL *tls;   // NULL: plain, or TCP is still connecting
     bool is_connected;
     bool is_waiting; // a request is under way
     bool wants_out;  // epoll also tells when it can be written
@@ -35,6 +38,7 @@ struct http {
     struct address addresses[PLAN_ENDPOINTS_MAX];
     struct connection *connections; // by client
     int epoll;
+    char authorization[TOKEN_TEXT_BYTES + 32]; // a header line, or ""
 };
 
 static struct address resolve(const struct plan_endpoint *endpoint)
@@ -55,6 +59,11 @@ static void *http_open(const struct driver_setup *setup)
     http->setup = *setup;
     CHECK(plan->endpoint_count > 0);
     http->tongue = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
+    if (plan->token[0] != '\0') {
+        CHECK(plan->tls != NULL);
+        (void)snprintf(http->authorization, sizeof http->authorization,
+                       "Authorization: Bearer %s\r\n", plan->token);
+    }
     http->connections = calloc(setup->client_count, sizeof *http->connections);
     CHECK(http->connections != NULL);
     http->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -81,6 +90,8 @@ watch(struct http *http, struct connection *connection, int how, bool wants_out)
 
 static void drop(struct http *http, struct connection *connection)
 {
+    SSL_free(connection->tls);
+    connection->tls = NULL;
     if (connection->socket != CLOSED) {
         (void)close(connection->socket); // leaves the epoll with it
     }
@@ -106,8 +117,10 @@ static void fail(struct http *http, struct connection *connection, uint32_t resu
 static void push_out(struct http *http, struct connection *connection)
 {
     size_t left = connection->out.bytes - connection->out_at;
-    ssize_t sent = send(connection->socket, connection->out.data + connection->out_at,
-                        left, MSG_NOSIGNAL);
+    const uint8_t *from = connection->out.data + connection->out_at;
+    ssize_t sent = connection->tls != NULL
+                       ? tls_client_send(connection->tls, from, left)
+                       : send(connection->socket, from, left, MSG_NOSIGNAL);
     if (sent < 0 && errno != EAGAIN && errno != EINTR) {
         fail(http, connection, DRIVER_DISCONNECTED);
         return;
@@ -141,6 +154,18 @@ static bool open_connection(struct http *http, struct connection *connection)
     return true;
 }
 
+/* Inserts a header line after the request line. */
+static void insert_header(struct cs_buffer *request, struct cs_view line)
+{
+    const uint8_t *end = memchr(request->data, '\n', request->bytes);
+    CHECK(end != NULL);
+    size_t at = (size_t)(end + 1 - request->data);
+    size_t moved = request->bytes - at;
+    (void)buffer_extend(request, line.bytes);
+    memmove(request->data + at + line.bytes, request->data + at, moved);
+    memcpy(request->data + at, line.data, line.bytes);
+}
+
 static void http_start(void *state, uint32_t client)
 {
     struct http *http = state;
@@ -151,6 +176,9 @@ static void http_start(void *state, uint32_t client)
     connection->in.bytes = 0;
     http->tongue->put(&connection->out, http->setup.clients[client].operations,
                       http->setup.plan->prefix);
+    if (http->authorization[0] != '\0') {
+        insert_header(&connection->out, view_of_text(http->authorization));
+    }
     if (connection->socket == CLOSED && !open_connection(http, connection)) {
         fail(http, connection, DRIVER_NOT_SENT);
         return;
@@ -158,6 +186,23 @@ static void http_start(void *state, uint32_t client)
     if (connection->is_connected) {
         push_out(http, connection);
     }
+}
+
+/* Returns true once the TLS handshake is complete. */
+static bool shake_hands(struct http *http, struct connection *connection)
+{
+    const struct plan *plan = http->setup.plan;
+    if (connection->tls == NULL) {
+        connection->tls = tls_client_new(plan->tls, connection->socket,
+                                         plan->endpoints[connection->endpoint].host);
+    }
+    enum tls_client_step step = tls_client_shake(connection->tls);
+    if (step == TLS_CLIENT_FAILED) {
+        fail(http, connection, DRIVER_NOT_SENT);
+    } else if (step != TLS_CLIENT_READY) {
+        watch(http, connection, EPOLL_CTL_MOD, step == TLS_CLIENT_WANTS_OUT);
+    }
+    return step == TLS_CLIENT_READY;
 }
 
 static void settle_connect(struct http *http, struct connection *connection)
@@ -169,17 +214,32 @@ static void settle_connect(struct http *http, struct connection *connection)
         fail(http, connection, DRIVER_NOT_SENT);
         return;
     }
-    connection->is_connected = true;
-    push_out(http, connection);
+    if (http->setup.plan->tls == NULL || shake_hands(http, connection)) {
+        connection->is_connected = true;
+        push_out(http, connection);
+    }
+}
+
+/* Appends to the input, and returns as recv() does. Records that OpenSSL has read ahead are taken
+ * too, because epoll does not report them. */
+static ssize_t receive(struct connection *connection)
+{
+    size_t had = connection->in.bytes;
+    ssize_t got = 0;
+    do {
+        uint8_t *to = buffer_extend(&connection->in, READ_BYTES);
+        got = connection->tls != NULL
+                  ? tls_client_receive(connection->tls, to, READ_BYTES)
+                  : recv(connection->socket, to, READ_BYTES, 0);
+        connection->in.bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
+    } while (got > 0 && connection->tls != NULL && SSL_has_pending(connection->tls) == 1);
+    return connection->in.bytes > had ? (ssize_t)(connection->in.bytes - had) : got;
 }
 
 static void take_in(struct http *http, struct connection *connection)
 {
     struct http_answer answer;
-    size_t had = connection->in.bytes;
-    uint8_t *to = buffer_extend(&connection->in, READ_BYTES);
-    ssize_t got = recv(connection->socket, to, READ_BYTES, 0);
-    connection->in.bytes = had + (got > 0 ? (size_t)got : 0);
+    ssize_t got = receive(connection);
     if (got < 0 && (errno == EAGAIN || errno == EINTR)) {
         return;
     }

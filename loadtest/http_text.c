@@ -169,6 +169,10 @@ enum http_progress http_read(uint8_t *input, size_t bytes, struct http_answer *o
 uint32_t http_result_of(int status)
 {
     switch (status) {
+    case 401:
+        return CS_UNAUTHORIZED;
+    case 403:
+        return CS_FORBIDDEN;
     case 429:
         return CS_OVERLOADED;
     case 503: // its body says which of the reasons it was; all mean the same to a client

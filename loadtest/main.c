@@ -7,6 +7,7 @@
 #include "loadtest/nemesis.h"
 #include "loadtest/now.h"
 #include "loadtest/report.h"
+#include "loadtest/security.h"
 #include "loadtest/words.h"
 
 #include <errno.h>
@@ -176,6 +177,11 @@ static int measure(struct session *session)
 static int carry_out(struct session *session)
 {
     struct plan *plan = &session->plan;
+    struct error error = {0};
+    if (plan->local_nodes == 0 && !security_load(plan, &error)) {
+        (void)fprintf(stderr, "loadtest: %s\n", error.text);
+        return EXIT_USAGE;
+    }
     if (plan->local_nodes > 0 && !cluster_start(&session->cluster, plan)) {
         (void)fprintf(stderr, "loadtest: %s\n", session->cluster.error);
         return EXIT_NOTHING;
@@ -209,5 +215,6 @@ int main(int argument_count, char **arguments)
     (void)sigaction(SIGTERM, &action, NULL);
     int code = carry_out(&session);
     cluster_stop(&session.cluster);
+    security_fini(&session.plan);
     return code;
 }

@@ -6,6 +6,9 @@
 #ifndef CONSENS_LOADTEST_PLAN_H
 #define CONSENS_LOADTEST_PLAN_H
 
+#include "client/credential.h"
+
+#include <openssl/types.h>
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -52,6 +55,15 @@ struct plan {
     uint64_t fault_hold_ms;
     int pids[PLAN_PIDS_MAX]; // servers whose processor and memory are reported
     uint32_t pid_count;
+
+    bool is_https;          // of the endpoints
+    bool is_secure;         // a local cluster has a secret
+    const char *token_file; // these two may be NULL
+    const char *ca_file;
+    // Set by security.h:
+    char token[TOKEN_TEXT_BYTES]; // "": none
+    struct credential curve;      // the first key is used
+    SSL_CTX *tls;                 // NULL: HTTP is plain
 
     uint32_t clients; // each has one message under way
     uint32_t batch;   // operations of a message

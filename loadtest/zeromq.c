@@ -65,6 +65,7 @@ static void connect_lane(struct zeromq *zeromq, struct lane *lane)
     (void)zmq_setsockopt(lane->socket, ZMQ_RCVHWM, &zero, sizeof zero);
     (void)zmq_setsockopt(lane->socket, ZMQ_RECONNECT_IVL, &reconnect_ms,
                          sizeof reconnect_ms);
+    credential_apply(&zeromq->setup.plan->curve, 0, lane->socket);
     char monitor[48];
     (void)snprintf(monitor, sizeof monitor, "inproc://monitor-%p", lane->socket);
     const int broken = ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CONNECT_RETRIED;
