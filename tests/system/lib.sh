@@ -10,7 +10,7 @@ work=$(mktemp -d "${TMPDIR:-/tmp}/consens-system.XXXXXX")
 passed=0
 failed=0
 declare -a ports=() pids=() helpers=()
-unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE
+unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE CONSENS_TOKEN CONSENS_CA
 
 # is_own PID: it is a descendant of this script, or an orphan in its process group. The number of a
 # process that has ended soon belongs to another test's.
