@@ -1,7 +1,6 @@
 #include "wire/user.h"
 
 #include "base/text.h"
-#include "wire/in_json.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -241,23 +240,10 @@ bool user_unpack(struct cs_view name,
 
 /* ---- JSON ---- */
 
-bool user_read_json(struct cs_view name,
-                    struct cs_view text,
-                    struct cs_buffer *storage,
-                    struct user *out_user,
-                    struct error *out_error)
+bool user_take_rights(struct cs_view packed, struct user *user, struct error *out_error)
 {
-    char reason[IN_JSON_REASON_BYTES];
     uint32_t given = 0;
-    *out_user = (struct user){.name = name};
-    storage->bytes = 0;
-    if (!user_check_name(name, out_error)) {
-        return false;
-    }
-    if (!in_json_read(text, storage, reason)) {
-        return error_set(out_error, "%s", reason);
-    }
-    return take_fields(view_of_buffer(storage), OF_JSON, &given, out_user, out_error);
+    return take_fields(packed, OF_JSON, &given, user, out_error);
 }
 
 static void put_prefixes(struct json *json, const struct user *user, enum field field)

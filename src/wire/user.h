@@ -38,6 +38,8 @@ bool user_read_json(struct cs_view name,
                     struct cs_buffer *storage,
                     struct user *out_user,
                     struct error *out_error);
+/* The second step of user_read_json(): `packed` is the JSON as msgpack. */
+bool user_take_rights(struct cs_view packed, struct user *user, struct error *out_error);
 /* Appends an object with the name and the rights, never the digests. */
 void user_put_json(struct json *json, const struct user *user);
 
