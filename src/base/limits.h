@@ -110,13 +110,14 @@ enum {
     LIMIT_HTTP_CONNECTIONS = 16384,
     // Connections of one address without a request. At the limit above, further ones close first.
     LIMIT_HTTP_STRANGERS = 256,
-    LIMIT_HTTP_QUEUE_MS =
-        1000, // for admission, if server/http/threads requests are running
+    // The wait for admission while server/http/threads requests are running.
+    LIMIT_HTTP_QUEUE_MS = 1000,
     // TLS handshakes in progress; further ones wait. Each takes 50 KiB, a hostile one 250 KiB.
     LIMIT_HTTP_HANDSHAKES = 512,
     LIMIT_HTTP_IDLE_MS = 60 * 1000,
-    LIMIT_HTTP_PARTIAL_BYTES =
-        32 * 1024 * 1024,             // of all incomplete request heads together
+    // The TLS state and incomplete heads of all connections without a request. As much again for
+    // the incomplete heads of all others.
+    LIMIT_HTTP_PARTIAL_BYTES = 32 * 1024 * 1024,
     LIMIT_PEER_QUEUE_MESSAGES = 2000, // ZeroMQ high-water mark to and from one peer
     LIMIT_STEP_TRACE_BYTES = 1024 * 1024 * 1024, // written by one process (CONSENS_TRACE)
 };

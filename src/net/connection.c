@@ -101,8 +101,12 @@ bool connection_has_input(const struct connection *connection)
 
 size_t connection_count_bytes(const struct connection *connection)
 {
-    bool has_record = connection->tls != NULL && tls_has_partial_input(connection->tls);
-    return connection->input.capacity_bytes + (has_record ? TLS_PARTIAL_BYTES : 0);
+    size_t bytes = connection->input.capacity_bytes;
+    if (connection->tls != NULL) {
+        bytes += TLS_STATE_BYTES;
+        bytes += tls_has_partial_input(connection->tls) ? TLS_PARTIAL_BYTES : 0;
+    }
+    return bytes;
 }
 
 void connection_end_request(struct connection *connection)

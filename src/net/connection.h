@@ -11,6 +11,8 @@
 #include "net/strangers.h"
 #include "net/tls.h"
 
+#include <netinet/in.h>
+
 enum {
     // A head that does not fit is 400, so this exceeds our limit, for which we reply 414 or 431.
     CONNECTION_HEAD_BYTES_MAX = 2 * HTTP_HEAD_BYTES_MAX,
@@ -65,7 +67,7 @@ struct http_client {
 bool connection_receive_head(struct connection *connection);
 /* Whether a part of the next request has arrived. */
 bool connection_has_input(const struct connection *connection);
-/* The memory that this part occupies. */
+/* The memory that this part and the state of TLS occupy. */
 size_t connection_count_bytes(const struct connection *connection);
 
 /*

@@ -51,6 +51,10 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
     }
     size_t left_bytes = serving->head_bytes - feed->fed_bytes;
     if (left_bytes > 0) {
+        // parse.c looks beyond a head that ends in LF LF. With the bytes of an earlier request
+        // there, a long poll could pass once, and be refused after its write was applied.
+        size_t cleared_bytes = left_bytes + strlen("\r\n");
+        memset(out, 0, bytes < cleared_bytes ? bytes : cleared_bytes);
         bytes = bytes < left_bytes ? bytes : left_bytes;
         memcpy(out, serving->input.data + feed->fed_bytes, bytes);
         feed->fed_bytes += bytes;

@@ -20,8 +20,8 @@ bool group_start(struct http *http,
                  struct group **out_group);
 
 /*
- * Joins the threads; their idle list must have ended. False: civetweb could not start its master thread,
- * without which it cannot stop. The workers then stay idle until exit, and `http` must stay, too.
+ * Joins the threads; their idle list must have ended. False: civetweb has no master thread, without
+ * which it cannot stop. The workers then stay idle until exit, and `http` must stay, too.
  */
 bool group_stop(struct group **group);
 

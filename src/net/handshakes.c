@@ -46,14 +46,24 @@ void handshakes_remove(struct handshakes *all, struct connection *connection)
     }
 }
 
+// In an overload the newest goes first. Otherwise each would begin just before its deadline.
+static struct connection *find_waiting(const struct handshakes *all,
+                                       enum handshake_phase phase)
+{
+    struct connection *oldest = TAILQ_FIRST(&all->lists[phase]);
+    if (oldest == NULL || clock_now_ms() - oldest->handshake.since_ms < all->grace_ms) {
+        return oldest;
+    }
+    return TAILQ_LAST(&all->lists[phase], connection_list);
+}
+
 struct connection *handshakes_find_next(const struct handshakes *all)
 {
     if (!TAILQ_EMPTY(&all->lists[PHASE_WAITING])) {
-        return all->count < all->count_max ? TAILQ_FIRST(&all->lists[PHASE_WAITING])
-                                           : NULL;
+        return all->count < all->count_max ? find_waiting(all, PHASE_WAITING) : NULL;
     }
     return all->count < all->count_max - all->count_max / RESERVED_PART
-               ? TAILQ_FIRST(&all->lists[PHASE_WAITING_EXCESS])
+               ? find_waiting(all, PHASE_WAITING_EXCESS)
                : NULL;
 }
 

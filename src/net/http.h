@@ -68,8 +68,8 @@ struct http_plan {
     enum http_pool pool;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
-    bool
-        is_stranger; // as in the reply; the server does not wait for a body. Only without a pool.
+    // As in the reply. The server then awaits no body. Requires HTTP_POOL_NONE and no `body_name`.
+    bool is_stranger;
 };
 
 struct http_reply {
@@ -127,7 +127,7 @@ struct http_handler {
     void (*finish)(void *worker);
 };
 
-/* Checks the port and the certificates for http_start(), before the node changes anything on disk. */
+/* Checks the port and the certificates for http_start(), before the node changes its disk. */
 bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error);

@@ -24,7 +24,19 @@ enum {
     DISCARD_BYTES = 64 * 1024,
 };
 
-enum state { IDLE, FIRST_HEAD, LATER_HEAD, HANDSHAKE, CLOSING, STATES };
+enum state { // the order matters for find_oldest()
+    // After a reply:
+    IDLE,
+    LATER_HEAD,
+    // Strangers whose memory counts:
+    ESTABLISHED, // has finished its handshake
+    FIRST_HEAD,
+    // Others that can be closed at little cost:
+    SILENT,
+    HANDSHAKE,
+    CLOSING,
+    STATES
+};
 
 struct listener {
     struct listener_limits limits;
@@ -40,8 +52,8 @@ struct listener {
     pthread_mutex_t lock;
     // Under the lock:
     struct connection_list held[STATES]; // each ordered by since_ms
+    size_t bytes[STATES];                // the memory of these connections
     struct strangers strangers;
-    size_t partial_bytes;
 };
 
 /* ---- holding a connection ---------------------------------------------------------- */
@@ -61,10 +73,9 @@ static void disarm(const struct listener *listener, const struct connection *con
 
 static void count_input(struct listener *listener, struct connection *connection)
 {
-    listener->partial_bytes -= connection->counted_bytes;
-    connection->counted_bytes =
-        connection->state != HANDSHAKE ? connection_count_bytes(connection) : 0;
-    listener->partial_bytes += connection->counted_bytes;
+    listener->bytes[connection->state] -= connection->counted_bytes;
+    connection->counted_bytes = connection_count_bytes(connection);
+    listener->bytes[connection->state] += connection->counted_bytes;
 }
 
 static void
@@ -82,7 +93,7 @@ static void unlist(struct listener *listener, struct connection *connection)
         handshakes_remove(&listener->handshakes, connection);
     }
     TAILQ_REMOVE(&listener->held[connection->state], connection, links);
-    listener->partial_bytes -= connection->counted_bytes;
+    listener->bytes[connection->state] -= connection->counted_bytes;
     connection->counted_bytes = 0;
 }
 
@@ -156,16 +167,17 @@ static void receive(struct listener *listener, struct connection *connection)
         return;
     }
     if (!is_open) {
-        if (connection->tls !=
-            NULL) { // some clients check the name only after the handshake
+        // Some clients check the name only after the handshake.
+        if (connection->tls != NULL) {
             tls_explain(connection->tls, connection->address, &listener->log);
         }
         close_held(listener, connection);
         return;
     }
-    if (connection->state == IDLE && connection_has_input(connection)) {
+    enum state receiving = connection->is_stranger ? FIRST_HEAD : LATER_HEAD;
+    if (connection->state != receiving && connection_has_input(connection)) {
         unlist(listener, connection);
-        hold(listener, connection, connection->is_stranger ? FIRST_HEAD : LATER_HEAD);
+        hold(listener, connection, receiving);
     }
     count_input(listener, connection);
     await_input(listener, connection);
@@ -199,7 +211,7 @@ static void step_handshake(struct listener *listener, struct connection *connect
         hold(listener, connection, CLOSING);
         await_input(listener, connection);
     } else {
-        hold(listener, connection, IDLE);
+        hold(listener, connection, ESTABLISHED);
         receive(listener, connection);
     }
     CHECK(pthread_mutex_unlock(&listener->lock) == 0);
@@ -274,6 +286,8 @@ find_oldest(const struct listener *listener, enum state first, enum state last)
 static void enforce_limits(struct listener *listener)
 {
     const struct listener_limits *limits = &listener->limits;
+    expire(listener, SILENT, limits->idle_ms);
+    expire(listener, ESTABLISHED, limits->idle_ms);
     expire(listener, IDLE, limits->idle_ms);
     expire(listener, FIRST_HEAD, limits->first_head_ms);
     expire(listener, LATER_HEAD, limits->later_head_ms);
@@ -283,20 +297,40 @@ static void enforce_limits(struct listener *listener)
     if (stalled != NULL) {
         evict(listener, stalled);
     }
-    while (listener->partial_bytes > limits->partial_bytes) {
-        evict(listener, find_oldest(listener, FIRST_HEAD, LATER_HEAD));
+    const size_t *bytes = listener->bytes;
+    while (bytes[ESTABLISHED] + bytes[FIRST_HEAD] > limits->partial_bytes) {
+        evict(listener, find_oldest(listener, ESTABLISHED, FIRST_HEAD));
     }
+    while (bytes[LATER_HEAD] > limits->partial_bytes) {
+        evict(listener, TAILQ_FIRST(&listener->held[LATER_HEAD]));
+    }
+}
+
+static bool is_replaceable(const struct listener *listener,
+                           const struct connection *connection)
+{
+    return connection != NULL &&
+           clock_now_ms() - connection->since_ms >= listener->limits.grace_ms;
+}
+
+// Follows the order in listener.h. NULL: none can be replaced yet.
+static struct connection *find_victim(const struct listener *listener)
+{
+    const struct strangers *strangers = &listener->strangers;
+    struct connection *victim = (struct connection *)strangers_find_excess(strangers);
+    if (!is_replaceable(listener, victim)) {
+        enum state first = strangers->count > strangers->share ? ESTABLISHED : IDLE;
+        victim = find_oldest(listener, first, CLOSING);
+    }
+    return is_replaceable(listener, victim) ? victim : NULL;
 }
 
 // Gets back to the limit, which the last accepted connection may exceed. False: not yet possible.
 static bool make_room(struct listener *listener)
 {
     while (atomic_load(&listener->count) > listener->limits.connections) {
-        struct connection *victim =
-            (struct connection *)strangers_find_excess(&listener->strangers);
-        victim = victim != NULL ? victim : find_oldest(listener, IDLE, CLOSING);
-        if (victim == NULL ||
-            clock_now_ms() - victim->since_ms < listener->limits.grace_ms) {
+        struct connection *victim = find_victim(listener);
+        if (victim == NULL) {
             return false;
         }
         evict(listener, victim);
@@ -317,7 +351,7 @@ adopt(struct listener *listener, int descriptor, const struct sockaddr_storage *
     listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
     strangers_add(&listener->strangers, &connection->stranger, address);
-    hold(listener, connection, IDLE);
+    hold(listener, connection, SILENT);
     await_input(listener, connection);
 }
 
@@ -454,9 +488,6 @@ static void
 take_back(struct listener *listener, struct connection *connection, enum state state)
 {
     CHECK(pthread_mutex_lock(&listener->lock) == 0);
-    if (connection->is_stranger) {
-        strangers_add_again(&listener->strangers, &connection->stranger);
-    }
     hold(listener, connection, state);
     await_input(listener, connection);
     CHECK(pthread_mutex_unlock(&listener->lock) == 0);

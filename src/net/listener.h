@@ -2,8 +2,10 @@
  * listener.h - one thread accepts all connections, and holds each while none of its requests is
  * being served. Once a whole head has arrived, it puts the connection into the workers' queue.
  *
- * At the limit of connections, each new one replaces one that the listener holds: the oldest
- * stranger of an address above its share (strangers.h), otherwise the one that has waited longest.
+ * At the limit of connections, each new one replaces one that the listener holds:
+ * 1. the oldest stranger of an address above its share (strangers.h);
+ * 2. the oldest stranger or closing connection, if all strangers together exceed one share;
+ * 3. otherwise the one that has waited longest, so that idle clients cannot lock out new ones.
  * Below the limit the share does not apply, so that a proxy can open many connections at once.
  *
  * Thread: any; one thread starts, stops and destroys.
@@ -24,7 +26,9 @@ struct listener_limits {
     uint32_t first_head_ms; // from there to the end of the head
     uint32_t later_head_ms; // the same on a reused connection
     uint32_t closing_ms;    // for the client to close after the last reply
-    size_t partial_bytes;   // of all incomplete heads; beyond it the oldest is closed
+    // The memory of strangers, except for handshakes. As much again for the incomplete heads of
+    // other connections. Beyond either, the oldest of that kind is closed.
+    size_t partial_bytes;
 };
 
 /*

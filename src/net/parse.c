@@ -11,8 +11,8 @@
  *   and only if NUL NUL CR NUL follow the last field that it reports.
  * - civetweb accepts a bare LF as the end of a line, and any white space between the parts of
  *   the request line. The distances between the parts reveal both.
- * - Two malformed forms cannot be detected: other white space in place of the CR LF after the
- *   version, and LF LF as the end of the head if CR NUL follows it.
+ * - One malformed form cannot be detected: other white space in place of the CR LF after the
+ *   version.
  */
 #include "net/parse.h"
 

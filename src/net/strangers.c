@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 
+#include <netinet/in.h>
 #include <search.h>
 #include <stdlib.h>
 #include <string.h>
@@ -60,13 +61,8 @@ void strangers_add(struct strangers *all,
                    struct stranger *stranger,
                    const struct sockaddr_storage *address)
 {
-    stranger->network = network_of(address);
-    strangers_add_again(all, stranger);
-}
-
-void strangers_add_again(struct strangers *all, struct stranger *stranger)
-{
-    struct origin *origin = find_origin(all, stranger->network);
+    struct origin *origin = find_origin(all, network_of(address));
+    all->count++;
     stranger->origin = origin;
     TAILQ_INSERT_TAIL(&origin->strangers, stranger, links);
     if (origin->count++ == all->share) {
@@ -81,6 +77,7 @@ void strangers_remove(struct strangers *all, struct stranger *stranger)
         return;
     }
     stranger->origin = NULL;
+    all->count--;
     TAILQ_REMOVE(&origin->strangers, stranger, links);
     if (--origin->count == all->share) {
         LIST_REMOVE(origin, links);

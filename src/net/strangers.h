@@ -1,5 +1,5 @@
 /*
- * strangers.h - groups the connections that have not yet sent an accepted request by their
+ * strangers.h - groups the connections that have not yet sent a whole request head by their
  * address, and names one of an address that has too many. An IPv6 network of 64 bits counts as one
  * address, because a single host can use all of it.
  *
@@ -8,7 +8,6 @@
 #ifndef CONSENS_NET_STRANGERS_H
 #define CONSENS_NET_STRANGERS_H
 
-#include <netinet/in.h>
 #include <stdbool.h>
 #include <stdint.h>
 #include <sys/socket.h>
@@ -20,11 +19,11 @@ LIST_HEAD(origin_list, origin);
 struct stranger { // part of a connection; starts zeroed
     TAILQ_ENTRY(stranger) links;
     struct origin *origin; // NULL: not a stranger
-    struct in6_addr network;
 };
 
 struct strangers {  // starts zeroed, except `share`
     uint32_t share; // of one address
+    uint32_t count; // of all addresses
     void *origins;  // a tree, since clients could choose the collisions of a hash table
     struct origin_list crowded; // those above their share
 };
@@ -32,8 +31,6 @@ struct strangers {  // starts zeroed, except `share`
 void strangers_add(struct strangers *all,
                    struct stranger *stranger,
                    const struct sockaddr_storage *address);
-/* Adds one that was added and removed before. */
-void strangers_add_again(struct strangers *all, struct stranger *stranger);
 /* Does nothing if it is not a stranger. */
 void strangers_remove(struct strangers *all, struct stranger *stranger);
 /* Whether it is a stranger of an address that is above its share. */

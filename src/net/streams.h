@@ -18,8 +18,8 @@ struct streams *streams_start(uint32_t count_max);
 void streams_stop(struct streams **streams);
 
 /*
- * Takes over `source` and the connection's TLS, and duplicates its descriptor, which the caller must
- * close without writing. False: the limit of streams or descriptors is reached; nothing is taken.
+ * Takes over `source` and the connection's TLS, and duplicates its descriptor, which the caller
+ * must close without writing. False: too many streams or descriptors are open; nothing is taken.
  */
 bool streams_add(struct streams *streams,
                  struct connection *connection,

@@ -21,6 +21,7 @@
 enum {
     TLS_FIRST_BYTE = 0x16, // of a handshake; no HTTP request begins with it
     TLS_RECORD_BYTES = 16384,
+    TLS_STATE_BYTES = 16 * 1024,   // of an idle connection
     TLS_PARTIAL_BYTES = 18 * 1024, // the buffer of a record that has arrived in part
     TLS_NAME_BYTES = 256,          // a CN has up to 64 characters
 };

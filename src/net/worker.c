@@ -153,12 +153,6 @@ static bool admit(struct call *call, enum http_pool wanted)
     struct http *http = call->worker->http;
     bool is_long_poll = wanted == HTTP_POOL_LONG_POLL;
     struct pool *pool = is_long_poll ? &http->long_polls : &http->regular;
-    // Parsed a second time, such a head could be refused after its write was applied.
-    if (is_long_poll && !is_head_exact(call)) {
-        return refuse_and_close(
-            &call->refusal, CS_MALFORMED,
-            "the request head is malformed: end each line with CR LF");
-    }
     if (wanted == HTTP_POOL_NONE || call->pool != NULL) {
         return true;
     }

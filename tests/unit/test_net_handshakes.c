@@ -185,6 +185,34 @@ static void a_partial_record_counts_as_a_partial_head(void **state)
     }
 }
 
+static void connections_without_a_request_share_a_limit_of_memory(void **state)
+{
+    (void)state;
+    limits.partial_bytes = TLS_STATE_BYTES; // for one
+    start();
+    SSL *proven = greet(1);
+    expect_served(proven);
+    SSL *first = greet(1);
+    assert_int_equal(SSL_connect(first), 1);
+    assert_int_equal(SSL_connect(greet(1)), 1);
+    expect_closed(first);
+    expect_served(proven);
+}
+
+static void the_newest_begins_next_once_the_oldest_has_waited_long(void **state)
+{
+    (void)state;
+    struct handshakes all = {.count_max = PLACES, .grace_ms = NEVER_MS};
+    struct connection waiting[2] = {0};
+    assert_true(handshakes_init(&all));
+    handshakes_add(&all, &waiting[0], false);
+    handshakes_add(&all, &waiting[1], false);
+    assert_ptr_equal(handshakes_find_next(&all), &waiting[0]);
+    all.grace_ms = 0;
+    assert_ptr_equal(handshakes_find_next(&all), &waiting[1]);
+    handshakes_fini(&all);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -195,6 +223,8 @@ int main(void)
         TEST(a_stalled_handshake_yields_its_place),
         TEST(a_crowded_address_leaves_places_to_others),
         TEST(a_partial_record_counts_as_a_partial_head),
+        TEST(connections_without_a_request_share_a_limit_of_memory),
+        cmocka_unit_test(the_newest_begins_next_once_the_oldest_has_waited_long),
     };
     log_set_level(LOG_LEVEL_ERROR);
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

@@ -229,6 +229,20 @@ static void at_the_limit_an_address_above_its_share_loses_its_own(void **state)
     expect_usable(proven);
 }
 
+static void strangers_of_many_addresses_do_not_displace_an_idle_client(void **state)
+{
+    (void)state;
+    limits.connections = 4;
+    start();
+    int proven = connect_from(1, "");
+    expect_usable(proven);
+    for (uint32_t host = 2; host < 10; host++) {
+        (void)connect_from(host, "");
+    }
+    expect_closed(clients[5]);
+    expect_usable(proven);
+}
+
 static void otherwise_the_longest_idle_connection_makes_room(void **state)
 {
     (void)state;
@@ -274,6 +288,37 @@ static void incomplete_heads_share_a_limit_of_memory(void **state)
     expect_usable(silent);
 }
 
+static void strangers_and_other_clients_have_a_limit_of_memory_each(void **state)
+{
+    (void)state;
+    static char part[3000];
+    limits.partial_bytes = 5000; // for one part
+    start();
+    memset(part, 'a', sizeof part - 1);
+    int first = connect_from(1, "");
+    int second = connect_from(1, "");
+    expect_usable(first);
+    expect_usable(second);
+    send_text(first, part);
+    int stranger = connect_from(1, part);
+    expect_usable(connect_from(1, "")); // so both parts have been read
+    (void)connect_from(1, part);
+    expect_closed(stranger);
+    assert_int_equal(poll(&(struct pollfd){.fd = first, .events = POLLIN}, 1, 0), 0);
+    send_text(second, part);
+    expect_closed(first);
+}
+
+static void a_connection_that_falls_silent_has_a_deadline(void **state)
+{
+    (void)state;
+    limits.idle_ms = SHORT_MS;
+    start();
+    int client = connect_from(1, HEAD);
+    serve(HEAD);
+    expect_closed(client);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -288,9 +333,12 @@ int main(void)
         TEST(input_after_the_last_reply_is_discarded_for_a_while),
         TEST(below_the_limit_an_address_may_exceed_its_share),
         TEST(at_the_limit_an_address_above_its_share_loses_its_own),
+        TEST(strangers_of_many_addresses_do_not_displace_an_idle_client),
         TEST(otherwise_the_longest_idle_connection_makes_room),
         TEST(a_burst_beyond_the_limit_waits_for_room),
         TEST(incomplete_heads_share_a_limit_of_memory),
+        TEST(strangers_and_other_clients_have_a_limit_of_memory_each),
+        TEST(a_connection_that_falls_silent_has_a_deadline),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

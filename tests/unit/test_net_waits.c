@@ -91,12 +91,13 @@ static void a_long_poll_that_is_repeated_keeps_its_body(void **state)
     assert_memory_equal(rig_seen(&rig)->value.data, "abc", 3);
 }
 
-static void a_long_poll_with_a_doubtful_head_is_refused(void **state)
+static void an_earlier_request_does_not_change_how_a_head_is_parsed(void **state)
 {
     (void)state;
-    rig_ask(&rig, "GET /k?wait=60s HTTP/1.0 \r\n\r\n", &response);
-    assert_int_equal(response.status, 400);
-    assert_int_equal(rig_seen_count(&rig), 0);
+    int client = ask(VERSION "GET /-/version HTTP/1.1\r\nHost: x\n\n");
+    expect(client, 200);
+    expect(client, 400);
+    (void)close(client);
 }
 
 static void a_client_that_stops_sending_cancels_its_long_poll(void **state)
@@ -186,7 +187,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_long_poll_is_sent_once_and_its_connection_goes_on),
         TEST(a_long_poll_that_is_repeated_keeps_its_body),
-        TEST(a_long_poll_with_a_doubtful_head_is_refused),
+        TEST(an_earlier_request_does_not_change_how_a_head_is_parsed),
         TEST(a_client_that_stops_sending_cancels_its_long_poll),
         TEST(a_late_response_is_not_taken_for_that_of_the_next_long_poll),
         TEST(stopping_ends_long_polls),
