@@ -148,12 +148,12 @@ is "a user is not" "201 500000" "$(upload "$writer")"
 
 # ---- revocation ----
 
-curl -N --oauth2-bearer "$reader" "$node/a/?watch" >watched &
+curl -m 60 -N --oauth2-bearer "$reader" "$node/a/?watch" >watched &
 helpers+=($!)
-curl -w ' %{http_code}' --oauth2-bearer "$reader" "$node/a/none?wait=9s" >waited &
+curl -m 60 -w ' %{http_code}' --oauth2-bearer "$reader" "$node/a/none?wait=50s" >waited &
 helpers+=($!)
 are_waiting() { grep -q sync watched && [ "$(field 0 requests_waiting)" = 1 ]; }
-until_true 8 are_waiting
+until_true 30 are_waiting
 is "a watch and a long poll wait" 0 $?
 is "their token is deleted" deleted "$(as_root -XDELETE "$node/-/tokens/reader")"
 wait "${helpers[@]}"
