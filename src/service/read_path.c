@@ -102,7 +102,7 @@ static void list_users(const struct kv *kv, struct cs_buffer *text)
         user_put_json(&json, user);
     }
     json_close_array(&json);
-    json_close_object(&json);
+    json_close_line(&json);
 }
 
 /* ---- reads ---- */

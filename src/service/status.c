@@ -403,6 +403,7 @@ static enum cs_status respond_whoami(const struct status_facts *facts,
 {
     struct json json = json_over(text);
     user_put_json(&json, facts->user);
+    buffer_append(text, "\n", 1);
     return CS_OK;
 }
 

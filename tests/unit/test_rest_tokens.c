@@ -66,6 +66,9 @@ static void mistakes_with_tokens_do_not_reach_the_log(void **state)
         expect_calls_by_ann(OP_WHOAMI, 1);
     }
     assert_int_equal(ask("GET", "/-/tokens/web"), 405);
+    engine.status = CS_NOT_FOUND;
+    assert_int_equal(ask("DELETE", "/-/tokens/web"), 404);
+    assert_true(has(reply->body, "no token has this name"));
 }
 
 static struct keyring *open_keyring(void)

@@ -5,7 +5,6 @@
 #include "base/clock.h"
 #include "base/socket.h"
 #include "base/tsan.h"
-#include "front/rest/credential.h"
 #include "wire/caller.h"
 
 #include <errno.h>
@@ -20,7 +19,6 @@ struct engine_client {
     uint32_t pending_count;         // <= ENGINE_UNANSWERED_MAX
     int receive_timeout_ms;         // as set on the socket
     uint64_t last_ticket;           // last_id as it was sent
-    struct credential last_sender;  // of that request, only for its cancellation
     struct http_client *caller;     // watched while a call waits, or NULL
     int caller_descriptor;
     zmq_msg_t received; // backs the views of the last response
@@ -116,10 +114,8 @@ static void send_cancel(struct engine_client *client)
 {
     const struct request cancel = {.ticket = client->last_ticket,
                                    .command = {.op.number = OP_CANCEL},
-                                   .caller = credential_caller(&client->last_sender),
                                    .timeout_ms = 1};
     client->packed.bytes = 0;
-    caller_pack(&client->packed, &cancel.caller);
     client_request_pack(&client->packed, &cancel);
     // This fails only if the context is terminating, which also ends the request.
     (void)zmq_send(client->socket, client->packed.data, client->packed.bytes,
@@ -216,12 +212,9 @@ bool engine_client_send(struct engine_client *client, struct request *request)
     if (packed->capacity_bytes > HTTP_KEPT_BYTES_MAX) {
         buffer_fini(packed);
     }
-    if (is_sent) {
-        client->last_id++;
-        client->last_ticket = request->ticket;
-        client->last_sender = credential_of(&request->caller);
-        client->pending_count++;
-    }
+    client->last_id += is_sent ? 1 : 0;
+    client->last_ticket = is_sent ? request->ticket : client->last_ticket;
+    client->pending_count += is_sent ? 1 : 0;
     return is_sent;
 }
 

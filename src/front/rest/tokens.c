@@ -119,8 +119,13 @@ bool tokens_serve_add(struct exchange *exchange)
 bool tokens_serve_remove(struct exchange *exchange)
 {
     struct request request = serve_request_of(exchange);
-    if (!check_name(exchange, request.command.op.key) || !submit(exchange, &request)) {
+    if (!check_name(exchange, request.command.op.key)) {
         return false;
+    }
+    if (!submit(exchange, &request)) {
+        return exchange->refusal.status == CS_NOT_FOUND &&
+               refuse(&exchange->refusal, CS_NOT_FOUND,
+                      "no token has this name: GET /-/tokens lists them");
     }
     serve_put_body(exchange, CONTENT_TEXT, view_of_text("deleted\n"));
     return true;
