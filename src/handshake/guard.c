@@ -26,6 +26,7 @@ enum {
     DESCRIPTORS_MAX = 1 << 18, // a connection with a higher descriptor is refused
     FILES_PER_STRANGER = 32,   // strangers get at most this fraction of the open files
     REVIEW_INTERVAL_MS = 100,
+    GREETING_VERSION_BYTES = 11, // a client sends these before it waits for ours
     IPV6_NETWORK_BYTES = 8,
     MAPPED_IPV4_AT = 12,
     // A server sends a greeting of 64 bytes and a WELCOME of 170. Then follows an ERROR of 12, or a
@@ -102,9 +103,12 @@ static void conclude(struct stranger *stranger, bool has_node_closed)
 {
     const struct opening *opening = &stranger->opening;
     bool ends_with_hello = opening->stage == OPENING_INITIATE && opening->at == 0;
+    // A client that reads our mechanism first closes before it has named its own.
+    bool dislikes_curve = !has_node_closed && opening->stage == OPENING_GREETING &&
+                          opening->at == GREETING_VERSION_BYTES;
     if (opening->is_foreign) {
         refuse(stranger, REFUSED_MALFORMED);
-    } else if (opening->is_plain) {
+    } else if (opening->is_plain || dislikes_curve) {
         refuse(stranger, REFUSED_PLAIN);
     } else if (has_node_closed && ends_with_hello && !stranger->was_welcomed) {
         refuse(stranger, REFUSED_SERVER_KEY); // HELLO is encrypted to the server's key

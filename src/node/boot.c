@@ -10,10 +10,10 @@
 #include "fs/owner.h"
 #include "kv/record.h"
 #include "node/explain.h"
+#include "node/routers.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/halted.h"
-#include "wire/client_request.h"
 
 #include <errno.h>
 #include <string.h>
@@ -502,42 +502,6 @@ open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
     return engine->peers != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_PORT_BUSY;
 }
 
-/* `own` holds the settings that differ between the routers; this adds the common ones. */
-static bool open_router(struct engine *engine,
-                        void *zmq_context,
-                        struct router_settings own,
-                        struct error *out_error)
-{
-    const struct settings *settings = engine->settings;
-    own.value_bytes_max = settings->limit_value_bytes;
-    own.durability = settings_durability_word(settings->log_durability);
-    own.traffic = &engine->traffic;
-    struct router *router =
-        router_open(zmq_context, &own, out_error->text, sizeof out_error->text);
-    engine->routers[own.number] = router;
-    return router != NULL;
-}
-
-static enum engine_exit
-open_routers(struct engine *engine, void *zmq_context, struct error *out_error)
-{
-    const struct settings *settings = engine->settings;
-    const struct router_settings http = {.number = ENGINE_ROUTER_HTTP,
-                                         .endpoint = CLIENT_INNER_ENDPOINT,
-                                         .is_inner = true};
-    const struct router_settings clients = {
-        .number = ENGINE_ROUTER_CLIENTS,
-        .endpoint = settings->nodes[settings->node_index].client,
-        .files_reserved = settings_count_files(settings),
-    };
-    if (clients.endpoint[0] != '\0' &&
-        !open_router(engine, zmq_context, clients, out_error)) {
-        return ENGINE_EXIT_PORT_BUSY;
-    }
-    bool is_open = open_router(engine, zmq_context, http, out_error);
-    return is_open ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
-}
-
 enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
 {
@@ -550,7 +514,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
         code = open_peers(engine, zmq_context, out_error);
     }
     if (code == ENGINE_EXIT_OK) {
-        code = open_routers(engine, zmq_context, out_error);
+        code = routers_open(engine, zmq_context, out_error);
     }
     if (code != ENGINE_EXIT_OK) {
         return code;

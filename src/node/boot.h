@@ -27,6 +27,7 @@
 enum engine_router {       // router numbers (front/zmq/router.h)
     ENGINE_ROUTER_HTTP,    // this process's HTTP workers, over inproc
     ENGINE_ROUTER_CLIENTS, // ZeroMQ clients, over TCP
+    ENGINE_ROUTER_SECURE,  // the same on the address `client-secure`
 };
 
 struct engine_input { // the polled sockets, by their indexes in the set
@@ -34,7 +35,7 @@ struct engine_input { // the polled sockets, by their indexes in the set
     uint32_t log;
     uint32_t snapshot_thread;
     uint32_t routers[ROUTERS_MAX];
-    uint32_t monitor; // connection monitor of ENGINE_ROUTER_CLIENTS
+    uint32_t router_monitors[ROUTERS_MAX]; // of those on TCP
     uint32_t zap;
     uint32_t frames;        // messages from peers
     uint32_t first_monitor; // the monitors report lost connections to peers

@@ -3,6 +3,7 @@
 
 #include "base/log.h"
 #include "base/socket.h"
+#include "node/routers.h"
 
 static void send_peer(void *context, uint32_t seat, struct cs_view frame)
 {
@@ -78,6 +79,11 @@ static bool can_send(void *context, uint64_t client)
     return router_has_drained(engine->routers[router_number_of(client)], client);
 }
 
+static void revoked(void *context)
+{
+    routers_note_revocation(context);
+}
+
 static void audit(void *context, const char *line)
 {
     (void)context;
@@ -146,6 +152,7 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .send_event = send_event,
                                       .can_send = can_send,
                                       .has_hung_up = has_hung_up,
+                                      .revoked = revoked,
                                       .audit = audit,
                                       .describe = security_describe};
 }

@@ -4,9 +4,9 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/work.h"
 #include "node/boot.h"
 #include "node/explain.h"
+#include "node/routers.h"
 #include "service/health.h"
 #include "wal/halted.h"
 
@@ -118,9 +118,7 @@ int engine_close(struct engine **engine_slot)
     } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN) {
         status = boot_mark_stale(engine);
     }
-    for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        router_close(&engine->routers[i]);
-    }
+    routers_close(engine);
     peers_close(&engine->peers);
     zap_close(&engine->zap);
     service_destroy(&engine->service);
@@ -293,58 +291,6 @@ static void reconnect_peers(struct engine *engine)
     }
 }
 
-static void on_request(void *context, uint64_t client, const struct request *request)
-{
-    struct engine *engine = context;
-    const struct router *router = engine->routers[router_number_of(client)];
-    service_on_request(engine->service, client, request,
-                       router_arrival_us(router) / 1000);
-}
-
-static void
-drain_router(struct engine *engine, uint32_t number, const struct router_handler *handler)
-{
-    struct router *router = engine->routers[number];
-    uint32_t work = 0;
-    uint32_t more = 0;
-    while (work < WORK_OF_TURN && (more = router_receive(router, handler)) > 0) {
-        work += more;
-    }
-    if (more > 0) {
-        poll_set_ask(&engine->input.set, engine->input.routers[number]);
-    }
-}
-
-/* Each router has its own limit, so neither starves the other. */
-static void drain_routers(struct engine *engine)
-{
-    const struct engine_input *input = &engine->input;
-    struct router_handler handler = {.context = engine, .take = on_request};
-    for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] == NULL) {
-            continue;
-        }
-        router_resume(engine->routers[i], &handler);
-        if (poll_set_is_ready(&input->set, input->routers[i])) {
-            drain_router(engine, i, &handler);
-        }
-    }
-    if (engine->routers[ENGINE_ROUTER_CLIENTS] != NULL &&
-        poll_set_is_ready(&input->set, input->monitor)) {
-        router_read_monitor(engine->routers[ENGINE_ROUTER_CLIENTS], &handler);
-    }
-}
-
-static bool has_remainders(const struct engine *engine)
-{
-    for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL && router_has_remainders(engine->routers[i])) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool has_lost_peers(const struct engine_input *input)
 {
     for (uint32_t i = 0; i < input->monitor_count; i++) {
@@ -382,16 +328,19 @@ static void drain_inputs(struct engine *engine)
         zap_receive(engine->zap, clock_now_ms());
         poll_set_ask(&engine->input.set, input->zap);
     }
-    drain_routers(engine);
+    routers_receive(engine);
 }
 
 static void turn(struct engine *engine)
 {
     struct service *service = engine->service;
     uint64_t now_ms = clock_now_ms();
-    uint64_t next_ms = has_remainders(engine) ? now_ms : service_next_tick_ms(service);
+    uint64_t tick_ms = service_next_tick_ms(service);
+    uint64_t routers_ms = routers_next_turn_ms(engine);
+    uint64_t next_ms = tick_ms < routers_ms ? tick_ms : routers_ms;
     uint64_t wait_ms = next_ms > now_ms ? next_ms - now_ms : 0;
     poll_set_wait(&engine->input.set, wait_ms < POLL_MAX_MS ? wait_ms : POLL_MAX_MS);
+    routers_read_monitors(engine);
     security_update(engine);
     drain_inputs(engine);
     if (engine->exit_code != ENGINE_EXIT_OK) {
@@ -405,9 +354,7 @@ static void turn(struct engine *engine)
     if (engine->zap != NULL && zap_retry(engine->zap, now_ms)) {
         poll_set_ask(&engine->input.set, engine->input.zap);
     }
-    if (engine->routers[ENGINE_ROUTER_CLIENTS] != NULL) {
-        router_close_dead(engine->routers[ENGINE_ROUTER_CLIENTS], now_ms);
-    }
+    routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
 }
 
@@ -451,23 +398,9 @@ static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
         *stop_at_ms = now_ms + STOP_MAX_MS;
         service_stop(engine->service, now_ms);
     }
-    bool is_drained = service_is_drained(engine->service) && !has_remainders(engine);
+    bool is_drained =
+        service_is_drained(engine->service) && !routers_have_remainders(engine);
     return is_drained || now_ms >= *stop_at_ms;
-}
-
-static void add_routers_to_poll_set(struct engine *engine)
-{
-    struct engine_input *input = &engine->input;
-    struct router *clients = engine->routers[ENGINE_ROUTER_CLIENTS];
-    for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (engine->routers[i] != NULL) {
-            input->routers[i] =
-                poll_set_add_socket(&input->set, router_socket(engine->routers[i]));
-        }
-    }
-    if (clients != NULL) {
-        input->monitor = poll_set_add_socket(&input->set, router_monitor_socket(clients));
-    }
 }
 
 static void fill_poll_set(struct engine *engine)
@@ -477,7 +410,7 @@ static void fill_poll_set(struct engine *engine)
     input->log = poll_set_add_socket(&input->set, wal_thread_socket(engine->wal_thread));
     input->snapshot_thread =
         poll_set_add_socket(&input->set, snapshot_thread_socket(engine->snapshot_thread));
-    add_routers_to_poll_set(engine);
+    routers_add_to_poll_set(engine);
     if (engine->zap != NULL) {
         input->zap = poll_set_add_socket(&input->set, zap_socket(engine->zap));
     }

@@ -1,8 +1,10 @@
 #include "node/security.h"
 
+#include "base/clock.h"
 #include "crypto/keyring.h"
 #include "handshake/refusals.h"
 #include "node/boot.h"
+#include "node/routers.h"
 
 _Static_assert((int)SECRETS_MAX <= (int)SERVICE_ROOTS_MAX, "a root token for each");
 _Static_assert((int)SECRET_FINGERPRINT_BYTES <= (int)FIGURES_FINGERPRINT_BYTES, "fits");
@@ -26,6 +28,7 @@ void security_update(struct engine *engine)
         return;
     }
     set_roots(engine->service, &security->secrets);
+    routers_follow_secret(engine, clock_now_ms());
 }
 
 void security_describe(void *engine, struct security_figures *out)

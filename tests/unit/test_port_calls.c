@@ -13,10 +13,10 @@ static void a_slot_of_the_table_is_used_any_number_of_times(void **state)
     calls_init(&calls);
     struct call *call = calls_begin(&calls, &client, 1);
     assert_non_null(call);
-    call->generation = INT32_MAX - 1;
+    call->generation = (UINT32_MAX >> 2) - 1;
     for (int i = 0; i < 4; i++) {
         uint64_t name = calls_handle(call);
-        assert_int_equal(router_number_of(name), 0); // the port's own bit is free
+        assert_int_equal(router_number_of(name), 0); // the port's own bits are free
         assert_ptr_equal(calls_find(&calls, name), call);
         calls_end(&calls, call);
         assert_null(calls_find(&calls, name));

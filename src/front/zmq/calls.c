@@ -11,8 +11,8 @@ enum {                     // larger buffers are freed when a call ends
     KEPT_ENVELOPE_BYTES_MAX = 256,
 };
 
-// Bit 63 of a handle is the router's number.
-#define GENERATION_MASK ((uint32_t)INT32_MAX)
+// Bits 62 and 63 of a handle are the router's number.
+#define GENERATION_MASK (UINT32_MAX >> 2)
 
 /*
  * Orders calls by request id. Clients behind a proxy may use the same ids, but their envelopes

@@ -32,7 +32,7 @@ struct part { // one request
 
 struct call {
     uint32_t index;      // in the table
-    uint32_t generation; // earlier uses of this table entry; 31 bits, wraps
+    uint32_t generation; // earlier uses of this table entry; 30 bits, wraps
     struct client *client;
     bool is_waiting; // the client can cancel it
     bool is_orphan;  // its client has disconnected, so no response is sent
@@ -70,7 +70,7 @@ calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *e
 /* Unregisters any such call of the client. */
 struct call *calls_take_any(struct client *client);
 
-/* A handle of 63 bits. It recurs only after 2^31 uses of the same table entry. */
+/* A handle of 62 bits. It recurs only after 2^30 uses of the same table entry. */
 uint64_t calls_handle(const struct call *call);
 /* NULL: the call has ended. */
 struct call *calls_find(const struct calls *calls, uint64_t handle);

@@ -270,9 +270,11 @@ void connections_begin(struct connections *connections, uint32_t descriptor)
         CHECK(table != NULL);
         memset(table + connections->count, 0,
                (count - connections->count) * sizeof *table);
-        *connections = (struct connections){.table = table, .count = count};
+        connections->table = table;
+        connections->count = count;
     }
     connections->table[descriptor].is_open = true;
+    connections->table[descriptor].serial = ++connections->serial;
 }
 
 struct client *connections_end(struct connections *connections, uint32_t descriptor)
@@ -296,10 +298,14 @@ void connections_forget(struct connections *connections, struct client *client)
     }
 }
 
-/* libzmq's default routing id is a zero byte and an increasing number. */
+bool routing_id_is_generated(struct cs_view id)
+{
+    return id.bytes == NUMBERED_BYTES && id.data[0] == 0;
+}
+
 static bool has_number(const struct client *client)
 {
-    return client->name_bytes == NUMBERED_BYTES && client->name[0] == 0;
+    return routing_id_is_generated(name_of(client));
 }
 
 static uint32_t number_of(const struct client *client)
@@ -325,6 +331,9 @@ bool connections_assign(struct connections *connections,
     if (descriptor >= connections->count || !connections->table[descriptor].is_open) {
         return false;
     }
+    if (client->has_key && connections->table[descriptor].serial > client->serial) {
+        return false;
+    }
     struct client *owner = connections->table[descriptor].client;
     if (owner == client) {
         return true;
@@ -338,6 +347,8 @@ bool connections_assign(struct connections *connections,
     }
     connections_forget(connections, client); // it may have reconnected
     connections->table[descriptor].client = client;
+    connections->table[descriptor].has_key = client->has_key;
+    memcpy(connections->table[descriptor].key, client->key, sizeof client->key);
     client->descriptor = descriptor;
     client->has_connection = true;
     return true;

@@ -16,6 +16,7 @@
 #define CONSENS_FRONT_ZMQ_CLIENTS_H
 
 #include "base/bytes.h"
+#include "base/curve.h"
 
 #include <stdatomic.h>
 #include <stdbool.h>
@@ -28,6 +29,7 @@ enum {
     CLIENT_NAME_BYTES_MAX = 255, // of a routing id, as libzmq limits it for its users
     CLIENT_SMALL_RESPONSE_BYTES = 256, // at most
     CLIENT_SMALL_RESPONSES = 16,
+    CLIENT_ADDRESS_BYTES = 46, // of an IPv6 address as text
 };
 
 struct unread { // bytes of responses that libzmq still holds
@@ -56,6 +58,10 @@ struct client {
     uint64_t stalled_bytes; // their size when an event was last refused
     struct client_load load;
     uint32_t small_count; // small responses since the last counted one
+    bool has_key;         // it uses CURVE
+    uint8_t key[CURVE_KEY_BYTES];
+    uint64_t serial; // with a key: that of its connection is at most this
+    char address[CLIENT_ADDRESS_BYTES];
     uint32_t name_bytes;
     uint8_t name[CLIENT_NAME_BYTES_MAX];
 };
@@ -63,11 +69,17 @@ struct client {
 struct connection {
     bool is_open;
     struct client *client; // NULL: no message has arrived yet
+    uint64_t serial;       // counts the connections up to this one
+    // The key of its client, which outlasts the client's record.
+    bool has_key;
+    uint8_t key[CURVE_KEY_BYTES];
+    uint64_t close_at_ms; // after a revocation; 0: it stays
 };
 
 struct connections {
     struct connection *table; // by descriptor
     uint32_t count;
+    uint64_t serial; // of the newest
 };
 
 RB_HEAD(client_tree, client);
@@ -130,6 +142,9 @@ void client_make_event(struct clients *clients,
  * These arrive over different sockets. So a message may be read after its connection has closed,
  * and even after another connection has reused the descriptor.
  */
+
+/* True if it looks like one of libzmq's: a zero byte and an increasing number. */
+bool routing_id_is_generated(struct cs_view id);
 
 /* Call these two in the order of the monitor's events. */
 void connections_begin(struct connections *connections, uint32_t descriptor);

@@ -165,6 +165,13 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
     return true;
 }
 
+void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor)
+{
+    if (is_own_connection(monitor, descriptor)) {
+        (void)shutdown(descriptor, SHUT_RDWR);
+    }
+}
+
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms)
 {
     if (now_ms < monitor->scan_at_ms) {
@@ -174,8 +181,8 @@ void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms)
     for (uint32_t i = 0; i < SCAN_DESCRIPTORS && i <= monitor->highest; i++) {
         int descriptor = (int)monitor->next;
         monitor->next = monitor->next < monitor->highest ? monitor->next + 1 : 0;
-        if (is_dead(monitor, descriptor) && is_own_connection(monitor, descriptor)) {
-            (void)shutdown(descriptor, SHUT_RDWR);
+        if (is_dead(monitor, descriptor)) {
+            conn_monitor_shut_down(monitor, descriptor);
         }
     }
 }

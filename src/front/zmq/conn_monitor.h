@@ -45,6 +45,8 @@ struct conn_event {
 
 /* Takes libzmq's next event. False: none is queued. */
 bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_event);
+/* Closes a connection of this port. libzmq then reports its end. */
+void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor);
 /* Scans the next few connections and closes those of dead clients. */
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms);
 

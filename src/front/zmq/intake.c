@@ -10,6 +10,7 @@
 #include "base/socket.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
+#include "front/zmq/senders.h"
 #include "wire/branches.h"
 #include "wire/caller.h"
 
@@ -20,6 +21,7 @@ enum {
     REPORT_WORK = 1000, // of a query about the node, such as its status
     PART_BYTES_MIN = 8, // roughly, of a condition or an operation
     SCANNED_BYTES = 64, // bytes of a message validated per unit of work
+    OTHERS_TEXT_BYTES = 96,
 };
 
 /* The error message if the client has used up its share; otherwise NULL. */
@@ -28,12 +30,17 @@ static const char *find_overload(struct router *router, const struct client *cli
     if (!clients_may_request(&router->clients, client)) {
         const struct client_load *own = &client->load;
         const struct client_load *all = &router->clients.load;
+        char others[OTHERS_TEXT_BYTES] = "";
+        if (!router_is_curve(router)) { // a user needs the right `monitor` for that
+            (void)snprintf(
+                others, sizeof others, "; all clients: %llu requests, %llu bytes",
+                (unsigned long long)all->requests, (unsigned long long)all->bytes);
+        }
         (void)snprintf(router->error, sizeof router->error,
                        "this client has used up its share with %llu pending requests "
-                       "(%llu bytes; all clients: %llu requests, %llu bytes): read "
-                       "responses before sending more",
+                       "(%llu bytes%s): read responses before sending more",
                        (unsigned long long)own->requests, (unsigned long long)own->bytes,
-                       (unsigned long long)all->requests, (unsigned long long)all->bytes);
+                       others);
         return router->error;
     }
     // A request is admitted only if the largest value would fit.
@@ -48,6 +55,9 @@ static struct refusal find_refusal(struct router *router,
 {
     uint64_t value_bytes_max = router->settings.value_bytes_max;
     size_t key_bytes = command->op.key.bytes + op_suffix_bytes(command->op.number);
+    if (router_is_rebinding(router)) {
+        return (struct refusal){.status = CS_STOPPING, .reason = ROUTER_KEY_CHANGES};
+    }
     if (key_bytes > LIMIT_KEY_BYTES) {
         return (struct refusal){CS_KEY_TOO_LONG, "", LIMIT_KEY_BYTES, key_bytes};
     }
@@ -111,75 +121,12 @@ static struct refusal convert_txn(struct router *router, struct request *request
     return (struct refusal){.status = is_valid ? CS_OK : CS_MALFORMED, .reason = reason};
 }
 
-/* The `client` argument of the handler. */
-static uint64_t handle_of(const struct router *router, const struct call *call)
-{
-    return (uint64_t)router->settings.number << HANDLE_BITS | calls_handle(call);
-}
-
 /* Clients behind a proxy share a connection, but their envelopes differ. */
 static uint64_t connection_of(const struct router *router, const struct call *call)
 {
     const struct client *client = call->client;
     uint64_t name = digest_64(client->name, client->name_bytes, router->settings.number);
     return digest_64(call->envelope.data, call->envelope.bytes, name);
-}
-
-static void
-cancel(struct router *router, struct call *call, const struct router_handler *handler)
-{
-    const struct request request = {.command = {.op.number = OP_CANCEL}};
-    handler->take(handler->context, handle_of(router, call), &request);
-}
-
-/* Cancels the blocking requests of a client that has disconnected; `client` may be NULL. */
-static void cancel_all(struct router *router,
-                       struct client *client,
-                       const struct router_handler *handler)
-{
-    struct call *call = NULL;
-    router->arrival_us = clock_now_us();
-    while (client != NULL && (call = calls_take_any(client)) != NULL) {
-        call->is_orphan = true;
-        cancel(router, call, handler);
-    }
-}
-
-void router_read_monitor(struct router *router, const struct router_handler *handler)
-{
-    struct conn_event event;
-    while (conn_monitor_take(&router->monitor, &event)) {
-        if (event.has_ended) {
-            cancel_all(router,
-                       connections_end(&router->clients.connections, event.descriptor),
-                       handler);
-        } else {
-            connections_begin(&router->clients.connections, event.descriptor);
-        }
-    }
-}
-
-/* False: the connection of the current message has closed. */
-static bool has_sender(struct router *router,
-                       struct client *client,
-                       const struct router_handler *handler)
-{
-    int descriptor = zmq_msg_get(&router->message, ZMQ_SRCFD);
-    if (descriptor < 0) {
-        return true; // a thread of this process
-    }
-    // The descriptor may have been reused, so the close of its earlier connection must be seen
-    // first.
-    router_read_monitor(router, handler);
-    bool is_back = client->has_connection && client->descriptor != (uint32_t)descriptor;
-    struct client *gone = NULL;
-    if (!connections_assign(&router->clients.connections, client, (uint32_t)descriptor,
-                            &gone)) {
-        return false;
-    }
-    cancel_all(router, gone, handler);
-    cancel_all(router, is_back ? client : NULL, handler);
-    return true;
 }
 
 /* libzmq delivers a message before it reads the end of its connection, so this asks the kernel. */
@@ -196,7 +143,7 @@ static bool has_disconnected(struct router *router,
     request->descriptor = router->settings.is_inner
                               ? (int)(request->ticket >> CLIENT_INNER_ID_BITS)
                               : zmq_msg_get(&router->message, ZMQ_SRCFD);
-    return !has_sender(router, call->client, handler) ||
+    return !senders_is_connected(router, call->client, handler) ||
            (op_is_write(request->command.op.number) && has_hung_up(request->descriptor));
 }
 
@@ -262,8 +209,14 @@ static struct call *begin_call(struct router *router,
         view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
     struct refusal refusal = {.status = CS_MALFORMED};
     struct call *call = NULL;
-    router->caller = router->settings.is_inner ? caller_take(&bytes) : (struct caller){0};
-    if (bytes.bytes > LIMIT_CLIENT_MESSAGE_BYTES) {
+    router->caller =
+        router->settings.is_inner ? caller_take(&bytes) : senders_caller_of(client);
+    if (router_is_curve(router) &&
+        !routing_id_is_generated(routing_id_of(router, client))) {
+        refusal.reason =
+            "a client with a token must not choose its routing id: do not set "
+            "ZMQ_ROUTING_ID";
+    } else if (bytes.bytes > LIMIT_CLIENT_MESSAGE_BYTES) {
         refusal = (struct refusal){
             CS_TOO_LARGE, "the message is too large; none of its requests was applied",
             LIMIT_CLIENT_MESSAGE_BYTES, bytes.bytes};
@@ -273,7 +226,7 @@ static struct call *begin_call(struct router *router,
             call =
                 calls_take_waiting(client, out_message->first.ticket, &router->envelope);
             if (call != NULL) {
-                cancel(router, call, handler);
+                senders_cancel(router, call, handler);
             }
             return NULL;
         }
@@ -345,9 +298,6 @@ static uint32_t serve_message(struct router *router,
 {
     struct client_message message;
     uint32_t scan_work = (uint32_t)(zmq_msg_size(&router->message) / SCANNED_BYTES);
-    if (!client->has_connection && !router->settings.is_inner) {
-        (void)has_sender(router, client, handler);
-    }
     router->arrival_us = clock_now_us();
     struct call *call = begin_call(router, client, handler, &message);
     if (call == NULL) {
@@ -366,7 +316,9 @@ static uint32_t serve_message(struct router *router,
  * Receives one message, whose request is then in router->message. False: there is none. *out_client
  * is its sender, or NULL if the message is dropped or refused.
  */
-static bool receive_message(struct router *router, struct client **out_client)
+static bool receive_message(struct router *router,
+                            const struct router_handler *handler,
+                            struct client **out_client)
 {
     static const struct refusal refusal = {
         CS_MALFORMED,
@@ -374,16 +326,24 @@ static bool receive_message(struct router *router, struct client **out_client)
         "frame and may have at most 16 others, of 4096 bytes in total",
         0, 0};
     zmq_msg_t *message = &router->message;
-    if (zmq_msg_recv(message, router->socket, ZMQ_DONTWAIT) < 0) {
+    uint8_t id[CLIENT_NAME_BYTES_MAX];
+    int id_bytes = zmq_recv(router->socket, id, sizeof id, ZMQ_DONTWAIT);
+    if (router_is_curve(router)) {
+        // Receiving frees the routing ids of closed connections, for any user to take.
+        router_read_monitor(router, handler);
+    }
+    if (id_bytes < 0) {
         return false;
     }
-    struct cs_view name = view_of(zmq_msg_data(message), zmq_msg_size(message));
-    struct client *client = clients_get(&router->clients, name);
     router->envelope.bytes = 0;
-    bool is_there =
-        zmq_msg_more(message) && zmq_msg_recv(message, router->socket, ZMQ_DONTWAIT) >= 0;
-    bool is_whole =
-        is_there && envelope_receive(router->socket, message, &router->envelope);
+    // At least one frame follows a routing id.
+    bool is_whole = zmq_msg_recv(message, router->socket, ZMQ_DONTWAIT) >= 0 &&
+                    envelope_receive(router->socket, message, &router->envelope);
+    // libzmq does not check the length of an id from the network.
+    struct client *client =
+        (size_t)id_bytes <= sizeof id
+            ? senders_find(router, view_of(id, (size_t)id_bytes), handler)
+            : NULL;
     if (client != NULL && !is_whole) {
         responses_refuse_message(router, client, 0, &refusal);
     }
@@ -394,7 +354,7 @@ static bool receive_message(struct router *router, struct client **out_client)
 uint32_t router_receive(struct router *router, const struct router_handler *handler)
 {
     struct client *client = NULL;
-    if (!receive_message(router, &client)) {
+    if (!receive_message(router, handler, &client)) {
         return 0;
     }
     return client != NULL ? serve_message(router, client, handler) : REQUEST_WORK;
@@ -414,7 +374,7 @@ void router_resume(struct router *router, const struct router_handler *handler)
         struct remainder *remainder = STAILQ_FIRST(&router->remainders);
         struct client_load *own = &remainder->call->client->load;
         router->arrival_us = clock_now_us();
-        router->caller = (struct caller){0};
+        router->caller = senders_caller_of(remainder->call->client);
         // Submitted requests are counted individually.
         own->bytes -= bytes_left(&remainder->message);
         router->clients.load.bytes -= bytes_left(&remainder->message);

@@ -10,14 +10,15 @@
 #include "front/zmq/calls.h"
 #include "front/zmq/conn_monitor.h"
 #include "front/zmq/router.h"
+#include "handshake/guard.h"
 #include "wire/txn.h"
 
 #include <zmq.h>
 
 // A request's `client` is the router's number, followed by the call's handle.
-enum { HANDLE_BITS = 63 };
+enum { HANDLE_BITS = 62 };
 #define HANDLE_MASK (((uint64_t)1 << HANDLE_BITS) - 1)
-_Static_assert(ROUTERS_MAX <= 2, "a number has one bit");
+_Static_assert(ROUTERS_MAX <= 4, "a number has two bits");
 
 // The least work of a request or message, so that one turn can take a full batch.
 enum { REQUEST_WORK = WORK_OF_TURN / CLIENT_BATCH_REQUESTS_MAX };
@@ -47,7 +48,24 @@ struct router {
     struct cs_buffer branches;         // scratch: a txn as the log has it
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes
     char error[256];
+    // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
+    struct guard *guard;
+    bool has_revocation;   // the keys of all connections must be checked
+    uint64_t close_at_ms;  // of the next connection with a revoked key
+    uint64_t rebind_at_ms; // of the next attempt to bind with a new key
+    uint32_t rebind_count;
 };
+
+/* The `client` argument of the handler. */
+static inline uint64_t handle_of(const struct router *router, const struct call *call)
+{
+    return (uint64_t)router->settings.number << HANDLE_BITS | calls_handle(call);
+}
+
+static inline bool router_is_curve(const struct router *router)
+{
+    return router->settings.curve.zap != NULL;
+}
 
 struct refusal {
     enum cs_status status; // CS_OK: none
@@ -72,5 +90,30 @@ void responses_refuse(struct router *router,
 void responses_release_share(struct router *router, struct call *call, struct part *part);
 
 void intake_fini(struct router *router);
+
+// With CURVE, a client's name is its routing id followed by the User-Id of its connection.
+enum { USER_ID_TEXT_BYTES = 80 };
+
+static inline struct cs_view routing_id_of(const struct router *router,
+                                           const struct client *client)
+{
+    size_t user_id_bytes = router_is_curve(router) ? USER_ID_TEXT_BYTES : 0;
+    return view_of(client->name, client->name_bytes - user_id_bytes);
+}
+
+static inline bool router_is_rebinding(const struct router *router)
+{
+    return router->rebind_at_ms != UINT64_MAX;
+}
+
+#define ROUTER_KEY_CHANGES                                                               \
+    "the node changes its server key and closes all connections. Reconnect with the "    \
+    "server keys of the current ca.pem"
+
+/* Call this before the socket is bound. */
+void secure_open(struct router *router);
+void secure_close(struct router *router);
+/* Like router_tick(). */
+bool secure_tick(struct router *router, uint64_t now_ms);
 
 #endif

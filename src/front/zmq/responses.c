@@ -18,7 +18,11 @@ static bool
 send_head(struct router *router, const struct client *client, struct cs_view envelope)
 {
     int more = ZMQ_SNDMORE | ZMQ_DONTWAIT;
-    return zmq_send(router->socket, client->name, client->name_bytes, more) >= 0 &&
+    struct cs_view id = routing_id_of(router, client);
+    if (router_is_curve(router) && !client->has_connection) {
+        return false; // the routing id may belong to another user by now
+    }
+    return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
            envelope_send(router->socket, envelope);
 }
 
@@ -98,7 +102,9 @@ static void pack(const struct router *router,
                  struct cs_buffer *out)
 {
     response->id = part->id;
-    response->durability = view_of_text(router->settings.durability);
+    if (response->result.status != CS_UNAUTHORIZED) {
+        response->durability = view_of_text(router->settings.durability);
+    }
     if (!part->wants_leader && !response_is_error(response->result.status)) {
         response->leader = view_of(NULL, 0);
     }
@@ -204,6 +210,9 @@ void router_respond(struct router *router,
     if (response->result.status == CS_PRECONDITION && part->has_fence &&
         part->operation == OP_TXN) {
         blame_fence(&sent);
+    } else if (response->result.status == CS_OK && part->operation == OP_WATCH &&
+               router_is_rebinding(router)) {
+        withhold(&sent, CS_STOPPING, ROUTER_KEY_CHANGES);
     } else if (response->result.status == CS_OK && part->has_unless_revision &&
                part->unless_revision == response->result.item_revision) {
         sent.result.status = CS_NOT_MODIFIED;

@@ -14,11 +14,21 @@ enum {
     LISTEN_BACKLOG = 1024,
 };
 
-static void set_tcp_options(void *socket, const char *endpoint)
+_Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
+
+static void set_tcp_options(struct router *router)
 {
-    socket_limit_frames(socket, LIMIT_CLIENT_FRAME_BYTES);
-    socket_set(socket, ZMQ_IPV6, strchr(endpoint, '[') != NULL);
-    socket_set(socket, ZMQ_ROUTER_HANDOVER, 1); // for clients that reconnect
+    void *socket = router->socket;
+    if (router_is_curve(router)) {
+        socket_limit_frames(socket, LIMIT_CLIENT_FRAME_BYTES + CURVE_FRAME_BYTES);
+        secure_open(router);
+    } else {
+        socket_limit_frames(socket, LIMIT_CLIENT_FRAME_BYTES);
+        socket_set(socket, ZMQ_ROUTER_HANDOVER, 1); // for clients that reconnect
+    }
+    const uint64_t first_thread = 1; // the peers may have another
+    CHECK(zmq_setsockopt(socket, ZMQ_AFFINITY, &first_thread, sizeof first_thread) == 0);
+    socket_set(socket, ZMQ_IPV6, strchr(router->settings.endpoint, '[') != NULL);
     socket_keep_alive(socket);
     socket_set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
@@ -55,11 +65,12 @@ bind_socket(struct router *router, void *zmq_context, char *out_error, size_t er
     if (settings->is_inner) {
         socket_set(router->socket, ZMQ_RCVHWM, 0);
     } else {
-        set_tcp_options(router->socket, settings->endpoint);
+        set_tcp_options(router);
     }
     if (zmq_bind(router->socket, settings->endpoint) != 0) {
-        bind_error_format("client", settings->endpoint, zmq_errno(), out_error,
-                          error_bytes);
+        const char *name =
+            router_is_curve(router) ? curve_port_name(settings->curve.port) : "client";
+        bind_error_format(name, settings->endpoint, zmq_errno(), out_error, error_bytes);
         return false;
     }
     return true;
@@ -74,6 +85,7 @@ struct router *router_open(void *zmq_context,
     CHECK(router != NULL);
     CHECK(settings->number < ROUTERS_MAX);
     router->settings = *settings;
+    router->close_at_ms = router->rebind_at_ms = UINT64_MAX;
     (void)zmq_msg_init(&router->message);
     clients_init(&router->clients, !settings->is_inner);
     calls_init(&router->calls);
@@ -97,6 +109,7 @@ void router_close(struct router **router_slot)
         (void)zmq_unbind(router->socket, router->settings.endpoint);
         (void)zmq_close(router->socket);
     }
+    secure_close(router);
     (void)zmq_msg_close(&router->message);
     intake_fini(router);
     calls_fini(&router->calls);
@@ -119,9 +132,10 @@ void *router_monitor_socket(struct router *router)
     return router->monitor.events;
 }
 
-void router_close_dead(struct router *router, uint64_t now_ms)
+bool router_tick(struct router *router, uint64_t now_ms)
 {
     conn_monitor_close_dead(&router->monitor, now_ms);
+    return router_is_curve(router) && secure_tick(router, now_ms);
 }
 
 uint64_t router_arrival_us(const struct router *router)

@@ -14,6 +14,7 @@
 #include "api/request.h"
 #include "api/response.h"
 #include "base/bytes.h"
+#include "handshake/zap.h"
 #include "wire/traffic.h"
 
 #include <stdbool.h>
@@ -22,22 +23,35 @@
 
 struct router;
 
-enum { ROUTERS_MAX = 2 }; // of one engine
+enum { ROUTERS_MAX = 3 }; // of one engine
+
+struct router_handler {
+    void *context;
+    // Takes a request. router_respond() takes `client`, and the ticket as the response's id.
+    void (*take)(void *context, uint64_t client, const struct request *request);
+    // For CURVE: judges a key, with the `mark` of its handshake (zap.h). Without a mark it asks
+    // whether an admitted key is still valid.
+    enum zap_verdict (*identify)(void *context,
+                                 const struct caller *caller,
+                                 uint64_t *mark);
+};
+
+struct router_curve {
+    struct zap *zap; // must outlive the router; NULL: the router is plain
+    enum curve_port port;
+    uint8_t secret_key[CURVE_KEY_BYTES];
+    struct router_handler handler; // for handshakes and ticks
+};
 
 struct router_settings {
     uint32_t number;      // below ROUTERS_MAX; see router_number_of()
     bool is_inner;        // for the HTTP workers: no shares and no queue limits
-    const char *endpoint; // to bind
+    const char *endpoint; // to bind; must outlive the router
     uint64_t value_bytes_max;
     const char *durability;  // named in every response; NULL: sync, which is not named
     uint64_t files_reserved; // descriptors that connections must leave free
     struct traffic *traffic; // may be shared by several routers; NULL: none
-};
-
-/* Takes requests. router_respond() takes `client`, and the ticket as the response's id. */
-struct router_handler {
-    void *context;
-    void (*take)(void *context, uint64_t client, const struct request *request);
+    struct router_curve curve;
 };
 
 /* NULL: out_error says why. */
@@ -52,11 +66,28 @@ void *router_socket(struct router *router);
 void *router_monitor_socket(struct router *router);
 /*
  * Closes new connections if too few file descriptors are left. For each closed connection, passes
- * the handler an OP_CANCEL for every blocking request and watch.
+ * the handler an OP_CANCEL for every blocking request and watch. With CURVE, call it between a poll
+ * and the next response: another user may by then have the routing id of a closed connection.
  */
 void router_read_monitor(struct router *router, const struct router_handler *handler);
-/* Closes the connections of clients that died with a response in flight. Call it every turn. */
-void router_close_dead(struct router *router, uint64_t now_ms);
+/*
+ * Closes the connections of dead clients and revoked keys, and completes a change of the key. Call
+ * it every turn, and by router_next_tick_ms(). True: it has used the socket (base/poll_set.h).
+ */
+bool router_tick(struct router *router, uint64_t now_ms);
+uint64_t router_next_tick_ms(const struct router *router);
+
+/* These two do nothing on a plain router. */
+
+/* An admitted key may have become invalid. Its connections close a second later. */
+void router_note_revocation(struct router *router);
+/*
+ * If the key differs, watches end and requests are refused with `stopping`. A moment later all
+ * connections close, and the port opens again with this key.
+ */
+void router_change_key(struct router *router,
+                       const uint8_t secret_key[CURVE_KEY_BYTES],
+                       uint64_t now_ms);
 
 /*
  * Receives one message and passes its requests to the handler, which may respond at once. Returns

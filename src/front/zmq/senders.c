@@ -1,0 +1,155 @@
+/*
+ * senders.c - with CURVE, a connection's User-Id is its key and a serial number, in hexadecimal. The
+ * number counts the connections that had been accepted when the key was admitted. So a later
+ * connection with the same descriptor is never taken for the sender of a message.
+ */
+#include "front/zmq/senders.h"
+
+#include "base/clock.h"
+#include "base/hex.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct user_id {
+    uint8_t key[CURVE_KEY_BYTES];
+    uint64_t serial;
+};
+
+_Static_assert(USER_ID_TEXT_BYTES == 2 * sizeof(struct user_id), "two digits a byte");
+_Static_assert((int)USER_ID_TEXT_BYTES < ZAP_USER_ID_BYTES, "it fits into a reply");
+
+void senders_set_user_id(const struct router *router, struct zap_request *request)
+{
+    struct user_id id = {.serial = router->clients.connections.serial};
+    memcpy(id.key, request->key, sizeof id.key);
+    hex_encode(view_of(&id, sizeof id), request->user_id);
+}
+
+/* libzmq puts the handler's User-Id in place of one that the client has sent. */
+static struct client *find_with_key(struct router *router, struct cs_view routing_id)
+{
+    uint8_t name[CLIENT_NAME_BYTES_MAX];
+    struct cs_view text = view_of_text(zmq_msg_gets(&router->message, "User-Id"));
+    if (text.bytes != USER_ID_TEXT_BYTES || routing_id.bytes + text.bytes > sizeof name) {
+        conn_monitor_shut_down(&router->monitor,
+                               zmq_msg_get(&router->message, ZMQ_SRCFD));
+        return NULL;
+    }
+    memcpy(name, routing_id.data, routing_id.bytes);
+    memcpy(name + routing_id.bytes, text.data, text.bytes);
+    struct client *client =
+        clients_get(&router->clients, view_of(name, routing_id.bytes + text.bytes));
+    struct user_id id;
+    if (!client->has_key && hex_decode(text, (uint8_t *)&id, sizeof id)) {
+        memcpy(client->key, id.key, sizeof client->key);
+        client->serial = id.serial;
+        client->has_key = true;
+    }
+    return client->has_key ? client : NULL;
+}
+
+struct client *senders_find(struct router *router,
+                            struct cs_view routing_id,
+                            const struct router_handler *handler)
+{
+    struct client *client = router_is_curve(router)
+                                ? find_with_key(router, routing_id)
+                                : clients_get(&router->clients, routing_id);
+    if (client != NULL && !client->has_connection && !router->settings.is_inner) {
+        const char *address = zmq_msg_gets(&router->message, "Peer-Address");
+        (void)snprintf(client->address, sizeof client->address, "%s",
+                       address != NULL ? address : "");
+        (void)senders_is_connected(router, client, handler);
+    }
+    return client;
+}
+
+struct caller senders_caller_of(const struct client *client)
+{
+    struct caller caller = {.address = view_of_text(client->address)};
+    if (client->has_key) {
+        caller.kind = CREDENTIAL_KEY;
+        caller.credential = view_of(client->key, sizeof client->key);
+    }
+    return caller;
+}
+
+void senders_cancel(struct router *router,
+                    struct call *call,
+                    const struct router_handler *handler)
+{
+    const struct request request = {.command = {.op.number = OP_CANCEL}};
+    handler->take(handler->context, handle_of(router, call), &request);
+}
+
+/* Cancels the blocking requests of a client that has disconnected; `client` may be NULL. */
+static void cancel_all(struct router *router,
+                       struct client *client,
+                       const struct router_handler *handler)
+{
+    struct call *call = NULL;
+    router->arrival_us = clock_now_us();
+    while (client != NULL && (call = calls_take_any(client)) != NULL) {
+        call->is_orphan = true;
+        senders_cancel(router, call, handler);
+    }
+}
+
+void router_read_monitor(struct router *router, const struct router_handler *handler)
+{
+    struct conn_event event;
+    while (conn_monitor_take(&router->monitor, &event)) {
+        if (event.has_ended) {
+            cancel_all(router,
+                       connections_end(&router->clients.connections, event.descriptor),
+                       handler);
+        } else {
+            connections_begin(&router->clients.connections, event.descriptor);
+        }
+    }
+}
+
+bool senders_is_connected(struct router *router,
+                          struct client *client,
+                          const struct router_handler *handler)
+{
+    int descriptor = zmq_msg_get(&router->message, ZMQ_SRCFD);
+    if (descriptor < 0) {
+        return true; // a thread of this process
+    }
+    // The descriptor may have been reused, so the close of its earlier connection must be seen
+    // first.
+    router_read_monitor(router, handler);
+    bool is_back = client->has_connection && client->descriptor != (uint32_t)descriptor;
+    struct client *gone = NULL;
+    if (!connections_assign(&router->clients.connections, client, (uint32_t)descriptor,
+                            &gone)) {
+        return false;
+    }
+    cancel_all(router, gone, handler);
+    cancel_all(router, is_back ? client : NULL, handler);
+    return true;
+}
+
+void senders_dismiss_all(struct router *router, const struct router_handler *handler)
+{
+    const struct connections *connections = &router->clients.connections;
+    router->arrival_us = clock_now_us();
+    for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
+        struct client *client = connections->table[descriptor].client;
+        struct call *call = NULL;
+        while (client != NULL && (call = calls_take_any(client)) != NULL) {
+            senders_cancel(router, call, handler);
+        }
+    }
+}
+
+void senders_end_connections(struct router *router, const struct router_handler *handler)
+{
+    struct connections *connections = &router->clients.connections;
+    router_read_monitor(router, handler);
+    for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
+        cancel_all(router, connections_end(connections, descriptor), handler);
+    }
+}

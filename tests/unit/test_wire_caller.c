@@ -1,0 +1,64 @@
+/*
+ * The caller before a request of an HTTP worker.
+ */
+#include "wire/caller.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static void a_caller_is_taken_whole_or_not_at_all(void **state)
+{
+    (void)state;
+    const struct caller sent = {CREDENTIAL_NAME, view_of_text("web"),
+                                view_of_text("::1")};
+    struct cs_buffer out = {0};
+    caller_pack(&out, &sent);
+    for (size_t bytes = 0; bytes < out.bytes; bytes++) {
+        struct cs_view cut = view_of(out.data, bytes);
+        assert_int_equal(caller_take(&cut).kind, CREDENTIAL_NONE);
+        assert_int_equal(cut.bytes, bytes);
+    }
+    buffer_append(&out, "rest", 4);
+    struct cs_view message = view_of_buffer(&out);
+    struct caller taken = caller_take(&message);
+    assert_int_equal(taken.kind, CREDENTIAL_NAME);
+    assert_true(view_is_text(taken.credential, "web"));
+    assert_true(view_is_text(taken.address, "::1"));
+    assert_true(view_is_text(message, "rest"));
+    out.data[1] = CREDENTIAL_KINDS;
+    message = view_of_buffer(&out);
+    assert_int_equal(caller_take(&message).kind, CREDENTIAL_NONE);
+    buffer_fini(&out);
+}
+
+static void an_empty_caller_takes_no_bytes(void **state)
+{
+    (void)state;
+    struct cs_buffer out = {0};
+    caller_pack(&out, &(struct caller){0});
+    assert_int_equal(out.bytes, 0);
+}
+
+static void a_long_name_stays_longer_than_any_users(void **state)
+{
+    (void)state;
+    static const char name[256 + 3] = "web";
+    struct cs_buffer out = {0};
+    caller_pack(&out, &(struct caller){.kind = CREDENTIAL_NAME,
+                                       .credential = view_of(name, sizeof name)});
+    struct cs_view message = view_of_buffer(&out);
+    assert_true(caller_take(&message).credential.bytes > LIMIT_USER_NAME_BYTES);
+    buffer_fini(&out);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_caller_is_taken_whole_or_not_at_all),
+        cmocka_unit_test(an_empty_caller_takes_no_bytes),
+        cmocka_unit_test(a_long_name_stays_longer_than_any_users),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
