@@ -29,7 +29,7 @@ examples() {
         '$ '*) command=${line#'$ '} expected='' ;;
         *) expected+=$line$'\n' ;;
         esac
-    done < <(sed -n '/^```console$/,/^```$/p' "$here/../../$1")
+    done < <(sed -En '/^\x60{3}console$/,/^\x60{3}$/p' "$here/../../$1")
     below "$1 has examples" "$count" 4
 }
 examples include/consens/http.md
