@@ -100,7 +100,6 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 {
     (void)remote;
     console_write(answer->value, answer->value_bytes);
-    (void)putchar('\n');
 }
 
 /* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */

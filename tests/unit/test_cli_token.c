@@ -133,8 +133,9 @@ static void users_are_printed_one_per_line(void **state)
     assert_string_equal(
         print((const char *[]){"whoami", NULL}, "{\"name\":\"root\",\"admin\":true}"),
         "root            admin\n");
-    assert_string_equal(print((const char *[]){"token", "ls", NULL}, "{\"tokens\":[7]}"),
-                        "{\"tokens\":[7]}\n");
+    assert_string_equal(
+        print((const char *[]){"token", "ls", NULL}, "{\"tokens\":[7]}\n"),
+        "{\"tokens\":[7]}\n");
 }
 
 static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
