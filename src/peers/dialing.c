@@ -9,6 +9,7 @@ static void choose(struct dialing *dialing, uint32_t method)
 {
     dialing->method = method;
     if (method != DIALING_PLAIN) {
+        CHECK(dialing->keys != NULL);
         memcpy(dialing->server_key, dialing->keys->public_keys[method][dialing->seat],
                CURVE_KEY_BYTES);
     }
@@ -70,7 +71,9 @@ static uint32_t count_lines(const struct dialing *dialing)
 
 static uint32_t count_methods(const struct dialing *dialing)
 {
-    return count_lines(dialing) + (dialing->allows_plain ? 1 : 0);
+    uint32_t count = count_lines(dialing) + (dialing->allows_plain ? 1 : 0);
+    CHECK(count > 0);
+    return count;
 }
 
 static uint32_t next_method(const struct dialing *dialing)
