@@ -187,10 +187,15 @@ void guard_review(struct guard *guard, uint64_t now_ms)
     (void)pthread_mutex_unlock(&lock);
 }
 
-uint32_t guard_count_strangers(const struct guard *guard)
+uint32_t guard_count_strangers(void)
 {
+    uint32_t count = 0;
+    const struct guard *guard = NULL;
     (void)pthread_mutex_lock(&lock);
-    uint32_t count = guard->count;
+    LIST_FOREACH(guard, &guards, links)
+    {
+        count += guard->count;
+    }
     (void)pthread_mutex_unlock(&lock);
     return count;
 }

@@ -37,7 +37,8 @@ void guard_close(struct guard **guard);
 
 /* Forgets strangers that were admitted or closed. Call it at least once a second. */
 void guard_review(struct guard *guard, uint64_t now_ms);
-uint32_t guard_count_strangers(const struct guard *guard);
+/* Of all guards. */
+uint32_t guard_count_strangers(void);
 
 /* recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake. */
 ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags);

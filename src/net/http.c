@@ -157,6 +157,11 @@ void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECT
     }
 }
 
+uint32_t http_count_strangers(const struct http *http)
+{
+    return listener_count_strangers(http->listener);
+}
+
 static bool is_serving(const struct http *http)
 {
     return atomic_load(&http->queue.count) > 0 || atomic_load(&http->serving_count) > 0 ||

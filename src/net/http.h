@@ -139,6 +139,8 @@ struct http *http_start(const struct settings *settings,
                         struct error *out_error);
 /* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
 void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS]);
+/* The connections that have not yet sent a whole request head. */
+uint32_t http_count_strangers(const struct http *http);
 /* Gives running requests a second to reply, then closes all connections. Takes up to 2 s. */
 void http_stop(struct http **http);
 /* The listening port; useful if the settings say port 0. */

@@ -484,6 +484,14 @@ void listener_destroy(struct listener **listener)
     free(ending);
 }
 
+uint32_t listener_count_strangers(struct listener *listener)
+{
+    CHECK(pthread_mutex_lock(&listener->lock) == 0);
+    uint32_t count = listener->strangers.count;
+    CHECK(pthread_mutex_unlock(&listener->lock) == 0);
+    return count;
+}
+
 static void
 take_back(struct listener *listener, struct connection *connection, enum state state)
 {

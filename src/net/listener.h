@@ -43,6 +43,7 @@ struct listener *listener_start(int socket,
 void listener_stop(struct listener *listener);
 /* After listener_stop(), once no worker is left. Also closes the connections in the queue. */
 void listener_destroy(struct listener **listener);
+uint32_t listener_count_strangers(struct listener *listener);
 
 /* ---- a worker returns its connection by one of these ------------------------------- */
 

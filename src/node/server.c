@@ -7,14 +7,17 @@
 #include "node/server.h"
 
 #include "base/check.h"
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/spare.h"
 #include "config/outgoing.h"
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
+#include "handshake/guard.h"
 #include "node/engine.h"
 #include "node/notify.h"
 #include "node/resources.h"
+#include "node/trim.h"
 
 #include <pthread.h>
 #include <semaphore.h>
@@ -32,6 +35,7 @@ struct run {
     struct engine *engine;
     struct http *http;
     struct progress progress; // of engine_load()
+    struct trim trim;
     sigset_t signals;
     pthread_t main_thread;
     pthread_t engine_thread;
@@ -159,7 +163,7 @@ static bool start_engine(struct run *run, int *out_exit_code, struct error *out_
     return error == 0;
 }
 
-// Meanwhile it follows the files that may change at run time.
+// Meanwhile it follows the files that may change at run time, and releases memory after floods.
 static int wait_for_signal(struct run *run)
 {
     const struct timespec pause = {.tv_nsec = KEYRING_POLL_MS * 1000L * 1000L};
@@ -170,6 +174,9 @@ static int wait_for_signal(struct run *run)
         if (keyring != NULL) {
             keyring_poll(keyring);
             http_refresh(run->http, run->progress.expiries);
+            (void)trim_maybe(&run->trim,
+                             http_count_strangers(run->http) + guard_count_strangers(),
+                             clock_now_ms());
         }
     }
     return number;

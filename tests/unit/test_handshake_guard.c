@@ -16,11 +16,6 @@ enum { OPEN_FILES = 1024, STRANGERS_MAX = 33, GREETING_BYTES = 64 };
 static const uint8_t GREETING[GREETING_BYTES] = {0xff, [9] = 0x7f, 3,   1,  'C',
                                                  'U',  'R',        'V', 'E'};
 
-static uint32_t count_strangers(const struct curve_rig *rig)
-{
-    return guard_count_strangers(rig->router->guard);
-}
-
 static int greet_with(struct curve_rig *rig, const char *frames, size_t count)
 {
     uint8_t bytes[2 * GREETING_BYTES];
@@ -92,9 +87,9 @@ static void a_probe_of_the_port_is_no_refusal(void **state)
 {
     struct curve_rig *rig = *state;
     int raw = curve_rig_raw(rig, 1, "", 0);
-    assert_int_equal(count_strangers(rig), 1);
+    assert_int_equal(guard_count_strangers(), 1);
     assert_int_equal(shutdown(raw, SHUT_WR), 0);
-    CURVE_RIG_UNTIL(rig, count_strangers(rig) == 0)
+    CURVE_RIG_UNTIL(rig, guard_count_strangers() == 0)
     for (int reason = 0; reason < REFUSAL_REASONS; reason++) {
         assert_int_equal(curve_rig_refusals(rig, reason), 0);
     }
@@ -109,7 +104,7 @@ static void a_crowded_address_displaces_only_its_own(void **state)
     for (int i = 2; i < 3 * STRANGERS_MAX; i++) {
         newest = curve_rig_raw(rig, 1, GREETING, sizeof GREETING);
     }
-    assert_int_equal(count_strangers(rig), STRANGERS_MAX);
+    assert_int_equal(guard_count_strangers(), STRANGERS_MAX);
     assert_int_equal(curve_rig_refusals(rig, REFUSED_CROWDED), 2 * STRANGERS_MAX);
     assert_false(curve_rig_has_ended(modest));
     assert_false(curve_rig_has_ended(newest));
@@ -124,7 +119,7 @@ static void many_addresses_displace_the_oldest_stranger_but_no_client(void **sta
     void *silent = curve_rig_socket(rig, 0);
     void *monitor = curve_rig_monitor(rig, silent, ZMQ_EVENT_DISCONNECTED);
     assert_int_equal(zmq_connect(silent, rig->endpoint), 0);
-    CURVE_RIG_UNTIL(rig, rig->judged_count > 0 && count_strangers(rig) == 0)
+    CURVE_RIG_UNTIL(rig, rig->judged_count > 0 && guard_count_strangers() == 0)
     int raws[STRANGERS_MAX + 1];
     for (int i = 0; i <= STRANGERS_MAX; i++) {
         raws[i] = curve_rig_raw(rig, (uint8_t)(i + 2), "", 0);
@@ -133,7 +128,7 @@ static void many_addresses_displace_the_oldest_stranger_but_no_client(void **sta
         assert_int_equal(curve_rig_has_ended(raws[i]), i == 0);
         (void)shutdown(raws[i], SHUT_WR);
     }
-    CURVE_RIG_UNTIL(rig, count_strangers(rig) == 0)
+    CURVE_RIG_UNTIL(rig, guard_count_strangers() == 0)
     assert_int_equal(curve_rig_ask(rig, silent, 1, "get")->user, 0);
     assert_false(curve_rig_is_readable(monitor));
 }
