@@ -16,8 +16,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-// Sized for the engine: two ports, a connection monitor, log, snapshots, wake-up, and seven for
-// peers.
+// Sized for the engine: three routers, two connection monitors, ZAP, log, snapshots, wake-up, and
+// seven for peers.
 enum { POLL_SET_MAX = 16 };
 
 struct poll_set {

@@ -68,7 +68,7 @@ examples config/admin-api.md
 examples README.md
 examples include/consens/recipes.md
 
-program=$(sed -n '/^```python$/,/^```$/{/^```/!p}' "$root/include/consens/protocol.md")
+program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/include/consens/protocol.md")
 is "the example of protocol.md" "$(sed -n 's/.*# \(\[.*\]\)$/\1/p' <<<"$program" | tr -s 0-9 N)" \
     "$(/usr/bin/python3 -c "$(here_and_now "$program")" 2>&1 | tr -s 0-9 N)"
 is "its table of operations" "19 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
