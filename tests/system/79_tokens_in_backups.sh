@@ -10,7 +10,7 @@ cd "$work" || exit 1
 add() { as_root -f -XPUT "$(url 0)/-/tokens/$1" -d '{"write":["web/"]}'; }
 add_first() { web=$(add web); }
 count_with() { # token
-    curl -sS -m 10 --oauth2-bearer "$1" -XPOST -H 'Idempotency-Key: 1' "$(url 0)/web/n?incr" 2>&1
+    curl -sS -m 10 --oauth2-bearer "$1" -XPOST -H 'Idempotency-Key: 1' "$(url 0)/web/n?incr=1" 2>&1
 }
 codes() { for token in "$web" "$gone" "$late"; do echo -n "$(code --oauth2-bearer "$token" "$(url 0)/web/n") "; done; }
 tokens_in() { "$consens" snapshot verify "$1" | sed -n 's/^tokens: //p'; }
