@@ -85,14 +85,17 @@ struct undecided_request *authorizer_take_known(struct authorizer *authorizer)
     for (uint32_t i = 0; i < authorizer->undecided.count;) {
         struct undecided_request *next = authorizer->undecided.requests[i];
         struct identity identity;
-        if (now_ms >= next->deadline_ms || !can_decide(authorizer->replica)) {
-            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
-        } else if (callers_find(authorizer->callers, &next->request.caller, &identity) !=
-                   NULL) {
-            next->request.timeout_ms -= now_ms - next->arrival_ms;
+        uint64_t waited_ms = now_ms - next->arrival_ms;
+        bool is_known =
+            callers_find(authorizer->callers, &next->request.caller, &identity) != NULL;
+        if (is_known && waited_ms < next->request.timeout_ms) {
+            next->request.timeout_ms -= waited_ms;
             return undecided_take(&authorizer->undecided, i);
-        } else if (callers_has_passed(authorizer->callers, next->barrier)) {
+        }
+        if (!is_known && callers_has_passed(authorizer->callers, next->barrier)) {
             refuse_undecided(authorizer, i, DENIAL_UNKNOWN);
+        } else if (now_ms >= next->deadline_ms || !can_decide(authorizer->replica)) {
+            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
         } else {
             i++;
         }
@@ -251,7 +254,7 @@ bool authorizer_check(struct authorizer *authorizer,
     request->command.user = 0;
     if (!command_is_valid(&request->command)) {
         identity->sight =
-            authorizer->settings->security == SERVICE_OPEN ? SEES_ALL : SEES_NOTHING;
+            authorizer->settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
         responder_refuse(authorizer->responder, client, request->ticket, CS_MALFORMED);
         return false;
     }
