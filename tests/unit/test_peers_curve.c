@@ -18,7 +18,7 @@
 #define NEW "2222222222222222222222222222222222222222222222222222222222222222\n"
 
 enum {
-    PATIENCE_MS = 20000,
+    PATIENCE_MS = 10000,
     CLOCK_SPEED = 5, // the nodes' time runs faster, so that failures are soon reported
     FRAME_BYTES_MAX = 4096,
     QUEUE_MAX = 100,
@@ -127,10 +127,12 @@ static void change_secrets(struct world *world, uint32_t seat, const char *secre
     (void)peers_reconnect(world->nodes[seat].peers, now_ms());
 }
 
-/* One turn of both nodes. */
+/* One turn of both nodes. After one missed deadline, the remaining tests fail without waiting. */
 static void turn(struct world *world, uint64_t deadline_ms)
 {
-    assert_true(clock_now_ms() < deadline_ms);
+    static bool is_late;
+    is_late = is_late || clock_now_ms() >= deadline_ms;
+    assert_false(is_late);
     for (uint32_t seat = 0; seat < 2; seat++) {
         struct node *node = &world->nodes[seat];
         struct cs_view frame = {0};
