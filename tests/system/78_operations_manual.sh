@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # Runs config/README.md as it is written: its file and every command, with the unit, on three machines that are namespaces.
+# The cluster is secure: it is set up, and used by four clients, as config/security.md says.
 # systemctl.py stands in for systemd. A block or command of the page that is not run here is a failure.
 # needs: root
 # shellcheck disable=SC2016 # the machines' shells expand these
@@ -14,9 +15,10 @@ cd "$work" || exit 1
 # ---- the page
 mkdir blocks used
 awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/" count) }' "$page"
-block() { # PATTERN: prints the one block that matches
+awk '/^```/ { inside = !inside; count += inside; next } inside { print > ("blocks/security" count) }' "${page%/*}/security.md"
+block() { # PATTERN [security]: prints the one block that matches
     local found
-    mapfile -t found < <(grep -lzP -- "$1" "$work"/blocks/*)
+    mapfile -t found < <(grep -lzP -- "$1" "$work/blocks/${2:-}"[0-9]*)
     [ ${#found[@]} = 1 ] || { echo "echo '${#found[@]} blocks match'; false" && return; }
     touch "$work/used/${found[0]##*/}"
     cat "${found[0]}"
@@ -24,7 +26,7 @@ block() { # PATTERN: prints the one block that matches
 
 # ---- the machines: 1 to 3 share /usr/local/bin and most of /etc, and have their own network, /var and /run
 declare -a machines=()
-on() { nsenter -t "${machines[$1]}" -m -n bash -ec "cd /root; $2"; } # MACHINE COMMANDS
+on() { nsenter -t "${machines[$1]}" -m -n bash -ec "unset CURL_HOME; cd /root; $2"; } # MACHINE COMMANDS
 follow() {                                                           # MACHINE PATTERN
     local commands
     commands=$(block "$2")
@@ -42,6 +44,7 @@ is_apart() { [ "$(readlink "/proc/${machines[$1]}/ns/net")" != "$(readlink /proc
 
 cp -a /etc etc
 cp "$consens" program
+touch node && mount --bind "$(command -v node)" node || exit 1
 mount --bind etc /etc || exit 1
 rm -f /etc/resolv.conf /etc/hosts
 echo 'nameserver 127.0.0.1' >/etc/resolv.conf # nobody listens there
@@ -77,7 +80,7 @@ for i in 1 2 3; do
         cd $work/m$i; for to in etc/default etc/systemd/system root run var; do mount -nc --bind \$to /\$to; done" || exit 1
 done
 
-url() { echo "http://10.78.0.$1:3000"; }
+url() { echo "https://10.78.0.$1:3000"; }
 all_ready() { is_ready 1 && is_ready 2 && is_ready 3; }
 serves() { # WHAT VALUE: of the key `order`, through all nodes
     until_true 60 all_ready
@@ -128,8 +131,34 @@ done
 install -m 644 "$here/../../config/debian/consens.cfg" /etc/consens
 follow 1 "$START"
 is "the single node of the package serves" created "$(on 1 'consens put alone 1 --timeout 30s')"
-block '^cluster\n' | install -m 644 /dev/stdin /etc/consens/consens.cfg
-cp -p /etc/consens/consens.cfg /etc/consens.cfg
+
+# ---- security.md, from a fourth machine. The nodes find themselves by their addresses.
+scp() { cp "${@:1:$#-1}" /etc/consens/; }
+ssh() { on "${1//[^1-3]/}" "$2"; }
+cp /etc/hosts hosts
+printf '10.78.0.%d kv%d.example.org\n' 1 1 2 2 3 3 >>/etc/hosts
+mkdir desk && cd desk || exit 1
+(set -e && eval "$(block '\Aconsens init' security)") >../out 2>>../node-0.log
+is "five commands lead from nothing to a write with a token" "0 created" "$? $(tail -n 1 ../out)"
+is "they write the file of the page" "$(block '^cluster\n')" "$(grep -v '^#' consens.cfg)"
+eval "$(block '>app.token' security | sed -n 's/^\$ \(.*token add.*\)/\1/p')"
+client() { # PATTERN PROGRAM...
+    local commands
+    commands=$(block "$1" security)
+    (eval "$(block '\Aexport CONSENS_TOKEN' security)" >/dev/null && timeout 60 "${@:2}" "$commands" 2>&1)
+}
+is "curl uses a token" hello "$(client '\Acurl --cacert "' bash -c)"
+is "Python" hello "$(client urllib /usr/bin/python3 -c)"
+is "Node" hello "$(NODE_EXTRA_CA_CERTS=ca.pem client 'fetch\(' ../node -e)"
+is "pyzmq" hello "$(client 'zmq.DEALER' /usr/bin/python3 -c)"
+is "without one there is no access" 401 "$(code --cacert ca.pem "$(url 2)/app/greeting")"
+export CURL_HOME=$PWD TOKEN
+TOKEN=$(consens token root --config consens.cfg)
+printf '%s\n' "cacert = $PWD/ca.pem" "oauth2-bearer = $TOKEN" >.curlrc
+cd .. && cp desk/ca.pem m1/root && cat hosts >/etc/hosts
+for i in 1 2 3; do on $i "systemctl stop consens; rm -r /var/lib/consens/n$i"; done
+
+cp -p /etc/consens/consens.cfg /etc/consens/secret /etc
 printf '%s\n' '[Unit]' StartLimitIntervalSec=0 '[Service]' User=consens StateDirectory=consens \
     'ExecStart=/usr/local/bin/consens server --config /etc/consens.cfg --node n3' \
     Restart=on-failure RestartSec=1 'RestartPreventExitStatus=2 65' >m3/etc/systemd/system/consens.service
@@ -159,12 +188,13 @@ follow 2 '\Asystemctl restart'
 serves "a node is restarted" paid
 follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
-like "the members are listed" 'n3 .*leader' "$(on 2 'consens member ls')"
+like "the members are listed" 'n3 .*leader' "$(on 2 'consens member ls --config /etc/consens/consens.cfg')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
 scrape=$(block '\Ascrape_configs')
 targets=0
+token=$(on 1 'consens token add prometheus --monitor --config /etc/consens/consens.cfg')
 while read -r target; do
-    curl -sf -m 5 "$target$(sed -n 's/.*metrics_path: //p' <<<"$scrape")" | grep -q '^consens_ready 1' &&
+    curl -sf -m 5 --oauth2-bearer "$token" "$(sed -n 's/.*scheme: //p' <<<"$scrape")://$target$(sed -n 's/.*metrics_path: //p' <<<"$scrape")" | grep -q '^consens_ready 1' &&
         targets=$((targets + 1))
 done < <(grep -oP "(?<=')[\w.]+:\d+" <<<"$scrape")
 is "Prometheus finds three nodes that are ready" 3 $targets
@@ -260,6 +290,6 @@ is "a full disk leaves the older backup, and nothing else" "74 older" "$? $(on 1
 for i in 1 2 3; do on $i 'systemctl stop consens'; done
 
 # ---- nothing is left out
-is "every block of the page was run" "" "$(for name in blocks/*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
+is "every block of the page was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|recover|snapshot (save|restore))')"
+    grep -vxE 'consens (server|config check FILE|config show|member ls|token ls|recover|snapshot (save|restore))')"
