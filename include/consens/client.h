@@ -45,7 +45,7 @@
  *     idempotency key    consens_request_set_once()
  *     long poll          a get with consens_request_set_wait()
  *     range, watch       consens_request_list(), consens_watch()
- *     secure cluster     consens_client_new_secure(), with a token
+ *     access token       consens_client_new_secure()
  *
  * Requests and futures
  *
@@ -122,12 +122,10 @@ enum {
     CONSENS_VALUE_BYTES_MAX = 1024 * 1024, // a node may allow less
     CONSENS_TIMEOUT_MS = 5 * 1000,         // default timeout of a request
     CONSENS_TIMEOUT_MAX_MS = 60 * 1000,
-    CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client: well within a node's
-                                  // limit per client
+    CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client; a node allows more
     CONSENS_IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024, // their keys and values: a quarter of
                                                     // a node's total
-    CONSENS_SESSION_WRITES_MAX = 16, // writes in flight per session; the client queues
-                                     // further ones
+    CONSENS_SESSION_WRITES_MAX = 16, // in flight per session; further ones are queued
     CONSENS_WAIT_MAX_MS = 60 * 1000, // of a blocking request
     CONSENS_ONCE_BYTES_MAX = 128,    // of an idempotency key
     CONSENS_LIST_MAX = 10 * 1000,    // keys per response; the default is 1000
@@ -472,19 +470,13 @@ CONSENS_API consens_client_t *
 consens_client_new(const char *endpoints, char *out_error, size_t error_bytes);
 
 /*
- * Creates a client of a secure cluster; otherwise like consens_client_new(). All its connections
- * are encrypted and authenticated with CURVE, and it never falls back to a plain one.
+ * The same for a secure cluster: every connection uses CURVE, and none falls back to plain. `token`
+ * is from `consens token add`. `ca_file` is NULL or the path of ca.pem, whose server keys replace
+ * the one in the token. It is read again whenever none fits, so the client survives a rotation of
+ * the secret. Fails if the token is NULL or malformed, or the file is unreadable.
  *
- * `token` is the output of `consens token add`. It includes the server key that the cluster had at
- * that time. `ca_file` is NULL or the path of the cluster's ca.pem. If that file lists server keys,
- * the client trusts those instead, and reads the file again whenever none of them fits. With a CA
- * file, a client therefore keeps working while the cluster's secret is rotated.
- *
- * Fails if the token is NULL or malformed, or the file is unreadable. Only the nodes know whether
- * the token is valid. A request or a watch ends with CONSENS_UNAUTHORIZED, and `detail` says why,
- * if the token is unknown or revoked, or if no node has a trusted key. A node that denies the
- * connection is skipped as long as another may accept it. A write that may have been applied before
- * the token was revoked ends with CONSENS_OUTCOME_UNKNOWN instead.
+ * If no node accepts the token or has a trusted key, requests and watches end with UNAUTHORIZED,
+ * and `detail` says why. A write that may have been applied earlier ends with OUTCOME_UNKNOWN.
  */
 CONSENS_API consens_client_t *consens_client_new_secure(const char *endpoints,
                                                         const char *token,

@@ -321,22 +321,6 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
 
 /* ---- the deadline ------------------------------------------------------------------ */
 
-/* The outcome of a write that never got a session. It was not sent, so it is certainly not
- * applied, even if the outcome of opening the session is unknown. */
-static struct outcome outcome_without_session(const struct consens_answer *refusal,
-                                              const char *what)
-{
-    struct error detail = {0};
-    bool is_no = refusal->applied == CONSENS_APPLIED_NO;
-    (void)error_set(&detail, "%s: %s", what,
-                    is_no ? refusal->detail : "the outcome of opening it is unknown");
-    struct outcome outcome =
-        outcome_of(is_no ? refusal->code : CONSENS_UNREACHABLE, CONSENS_APPLIED_NO,
-                   detail.text, refusal->endpoint);
-    outcome.answer.is_retryable = refusal->is_retryable;
-    return outcome;
-}
-
 /* Completes a call that was never sent, for lack of a session or of a node. */
 static void complete_unsent(struct calls *calls, struct consens_future *future)
 {

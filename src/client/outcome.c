@@ -1,5 +1,7 @@
 #include "client/outcome.h"
 
+#include "base/error.h"
+
 #include <stdlib.h>
 
 // The status of each public code that a node can return.
@@ -242,6 +244,20 @@ struct outcome outcome_of(enum consens_code code,
     uint8_t *at = buffer_extend(&outcome.bytes, message.bytes + name.bytes + 2);
     outcome.answer.detail = keep(&at, message);
     outcome.answer.endpoint = keep_if_any(&at, name);
+    return outcome;
+}
+
+struct outcome outcome_without_session(const struct consens_answer *refusal,
+                                       const char *what)
+{
+    struct error detail = {0};
+    bool is_no = refusal->applied == CONSENS_APPLIED_NO;
+    (void)error_set(&detail, "%s: %s", what,
+                    is_no ? refusal->detail : "the outcome of opening it is unknown");
+    struct outcome outcome =
+        outcome_of(is_no ? refusal->code : CONSENS_UNREACHABLE, CONSENS_APPLIED_NO,
+                   detail.text, refusal->endpoint);
+    outcome.answer.is_retryable = refusal->is_retryable;
     return outcome;
 }
 

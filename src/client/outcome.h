@@ -26,6 +26,10 @@ struct outcome outcome_of(enum consens_code code,
                           enum consens_applied applied,
                           const char *detail,
                           const char *endpoint);
+/* The outcome of a write that never got a session. It was not sent, so it is certainly not
+ * applied, even if the outcome of opening the session is unknown. */
+struct outcome outcome_without_session(const struct consens_answer *refusal,
+                                       const char *what);
 bool outcome_is_set(const struct outcome *outcome);
 /* Moves `from` into `to`, and leaves `from` empty. */
 void outcome_move(struct outcome *to, struct outcome *from);
