@@ -171,6 +171,21 @@ static void a_command_ends_before_its_lock_does(void **state)
     assert_int_equal(locking.deletes, 0);
 }
 
+static void a_revoked_token_ends_the_command_with_exit_code_6(void **state)
+{
+    (void)state;
+    // The reset makes it renew at once. No deadline of the lock can end the command.
+    struct locking locking = {.is_long = true,
+                              .event = WATCH_EVENT_RESET,
+                              .touch = CS_UNAUTHORIZED,
+                              .touches_max = UINT32_MAX};
+    (void)hold(&locking, "exec sleep 20");
+    assert_int_equal(locking.run.code, 6);
+    assert_non_null(
+        strstr(locking.run.err, "revoked); it is left to expire; terminating"));
+    assert_int_equal(locking.deletes, 0);
+}
+
 static void a_lock_that_is_gone_ends_its_command(void **state)
 {
     (void)state;
@@ -231,6 +246,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_command_has_the_lock_as_its_fence),
         cmocka_unit_test(a_command_ends_before_its_lock_does),
+        cmocka_unit_test(a_revoked_token_ends_the_command_with_exit_code_6),
         cmocka_unit_test(a_lock_that_is_gone_ends_its_command),
         cmocka_unit_test(a_delete_of_the_key_is_acted_on_at_once),
         cmocka_unit_test(after_a_reset_a_touch_tells_whether_the_lock_is_held),

@@ -178,10 +178,10 @@ static void a_wrong_key_does_not_end_a_call_that_another_node_may_serve(void **s
     assert_end(get, CONSENS_NOT_FOUND, "");
 }
 
-static void a_node_that_cannot_know_yet_is_asked_again(void **state)
+static void a_node_that_cannot_know_yet_is_waited_for(void **state)
 {
     struct world *world = *state;
-    struct fake_node *node = add_node(world, 0, OURS, 300);
+    struct fake_node *node = add_node(world, 0, OURS, CURVE_NODE_DEFERS);
     open_client(world, NULL);
     consens_future_t *get = send_get(world);
     assert_false(consens_future_wait(get, 100));
@@ -320,7 +320,7 @@ int main(void)
         TEST(a_revoked_watch_ends_although_a_node_is_down),
         TEST(a_node_that_denies_is_skipped),
         TEST(a_wrong_key_does_not_end_a_call_that_another_node_may_serve),
-        TEST(a_node_that_cannot_know_yet_is_asked_again),
+        TEST(a_node_that_cannot_know_yet_is_waited_for),
         TEST(a_token_of_another_cluster_is_named),
         TEST(a_secure_node_asks_for_a_token),
         TEST(a_client_with_a_token_never_speaks_plain),

@@ -5,6 +5,7 @@
 #include "crypto/authority.h"
 #include "unit/support/scratch.h"
 
+#include <poll.h>
 #include <stdio.h>
 #include <string.h>
 
@@ -28,6 +29,9 @@ static bool answer_zap(struct curve_node *node)
         if (bytes[i] < 0) {
             return false;
         }
+    }
+    while (atomic_load(&node->zap_status) == CURVE_NODE_DEFERS) {
+        (void)poll(NULL, 0, 1);
     }
     bool is_known = memcmp(frames[ZAP_KEY], node->admitted, CURVE_KEY_BYTES) == 0;
     (void)snprintf(status, sizeof status, "%d",
@@ -75,6 +79,7 @@ void curve_node_open(struct curve_node *node,
 void curve_node_close(struct curve_node *node)
 {
     if (node->fake.router != NULL) {
+        atomic_store(&node->zap_status, 500); // ends a deferral
         fake_node_close(&node->fake);
         CHECK(pthread_join(node->thread, NULL) == 0);
     }

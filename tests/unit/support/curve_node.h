@@ -12,6 +12,9 @@
 #include <pthread.h>
 #include <stdatomic.h>
 
+// As zap_status: the reply waits until the status changes, as at a node that cannot know yet.
+enum { CURVE_NODE_DEFERS = 0 };
+
 struct curve_node {
     struct fake_node fake;
     void *zap;

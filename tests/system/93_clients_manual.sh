@@ -1,0 +1,34 @@
+#!/usr/bin/env bash
+# The sections "Tokens" and "Clients" of config/security.md run as they are written.
+# needs: tools
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/lib.sh"
+# shellcheck source=tests/system/lib_secure.sh
+. "$here/lib_secure.sh"
+root=$(realpath "$here/../..")
+unset CURL_CA_BUNDLE CONSENS_FENCE
+secure_init 2 && start_all
+cd "$work" || exit 1
+ln -s "$consens" consens
+export PATH=$work:$PATH
+
+# Block N goes to the file N.LANGUAGE, with the addresses of this cluster.
+sed -n '/^## Tokens/,/^## Rights/p' "$root/config/security.md" |
+    sed -e "s/kv1.example.org:3000/127.0.0.1:${ports[0]}/g" \
+        -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
+        -e "s/kv2.example.org:23000/127.0.0.1:$((ports[1] + 20000))/g" |
+    awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
+is 'each example has its check below' '1. 2.sh 3.sh 4.python 5.js 6.python 7.c' "$(echo [0-9].*)"
+is 'no example has another address' '' "$(grep -l example.org [0-9].*)"
+[ "$failed" = 0 ] || exit
+
+is 'the commands for tokens' "$(grep -v '^\$ ' 1.)" "$(sed -n 's/^\$ //p' 1. | bash -e 2>&1)"
+# shellcheck source=/dev/null
+. ./2.sh >put.out 2>&1
+is 'the command line' created "$(cat put.out)"
+is curl hello "$(sh 3.sh 2>curl.err)"
+is Python hello "$(/usr/bin/python3 4.python 2>&1)"
+is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 5.js 2>&1)"
+is pyzmq hello "$(/usr/bin/python3 6.python 2>&1)"
+cc -Wall -Werror -I"$root/include" 7.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"
