@@ -15,7 +15,8 @@ static const struct {
                        "a client without a token connected, but this port requires "
                        "CURVE. Give the client a token (CONSENS_TOKEN)",
                        "a node without a secret connected, but this port requires CURVE. "
-                       "Set cluster/secret on all nodes"},
+                       "This is normal while a cluster is being secured; otherwise set "
+                       "cluster/secret on all nodes"},
     [REFUSED_SERVER_KEY] = {"wrong_server_key",
                             "the client expects another server key: its token is from "
                             "another cluster, or the secret was rotated. Give the client "
