@@ -57,11 +57,12 @@ static void with_all_threads_it_starts(void **state)
 static void with_fewer_it_says_which_limit_to_raise(void **state)
 {
     struct rest *rest = *state;
-    // None; one worker; all workers, but not the thread that accepts.
+    // None; one worker, and the threads after the workers; all workers, but no further thread.
     static const int few[] = {0, 1, THREADS};
     for (size_t i = 0; i < sizeof(few) / sizeof(few[0]); i++) {
         struct error error;
         int code = 0;
+        atomic_store(&is_shortage_brief, few[i] == 1);
         assert_null(start_with(rest, few[i], &code, &error));
         assert_int_equal(code, HTTP_EXIT_OS_ERROR);
         assert_non_null(strstr(error.text, "9 HTTP threads"));

@@ -19,6 +19,7 @@ typedef int create_function(pthread_t *out_thread,
                             void *context);
 
 static atomic_int threads_left = 1000; // that may still be started
+static atomic_bool is_shortage_brief;  // only one call fails
 
 int pthread_create(pthread_t *restrict out_thread,
                    const pthread_attr_t *restrict attributes,
@@ -28,7 +29,8 @@ int pthread_create(pthread_t *restrict out_thread,
     create_function *create = NULL;
     void *found = dlsym(RTLD_NEXT, "pthread_create");
     memcpy(&create, &found, sizeof(create));
-    return atomic_fetch_sub(&threads_left, 1) > 0
+    int left = atomic_fetch_sub(&threads_left, 1);
+    return left > 0 || (left < 0 && atomic_load(&is_shortage_brief))
                ? create(out_thread, attributes, run, context)
                : EAGAIN;
 }
