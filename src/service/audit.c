@@ -30,7 +30,8 @@ static void add_number(struct cs_buffer *out, const char *name, uint64_t number)
 
 void audit_quote(struct cs_buffer *out, struct cs_view key)
 {
-    size_t end = key.bytes < AUDIT_KEY_BYTES ? key.bytes : AUDIT_KEY_BYTES;
+    bool is_cut = key.bytes > (size_t)AUDIT_KEY_BYTES;
+    size_t end = is_cut ? (size_t)AUDIT_KEY_BYTES : key.bytes;
     add(out, "\"");
     for (size_t at = 0; at < end;) {
         const uint8_t *quote = memchr(key.data + at, '"', end - at);
@@ -39,7 +40,7 @@ void audit_quote(struct cs_buffer *out, struct cs_view key)
         add(out, quote != NULL ? "\\x22" : "");
         at += bytes + 1;
     }
-    add(out, end < key.bytes ? "\"..." : "\"");
+    add(out, is_cut ? "\"..." : "\"");
 }
 
 static void add_key(struct cs_buffer *out, struct cs_view key)

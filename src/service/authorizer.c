@@ -195,7 +195,7 @@ static bool check_rights(struct authorizer *authorizer,
     bool is_logged = is_audited(authorizer->settings, request);
     struct branches branches = {0};
     struct audit_subject subject = {user, request, NULL, command->op.key};
-    struct missing_right missing;
+    struct missing_right missing = {0};
     if ((is_limited || is_logged) && op_takes(command->op.number, TAKES_BRANCHES)) {
         const char *reason = NULL;
         if (!branches_unpack(command->branches, &authorizer->storage, &branches,

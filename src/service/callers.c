@@ -129,25 +129,27 @@ void callers_advance(struct callers *callers, const struct read_barriers *barrie
 
 bool callers_has_passed(const struct callers *callers, uint64_t barrier)
 {
-    return callers->passed_id >= barrier && replica_has_state(callers->replica);
+    return callers->passed_id >= barrier;
 }
 
 /* ---- responses ---- */
 
 #define SEE_STATUS "; /-/status, with the right monitor, has the reason"
-#define NO_SPACE                                                                         \
-    "the cluster has no space for this write, which was not applied. Reads and "         \
-    "deletes still work. Delete keys, or tell the operator" SEE_STATUS
+
+static const char NO_QUORUM[] =
+    "a majority of nodes cannot be reached. Nothing was applied, and local reads "
+    "(consistency=local) still work. Retry, or use another node" SEE_STATUS;
+static const char STARTING[] = "this node is starting or catching up. Nothing was "
+                               "applied. Retry, or use another node" SEE_STATUS;
+static const char NO_SPACE[] =
+    "the cluster has no space for this write, which was not applied. Reads and deletes "
+    "still work. Delete keys, or tell the operator" SEE_STATUS;
 
 /* The usual messages of these statuses have sizes, paths, or the state of other nodes. */
 static const char *const PLAIN_MESSAGES[CS_STATUS_COUNT] = {
-    [CS_NO_QUORUM] =
-        "a majority of nodes cannot be reached. Nothing was applied, and local "
-        "reads (consistency=local) still work. Retry, or use another node" SEE_STATUS,
+    [CS_NO_QUORUM] = NO_QUORUM,
     [CS_NO_LEADER] = "no leader is known. Nothing was applied; retry shortly",
-    [CS_STARTING] =
-        "this node is starting or catching up. Nothing was applied. Retry, or use "
-        "another node" SEE_STATUS,
+    [CS_STARTING] = STARTING,
     [CS_DISK_FULL] = NO_SPACE,
     [CS_MEMORY_FULL] = NO_SPACE,
 };

@@ -1,6 +1,6 @@
 /*
- * read_path.h - GET, HEAD, LIST and TOKENS. A linearizable read passes a barrier first. A local read is
- * served immediately, unless it waits for a minimum revision.
+ * read_path.h - GET, HEAD, LIST and TOKENS. A linearizable read passes a barrier first. A local
+ * read is served immediately, unless it waits for a minimum revision.
  *
  * Reads that arrive after the turn's work budget is spent wait in lanes, by a hash of their
  * connection. Lanes are served round-robin, so a thousand lists from one client delay another

@@ -15,7 +15,7 @@ struct missing_right {
     struct cs_view key;
 };
 
-/* `branches` are those of a transaction, and empty otherwise. Returns false if a right is missing. */
+/* `branches` are those of a transaction, and empty otherwise. False: a right is missing. */
 bool rights_suffice(const struct user *user,
                     const struct command *command,
                     const struct branches *branches,

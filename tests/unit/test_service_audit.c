@@ -38,7 +38,8 @@ static void administration_is_logged_with_its_result(void **state)
     secure_expect(part, CS_STOPPING, "");
     assert_string_equal(
         logged(),
-        "event=audit user=root address=::1 operation=token_add key=\"ops\" result=created\n"
+        "event=audit user=root address=::1 operation=token_add key=\"ops\" "
+        "result=created\n"
         "event=audit user=ops address=::1 operation=token_rm key=\"none\" "
         "result=not_found\n"
         "event=audit user=ops address=::1 operation=tokens result=ok\n"

@@ -47,26 +47,30 @@ static enum cs_status find_refusal(const char *name, uint32_t number)
     return status == CS_UNAUTHORIZED || status == CS_FORBIDDEN ? status : CS_OK;
 }
 
+static void try_all_callers(uint32_t number)
+{
+    static const char *const NAMES[] = {NULL,     "web",     "reader",
+                                        "writer", "monitor", "ops"};
+    assert_int_not_equal(ADMITTED[number], 0);
+    for (uint32_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+        enum cs_status refusal = i == 0 ? CS_UNAUTHORIZED : CS_FORBIDDEN;
+        bool is_admitted = (ADMITTED[number] >> i & 1) != 0;
+        if (find_refusal(NAMES[i], number) != (is_admitted ? CS_OK : refusal)) {
+            fail_msg("%s of caller %u", op_row_of(number)->word, i);
+        }
+    }
+}
+
 static void every_operation_admits_exactly_its_callers(void **state)
 {
     (void)state;
-    static const char *const NAMES[] = {NULL,     "web",     "reader",
-                                        "writer", "monitor", "ops"};
     secure_add("reader", "{'read':['']}");
     secure_add("writer", "{'write':['']}");
     secure_add("monitor", "{'monitor':true}");
     secure_add("ops", "{'admin':true}");
     for (uint32_t number = 0; number < OP_NUMBERS; number++) {
-        if (op_row_of(number) == NULL || number == OP_CANCEL) { // that has no response
-            continue;
-        }
-        assert_int_not_equal(ADMITTED[number], 0);
-        for (uint32_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
-            enum cs_status refusal = i == 0 ? CS_UNAUTHORIZED : CS_FORBIDDEN;
-            bool is_admitted = (ADMITTED[number] >> i & 1) != 0;
-            if (find_refusal(NAMES[i], number) != (is_admitted ? CS_OK : refusal)) {
-                fail_msg("%s of caller %u", op_row_of(number)->word, i);
-            }
+        if (op_row_of(number) != NULL && number != OP_CANCEL) { // that has no response
+            try_all_callers(number);
         }
     }
 }

@@ -20,6 +20,7 @@ static size_t arena_bytes;
 
 static struct cs_view keep(struct cs_view bytes)
 {
+    CHECK(bytes.data != NULL);
     CHECK(arena_bytes + bytes.bytes <= ARENA_BYTES);
     memcpy(arena + arena_bytes, bytes.data, bytes.bytes);
     arena_bytes += bytes.bytes;
