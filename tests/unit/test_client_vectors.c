@@ -19,7 +19,7 @@
 
 static const char PATH[] = "tests/interop/vectors.json";
 
-enum { LINE_BYTES = 8192, TEXT_BYTES = 1024, VECTOR_BYTES = 1024, VECTORS_MAX = 128 };
+enum { LINE_BYTES = 8192, TEXT_BYTES = 1024, VECTOR_BYTES = 1024, VECTORS_MAX = 160 };
 
 struct vector { // one line of the file
     char section[16];
@@ -232,6 +232,12 @@ static const struct meaning meanings[] = {
                 "30 session key= value= timeout=5000"},
     {"a batch of one", "batch: 31 get key=6b value= timeout=5000"},
     {"ready", "32 ready key= value= timeout=5000"},
+    {"token_add",
+     "60 token_add key=61 value=82a468617368c420111111111111111111111111"
+     "1111111111111111111111111111111111111111a5777269746591a2612f timeout=5000"},
+    {"token_rm", "61 token_rm key=61 value= timeout=5000"},
+    {"tokens", "62 tokens key= value= timeout=5000"},
+    {"whoami", "63 whoami key= value= timeout=5000"},
     {"members", "39 members key= value= timeout=5000"},
     {"leader", "40 leader key=6e31 value= timeout=5000"},
     {"get with the leader", "33 get key=6b value= leader timeout=5000"},
@@ -449,6 +455,8 @@ static const struct told tolds[] = {
       .result.has_value = true}},
     {"ok, sync",
      {.result.status = CS_OK, AT(43, 0, 0, 0), .event = WATCH_EVENT_SYNC, .id = 34}},
+    {"unauthorized", {.result.status = CS_UNAUTHORIZED, .id = 42}},
+    {"forbidden", {.result.status = CS_FORBIDDEN, .id = 43}},
     {"no_owner", {.result.status = CS_NO_OWNER, .id = 35}},
     {"no_number", {.result.status = CS_NO_NUMBER, .id = 36}},
     {"too_many", {.result.status = CS_TOO_MANY, .id = 37}},
@@ -527,8 +535,7 @@ static void every_code_of_the_port_has_an_answer(void **state)
 {
     (void)state;
     for (uint32_t status = 0; status < CS_STATUS_COUNT; status++) {
-        bool is_told = status == CS_METHOD || status == CS_HEAD_TOO_LARGE ||
-                       status == CS_FORBIDDEN; // HTTP only
+        bool is_told = status == CS_METHOD || status == CS_HEAD_TOO_LARGE; // HTTP only
         for (size_t i = 0; i < TOLD_COUNT; i++) {
             is_told = is_told || tolds[i].reply.result.status == status;
         }
