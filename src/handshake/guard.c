@@ -173,13 +173,13 @@ void guard_close(struct guard **guard)
 
 void guard_review(struct guard *guard, uint64_t now_ms)
 {
-    if (now_ms < guard->review_at_ms) {
+    // The engine must not wait for an I/O thread; its next turn tries again.
+    if (now_ms < guard->review_at_ms || pthread_mutex_trylock(&lock) != 0) {
         return;
     }
     guard->review_at_ms = now_ms + REVIEW_INTERVAL_MS;
     struct stranger *stranger = NULL;
     struct stranger *next = NULL;
-    (void)pthread_mutex_lock(&lock);
     TAILQ_FOREACH_SAFE(stranger, &guard->strangers, links, next)
     {
         (void)review(stranger);

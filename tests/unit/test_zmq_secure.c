@@ -7,7 +7,6 @@
 #include "front/zmq/clients.h"
 #include "wire/caller.h"
 
-#include <poll.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -66,13 +65,7 @@ static void no_user_inherits_the_responses_of_a_closed_connection(void **state)
     const struct curve_rig_taken *get = curve_rig_ask(rig, victim, 1, "get");
     (void)curve_rig_ask(rig, victim, 2, "watch");
     curve_rig_hang_up(rig, victim);
-    // The call that frees the routing id also notices the end, and cancels the watch.
-    uint64_t deadline_ms = clock_now_ms() + CURVE_RIG_PATIENCE_MS;
-    while (rig->taken_count < 3) {
-        assert_true(clock_now_ms() < deadline_ms);
-        (void)poll(NULL, 0, 1);
-        (void)router_receive(rig->router, &rig->handler);
-    }
+    CURVE_RIG_UNTIL(rig, rig->taken_count == 3) // the watch is cancelled
     // libzmq has freed the id by the end of another handshake.
     (void)curve_rig_ask(rig, curve_rig_connect(rig, 2), 1, "get");
     void *thief = connect_with_forged_id(rig, 1);
@@ -81,6 +74,24 @@ static void no_user_inherits_the_responses_of_a_closed_connection(void **state)
     curve_rig_respond(rig, get, CS_OK);
     curve_rig_respond(rig, own, CS_NOT_FOUND);
     curve_rig_expect(rig, thief, 3, CS_NOT_FOUND);
+}
+
+static void a_response_after_a_receive_first_looks_for_closed_connections(void **state)
+{
+    struct curve_rig *rig = *state;
+    void *victim = curve_rig_connect(rig, 0);
+    const struct curve_rig_taken *get = curve_rig_ask(rig, victim, 1, "get");
+    (void)curve_rig_ask(rig, victim, 2, "watch");
+    curve_rig_hang_up(rig, victim);
+    zmq_pollitem_t end = {.socket = router_monitor_socket(rig->router),
+                          .events = ZMQ_POLLIN};
+    assert_int_equal(zmq_poll(&end, 1, CURVE_RIG_PATIENCE_MS), 1);
+    assert_int_equal(router_receive(rig->router, &rig->handler), 0);
+    curve_rig_respond(rig, get, CS_OK);
+    assert_false(curve_rig_is_readable(end.socket));
+    assert_int_equal(rig->taken_count, 2); // a response does not call the handler
+    (void)router_tick(rig->router, clock_now_ms());
+    assert_int_equal(rig->taken[2].operation, OP_CANCEL);
 }
 
 static void
@@ -231,6 +242,7 @@ int main(void)
         CURVE_RIG_TEST(a_chosen_routing_id_is_refused_in_words),
         CURVE_RIG_TEST(no_user_takes_over_the_routing_id_of_a_watcher),
         CURVE_RIG_TEST(no_user_inherits_the_responses_of_a_closed_connection),
+        CURVE_RIG_TEST(a_response_after_a_receive_first_looks_for_closed_connections),
         cmocka_unit_test(
             a_late_message_does_not_claim_the_next_connection_of_its_descriptor),
         CURVE_RIG_TEST(a_message_without_a_user_id_closes_its_connection),

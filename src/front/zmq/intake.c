@@ -328,10 +328,9 @@ static bool receive_message(struct router *router,
     zmq_msg_t *message = &router->message;
     uint8_t id[CLIENT_NAME_BYTES_MAX];
     int id_bytes = zmq_recv(router->socket, id, sizeof id, ZMQ_DONTWAIT);
-    if (router_is_curve(router)) {
-        // Receiving frees the routing ids of closed connections, for any user to take.
-        router_read_monitor(router, handler);
-    }
+    // Receiving frees the routing ids of closed connections, for any user to take.
+    router->is_monitor_behind = true;
+    router->sender = NULL;
     if (id_bytes < 0) {
         return false;
     }
@@ -344,6 +343,7 @@ static bool receive_message(struct router *router,
         (size_t)id_bytes <= sizeof id
             ? senders_find(router, view_of(id, (size_t)id_bytes), handler)
             : NULL;
+    router->sender = client;
     if (client != NULL && !is_whole) {
         responses_refuse_message(router, client, 0, &refusal);
     }

@@ -47,12 +47,15 @@ struct router {
     struct cs_buffer scratch;          // scratch: a batch's responses, or a watch event
     struct cs_buffer branches;         // scratch: a txn as the log has it
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes
+    struct cs_buffer orphans; // handles of calls to cancel, whose connections have closed
     char error[256];
     // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
     struct guard *guard;
-    bool has_revocation;   // the keys of all connections must be checked
-    uint64_t close_at_ms;  // of the next connection with a revoked key
-    uint64_t rebind_at_ms; // of the next attempt to bind with a new key
+    bool is_monitor_behind;      // the socket was read after the monitor
+    const struct client *sender; // of the last message; only for comparison
+    bool has_revocation;         // the keys of all connections must be checked
+    uint64_t close_at_ms;        // of the next connection with a revoked key
+    uint64_t rebind_at_ms;       // of the next attempt to bind with a new key
     uint32_t rebind_count;
 };
 

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
+#include "front/zmq/senders.h"
 #include "wire/client_response.h"
 
 enum { KEPT_BYTES_MAX = 64 * 1024 };
@@ -19,8 +20,8 @@ send_head(struct router *router, const struct client *client, struct cs_view env
 {
     int more = ZMQ_SNDMORE | ZMQ_DONTWAIT;
     struct cs_view id = routing_id_of(router, client);
-    if (router_is_curve(router) && !client->has_connection) {
-        return false; // the routing id may belong to another user by now
+    if (router_is_curve(router) && !senders_owns_routing_id(router, client)) {
+        return false;
     }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
            envelope_send(router->socket, envelope);

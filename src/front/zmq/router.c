@@ -115,6 +115,7 @@ void router_close(struct router **router_slot)
     calls_fini(&router->calls);
     clients_fini(&router->clients);
     buffer_fini(&router->envelope);
+    buffer_fini(&router->orphans);
     buffer_fini(&router->scratch);
     buffer_fini(&router->branches);
     free(router->storage);

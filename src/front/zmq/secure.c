@@ -149,6 +149,7 @@ uint64_t router_next_tick_ms(const struct router *router)
 bool secure_tick(struct router *router, uint64_t now_ms)
 {
     guard_review(router->guard, now_ms);
+    senders_cancel_orphans(router, &router->settings.curve.handler);
     if (router->has_revocation || now_ms >= router->close_at_ms) {
         review_connections(router, now_ms);
     }

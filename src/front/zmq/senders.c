@@ -83,31 +83,60 @@ void senders_cancel(struct router *router,
     handler->take(handler->context, handle_of(router, call), &request);
 }
 
-/* Cancels the blocking requests of a client that has disconnected; `client` may be NULL. */
-static void cancel_all(struct router *router,
-                       struct client *client,
-                       const struct router_handler *handler)
+/* Queues the blocking requests of a client that has disconnected; `client` may be NULL. */
+static void orphan_calls(struct router *router, struct client *client)
 {
     struct call *call = NULL;
-    router->arrival_us = clock_now_us();
     while (client != NULL && (call = calls_take_any(client)) != NULL) {
+        uint64_t handle = calls_handle(call);
         call->is_orphan = true;
-        senders_cancel(router, call, handler);
+        buffer_append(&router->orphans, &handle, sizeof handle);
     }
+}
+
+void senders_cancel_orphans(struct router *router, const struct router_handler *handler)
+{
+    struct cs_buffer *orphans = &router->orphans;
+    // A cancel may send responses, which may queue further calls.
+    for (size_t at = 0; at < orphans->bytes; at += sizeof(uint64_t)) {
+        uint64_t handle = 0;
+        memcpy(&handle, orphans->data + at, sizeof handle);
+        struct call *call = calls_find(&router->calls, handle);
+        if (call != NULL) {
+            router->arrival_us = clock_now_us();
+            senders_cancel(router, call, handler);
+        }
+    }
+    orphans->bytes = 0;
+}
+
+static void take_events(struct router *router)
+{
+    struct connections *connections = &router->clients.connections;
+    struct conn_event event;
+    while (conn_monitor_take(&router->monitor, &event)) {
+        if (event.has_ended) {
+            orphan_calls(router, connections_end(connections, event.descriptor));
+        } else {
+            connections_begin(connections, event.descriptor);
+        }
+    }
+    router->is_monitor_behind = false;
 }
 
 void router_read_monitor(struct router *router, const struct router_handler *handler)
 {
-    struct conn_event event;
-    while (conn_monitor_take(&router->monitor, &event)) {
-        if (event.has_ended) {
-            cancel_all(router,
-                       connections_end(&router->clients.connections, event.descriptor),
-                       handler);
-        } else {
-            connections_begin(&router->clients.connections, event.descriptor);
-        }
+    take_events(router);
+    senders_cancel_orphans(router, handler);
+}
+
+bool senders_owns_routing_id(struct router *router, const struct client *client)
+{
+    // The socket has not yet read past the last message of router->sender.
+    if (router->is_monitor_behind && client != router->sender) {
+        take_events(router);
     }
+    return client->has_connection;
 }
 
 bool senders_is_connected(struct router *router,
@@ -127,8 +156,9 @@ bool senders_is_connected(struct router *router,
                             &gone)) {
         return false;
     }
-    cancel_all(router, gone, handler);
-    cancel_all(router, is_back ? client : NULL, handler);
+    orphan_calls(router, gone);
+    orphan_calls(router, is_back ? client : NULL);
+    senders_cancel_orphans(router, handler);
     return true;
 }
 
@@ -136,6 +166,7 @@ void senders_dismiss_all(struct router *router, const struct router_handler *han
 {
     const struct connections *connections = &router->clients.connections;
     router->arrival_us = clock_now_us();
+    router_read_monitor(router, handler); // so that no response changes the table below
     for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
         struct client *client = connections->table[descriptor].client;
         struct call *call = NULL;
@@ -150,6 +181,7 @@ void senders_end_connections(struct router *router, const struct router_handler 
     struct connections *connections = &router->clients.connections;
     router_read_monitor(router, handler);
     for (uint32_t descriptor = 0; descriptor < connections->count; descriptor++) {
-        cancel_all(router, connections_end(connections, descriptor), handler);
+        orphan_calls(router, connections_end(connections, descriptor));
     }
+    senders_cancel_orphans(router, handler);
 }

@@ -22,7 +22,13 @@ struct caller senders_caller_of(const struct client *client);
 bool senders_is_connected(struct router *router,
                           struct client *client,
                           const struct router_handler *handler);
+/*
+ * With CURVE. False: the client's connection has closed, and another user may have its routing id.
+ * This may queue calls for senders_cancel_orphans(), but never calls the handler.
+ */
+bool senders_owns_routing_id(struct router *router, const struct client *client);
 
+void senders_cancel_orphans(struct router *router, const struct router_handler *handler);
 void senders_cancel(struct router *router,
                     struct call *call,
                     const struct router_handler *handler);
