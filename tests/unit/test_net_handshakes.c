@@ -10,6 +10,7 @@
 #include "unit/support/scratch.h"
 #include "unit/support/tls_rig.h"
 
+#include <netinet/tcp.h>
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -99,9 +100,8 @@ static SSL *begin(uint32_t host)
     return client;
 }
 
-static void expect_served(SSL *client)
+static void serve(void)
 {
-    assert_int_equal(SSL_write(client, HEAD, strlen(HEAD)), strlen(HEAD));
     for (int i = 0; i < TLS_RIG_PATIENCE_MS && atomic_load(&queue.count) == 0; i++) {
         (void)poll(NULL, 0, 1);
     }
@@ -111,6 +111,12 @@ static void expect_served(SSL *client)
     connection->is_stranger = false;
     connection_end_request(connection);
     listener_keep(listener, connection);
+}
+
+static void expect_served(SSL *client)
+{
+    assert_int_equal(SSL_write(client, HEAD, strlen(HEAD)), strlen(HEAD));
+    serve();
 }
 
 static void expect_closed(const SSL *client)
@@ -171,6 +177,23 @@ static void a_crowded_address_leaves_places_to_others(void **state)
     assert_false(is_readable(waiting, 0));
 }
 
+static void no_request_stays_inside_openssl(void **state)
+{
+    (void)state;
+    int is_corked = 1;
+    start();
+    SSL *client = greet(1);
+    int descriptor = SSL_get_wfd(client);
+    expect_served(client);
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_CORK, &is_corked, sizeof is_corked);
+    assert_int_equal(SSL_write(client, HEAD, strlen(HEAD)), strlen(HEAD));
+    assert_int_equal(SSL_write(client, HEAD, strlen(HEAD)), strlen(HEAD));
+    is_corked = 0;
+    (void)setsockopt(descriptor, IPPROTO_TCP, TCP_CORK, &is_corked, sizeof is_corked);
+    serve();
+    serve();
+}
+
 static void a_partial_record_counts_as_a_partial_head(void **state)
 {
     (void)state;
@@ -222,6 +245,7 @@ int main(void)
         TEST(further_handshakes_wait_while_requests_go_on),
         TEST(a_stalled_handshake_yields_its_place),
         TEST(a_crowded_address_leaves_places_to_others),
+        TEST(no_request_stays_inside_openssl),
         TEST(a_partial_record_counts_as_a_partial_head),
         TEST(connections_without_a_request_share_a_limit_of_memory),
         cmocka_unit_test(the_newest_begins_next_once_the_oldest_has_waited_long),
