@@ -165,9 +165,11 @@ has_prints() { [ "$(follow "$1" $COMPARE_AGAIN)" = "secrets_loaded fingerprints=
 all_have_prints() { has_prints 0 "$1" && has_prints 1 "$1" && has_prints 2 "$1"; }
 follow 0 $CREATE_NEW
 new_secret=$(cat m0/new-secret)
+follow 0 $CREATE_NEW 2>out
+is "a second run keeps the new secret" "$new_secret" "$(cat m0/new-secret)"
 cp -p m0/new-secret m1
 cp -p m0/new-secret m2
-for i in 0 1 2; do follow $i $ADD_NEW; done
+for i in 0 1 2 2; do follow $i $ADD_NEW; done # twice on the last machine
 until_true 60 has_logged 0 "fingerprints=$old_print,"
 new_print=$(follow 0 $COMPARE_AGAIN | cut -d, -f2)
 until_true 60 all_have_prints "$old_print,$new_print"
@@ -179,7 +181,10 @@ for i in 0 1 2; do
     is "node $i uses the new secret" 0 $?
     writes_go_on "after that"
 done
+follow 2 $USE_NEW
 for i in 0 1 2; do follow $i $DROP_OLD; done
+for step in $DROP_OLD $ADD_NEW $USE_NEW; do follow 2 "$step" 2>out; done
+is "without new-secret no step changes the file" "$new_secret" "$(cat m2/etc/secret)"
 until_true 60 all_have_prints "$new_print"
 is "all nodes have dropped the old secret" 0 $?
 follow 0 $WRITE_CA && give_ca
