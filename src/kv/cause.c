@@ -37,13 +37,14 @@ static const struct {
     [CAUSE_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1 MiB"},
     [CAUSE_NAME_IN_USE] =
         {CS_PRECONDITION,
-         "a token with this name exists: choose another name, or remove that token first"},
+         "a token with this name exists: remove it first, or choose another name"},
     [CAUSE_SECRET_IN_USE] =
         {CS_MALFORMED,
          "another token has this hash or this CURVE key: generate a new secret"},
     [CAUSE_TOO_MANY_USERS] =
         {CS_TOO_MANY,
-         "the cluster has reached its limit of 4096 tokens, or of 512 KiB for their names and prefixes: remove some first"},
+         "the cluster has reached its limit of 4096 tokens, or of 512 KiB for their "
+         "names and prefixes: remove some first"},
 };
 
 enum cs_status cause_status(enum kv_cause cause)

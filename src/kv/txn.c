@@ -227,7 +227,7 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
     struct branches branches;
     bool deletes = false;
     if (command->op.number == OP_TOKEN_RM) {
-        return true; // a revocation is never refused, even if this node does not know the user yet
+        return true; // even if this node does not know the user yet (U4)
     }
     if (!state_decode(kv, command, &branches)) {
         return false;

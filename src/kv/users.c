@@ -172,12 +172,11 @@ static enum kv_cause find_obstacle(const struct users *users, const struct store
 static void insert(struct users *users, struct stored *stored)
 {
     for (size_t i = 0; i < USERS_INDEXES; i++) {
-        stored->in[i].stored = stored;
-        if (stored->in[i].key.bytes > 0) {
-            const struct user_link *twin =
-                RB_INSERT(user_tree, &users->trees[i], &stored->in[i]);
-            CHECK(twin == NULL);
-        }
+        struct user_link *link = &stored->in[i];
+        link->stored = stored;
+        const struct user_link *twin =
+            link->key.bytes > 0 ? RB_INSERT(user_tree, &users->trees[i], link) : NULL;
+        CHECK(twin == NULL);
     }
     users->count++;
     users->bytes += HEAD_BYTES + stored->bytes;
