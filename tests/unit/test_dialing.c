@@ -65,7 +65,7 @@ static void a_line_stays_in_use_when_it_moves(void **state)
     keys = make_keys("ba");
     assert_true(dialing_follow_keys(&dialing));
     assert_int_equal(dialing.method, 1);
-    keys = make_keys("b");
+    keys.line_count = 1; // drops "a"
     assert_false(dialing_follow_keys(&dialing));
     assert_int_equal(dialing.server_key[0], 'b');
 }
