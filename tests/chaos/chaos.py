@@ -19,6 +19,7 @@ import sys
 import time
 
 sys.path.insert(0, os.path.dirname(os.path.abspath(__file__)))
+import access  # noqa: E402
 import cluster as clusters  # noqa: E402
 from clients import Workload  # noqa: E402
 from cluster import Cluster, Failure  # noqa: E402
@@ -119,6 +120,8 @@ class Round:
         while time.monotonic() < deadline:
             self.cluster.judge_alive()
             if all(node.ask("GET", "/-/ready")[0] == 200 for node in self.cluster.nodes):
+                if access.IS_SECURE:
+                    access.add_token(self.cluster.program, self.cluster.config)
                 return
             time.sleep(0.1)
         raise Failure(f"the cluster is not ready after {FORM_SECONDS} s")
@@ -273,7 +276,7 @@ def run_round(seed, seconds):
     one.run()
     if one.failed:
         print(f"chaos: seed {seed} failed; replay: make chaos MINUTES={seconds / 60:g} "
-              f"SEED={seed}; its files: {one.directory}",
+              f"SEED={seed}{' SECURE=1' if access.IS_SECURE else ''}; its files: {one.directory}",
               flush=True)
     else:
         shutil.rmtree(one.directory, ignore_errors=True)

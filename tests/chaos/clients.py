@@ -11,6 +11,8 @@ import socket
 import threading
 import time
 
+import access
+
 EPOCH = 8.0
 HOT_KEYS = 5
 THINK = 0.03
@@ -48,8 +50,7 @@ class Connection:
         """(status, headers, body); status 0: never sent; None: sent, no answer."""
         if self.http is None or self.http.host != self.addresses[node]:
             self.close()
-            self.http = http.client.HTTPConnection(self.addresses[node], self.port,
-                                                   timeout=PATIENCE)
+            self.http = access.connection(self.addresses[node], self.port, PATIENCE)
             try:
                 self.http.connect()
                 self.http.sock.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -57,7 +58,7 @@ class Connection:
                 self.close()
                 return 0, {}, b""
         try:
-            self.http.request(method, path, body, headers)
+            self.http.request(method, path, body, headers | access.headers)
             reply = self.http.getresponse()
             return reply.status, reply.headers, reply.read()
         except (OSError, http.client.HTTPException):

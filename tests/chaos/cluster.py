@@ -13,6 +13,7 @@ import signal
 import subprocess
 import time
 
+import access
 from control import Control
 
 HTTP_PORT = 3000
@@ -242,10 +243,9 @@ class Node:
 
     def ask(self, method, path, body=None, timeout=1.0):
         """(status, body), or (0, None) without an answer."""
-        connection = http.client.HTTPConnection(
-            self.cluster.network.address(self.index), HTTP_PORT, timeout=timeout)
+        connection = access.connection(self.cluster.network.address(self.index), HTTP_PORT, timeout)
         try:
-            connection.request(method, path, body)
+            connection.request(method, path, body, access.headers)
             reply = connection.getresponse()
             return reply.status, reply.read()
         except (OSError, http.client.HTTPException):
@@ -278,10 +278,14 @@ class Cluster:
         os.symlink(os.path.join(self.disk.mount_point, "n0"),
                    os.path.join(self.directory, "data", "n0"))
         self._write_config()
+        if access.IS_SECURE:
+            access.write_secret(self.directory)
+            access.trust_cluster(self.program, self.config)
         self.nodes = [Node(self, index) for index in range(self.network.count)]
 
     def _write_config(self):
-        lines = ["cluster", '    name = "chaos"', "    insecure = 1", "    node"]
+        lines = ["cluster", '    name = "chaos"',
+                 '    secret = "secret"' if access.IS_SECURE else "    insecure = 1", "    node"]
         for index in range(self.network.count):
             address = self.network.address(index)
             lines += [f"        n{index}", f'            http = "{address}:{HTTP_PORT}"',
