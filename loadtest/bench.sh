@@ -67,6 +67,7 @@ fast_ceiling_port=${ports[7]}
 etcd_ports=("${ports[@]:8:3}") # peers: + 10000
 single_port=${ports[11]}
 secure_ports=("${ports[@]:12:3}")
+access=(--token-file "$directory/secure/token" --ca "$directory/secure/ca.pem")
 
 # ---- the cluster ----------------------------------------------------------------------------
 
@@ -136,6 +137,12 @@ print(r["throughput"], r["latency"]["all"]["p50_us"], r["failed"], r["server_cpu
     if [ "$failed" -ne 0 ]; then
         say "$row: $failed requests failed: $(grep -oE '"results":\{[^}]*\}' "$directory/row.json")"
     fi
+}
+
+# preload ARGUMENTS...: writes every key once, so that reads find a value.
+preload() {
+    "$build/consens-loadtest" --quiet --preload --duration 500ms --warmup 0 --clients 16 "$@" \
+        >/dev/null || fail "cannot write the keys"
 }
 
 # load_ceiling ROW WINDOW RECORDS: the ceiling behind ZeroMQ, driven by its own program.
@@ -255,12 +262,12 @@ start_secure() {
     done
     "$program" token add bench --write bench- --config "$directory/secure/consens.cfg" \
         >"$directory/secure/token" || fail "cannot add a token"
+    preload --endpoints "https://127.0.0.1:${secure_ports[0]}" "${access[@]}"
 }
 
 # The leaders of both clusters take turns, so that each ratio compares neighboring seconds.
 measure_secure_rows() {
     local leader plain mix at scheme clients
-    local access=(--token-file "$directory/secure/token" --ca "$directory/secure/ca.pem")
     leader=$(find_leader) || exit 1
     plain=${nodes[leader]}
     "$program" leader n1 --config "$directory/secure/consens.cfg" >/dev/null ||
@@ -270,9 +277,9 @@ measure_secure_rows() {
             scheme=${at%.*} clients=${at#*.}
             local step=0 secure_scheme=https
             [ "$scheme" = http ] || step=20000 secure_scheme=tcp
-            load "plain.$mix.$at" --endpoints "$scheme://127.0.0.1:$((plain + step))" --preload \
+            load "plain.$mix.$at" --endpoints "$scheme://127.0.0.1:$((plain + step))" \
                 --clients "$clients" --mix $mix --pids "$(pid_list "${node_pids[@]}")"
-            load "secure.$mix.$at" "${access[@]}" --preload --clients "$clients" --mix $mix \
+            load "secure.$mix.$at" "${access[@]}" --clients "$clients" --mix $mix \
                 --endpoints "$secure_scheme://127.0.0.1:$((secure_ports[0] + step))" \
                 --pids "$(pid_list "${secure_pids[@]}")"
         done
@@ -349,8 +356,7 @@ measure_etcd() {
     leader=$(find_etcd_leader) || exit 1
     endpoint=http://127.0.0.1:${etcd_ports[leader]}
     pids=$(pid_list "${etcd_pids[@]}")
-    "$build/consens-loadtest" --quiet --preload --duration 100ms --warmup 0 --protocol etcd \
-        --endpoints "$endpoint" --clients 16 >/dev/null || fail "cannot write etcd's keys"
+    preload --protocol etcd --endpoints "$endpoint"
     for clients in 1 64 1024; do
         load "eput.$clients" --protocol etcd --endpoints "$endpoint" --clients $clients \
             --pids "$pids"
@@ -484,7 +490,7 @@ print_secure_table() {
 }
 
 # Exits 1 if any request failed.
-finish() {
+check_errors() {
     local errors
     errors=$(awk '$1 == "errors" { sum += $2 } END { print sum + 0 }' "$results")
     if [ "$errors" -ne 0 ]; then
@@ -492,7 +498,6 @@ finish() {
         echo "$errors requests failed: these figures do not count."
         exit 1
     fi
-    exit 0
 }
 
 print_conditions() {
@@ -542,10 +547,12 @@ for i in 0 1 2; do
 done
 wait_until_ready
 if [ "${ROWS:-}" = secure ]; then
+    preload --endpoints "http://127.0.0.1:${nodes[0]}"
     measure_secure
     print_conditions
     print_secure_table
-    finish
+    check_errors
+    exit 0
 fi
 sleep 2
 say "idle, $idle_s s"
@@ -563,8 +570,7 @@ for port in "$hop_port" "$ceiling_port"; do
     curl -s --retry 20 --retry-delay 1 --retry-connrefused --max-time 30 -o /dev/null \
         -d x "127.0.0.1:$port/" || fail "a raw server does not answer"
 done
-"$build/consens-loadtest" --quiet --preload --duration 100ms --warmup 0 \
-    --endpoints "http://127.0.0.1:${nodes[0]}" --clients 16 >/dev/null || fail "cannot write the keys"
+preload --endpoints "http://127.0.0.1:${nodes[0]}"
 
 for ((run = 1; run <= runs; run++)); do
     say "run $run of $runs"
@@ -582,4 +588,4 @@ say "watches, lists and transfers"
 measure_beside
 
 print_table
-finish
+check_errors

@@ -59,11 +59,6 @@ static void *http_open(const struct driver_setup *setup)
     http->setup = *setup;
     CHECK(plan->endpoint_count > 0);
     http->tongue = plan->protocol == PLAN_ETCD ? &http_etcd : &http_consens;
-    if (plan->token[0] != '\0') {
-        CHECK(plan->tls != NULL);
-        (void)snprintf(http->authorization, sizeof http->authorization,
-                       "Authorization: Bearer %s\r\n", plan->token);
-    }
     http->connections = calloc(setup->client_count, sizeof *http->connections);
     CHECK(http->connections != NULL);
     http->epoll = epoll_create1(EPOLL_CLOEXEC);
@@ -75,6 +70,11 @@ static void *http_open(const struct driver_setup *setup)
         http->connections[i].socket = CLOSED;
         http->connections[i].endpoint =
             (setup->thread + i * plan->threads) % plan->endpoint_count;
+    }
+    if (plan->token[0] != '\0') {
+        CHECK(plan->tls != NULL);
+        (void)snprintf(http->authorization, sizeof http->authorization,
+                       "Authorization: Bearer %s\r\n", plan->token);
     }
     return http;
 }

@@ -40,9 +40,9 @@ static bool read_token_file(const char *path,
                             char out[ENVIRONMENT_TEXT_BYTES],
                             struct error *out_error)
 {
-    char words[WORDS_BYTES];
     FILE *file = fopen(path, "r");
     if (file == NULL) { // the name is not shown: it may be a token
+        char words[WORDS_BYTES];
         return error_set(out_error, "cannot read --token-file: %s",
                          words_of(errno, words));
     }

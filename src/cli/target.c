@@ -108,7 +108,7 @@ void target_export(const struct target_options *options)
 
 bool target_overrides_root(const struct target_options *options)
 {
-    struct sources sources;
+    struct sources sources = {0};
     read_sources(options, &sources);
     return sources.token != NULL && sources.config != NULL;
 }
@@ -151,7 +151,7 @@ list_endpoints(const struct settings *settings, bool is_secure, char out[ENDPOIN
     out[0] = '\0';
     for (uint32_t i = 0; i < settings->node_count; i++) {
         const struct settings_node *node = &settings->nodes[i];
-        char endpoint[SETTINGS_TEXT_BYTES];
+        char endpoint[SETTINGS_TEXT_BYTES] = "";
         size_t used = strlen(out);
         if (needs_secure_port && !has_secure_port(node)) {
             continue;
@@ -166,7 +166,7 @@ int target_load_secrets(const char *command,
                         const struct target_options *options,
                         struct secrets *out_secrets)
 {
-    struct sources sources;
+    struct sources sources = {0};
     struct settings settings = {0};
     struct error error = {
         "the configuration file is missing; pass it with --config FILE"};
@@ -323,7 +323,7 @@ int target_find(const char *command,
                 const struct target_options *options,
                 struct target *out_target)
 {
-    struct sources sources;
+    struct sources sources = {0};
     struct settings settings = {0};
     struct error error = {0};
     *out_target = (struct target){.command = command};

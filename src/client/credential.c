@@ -78,7 +78,6 @@ static bool
 load_ca_file(struct credential *credential, const char *path, struct error *out_error)
 {
     struct cs_buffer text = {0};
-    char reason[128];
     int error = set_file(credential, path) ? read_file(path, 0, &text) : ENAMETOOLONG;
     take_server_keys(credential, view_of_buffer(&text));
     bool is_ca = credential->mismatch == CA_MISMATCH ||
@@ -87,6 +86,7 @@ load_ca_file(struct credential *credential, const char *path, struct error *out_
     buffer_fini(&text);
     credential->reload = reload_ca_file;
     if (error != 0) {
+        char reason[128];
         return error_set(out_error, "cannot read the CA file %s: %s", path,
                          strerror_r(error, reason, sizeof reason));
     }
