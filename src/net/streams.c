@@ -329,6 +329,18 @@ static void end_all(struct streams *all)
     destroy_ended(all);
 }
 
+static void take_event(struct stream *stream, uint32_t events)
+{
+    if ((events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
+        end(stream);
+        return;
+    }
+    if (stream->tls != NULL && (events & EPOLLIN) != 0) {
+        discard_input(stream);
+    }
+    advance(stream);
+}
+
 static void *run(void *context)
 {
     struct streams *all = context;
@@ -341,15 +353,8 @@ static void *run(void *context)
             struct stream *stream = events[i].data.ptr;
             if (stream == NULL) {
                 begin_arrived(all);
-            } else if (stream->has_ended) {
-                continue; // through an earlier event of this batch
-            } else if ((events[i].events & (EPOLLRDHUP | EPOLLHUP | EPOLLERR)) != 0) {
-                end(stream);
-            } else {
-                if (stream->tls != NULL && (events[i].events & EPOLLIN) != 0) {
-                    discard_input(stream);
-                }
-                advance(stream);
+            } else if (!stream->has_ended) { // an earlier event may have ended it
+                take_event(stream, events[i].events);
             }
         }
         uint64_t now_ms = clock_now_ms();

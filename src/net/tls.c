@@ -146,6 +146,7 @@ static void note_client(struct tls *tls)
 }
 
 // Ends the input of a client that keeps updating its keys or asking for a renegotiation.
+// NOLINTNEXTLINE(readability-function-size): the parameters are OpenSSL's
 static void count_message(int is_sent,
                           int version,
                           int type,

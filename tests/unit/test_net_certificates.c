@@ -269,7 +269,7 @@ static void a_client_is_distrusted_when_it_or_its_ca_expires(void **state)
     (void)state;
     tls_rig_issue("lasting", "lasting", "ca", 2000);
     open_with("", "", "ca.pem");
-    const struct {
+    static const struct {
         const char *name;
         int64_t days;
     } CASES[] = {{"old", 100}, {"lasting", 1000}};

@@ -51,10 +51,10 @@ static const struct http_reply *begin_stream(struct http_stream *stream,
 static enum http_flow read_stream(struct http_stream *stream, struct cs_buffer *out)
 {
     struct source *source = (struct source *)stream;
-    size_t bytes = source->left_bytes < PART_BYTES ? source->left_bytes : PART_BYTES;
-    if (bytes == 0) {
+    if (source->left_bytes == 0) {
         return HTTP_FLOW_IDLE;
     }
+    size_t bytes = source->left_bytes < PART_BYTES ? source->left_bytes : PART_BYTES;
     buffer_append(out, large + LARGE_BYTES - source->left_bytes, bytes);
     source->left_bytes -= bytes;
     return source->left_bytes > 0 ? HTTP_FLOW_MORE : HTTP_FLOW_END;
