@@ -223,6 +223,10 @@ system: ## real processes: kill, pause, restart
 system-full: $(LIBCONSENS) $(CHAOS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
+FLOOD_SECONDS ?= 6
+flood: program ## strangers flood all ports of a secure cluster for FLOOD_SECONDS=6: clients are served
+	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/flood/run.sh
+
 MISTAKES := $(filter-out %/lib.sh,$(sort $(wildcard tests/mistakes/*.sh)))
 TRIES ?= 1
 mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1

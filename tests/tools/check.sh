@@ -58,6 +58,7 @@ tier_check_full() {
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step liars counts "${make[@]}" chaos-liars
     wait
+    step flood counts "${make[@]}" flood
     # These take longest under ASan. `make check` runs them without it, and soak with it.
     step unit-asan counts "${make[@]}" VARIANT=asan unit \
         EXCEPT='paxos_catch_up wal_crash lincheck lincheck_twin'
@@ -92,6 +93,7 @@ tier_soak() {
     step fuzz counts "${make[@]}" fuzz
     step tsan counts "${make[@]}" VARIANT=tsan unit
     step packages counts "${make[@]}" -j1 packages
+    step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step chaos counts "${make[@]}" MINUTES=10 SEED="$seed" chaos
 }

@@ -1,4 +1,4 @@
-// When the heap is trimmed. tests/system/55_strangers.sh shows that the memory is released.
+// When the heap is trimmed. tests/flood shows that the memory is released.
 #include "node/trim.h"
 
 #include <setjmp.h>
