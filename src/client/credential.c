@@ -1,4 +1,4 @@
-#define _GNU_SOURCE // explicit_bzero(), memmem(), and a strerror_r() that returns the text
+#define _GNU_SOURCE // explicit_bzero(), memmem(), GNU's strerror_r()
 
 #include "client/credential.h"
 
@@ -19,8 +19,8 @@ static const char TOKEN_MISMATCH[] =
     "the node does not have the server key in the token; the token belongs to another "
     "cluster, or the secret was rotated and the client needs the current ca.pem";
 static const char CA_MISMATCH[] =
-    "the node has none of the server keys in the CA file; the file is outdated or belongs "
-    "to another cluster (\"consens ca\" prints the current one)";
+    "the node has none of the server keys in the CA file; the file is outdated or "
+    "belongs to another cluster (\"consens ca\" prints the current one)";
 
 /* Reads at most CA_FILE_BYTES_MAX. Returns 0 or an errno. */
 static int read_file(const char *path, int flags, struct cs_buffer *out)

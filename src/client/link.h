@@ -41,7 +41,7 @@ enum link_denial { // whether the last failure was due to the credential
     LINK_NOT_DENIED,
     LINK_SUSPECTED,    // no server key fitted, once: a busy node also closes connections
     LINK_DENIED,       // by this node; another one may accept the credential
-    LINK_UNKNOWN_USER, // the node has proved its key, and is sure that the token is invalid
+    LINK_UNKNOWN_USER, // the node has proved its key, and knows no such token
 };
 
 struct link_health {    // of the link's node; see holds.h
@@ -83,7 +83,7 @@ bool link_send(struct link *link, struct cs_view bytes);
 /* Returns false if there is no message. *out_is_one: it has one frame, as a response must. */
 bool link_receive(struct link *link, zmq_msg_t *message, bool *out_is_one);
 /* Reads the monitor's events and checks the connect timeout; the state may become LINK_READY, and
- * the sockets may be replaced. Returns false and sets `error` and `denial` if the link has failed. */
+ * the sockets may be replaced. Returns false and sets `error` and `denial` on failure. */
 bool link_poll(struct link *link, uint64_t now_ms);
 
 #endif

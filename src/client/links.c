@@ -290,6 +290,9 @@ bool links_have_denial(const struct links *links)
 {
     bool is_any = false;
     for (uint32_t i = 0; i < links->count; i++) {
+        if (links->items[i].state == LINK_READY) {
+            return false;
+        }
         is_any = is_any || links->items[i].denial >= LINK_DENIED;
     }
     return is_any;

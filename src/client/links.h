@@ -60,7 +60,7 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms);
  * failure_count, are considered: every node has denied the credential, or one knows that the token
  * is invalid and the others have failed too. */
 bool links_are_denied(const struct links *links, uint64_t since);
-/* True if the last failure of some link was a denial. */
+/* True if no link is ready, and the last failure of one was a denial. */
 bool links_have_denial(const struct links *links);
 /* Appends the errors of all names and links to the message. */
 void links_add_errors(const struct links *links, struct error *message);

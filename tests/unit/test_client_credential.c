@@ -178,6 +178,19 @@ static void a_wrong_key_does_not_end_a_call_that_another_node_may_serve(void **s
     assert_end(get, CONSENS_NOT_FOUND, "");
 }
 
+static void a_silent_node_that_took_the_token_is_no_denial(void **state)
+{
+    struct world *world = *state;
+    (void)add_node(world, 0, OURS, 400);
+    struct fake_node *node = add_node(world, 1, OURS, 200);
+    open_client(world, NULL);
+    assert_served(world, node);
+    consens_request_t *put = consens_request_put("k", 1, "v", 1);
+    consens_request_set_timeout(put, 100);
+    assert_end(consens_send(world->client, put), CONSENS_UNREACHABLE, "in time");
+    consens_request_destroy(&put);
+}
+
 static void a_node_that_cannot_know_yet_is_waited_for(void **state)
 {
     struct world *world = *state;
@@ -320,6 +333,7 @@ int main(void)
         TEST(a_revoked_watch_ends_although_a_node_is_down),
         TEST(a_node_that_denies_is_skipped),
         TEST(a_wrong_key_does_not_end_a_call_that_another_node_may_serve),
+        TEST(a_silent_node_that_took_the_token_is_no_denial),
         TEST(a_node_that_cannot_know_yet_is_waited_for),
         TEST(a_token_of_another_cluster_is_named),
         TEST(a_secure_node_asks_for_a_token),
