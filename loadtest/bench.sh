@@ -141,8 +141,8 @@ print(r["throughput"], r["latency"]["all"]["p50_us"], r["failed"], r["server_cpu
 
 # preload ARGUMENTS...: writes every key once, so that reads find a value.
 preload() {
-    "$build/consens-loadtest" --quiet --preload --duration 500ms --warmup 0 --clients 16 "$@" \
-        >/dev/null || fail "cannot write the keys"
+    "$build/consens-loadtest" --quiet --preload --duration 2s --warmup 0 --mix get --clients 16 \
+        "$@" >/dev/null || fail "cannot write the keys"
 }
 
 # load_ceiling ROW WINDOW RECORDS: the ceiling behind ZeroMQ, driven by its own program.

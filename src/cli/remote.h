@@ -58,7 +58,7 @@ bool remote_parse_duration(const struct remote *remote,
                            uint64_t max_ms,
                            uint64_t *out_ms);
 
-/* Creates a client for the target (target.h). Returns CLI_OK, or the exit code of a printed error. */
+/* Creates a client (target.h). Returns CLI_OK, or the exit code of a printed error. */
 int remote_connect(const struct remote *remote, consens_client_t **out_client);
 
 /* Sets the options, sends the request, destroys it and waits for the response. The caller destroys
