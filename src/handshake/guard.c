@@ -45,6 +45,9 @@ struct stranger {
     bool was_welcomed;
 };
 
+TAILQ_HEAD(stranger_queue, stranger);
+LIST_HEAD(guard_list, guard);
+
 struct guard {
     LIST_ENTRY(guard) links;
     enum curve_port port;
@@ -52,11 +55,11 @@ struct guard {
     uint32_t count;
     uint32_t count_max;
     uint64_t review_at_ms;
-    TAILQ_HEAD(, stranger) strangers; // oldest first
+    struct stranger_queue strangers; // oldest first
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of all guards
-static LIST_HEAD(, guard) guards;
+static struct guard_list guards;
 // recv() compares these with NULL without the lock. An entry may outlive its connection.
 static struct stranger *_Atomic by_descriptor[DESCRIPTORS_MAX];
 

@@ -19,7 +19,7 @@
 #include <sys/types.h>
 
 enum {
-    // Each stranger takes a descriptor and about 40 KiB. Beyond these limits an old one is closed.
+    // Each stranger takes a descriptor and about 30 KiB. Beyond these limits an old one is closed.
     GUARD_CLIENT_STRANGERS = 512,
     GUARD_PEER_STRANGERS = 128,
     // An address with more than one of so many shares of the limit displaces only its own.

@@ -25,7 +25,7 @@ enum {
 enum zap_verdict {
     ZAP_REFUSE, // 400: the client's libzmq never connects again
     ZAP_ADMIT,  // 200
-    ZAP_DEFER, // zap_retry() asks again; in the end 300, after which the client reconnects
+    ZAP_DEFER,  // zap_retry() asks again; in the end 300, and the client reconnects
 };
 
 struct zap_request {

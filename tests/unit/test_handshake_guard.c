@@ -108,7 +108,7 @@ static void a_crowded_address_displaces_only_its_own(void **state)
     assert_int_equal(curve_rig_refusals(rig, REFUSED_CROWDED), 2 * STRANGERS_MAX);
     assert_false(curve_rig_has_ended(modest));
     assert_false(curve_rig_has_ended(newest));
-    assert_true(curve_rig_has_ended(oldest));
+    CURVE_RIG_UNTIL(rig, curve_rig_has_ended(oldest))
     // A client of the crowded address still gets in.
     assert_int_equal(curve_rig_ask(rig, curve_rig_connect(rig, 0), 1, "get")->user, 0);
 }
@@ -124,8 +124,9 @@ static void many_addresses_displace_the_oldest_stranger_but_no_client(void **sta
     for (int i = 0; i <= STRANGERS_MAX; i++) {
         raws[i] = curve_rig_raw(rig, (uint8_t)(i + 2), "", 0);
     }
-    for (int i = 0; i <= STRANGERS_MAX; i++) {
-        assert_int_equal(curve_rig_has_ended(raws[i]), i == 0);
+    CURVE_RIG_UNTIL(rig, curve_rig_has_ended(raws[0]))
+    for (int i = 1; i <= STRANGERS_MAX; i++) {
+        assert_false(curve_rig_has_ended(raws[i]));
         (void)shutdown(raws[i], SHUT_WR);
     }
     CURVE_RIG_UNTIL(rig, guard_count_strangers() == 0)

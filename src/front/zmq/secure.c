@@ -1,5 +1,6 @@
 /*
- * secure.c - what a CURVE router does beyond a plain one: it admits keys, closes the connections of revoked keys, and changes its own key.
+ * secure.c - what a CURVE router does beyond a plain one: it admits keys, closes the connections of
+ * revoked keys, and changes its own key.
  */
 #include "base/log.h"
 #include "base/socket.h"

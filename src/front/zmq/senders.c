@@ -1,6 +1,6 @@
 /*
- * senders.c - with CURVE, a connection's User-Id is its key and a serial number, in hexadecimal. The
- * number counts the connections that had been accepted when the key was admitted. So a later
+ * senders.c - with CURVE, a connection's User-Id is its key and a serial number, in hexadecimal.
+ * The number counts the connections that had been accepted when the key was admitted. So a later
  * connection with the same descriptor is never taken for the sender of a message.
  */
 #include "front/zmq/senders.h"

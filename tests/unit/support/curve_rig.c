@@ -24,8 +24,8 @@ static int find_user(const struct curve_rig *rig, const struct caller *caller)
     return -1;
 }
 
-// NOLINTNEXTLINE(readability-non-const-parameter): the type of the callback
 static enum zap_verdict
+// NOLINTNEXTLINE(readability-non-const-parameter): the type of the callback
 identify(void *context, const struct caller *caller, uint64_t *mark)
 {
     struct curve_rig *rig = context;
