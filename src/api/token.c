@@ -14,8 +14,13 @@ static bool is_space(uint8_t byte)
     return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
 }
 
+/* Also removes the byte order mark that some editors write. */
 static struct cs_view trim(struct cs_view text)
 {
+    const struct cs_view mark = view_of_text("\xef\xbb\xbf");
+    if (view_begins_with(text, mark)) {
+        text = view_of(text.data + mark.bytes, text.bytes - mark.bytes);
+    }
     while (text.bytes > 0 && is_space(text.data[0])) {
         text = view_of(text.data + 1, text.bytes - 1);
     }
@@ -30,8 +35,19 @@ static bool decode_key(const uint8_t *digits, uint8_t out_key[CURVE_KEY_BYTES])
     return hex_decode(view_of(digits, KEY_DIGITS), out_key, CURVE_KEY_BYTES);
 }
 
+bool token_is_utf16(struct cs_view text)
+{
+    // The first character is ASCII, perhaps after a byte order mark.
+    bool has_mark = text.bytes >= 4 && text.data[0] + text.data[1] == 0xff + 0xfe;
+    size_t at = has_mark ? 2 : 0;
+    return text.bytes >= at + 2 && (text.data[at] == 0) != (text.data[at + 1] == 0);
+}
+
 bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error)
 {
+    if (token_is_utf16(text)) {
+        return error_set(out_error, "the token is UTF-16; save it as UTF-8");
+    }
     text = trim(text);
     if (!view_begins_with(text, view_of_text(TOKEN_PREFIX))) {
         return error_set(out_error, "the token %s",

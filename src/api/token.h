@@ -34,7 +34,10 @@ struct server_keys {
     uint8_t keys[SERVER_KEYS_MAX][CURVE_KEY_BYTES];
 };
 
-/* Ignores surrounding white space. The error is a clause that never quotes the text. */
+/* True if a token or a CA file was saved as UTF-16, as Windows PowerShell's > does. */
+bool token_is_utf16(struct cs_view text);
+/* Ignores surrounding white space and a byte order mark. The error is a clause that never quotes
+ * the text. */
 bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error);
 void token_format(const struct token *token, char out_text[TOKEN_TEXT_BYTES]);
 

@@ -7,6 +7,7 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "cli/commands.h"
+#include "cli/console.h"
 #include "cli/options.h"
 #include "config/names.h"
 
@@ -191,7 +192,9 @@ int cli_main(int argc, char **argv)
                    : cli_run_operation(command->operation, argc - 1, argv + 1);
     if (code == CLI_SHOW_HELP) {
         cli_print_help(command);
-        return CLI_OK;
+        return console_flush(CLI_OK);
     }
-    return code;
+    // The output of a command that runs nodes is no result.
+    bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev;
+    return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
 }

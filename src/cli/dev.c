@@ -167,6 +167,19 @@ static uint32_t count_existing_nodes(const struct dev *dev)
     return settings.node_count;
 }
 
+/* True if the file has contents, but its first line does not say that this command wrote it. */
+static bool is_foreign(const char *path)
+{
+    char line[256] = "";
+    FILE *file = fopen(path, "re");
+    if (file == NULL) {
+        return errno != ENOENT;
+    }
+    bool has_line = fgets(line, sizeof line, file) != NULL;
+    (void)fclose(file);
+    return has_line && (line[0] != '#' || strstr(line, "`consens dev`") == NULL);
+}
+
 /* False: see errno. */
 static bool write_config(const struct dev *dev, const char *directory)
 {
@@ -203,7 +216,13 @@ static int make_files(struct dev *dev)
     }
     uint32_t existing = count_existing_nodes(dev);
     int code = CLI_OK;
-    if (existing != 0 && existing != dev->count) {
+    if (is_foreign(dev->config)) {
+        log_message("consens dev: %s was not written by this command, which would "
+                    "overwrite it; choose another directory with --data, or start its "
+                    "nodes with \"consens server --config\"",
+                    dev->config);
+        code = CLI_USAGE;
+    } else if (existing != 0 && existing != dev->count) {
         log_message("consens dev: %s holds a cluster of %u, which cannot be resized; "
                     "run \"consens dev %u\", remove the directory, or choose another "
                     "one with --data",

@@ -126,6 +126,14 @@ int cli_parse(int argc,
         }
         CHECK(options != NULL);
         const struct cli_option *option = &options[value - FIRST_VALUE];
+        // An unset variable in `--write $PREFIX --https-only` must not swallow the next option.
+        if (option->list != NULL && optarg == argv[optind - 1] &&
+            strncmp(optarg, "--", 2) == 0) {
+            log_message("consens %s: option --%s needs a value, but \"%s\" follows; "
+                        "if that is the value, write --%s=%s",
+                        argv[0], option->name, optarg, option->name, optarg);
+            return CLI_USAGE;
+        }
         store(option, optarg);
     }
     *out_arguments =

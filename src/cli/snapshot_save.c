@@ -57,6 +57,17 @@ send_request(consens_client_t *client, consens_request_t *request, uint64_t time
     return future;
 }
 
+/* Like remote_check(). A node would name the right for the preparatory request instead. */
+static int check_preparation(const struct save *save, const struct consens_answer *answer)
+{
+    if (answer->code != CONSENS_FORBIDDEN) {
+        return remote_check(&save->remote, answer);
+    }
+    log_message(
+        "consens snapshot: forbidden: a backup needs a token with the right admin");
+    return CLI_DENIED;
+}
+
 /* ---- choosing the node ---- */
 
 /* Chooses the first endpoint of the mask that serves a linearizable read. Any key will do. */
@@ -71,7 +82,7 @@ static int choose_confirmed(struct save *save, uint32_t mask)
                                             save->timeout_ms + skips * SKIP_MS);
     const struct consens_answer *answer = consens_future_get(future);
     int code =
-        answer->code == CONSENS_NOT_FOUND ? CLI_OK : remote_check(&save->remote, answer);
+        answer->code == CONSENS_NOT_FOUND ? CLI_OK : check_preparation(save, answer);
     save->revision = answer->revision;
     for (uint32_t i = 0; i < save->target.endpoints.count && code == CLI_OK; i++) {
         if ((mask >> i & 1u) != 0 &&
@@ -100,7 +111,7 @@ static uint64_t fetch_revision(const struct save *save, uint32_t index, bool *is
     consens_future_t *future =
         send_request(client, consens_request_status(), save->timeout_ms);
     const struct consens_answer *answer = consens_future_get(future);
-    int code = remote_check(&save->remote, answer);
+    int code = check_preparation(save, answer);
     uint64_t revision = code == CLI_OK ? answer->revision : 0;
     *is_denied = *is_denied || code == CLI_DENIED;
     consens_future_destroy(&future);

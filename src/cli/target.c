@@ -13,6 +13,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     ENDPOINTS_BYTES = CONSENS_ENDPOINTS_MAX * ENDPOINT_BYTES + 1,
@@ -28,6 +29,7 @@ struct sources { // NULL: not given
     const char *config;
     const char *token;
     const char *ca;
+    bool is_token_blank; // CONSENS_TOKEN is set, but empty
     char variables[4][ENVIRONMENT_TEXT_BYTES];
 };
 
@@ -41,6 +43,8 @@ static void read_sources(const struct target_options *options, struct sources *o
     out->token = options->token_file != NULL
                      ? options->token
                      : environment_read("CONSENS_TOKEN", out->variables[2]);
+    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
     out->ca = options->ca != NULL ? options->ca
                                   : environment_read("CONSENS_CA", out->variables[3]);
 }
@@ -187,6 +191,10 @@ int target_load_secrets(const char *command,
 
 /* ---- the credential ---------------------------------------------------------------- */
 
+static const char SECRET_MISMATCH[] =
+    "the node's key does not follow from the secret file; the file is outdated or "
+    "belongs to another cluster";
+
 /* Each line of the secret file yields a root token and the server key that belongs to it. */
 static bool load_root(struct credential *credential, struct error *out_error)
 {
@@ -214,10 +222,8 @@ static bool act_as_root(const struct settings *settings,
                         struct credential *out_credential,
                         struct error *out_error)
 {
-    *out_credential = (struct credential){
-        .mismatch = "the node's key does not follow from the secret file; the file is "
-                    "outdated or belongs to another cluster",
-        .reload = reload_root};
+    *out_credential =
+        (struct credential){.mismatch = SECRET_MISMATCH, .reload = reload_root};
     (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
                    settings->secret);
     if (!load_root(out_credential, out_error)) {
@@ -225,6 +231,41 @@ static bool act_as_root(const struct settings *settings,
                   ". Without the secret, pass a token in CONSENS_TOKEN or with "
                   "--token-file");
         return false;
+    }
+    return true;
+}
+
+/* Keeps the server keys if the secret file cannot be read. Also runs on the client's I/O thread. */
+static void reload_server_keys(struct credential *credential)
+{
+    struct secrets secrets;
+    struct error ignored = {0};
+    if (!secrets_load(credential->file, &secrets, &ignored)) {
+        return;
+    }
+    struct server_keys trusted = {.count = secrets.count};
+    for (uint32_t i = 0; i < secrets.count; i++) {
+        struct curve_pair pair = secret_port_pair(&secrets.lines[i]);
+        memcpy(trusted.keys[i], pair.public_key, CURVE_KEY_BYTES);
+    }
+    credential_trust(credential, &trusted);
+    credential->mismatch = SECRET_MISMATCH;
+}
+
+static bool use_token(const struct sources *sources,
+                      const struct settings *settings,
+                      struct credential *out_credential,
+                      struct error *out_error)
+{
+    if (!credential_from_token(sources->token, sources->ca, out_credential, out_error)) {
+        return false;
+    }
+    if (!out_credential->has_ca_keys && settings_security(settings) != SETTINGS_OPEN &&
+        access(settings->secret, R_OK) == 0) {
+        (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
+                       settings->secret);
+        out_credential->reload = reload_server_keys;
+        credential_reload(out_credential);
     }
     return true;
 }
@@ -243,12 +284,14 @@ static bool find_credential(const struct sources *sources,
                             struct error *out_error)
 {
     if (sources->token != NULL) {
-        return credential_from_token(sources->token, sources->ca, &target->credential,
-                                     out_error);
+        return use_token(sources, settings, &target->credential, out_error);
     }
     if (may_act_as_root(settings, sources->endpoints != NULL ? &target->endpoints.items[0]
                                                              : NULL)) {
-        return act_as_root(settings, &target->credential, out_error);
+        return sources->is_token_blank // probably by a command that failed
+                   ? error_set(out_error, "CONSENS_TOKEN is set but empty; set it to a "
+                                          "token, or unset it to act as root")
+                   : act_as_root(settings, &target->credential, out_error);
     }
     // Whoever names a CA expects encryption.
     return sources->ca == NULL ||
@@ -279,7 +322,7 @@ static bool read_named_endpoints(const struct sources *sources,
                                  struct endpoints *out_endpoints,
                                  struct error *out_error)
 {
-    if (sources->config != NULL && sources->token == NULL &&
+    if (sources->config != NULL &&
         !load_settings(sources->config, out_settings, out_error)) {
         *out_settings = (struct settings){0};
     }

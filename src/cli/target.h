@@ -6,6 +6,7 @@
  *
  * The first that is given wins. A token thus wins over the secret, even if only the latter is named
  * by an option: a command must never have more rights than its user believes.
+ * A token trusts the server keys of the CA file, or else of a readable secret, or else its own.
  *
  * Functions that return an int return CLI_OK, or an exit code after printing an error.
  *

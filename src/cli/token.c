@@ -108,8 +108,9 @@ static void print_users(const struct remote *remote, const struct consens_answer
     struct cs_buffer packed = {0};
     struct cs_buffer lines = {0};
     char reason[IN_JSON_REASON_BYTES];
-    bool is_read =
-        in_json_read(view_of(answer->value, answer->value_bytes), &packed, reason);
+    uint32_t line_index = 0;
+    bool is_read = in_json_read_part(view_of(answer->value, answer->value_bytes), &packed,
+                                     &line_index, reason);
     struct reader reader = reader_over(view_of_buffer(&packed), false);
     (remote->operation == OP_WHOAMI ? take_user : take_users)(&reader, &lines);
     if (is_read && reader_end(&reader)) {

@@ -18,6 +18,9 @@ enum { CA_FILE_BYTES_MAX = 1024 * 1024 }; // a system's whole trust store fits
 static const char TOKEN_MISMATCH[] =
     "the node does not have the server key in the token; the token belongs to another "
     "cluster, or the secret was rotated and the client needs the current ca.pem";
+static const char KEYLESS_MISMATCH[] =
+    "the node does not have the server key in the token, and the CA file has no "
+    "consens-server-key line; after a rotation, use the output of \"consens ca\"";
 static const char CA_MISMATCH[] =
     "the node has none of the server keys in the CA file; the file is outdated or "
     "belongs to another cluster (\"consens ca\" prints the current one)";
@@ -40,16 +43,21 @@ static int read_file(const char *path, int flags, struct cs_buffer *out)
     return error;
 }
 
-/* The server keys of a CA file replace the previous ones, including the token's. */
+void credential_trust(struct credential *credential, const struct server_keys *trusted)
+{
+    for (uint32_t i = 0; i < trusted->count; i++) {
+        credential->keys[i].own = credential->keys[0].own;
+        memcpy(credential->keys[i].server_key, trusted->keys[i], CURVE_KEY_BYTES);
+    }
+    credential->key_count = trusted->count;
+}
+
 static void take_server_keys(struct credential *credential, struct cs_view text)
 {
     struct server_keys found = server_keys_find(text);
-    for (uint32_t i = 0; i < found.count; i++) {
-        credential->keys[i].own = credential->keys[0].own;
-        memcpy(credential->keys[i].server_key, found.keys[i], CURVE_KEY_BYTES);
-    }
     if (found.count > 0) {
-        credential->key_count = found.count;
+        credential_trust(credential, &found);
+        credential->has_ca_keys = true;
         credential->mismatch = CA_MISMATCH;
     }
 }
@@ -79,8 +87,10 @@ load_ca_file(struct credential *credential, const char *path, struct error *out_
 {
     struct cs_buffer text = {0};
     int error = set_file(credential, path) ? read_file(path, 0, &text) : ENAMETOOLONG;
+    credential->mismatch = KEYLESS_MISMATCH;
     take_server_keys(credential, view_of_buffer(&text));
-    bool is_ca = credential->mismatch == CA_MISMATCH ||
+    bool is_utf16 = token_is_utf16(view_of_buffer(&text));
+    bool is_ca = credential->has_ca_keys ||
                  (text.bytes > 0 &&
                   memmem(text.data, text.bytes, PEM_START, strlen(PEM_START)) != NULL);
     buffer_fini(&text);
@@ -89,6 +99,9 @@ load_ca_file(struct credential *credential, const char *path, struct error *out_
         char reason[128];
         return error_set(out_error, "cannot read the CA file %s: %s", path,
                          strerror_r(error, reason, sizeof reason));
+    }
+    if (is_utf16) {
+        return error_set(out_error, "the CA file %s is UTF-16; save it as UTF-8", path);
     }
     return is_ca || error_set(out_error,
                               "%s is not a CA file: it has no certificate and no server "

@@ -20,6 +20,7 @@ struct credential {
     uint32_t key_count; // 0: the client connects in plain
     struct credential_key keys[SERVER_KEYS_MAX];
     const char *mismatch; // the error if no server key fits; a constant
+    bool has_ca_keys;     // the server keys are from a CA file
     char file[CREDENTIAL_PATH_BYTES];
     // Replaces the keys by those of `file`, or keeps them if it has none. NULL: there is no file.
     void (*reload)(struct credential *credential);
@@ -30,6 +31,8 @@ bool credential_from_token(const char *token,
                            const char *ca_file,
                            struct credential *out_credential,
                            struct error *out_error);
+/* Replaces the server keys of a token's credential. `trusted` has at least one. */
+void credential_trust(struct credential *credential, const struct server_keys *trusted);
 /* Erases the keys. */
 void credential_fini(struct credential *credential);
 

@@ -23,8 +23,13 @@ root() { consens "$@" --config consens.cfg; }
 # with NAME COMMAND...: with the token of NAME.token.
 with() { CONSENS_TOKEN=$(cat "$1.token") "${@:2}"; }
 
+secure_init 3
+before=$(cat consens.cfg)
+gives 2 'not written by this command' timeout 20 consens dev 1 --data . --port "${ports[0]}"
+is '... which leaves the file of init alone' "$before" "$(cat consens.cfg)"
+
 # ---- tokens, right after the start
-secure_init 3 && start_all
+start_all
 root token add web --write web/ --read shared/ >web.token
 is 'a token is added while the nodes are starting' 0 $?
 like '... and is alone on stdout' '^cs1_[0-9a-f]{64}_[0-9a-f]{64}$' "$(tr '\n' ' ' <web.token | xargs)"
@@ -46,6 +51,9 @@ gives 0 'root .*admin' root whoami
 to_full() { "$@" >/dev/full; }
 gives 74 'lost was added, but its token is lost' to_full root token add lost
 gives 0 deleted root token rm lost
+gives 74 'stdout could not be written' to_full root ca
+gives 74 'stdout could not be written' to_full root config show
+gives 74 'stdout could not be written' to_full consens completion bash
 
 # ---- every command works with only a prefix
 printf '#!/bin/sh\necho edited >"$''1"\n' >editor && chmod +x editor
@@ -78,8 +86,8 @@ gives 6 forbidden with web consens watch other/
 gives 6 forbidden with web consens lock other -- echo never
 gives 6 forbidden with web consens import <<<'{"key":"other","value":"1"}'
 gives 6 forbidden with web consens status
-gives 6 forbidden with web consens snapshot save denied
-gives 6 forbidden with web consens snapshot save denied --local
+gives 6 'right admin' with web consens snapshot save denied
+gives 6 'right admin' with web consens snapshot save denied --local
 gives 6 'CONSENS_TOKEN takes precedence' with web root token add mine --admin
 
 # ---- wrong credentials

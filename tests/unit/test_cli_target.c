@@ -40,6 +40,10 @@ static int write_files(void **state)
     scratch_write("secret", LINE("01") "\n" LINE("02") "\n");
     scratch_write("token", TOKEN("06") "\n");
     scratch_write("empty", "");
+    scratch_write_bytes("wide",
+                        "\xff\xfe"
+                        "c\0s\0",
+                        6);
     scratch_write("secure.cfg", "cluster\n    secret = secret\n" NODES(""));
     scratch_write("lost.cfg", "cluster\n    secret = lost\n" NODES(""));
     scratch_write("early.cfg",
@@ -88,10 +92,52 @@ static void a_token_wins_over_the_secret_and_a_file_over_the_variable(void **sta
     (void)state;
     set_variable("CONSENS_TOKEN", TOKEN("05"));
     find((struct target_options){.config = "secure.cfg"});
-    assert_int_equal(target.credential.key_count, 1);
     assert_int_equal(target.credential.keys[0].own.secret_key[0], 5);
+    assert_int_equal(target.credential.keys[1].own.secret_key[0], 5);
     find((struct target_options){.config = "lost.cfg", .token_file = "token"});
     assert_int_equal(target.credential.keys[0].own.secret_key[0], 6);
+}
+
+static void a_token_takes_the_server_keys_from_a_readable_secret(void **state)
+{
+    const struct secret second = curve_node_secret(2);
+    (void)state;
+    find((struct target_options){.config = "secure.cfg",
+                                 .token_file = "token",
+                                 .endpoints = "tcp://127.0.0.1:5"});
+    assert_int_equal(target.credential.key_count, 2);
+    assert_int_equal(target.credential.keys[1].own.secret_key[0], 6);
+    assert_memory_equal(target.credential.keys[1].server_key,
+                        secret_port_pair(&second).public_key, CURVE_KEY_BYTES);
+    curve_node_write_ca("ca.pem", 3, 0);
+    find((struct target_options){.config = "secure.cfg",
+                                 .token_file = "token",
+                                 .ca = "ca.pem"});
+    assert_int_equal(target.credential.key_count, 1);
+    find((struct target_options){.config = "lost.cfg", .token_file = "token"});
+    assert_int_equal(target.credential.keys[0].server_key[0], 9);
+}
+
+static void an_empty_variable_does_not_make_a_command_root(void **state)
+{
+    const struct target_options options = {.config = "secure.cfg"};
+    (void)state;
+    set_variable("CONSENS_TOKEN", "");
+    assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
+    set_variable("CONSENS_TOKEN", " \n");
+    assert_int_equal(target_find("test", &options, &target), CLI_DENIED);
+    find((struct target_options){.endpoints = "tcp://127.0.0.1:5"});
+    assert_int_equal(target.credential.key_count, 0);
+}
+
+static void files_may_have_a_byte_order_mark(void **state)
+{
+    (void)state;
+    scratch_write("token", "\xef\xbb\xbf" TOKEN("06") "\r\n");
+    scratch_write("ca.pem", "\xef\xbb\xbf" SERVER_KEY_LABEL LINE("07") "\r\n");
+    find((struct target_options){.token_file = "token", .ca = "ca.pem"});
+    assert_int_equal(target.credential.keys[0].own.secret_key[0], 6);
+    assert_int_equal(target.credential.keys[0].server_key[0], 7);
 }
 
 static void a_mixed_cluster_is_secure_only_at_client_secure(void **state)
@@ -140,6 +186,13 @@ static void a_credential_that_cannot_be_used_is_explained(void **state)
         {{"consens", "get", "k", "--config=early.cfg", "--token-file=token"},
          2,
          "client-secure"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=wide"},
+         6,
+         "UTF-16"},
+        {{"consens", "get", "k", "--config=secure.cfg", "--token-file=token",
+          "--ca=wide"},
+         6,
+         "UTF-16"},
         {{"consens", "token", "root"}, 2, "--config FILE"},
         {{"consens", "token", "root", "--config=lost.cfg"}, 6, "lost"},
     };
@@ -165,6 +218,11 @@ int main(void)
                                write_files),
         cmocka_unit_test_setup(a_credential_that_cannot_be_used_is_explained,
                                write_files),
+        cmocka_unit_test_setup(a_token_takes_the_server_keys_from_a_readable_secret,
+                               write_files),
+        cmocka_unit_test_setup(an_empty_variable_does_not_make_a_command_root,
+                               write_files),
+        cmocka_unit_test_setup(files_may_have_a_byte_order_mark, write_files),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

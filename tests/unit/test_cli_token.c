@@ -1,4 +1,5 @@
 /* `consens token` and `consens whoami` against a node of the test's. */
+#include "base/text.h"
 #include "cli/cli.h"
 #include "unit/support/curve_node.h"
 #include "unit/support/scratch.h"
@@ -138,16 +139,34 @@ static void users_are_printed_one_per_line(void **state)
         "{\"tokens\":[7]}\n");
 }
 
+static void the_largest_list_is_printed_as_lines(void **state)
+{
+    struct cs_buffer json = {0};
+    (void)state;
+    text_append(&json, "{\"tokens\":[");
+    for (int i = 0; i < LIMIT_USERS; i++) {
+        text_append(&json, i > 0 ? "," : "");
+        text_append(&json, "{\"name\":\"n\",\"read\":[],\"write\":[],\"admin\":true}");
+    }
+    buffer_append(&json, "]}", sizeof "]}");
+    const char *lines =
+        print((const char *[]){"token", "ls", NULL}, (const char *)json.data);
+    assert_memory_equal(lines, "n               admin\nn ", 24);
+    buffer_fini(&json);
+}
+
 static void wrong_arguments_are_refused_before_anything_is_sent(void **state)
 {
     static const struct {
-        const char *words[6];
+        const char *words[7];
         const char *message;
     } ROWS[] = {
         {{"consens", "token"}, "use add, ls, rm or root"},
         {{"consens", "token", "add"}, "the name is missing"},
         {{"consens", "token", "add", "root"}, "reserved"},
         {{"consens", "token", "add", "a", "b"}, "it takes one name"},
+        {{"consens", "token", "add", "a", "--write", "--https-only"},
+         "--write needs a value"},
         {{"consens", "token", "ls", "a"}, "it takes only options"},
         {{"consens", "token", "rm", "a", "--admin"}, "only \"token add\" takes rights"},
         {{"consens", "token", "rm",
@@ -169,6 +188,7 @@ int main(void)
         cmocka_unit_test(add_prints_the_token_whose_digests_it_sent),
         cmocka_unit_test(add_prints_no_token_unless_it_succeeded),
         cmocka_unit_test(users_are_printed_one_per_line),
+        cmocka_unit_test(the_largest_list_is_printed_as_lines),
         cmocka_unit_test(wrong_arguments_are_refused_before_anything_is_sent),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);

@@ -209,6 +209,10 @@ static void a_token_of_another_cluster_is_named(void **state)
     (void)add_node(world, 0, OTHER, 200);
     open_client(world, NULL);
     assert_end(send_put(world), CONSENS_UNAUTHORIZED, "token belongs to another cluster");
+    consens_client_destroy(&world->client);
+    scratch_write("own.pem", "-----BEGIN CERTIFICATE-----\n");
+    open_client(world, "own.pem");
+    assert_end(send_get(world), CONSENS_UNAUTHORIZED, "has no consens-server-key line");
 }
 
 static void a_secure_node_asks_for_a_token(void **state)
