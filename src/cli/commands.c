@@ -319,7 +319,8 @@ static const struct cli_command COMMANDS[] = {
       "usage: consens config check FILE\n"
       "       consens config show [--config FILE] [--node NAME]\n"
       "\n"
-      "check validates the file for every node that it lists.\n"
+      "check validates the file for every node that it lists, and the secret and\n"
+      "certificates that it names.\n"
       "show prints every setting with its value, in the format of the file.\n",
      .words = "check show --config= --node= ",
      .run = cli_run_config},

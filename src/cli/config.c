@@ -6,6 +6,7 @@
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "config/settings.h"
+#include "node/server.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -26,6 +27,7 @@ static int check(const char *file)
     const struct settings_source source = {.file = file, .is_any_node = true};
     struct settings settings = {0};
     int code = load(&source, &settings);
+    code = code == CLI_OK ? server_check_files(&settings) : code;
     if (code != CLI_OK) {
         return code;
     }

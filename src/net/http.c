@@ -94,15 +94,23 @@ static void destroy(struct http *http)
     }
 }
 
+bool http_try_certificates(const struct settings *settings,
+                           int *out_exit_code,
+                           struct error *out_error)
+{
+    struct certificates *certificates = NULL;
+    bool is_usable = open_certificates(settings, &certificates, out_exit_code, out_error);
+    certificates_close(&certificates);
+    return is_usable;
+}
+
 bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error)
 {
-    struct certificates *certificates = NULL;
-    if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
+    if (!http_try_certificates(settings, out_exit_code, out_error)) {
         return false;
     }
-    certificates_close(&certificates);
     int socket = open_port(settings, out_exit_code, out_error);
     if (socket >= 0) {
         (void)close(socket);

@@ -131,6 +131,10 @@ struct http_handler {
 bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error);
+/* Checks only the certificates. */
+bool http_try_certificates(const struct settings *settings,
+                           int *out_exit_code,
+                           struct error *out_error);
 /* The first three arguments must outlive the server. Returns NULL on failure. */
 struct http *http_start(const struct settings *settings,
                         const struct http_handler *handler,

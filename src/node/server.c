@@ -283,18 +283,36 @@ static int serve(struct settings *settings, const char *version)
     return code;
 }
 
+static bool open_keyring(struct settings *settings, struct error *out_error)
+{
+    if (settings_security(settings) == SETTINGS_OPEN) {
+        return true;
+    }
+    settings->keyring = keyring_open(settings->secret, out_error);
+    return settings->keyring != NULL;
+}
+
 int server_run(const struct settings *settings, const char *version)
 {
     struct settings current = *settings;
     struct error error = {0};
     log_set_level((enum log_level)settings->log_level);
-    if (settings_security(settings) != SETTINGS_OPEN) {
-        current.keyring = keyring_open(settings->secret, &error);
-        if (current.keyring == NULL) {
-            return fail(&error, EXIT_CONFIGURATION);
-        }
+    if (!open_keyring(&current, &error)) {
+        return fail(&error, EXIT_CONFIGURATION);
     }
     int code = serve(&current, version);
     keyring_close(&current.keyring);
     return code;
+}
+
+int server_check_files(const struct settings *settings)
+{
+    struct settings current = *settings;
+    struct error error = {0};
+    int code = EXIT_CONFIGURATION;
+    log_set_level(LOG_LEVEL_WARN);
+    bool is_usable =
+        open_keyring(&current, &error) && http_try_certificates(&current, &code, &error);
+    keyring_close(&current.keyring);
+    return is_usable ? 0 : fail(&error, code);
 }

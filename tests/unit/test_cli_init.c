@@ -145,6 +145,24 @@ static void settings_that_need_a_secret_are_refused_without_one(void **state)
     assert_non_null(strstr(run.err, "only one of certificate and key"));
 }
 
+static void config_check_loads_the_secret_and_the_certificates(void **state)
+{
+    (void)state;
+    CONSENS("init", "localhost");
+    CONSENS("config", "check", "consens.cfg");
+    assert_int_equal(run.code, 0);
+    assert_string_equal(run.err, "");
+    scratch_write("a.cfg", "cluster\n    secret = secret\nserver\n    tls\n"
+                           "        certificate = ca.pem\n        key = lost.key\n");
+    CONSENS("config", "check", "a.cfg");
+    assert_int_equal(run.code, 2);
+    assert_non_null(strstr(run.err, "lost.key"));
+    (void)unlink("secret");
+    CONSENS("config", "check", "consens.cfg");
+    assert_refused("cannot read the secret file");
+    remove_files();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -154,6 +172,7 @@ int main(void)
         cmocka_unit_test(init_overwrites_nothing_and_leaves_nothing),
         cmocka_unit_test(init_refuses_hosts_that_cannot_form_a_cluster),
         cmocka_unit_test(settings_that_need_a_secret_are_refused_without_one),
+        cmocka_unit_test(config_check_loads_the_secret_and_the_certificates),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }

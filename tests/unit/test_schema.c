@@ -137,7 +137,7 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
         "cluster, server");
     assert_refused("server\n    log\n        x\n",
                    "three.cfg:3: unknown key \"x\" in server/log; valid keys: segment, "
-                   "durability, level");
+                   "durability, level, audit");
     assert_refused(
         "server\n    frobnicate\n",
         "three.cfg:2: unknown key \"frobnicate\" in server; valid keys: data, join, "
