@@ -145,7 +145,7 @@ eval "$(block '>app.token' security | sed -n 's/^\$ \(.*token add.*\)/\1/p')"
 client() { # PATTERN PROGRAM...
     local commands
     commands=$(block "$1" security)
-    (eval "$(block '\Aexport CONSENS_TOKEN' security)" >/dev/null && timeout 60 "${@:2}" "$commands" 2>&1)
+    (eval "$(block '\Aexport CONSENS_TOKEN' security)" >/dev/null && timeout 60 "${@:2}" "$commands") 2>>../node-0.log
 }
 is "curl uses a token" hello "$(client '\Acurl --cacert "' bash -c)"
 is "Python" hello "$(client urllib /usr/bin/python3 -c)"

@@ -138,6 +138,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"http_idle_ms", LIMIT_HTTP_IDLE_MS},
         {"http_partial_bytes", LIMIT_HTTP_PARTIAL_BYTES},
         {"watches", LIMIT_WATCHES},
+        {"http_handshakes", LIMIT_HTTP_HANDSHAKES},
         {"http_streams", LIMIT_HTTP_STREAMS},
         {"http_stream_bytes", LIMIT_HTTP_STREAM_BYTES},
         {"http_stream_unread_ms", LIMIT_HTTP_STREAM_UNREAD_MS},
