@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <poll.h>
 #include <pthread.h>
@@ -19,6 +20,7 @@
 #include <stdatomic.h>
 #include <stdbool.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <time.h>
 #include <unistd.h>
@@ -26,15 +28,21 @@
 enum {
     NAME_BYTES = 32,
     NOTE_BYTES = 256, // reserved in the queue for the count of dropped lines
-    WRITER_STACK_BYTES = 128 * 1024, // the minimum on arm64
+    WRITER_STACK_BYTES = 128 * 1024,  // the minimum on arm64
+    KEPT_BYTES = 4 * LOG_QUEUE_BYTES, // a larger buffer shrinks once it is written
+    SECRET_DIGITS = 64,               // of a token (api/token.h), and of a cluster
+    SECRET_DIGITS_MIN = 8,            // fewer are not taken for the start of a token
 };
 
 struct lines {
     size_t bytes;
-    char text[LOG_QUEUE_BYTES];
+    size_t share_bytes[LOG_SHARES];
+    size_t capacity_bytes; // always leaves room for the rest of LOG_SHARE_EVENTS
+    char *text;
 };
 
 static atomic_int level_now = LOG_LEVEL_INFO;
+static _Atomic uint64_t write_began_ms; // 0: the writer is not in a write
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // protects everything below
 static char name_now[NAME_BYTES];
 static char line[LOG_LINE_BYTES]; // being formatted
@@ -80,18 +88,24 @@ static void write_all(const char *text, size_t bytes)
     }
 }
 
-/* One write per line: a pipe keeps it intact even if other processes write too. */
+/* Each write has whole lines, and a size that a pipe keeps intact if other processes write too. */
 static void write_lines(const struct lines *lines)
 {
-    const char *text = lines->text;
-    const char *end = lines->text + lines->bytes;
-    while (text < end) {
-        const char *newline = memchr(text, '\n', (size_t)(end - text));
-        size_t bytes =
-            newline == NULL ? (size_t)(end - text) : (size_t)(newline - text) + 1;
-        write_all(text, bytes);
-        text += bytes;
+    for (size_t at = 0, bytes = 0; at < lines->bytes; at += bytes) {
+        bytes = lines->bytes - at < LOG_LINE_BYTES ? lines->bytes - at : LOG_LINE_BYTES;
+        while (lines->text[at + bytes - 1] != '\n') {
+            bytes--;
+        }
+        atomic_store(&write_began_ms, clock_now_ms());
+        write_all(lines->text + at, bytes);
     }
+    atomic_store(&write_began_ms, 0);
+}
+
+static bool is_stalled(void)
+{
+    uint64_t began_ms = atomic_load(&write_began_ms);
+    return began_ms != 0 && clock_now_ms() - began_ms >= LOG_STALL_MS;
 }
 
 /* ---- the line being formatted, and the queue: call with the lock held -------------- */
@@ -126,37 +140,103 @@ static void append_head(enum log_level level)
            name_now, name_now[0] == '\0' ? "" : " ");
 }
 
-/* Queues the line, or drops it if the queue would exceed `bytes_max`. */
-static void queue_line(size_t bytes_max)
+static size_t count_digits(size_t at)
 {
+    size_t end = at;
+    while (end < line_bytes && isxdigit((unsigned char)line[end])) {
+        end++;
+    }
+    return end - at;
+}
+
+/* Goes backwards, because a token's first letter is also a hexadecimal digit. */
+static void mask_tokens(void)
+{
+    for (size_t at = line_bytes; at >= 4; at--) {
+        bool is_token = line[at - 1] == '_' && memcmp(line + at - 4, "cs1_", 4) == 0;
+        size_t digits = is_token ? count_digits(at) : 0;
+        if (digits >= SECRET_DIGITS_MIN) {
+            memset(line + at, '*', digits < SECRET_DIGITS ? digits : SECRET_DIGITS);
+        }
+    }
+}
+
+static void mask_secrets(void)
+{
+    for (size_t at = 0, digits = 0; at < line_bytes; at += digits + 1) {
+        digits = count_digits(at);
+        if (digits >= SECRET_DIGITS) {
+            memset(line + at, '*', digits);
+        }
+    }
+}
+
+static bool resize(struct lines *lines, size_t capacity_bytes)
+{
+    char *text = realloc(lines->text, capacity_bytes);
+    if (text != NULL) {
+        lines->text = text;
+        lines->capacity_bytes = capacity_bytes;
+    }
+    return text != NULL;
+}
+
+/* Events need no allocation, so that a lack of memory can be logged. */
+static bool make_room(enum log_share share)
+{
+    size_t bytes = filled->bytes + line_bytes + LOG_QUEUE_BYTES;
+    return share == LOG_SHARE_EVENTS || bytes <= filled->capacity_bytes ||
+           resize(filled, bytes + bytes / 2);
+}
+
+/* Queues the line, or drops it if its share would exceed `bytes_max`. */
+static void queue_in(enum log_share share, size_t bytes_max)
+{
+    mask_tokens();
+    if (share == LOG_SHARE_EVENTS) { // the key of an audited write may be a hash
+        mask_secrets();
+    }
     line[line_bytes++] = '\n';
     if (!has_writer) {
         write_all(line, line_bytes);
-    } else if (filled->bytes + line_bytes > bytes_max) {
+    } else if (filled->share_bytes[share] + line_bytes > bytes_max || !make_room(share)) {
         dropped_count++;
     } else {
         memcpy(filled->text + filled->bytes, line, line_bytes);
         filled->bytes += line_bytes;
+        filled->share_bytes[share] += line_bytes;
         (void)pthread_cond_signal(&has_lines);
     }
     line_bytes = 0;
 }
 
+static void queue_line(size_t bytes_max)
+{
+    queue_in(LOG_SHARE_EVENTS, bytes_max);
+}
+
 /* ---- the writer -------------------------------------------------------------------- */
 
-static const struct lines *take_lines(void)
+static struct lines *take_lines(void)
 {
     struct lines *taken = filled;
     if (dropped_count > 0) {
         append_head(LOG_LEVEL_WARN);
-        append("event=log_lines_dropped count=%llu meaning=\"stderr was not being read\"",
+        append("event=log_lines_dropped count=%llu meaning=\"stderr did not keep up\"",
                (unsigned long long)dropped_count);
         queue_line(LOG_QUEUE_BYTES);
         dropped_count = 0;
     }
     filled = taken == &buffers[0] ? &buffers[1] : &buffers[0];
-    filled->bytes = 0;
     return taken;
+}
+
+static void clear(struct lines *lines)
+{
+    *lines = (struct lines){.capacity_bytes = lines->capacity_bytes, .text = lines->text};
+    if (lines->capacity_bytes > KEPT_BYTES) {
+        (void)resize(lines, KEPT_BYTES);
+    }
 }
 
 static void *run_writer(void *context)
@@ -167,10 +247,11 @@ static void *run_writer(void *context)
         while (filled->bytes == 0) {
             (void)pthread_cond_wait(&has_lines, &lock);
         }
-        const struct lines *taken = take_lines();
+        struct lines *taken = take_lines();
         is_writing = true;
         (void)pthread_mutex_unlock(&lock);
         write_lines(taken);
+        clear(taken);
         (void)pthread_mutex_lock(&lock);
         is_writing = false;
         (void)pthread_cond_broadcast(&is_written);
@@ -210,6 +291,7 @@ int log_start_writer(void)
 {
     pthread_condattr_t attributes;
     CHECK(!has_writer);
+    CHECK(resize(&buffers[0], LOG_QUEUE_BYTES) && resize(&buffers[1], LOG_QUEUE_BYTES));
     CHECK(pthread_condattr_init(&attributes) == 0);
     CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
     CHECK(pthread_cond_init(&is_written, &attributes) == 0);
@@ -251,6 +333,28 @@ void log_line(enum log_level level, const char *format, ...)
     queue_line(LOG_QUEUE_BYTES - (is_urgent ? NOTE_BYTES : LOG_QUEUE_RESERVED_BYTES));
     (void)pthread_mutex_unlock(&lock);
     va_end(arguments);
+}
+
+void log_audit(enum log_share share, const char *text)
+{
+    if (share == LOG_SHARE_EVENTS) {
+        log_line(LOG_LEVEL_INFO, "%s", text);
+    } else if (atomic_load(&level_now) >= LOG_LEVEL_INFO) {
+        bool may_exceed = share == LOG_SHARE_WRITES && !is_stalled();
+        (void)pthread_mutex_lock(&lock);
+        append_head(LOG_LEVEL_INFO);
+        append("%s", text);
+        queue_in(share, may_exceed ? SIZE_MAX : LOG_AUDIT_BYTES);
+        (void)pthread_mutex_unlock(&lock);
+    }
+}
+
+bool log_is_behind(void)
+{
+    (void)pthread_mutex_lock(&lock);
+    bool is_full = filled->share_bytes[LOG_SHARE_WRITES] >= LOG_AUDIT_BYTES;
+    (void)pthread_mutex_unlock(&lock);
+    return is_full && !is_stalled();
 }
 
 void log_message(const char *format, ...)

@@ -8,10 +8,15 @@
  * blocks on stderr. If stderr blocks, up to LOG_QUEUE_BYTES are queued and further lines are
  * dropped; their count is logged later. Without that thread the caller writes each line itself.
  *
+ * Audit lines have shares of their own in the queue. The secret of a token is masked in every line,
+ * and outside those shares so is every run of 64 hexadecimal digits.
+ *
  * Thread: any.
  */
 #ifndef CONSENS_BASE_LOG_H
 #define CONSENS_BASE_LOG_H
+
+#include <stdbool.h>
 
 enum log_level { LOG_LEVEL_ERROR, LOG_LEVEL_WARN, LOG_LEVEL_INFO, LOG_LEVEL_DEBUG };
 
@@ -19,7 +24,16 @@ enum {
     LOG_LINE_BYTES = 4096, // longer lines are truncated: the size of an atomic pipe write
     LOG_QUEUE_BYTES = 64 * 1024,          // about 400 lines
     LOG_QUEUE_RESERVED_BYTES = 16 * 1024, // reserved for errors and log_message()
+    LOG_AUDIT_BYTES = 4 * 1024 * 1024,    // the share of each kind of audit lines
+    LOG_STALL_MS = 1000, // stderr counts as stalled if one write takes this long
     LOG_FLUSH_MS = 1000,
+};
+
+enum log_share {
+    LOG_SHARE_EVENTS,
+    LOG_SHARE_ADMINISTRATION,
+    LOG_SHARE_WRITES,
+    LOG_SHARES
 };
 
 /* Lines above this level are dropped. Default: info. */
@@ -40,6 +54,14 @@ void log_flush(void);
 /* `format` begins with event=... and has no newline. */
 void log_line(enum log_level level, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/*
+ * Logs a line of the audit log, at the level info. LOG_SHARE_WRITES may exceed its size unless
+ * stderr is stalled, so the caller must admit no further writes while log_is_behind().
+ */
+void log_audit(enum log_share share, const char *text);
+/* True if LOG_SHARE_WRITES is full, and stderr is not stalled. */
+bool log_is_behind(void);
 
 /*
  * Prints a plain message without timestamp and level, such as a startup error. It may quote

@@ -69,7 +69,8 @@ void validity_add_warnings(const struct validity_report *report,
         error_add(
             out,
             "%s%s%s has changed but cannot be used, so the previous version stays in "
-            "effect and a restart would fail. The node's log has the reason",
+            "effect and a restart would fail or use an invalid certificate. The node's "
+            "log has the reason",
             out->text[0] != '\0' ? "; " : "", SETTINGS[subject],
             subject == VALIDITY_CERTIFICATE ? " or its key" : "");
     }

@@ -1,6 +1,7 @@
 #include "crypto/keyring.h"
 
 #include "base/check.h"
+#include "base/escape.h"
 #include "base/log.h"
 
 #include <pthread.h>
@@ -10,11 +11,12 @@
 
 struct keyring {
     const char *file;
-    pthread_mutex_t mutex; // guards changes of `secrets`, and reads on other threads
+    pthread_mutex_t mutex; // guards changes of the next two, and reads on other threads
     struct secrets secrets;
+    struct error warning;
     _Atomic uint64_t generation;
     struct secrets seen; // by the last poll; no secrets if it failed
-    bool is_failure_logged;
+    bool is_unusable;
 };
 
 static void log_secrets(const struct keyring *keyring)
@@ -28,14 +30,41 @@ static void log_secrets(const struct keyring *keyring)
         }
     }
     log_line(LOG_LEVEL_INFO, "event=secrets_loaded fingerprints=%s", list);
+}
+
+// Logs the warning if it has changed.
+static void warn(struct keyring *keyring,
+                 enum log_level level,
+                 const char *event,
+                 struct error *warning)
+{
+    for (char *at = warning->text; (at = strchr(at, '"')) != NULL;) {
+        *at = '\'';
+    }
+    escape_mask(warning->text, strlen(warning->text));
+    if (strcmp(warning->text, keyring->warning.text) == 0) {
+        return;
+    }
+    CHECK(pthread_mutex_lock(&keyring->mutex) == 0);
+    keyring->warning = *warning;
+    CHECK(pthread_mutex_unlock(&keyring->mutex) == 0);
+    if (warning->text[0] != '\0') {
+        log_line(level, "event=%s meaning=\"%s\"", event, warning->text);
+    }
+}
+
+static void check_mode(struct keyring *keyring)
+{
+    struct error warning = {0};
     struct stat status;
     if (stat(keyring->file, &status) == 0 &&
         (status.st_mode & (S_IROTH | S_IWOTH)) != 0) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=secret_exposed file=\"%s\" meaning=\"the file's mode gives every "
-                 "local user full access to the cluster; run chmod 600 on it\"",
-                 keyring->file);
+        (void)error_set(&warning,
+                        "the mode of the secret file %s gives every local user full "
+                        "access to the cluster; run chmod 600 on it",
+                        keyring->file);
     }
+    warn(keyring, LOG_LEVEL_WARN, "secret_exposed", &warning);
 }
 
 struct keyring *keyring_open(const char *file, struct error *out_error)
@@ -51,6 +80,7 @@ struct keyring *keyring_open(const char *file, struct error *out_error)
     keyring->seen = secrets;
     atomic_init(&keyring->generation, 1);
     log_secrets(keyring);
+    check_mode(keyring);
     return keyring;
 }
 
@@ -86,17 +116,29 @@ void keyring_poll(struct keyring *keyring)
     }
     if (!are_equal(&read, &keyring->seen)) {
         keyring->seen = read;
-    } else if (read.count == 0 && !keyring->is_failure_logged) {
-        keyring->is_failure_logged = true;
-        log_line(LOG_LEVEL_ERROR, "event=secret_unusable meaning=\"the node keeps its "
-                                  "secrets, but could not start again\"");
-        log_message("%s", error.text);
-    } else if (read.count > 0 &&
-               (keyring->is_failure_logged || !are_equal(&read, &keyring->secrets))) {
-        keyring->is_failure_logged = false;
-        publish(keyring, &read);
-        log_secrets(keyring);
+    } else if (read.count == 0) {
+        struct error warning;
+        (void)error_set(&warning,
+                        "the secret file is unusable, so this node keeps its previous "
+                        "secrets, and a restart would fail: %s",
+                        error.text);
+        keyring->is_unusable = true;
+        warn(keyring, LOG_LEVEL_ERROR, "secret_unusable", &warning);
+    } else {
+        if (keyring->is_unusable || !are_equal(&read, &keyring->secrets)) {
+            keyring->is_unusable = false;
+            publish(keyring, &read);
+            log_secrets(keyring);
+        }
+        check_mode(keyring);
     }
+}
+
+void keyring_explain(struct keyring *keyring, struct error *out_warning)
+{
+    CHECK(pthread_mutex_lock(&keyring->mutex) == 0);
+    *out_warning = keyring->warning;
+    CHECK(pthread_mutex_unlock(&keyring->mutex) == 0);
 }
 
 bool keyring_refresh(struct keyring *keyring,

@@ -1,7 +1,7 @@
 /*
  * keyring.h - the secrets of a running node, which follow the changes of its secret file.
  *
- * Thread: main opens, polls and closes it. Any thread may copy the secrets.
+ * Thread: main opens, polls and closes it. Any thread may copy the secrets and the warning.
  */
 #ifndef CONSENS_CRYPTO_KEYRING_H
 #define CONSENS_CRYPTO_KEYRING_H
@@ -21,6 +21,8 @@ void keyring_close(struct keyring **keyring);
  * it, because the file may be half written. An unusable file is logged, and the secrets stay.
  */
 void keyring_poll(struct keyring *keyring);
+/* Sets a warning if the file is unusable or open to all local users, and "" otherwise. */
+void keyring_explain(struct keyring *keyring, struct error *out_warning);
 
 /*
  * Copies the secrets if they differ from those of *generation, and updates that. Begin with 0.

@@ -91,10 +91,23 @@ static bool explain_unreadable(const char *file, int number, struct error *out_e
                          : "copy it there from another node, or correct cluster/secret");
 }
 
+// The setting has been made relative to the configuration file.
+static bool is_secret(const char *file)
+{
+    const char *slash = strrchr(file, '/');
+    const char *name = slash != NULL ? slash + 1 : file;
+    return strspn(name, "0123456789abcdefABCDEF") >= (size_t)2 * SECRET_BYTES;
+}
+
 bool secrets_load(const char *file, struct secrets *out_secrets, struct error *out_error)
 {
     // Without O_NONBLOCK, a pipe that has no writer would block forever.
     int descriptor = open(file, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    if (descriptor < 0 && is_secret(file)) {
+        return error_set(out_error,
+                         "cluster/secret must name a file, but holds a secret. Move the "
+                         "secret into a file that only the node's user can read");
+    }
     if (descriptor < 0) {
         return explain_unreadable(file, errno, out_error);
     }

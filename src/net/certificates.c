@@ -19,6 +19,7 @@ struct source {            // the files of one subject
     uint64_t seen_digest;  // by the last poll
     uint64_t tried_digest; // by the last attempt to load them
     bool is_stale;         // that attempt failed
+    int64_t retry_s;       // when the files become valid; 0: only a change can help
     struct validity validity;
     int64_t warned_s; // of expiry; 0: never
 };
@@ -35,7 +36,7 @@ struct certificates {
     uint64_t keyring_generation;
     struct secrets secrets;
     int64_t issued_s;
-    int64_t polled_s;
+    int64_t polled_s; // of the running or the last refresh
 };
 
 /* ---- changing the context ---------------------------------------------------------- */
@@ -70,6 +71,29 @@ use_identity(struct certificates *all, struct identity *identity, struct error *
     return true;
 }
 
+static bool is_valid_at(const struct identity *identity, int64_t now_s)
+{
+    const struct validity validity = pem_validity_of(sk_X509_value(identity->chain, 0));
+    return validity.from_s <= now_s && now_s <= validity.until_s;
+}
+
+// A certificate that clients would reject does not replace one that they accept.
+static bool check_dates(struct certificates *all,
+                        const struct identity *next,
+                        struct error *out_error)
+{
+    if (all->identity.chain == NULL || is_valid_at(next, all->polled_s) ||
+        !is_valid_at(&all->identity, all->polled_s)) {
+        return true;
+    }
+    int64_t from_s = pem_validity_of(sk_X509_value(next->chain, 0)).from_s;
+    bool is_early = all->polled_s < from_s;
+    all->sources[VALIDITY_CERTIFICATE].retry_s = is_early ? from_s : 0;
+    return error_set(
+        out_error, "%s (server/tls/certificate) %s", all->settings->tls_certificate,
+        is_early ? "is not valid yet, and will be loaded when it is" : "has expired");
+}
+
 static bool load_identity(struct certificates *all,
                           const struct pem_file *certificate,
                           const struct pem_file *key,
@@ -77,6 +101,10 @@ static bool load_identity(struct certificates *all,
 {
     struct identity identity = {0};
     if (!pem_parse_identity(certificate, key, &identity, out_error)) {
+        return false;
+    }
+    if (!check_dates(all, &identity, out_error)) {
+        identity_fini(&identity);
         return false;
     }
     if (!use_identity(all, &identity, out_error)) {
@@ -87,14 +115,13 @@ static bool load_identity(struct certificates *all,
     return true;
 }
 
-// An empty file is valid, so that the last CA can be removed.
+// A blank file is valid, so that the last CA can be removed.
 static bool load_client_cas(struct certificates *all,
                             const struct pem_file *file,
                             struct error *out_error)
 {
-    STACK_OF(X509) *client_cas = file->error == 0 && file->content.bytes == 0
-                                     ? sk_X509_new_null()
-                                     : pem_parse_certificates(file, out_error);
+    STACK_OF(X509) *client_cas =
+        pem_is_blank(file) ? sk_X509_new_null() : pem_parse_certificates(file, out_error);
     if (client_cas == NULL || !publish(all, &all->identity, client_cas, out_error)) {
         pem_free_certificates(client_cas);
         return false;
@@ -172,6 +199,7 @@ static bool load(struct certificates *all,
 {
     struct source *source = &all->sources[subject];
     source->tried_digest = source->seen_digest;
+    source->retry_s = 0;
     source->is_stale =
         subject == VALIDITY_CERTIFICATE
             ? !load_identity(all, &contents->certificates, &contents->key, out_error)
@@ -196,7 +224,9 @@ static void maybe_reload(struct certificates *all, enum validity_subject subject
     struct contents contents;
     struct error error;
     uint64_t digest = read_contents(all->settings, subject, &contents);
-    bool is_due = digest == source->seen_digest && digest != source->tried_digest;
+    bool is_retry = source->retry_s != 0 && all->polled_s >= source->retry_s;
+    bool is_due =
+        digest == source->seen_digest && (digest != source->tried_digest || is_retry);
     source->seen_digest = digest;
     if (is_due && load(all, subject, &contents, &error)) {
         source->warned_s = 0;
@@ -273,13 +303,14 @@ void certificates_refresh(struct certificates *certificates,
         !maybe_issue(certificates, now_s, &error)) {
         log_line(LOG_LEVEL_ERROR, "event=tls_not_renewed meaning=\"%s\"", error.text);
     }
+    bool is_new_second = now_s != certificates->polled_s;
+    certificates->polled_s = now_s;
     for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
-        if (now_s != certificates->polled_s && path_of(settings, subject)[0] != '\0') {
+        if (is_new_second && path_of(settings, subject)[0] != '\0') {
             maybe_reload(certificates, subject);
         }
         report(&certificates->sources[subject], subject, now_s, &out[subject]);
     }
-    certificates->polled_s = now_s;
 }
 
 /* ---- other threads ----------------------------------------------------------------- */

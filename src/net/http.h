@@ -57,6 +57,9 @@ struct http_request { // valid until finish()
     const struct refusal *refusal;
     struct http_client *client;
     struct http_wait *wait; // that the last respond() returned, and is now over; or NULL
+    // With `wait`: the client's certificate is no longer valid, so the front must reply with this
+    // refusal unless the request may have been applied. Otherwise NULL.
+    const struct refusal *distrust;
     const atomic_bool
         *is_stopping; // once true, stop blocking; lives as long as the server
 };
@@ -112,6 +115,8 @@ struct http_stream {
     void (*destroy)(struct http_stream *stream);
     int descriptor;        // polled edge-triggered; -1: none yet
     const char *heartbeat; // sent after 20 s of silence; NULL: nothing
+    /* The next begin() or read() must end the reply with this error, which is valid until then. */
+    void (*refuse)(struct http_stream *stream, const struct refusal *refusal);
 };
 
 struct http_handler {

@@ -2,10 +2,12 @@
 
 #include "base/check.h"
 
+#include <ctype.h>
 #include <errno.h>
 #include <fcntl.h>
 #include <openssl/err.h>
 #include <openssl/pem.h>
+#include <openssl/x509v3.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -49,6 +51,19 @@ void pem_fini(struct pem_file *file)
         OPENSSL_cleanse(file->content.data, file->content.bytes);
     }
     buffer_fini(&file->content);
+}
+
+bool pem_is_blank(const struct pem_file *file)
+{
+    bool is_comment = false;
+    for (size_t i = 0; i < file->content.bytes; i++) {
+        uint8_t byte = file->content.data[i];
+        is_comment = byte == '#' || (is_comment && byte != '\n');
+        if (!is_comment && !isspace(byte)) {
+            return false;
+        }
+    }
+    return file->error == 0;
 }
 
 static bool reject(const struct pem_file *file, const char *why, struct error *out_error)
@@ -183,10 +198,16 @@ bool pem_parse_identity(const struct pem_file *certificate,
         return false;
     }
     int index = find_own_certificate(out);
-    if (index == 0) {
+    uint32_t usage = X509_get_extended_key_usage(sk_X509_value(out->chain, 0));
+    if (index == 0 && (usage & (XKU_SSL_SERVER | XKU_ANYEKU)) != 0) {
         return true;
     }
     identity_fini(out);
+    if (index == 0) {
+        return reject(certificate,
+                      "is not for servers: its extended key usage lacks serverAuth",
+                      out_error);
+    }
     if (index > 0) {
         return reject(certificate,
                       "is in the wrong order: put the node's certificate first, and then "
@@ -220,15 +241,19 @@ static int64_t seconds_of(const ASN1_TIME *time)
     return (int64_t)days * DAY_S + seconds;
 }
 
+struct validity pem_validity_of(const X509 *certificate)
+{
+    return (struct validity){.from_s = seconds_of(X509_get0_notBefore(certificate)),
+                             .until_s = seconds_of(X509_get0_notAfter(certificate))};
+}
+
 struct validity pem_find_validity(const STACK_OF(X509) * certificates)
 {
     struct validity first = {0};
     for (int i = 0; i < sk_X509_num(certificates); i++) {
-        const X509 *certificate = sk_X509_value(certificates, i);
-        int64_t until_s = seconds_of(X509_get0_notAfter(certificate));
-        if (i == 0 || until_s < first.until_s) {
-            first.from_s = seconds_of(X509_get0_notBefore(certificate));
-            first.until_s = until_s;
+        const struct validity next = pem_validity_of(sk_X509_value(certificates, i));
+        if (i == 0 || next.until_s < first.until_s) {
+            first = next;
         }
     }
     return first;

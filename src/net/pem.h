@@ -29,6 +29,8 @@ struct identity {           // of a server
 void pem_read(struct pem_file *file);
 /* Erases and frees the content. */
 void pem_fini(struct pem_file *file);
+/* True if the file was read, and has only white space and comments that begin with #. */
+bool pem_is_blank(const struct pem_file *file);
 
 /* Returns one certificate or more, in the file's order, or NULL. */
 STACK_OF(X509) *
@@ -42,6 +44,7 @@ bool pem_parse_identity(const struct pem_file *certificate,
                         struct error *out_error);
 void identity_fini(struct identity *identity);
 
+struct validity pem_validity_of(const X509 *certificate);
 /* Of the certificate that expires first. `certificates` may be NULL. */
 struct validity pem_find_validity(const STACK_OF(X509) * certificates);
 

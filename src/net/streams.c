@@ -272,9 +272,20 @@ static void begin_arrived(struct streams *all)
     }
 }
 
+// A client that does not read misses the error.
+static void end_with(struct stream *stream, const struct refusal *refusal)
+{
+    stream->source->refuse(stream->source, refusal);
+    advance(stream);
+    if (!stream->has_ended) {
+        end(stream);
+    }
+}
+
 static void tick(struct streams *all, uint64_t now_ms)
 {
     struct stream *next = NULL;
+    struct refusal refusal;
     for (struct stream *stream = LIST_FIRST(&all->running); stream != NULL;
          stream = next) {
         const char *heartbeat = stream->source->heartbeat;
@@ -282,8 +293,8 @@ static void tick(struct streams *all, uint64_t now_ms)
                          count_unsent(stream) == 0 &&
                          now_ms >= stream->active_ms + HEARTBEAT_MS;
         next = LIST_NEXT(stream, links);
-        if (tls_find_distrust(stream->tls) != NULL) {
-            end(stream);
+        if (!tls_check_client(stream->tls, &refusal)) {
+            end_with(stream, &refusal);
             continue;
         }
         if (is_silent) {

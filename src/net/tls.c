@@ -274,12 +274,14 @@ struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_
     return view_of(tls->has_certificate ? out : NULL, tls->name_bytes);
 }
 
-const char *tls_find_distrust(struct tls *tls)
+bool tls_check_client(struct tls *tls, struct refusal *out_refusal)
 {
     if (tls == NULL || !tls->has_certificate) {
-        return NULL;
+        return true;
     }
     certificates_verify(tls->certificates, tls->ssl, clock_wall_s(), &tls->verdict);
-    return tls->verdict.result == X509_V_OK ? NULL
-                                            : tls_log_distrust(tls->verdict.result);
+    return tls->verdict.result == X509_V_OK ||
+           refuse_and_close(out_refusal, CS_UNAUTHORIZED,
+                            "the client certificate is no longer valid: %s",
+                            tls_log_distrust(tls->verdict.result));
 }

@@ -14,6 +14,7 @@
 
 #include "base/bytes.h"
 #include "net/certificates.h"
+#include "net/refusal.h"
 #include "net/tls_log.h"
 
 #include <sys/types.h>
@@ -56,7 +57,7 @@ void tls_end(struct tls *tls);
  * certificate, the view's data is NULL.
  */
 struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_BYTES]);
-/* Why the client's certificate is no longer valid. NULL: it is, there is none, or `tls` is NULL. */
-const char *tls_find_distrust(struct tls *tls);
+/* False if the client has a certificate that is no longer valid. `tls` may be NULL. */
+bool tls_check_client(struct tls *tls, struct refusal *out_refusal);
 
 #endif

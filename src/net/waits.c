@@ -67,9 +67,10 @@ static void tick(struct waits *all)
 {
     struct connection *connection = NULL;
     struct connection *next = NULL;
+    struct refusal ignored;
     TAILQ_FOREACH_SAFE(connection, &all->waiting, links, next)
     {
-        check(all, connection, tls_find_distrust(connection->tls) != NULL);
+        check(all, connection, !tls_check_client(connection->tls, &ignored));
     }
     expire_pools(all->http);
 }

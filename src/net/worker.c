@@ -22,10 +22,11 @@ struct call { // one request in progress
     struct http_request request;
     struct http_client client;
     struct body body;
-    struct refusal refusal; // the server's own
-    struct pool *pool;      // has admitted the request; or NULL
-    struct pool *full_pool; // the request must wait for it
-    bool is_overdue;        // it has waited for a pool in vain
+    struct refusal refusal;  // the server's own
+    struct refusal distrust; // see struct http_request
+    struct pool *pool;       // has admitted the request; or NULL
+    struct pool *full_pool;  // the request must wait for it
+    bool is_overdue;         // it has waited for a pool in vain
 };
 
 struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
@@ -114,7 +115,7 @@ static bool discard_body(struct call *call)
 
 /* ---- the request ------------------------------------------------------------------- */
 
-// A long poll that is over may have been applied, so it gets its reply.
+// A long poll that is over may have been applied, so the front decides on its reply.
 static bool check_transport(struct call *call)
 {
     struct tls *tls = call->connection->tls;
@@ -122,12 +123,12 @@ static bool check_transport(struct call *call)
         return refuse_and_close(&call->refusal, CS_MALFORMED,
                                 "this node accepts only HTTPS: use https://");
     }
-    const char *distrust = call->request.wait == NULL ? tls_find_distrust(tls) : NULL;
-    if (distrust != NULL) {
+    if (call->request.wait != NULL) {
+        call->request.distrust =
+            tls_check_client(tls, &call->distrust) ? NULL : &call->distrust;
+    } else if (!tls_check_client(tls, &call->refusal)) {
         call->request.client_name = (struct cs_view){0};
-        return refuse_and_close(&call->refusal, CS_UNAUTHORIZED,
-                                "the client certificate is no longer valid: %s",
-                                distrust);
+        return false;
     }
     return true;
 }
@@ -225,8 +226,10 @@ static bool write_more(const struct call *call, uint64_t left_bytes)
 {
     struct http_worker *worker = call->worker;
     struct cs_view part = {0};
+    struct refusal ignored;
     for (; left_bytes > 0; left_bytes -= part.bytes) {
-        if (!worker->http->handler->read_more(worker->state, &part) || part.bytes == 0 ||
+        if (!tls_check_client(call->connection->tls, &ignored) ||
+            !worker->http->handler->read_more(worker->state, &part) || part.bytes == 0 ||
             part.bytes > left_bytes || !feed_write(&worker->feed, part)) {
             return false;
         }

@@ -84,10 +84,10 @@ static void revoked(void *context)
     routers_note_revocation(context);
 }
 
-static void audit(void *context, const char *line)
+static void audit(void *context, enum log_share share, const char *line)
 {
     (void)context;
-    log_line(LOG_LEVEL_INFO, "%s", line);
+    log_audit(share, line);
 }
 
 static void trace(void *context, const struct paxos_trace *trace)
@@ -154,5 +154,6 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .has_hung_up = has_hung_up,
                                       .revoked = revoked,
                                       .audit = audit,
+                                      .is_log_behind = log_is_behind,
                                       .describe = security_describe};
 }

@@ -117,6 +117,18 @@ static void log_small_volume(struct operator_log *logged, const struct replica *
     logged->is_volume_small = is_small;
 }
 
+static void log_ignored_tokens(struct operator_log *logged,
+                               const struct replica *replica,
+                               const struct settings *settings)
+{
+    if (settings->keyring == NULL && !logged->has_logged_tokens &&
+        kv_user_count(replica_state(replica)) > 0) {
+        logged->has_logged_tokens = true;
+        log_line(LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",
+                 WARNING_TOKENS_IGNORED);
+    }
+}
+
 static void log_differing_states(struct operator_log *logged,
                                  const struct replica *replica,
                                  const struct settings *settings)
@@ -165,5 +177,6 @@ void operator_log_update(struct operator_log *logged,
     log_snapshots(logged, replica, now_ms);
     log_snapshot_failure(logged, replica);
     log_small_volume(logged, replica);
+    log_ignored_tokens(logged, replica, settings);
     log_differing_states(logged, replica, settings);
 }

@@ -39,6 +39,9 @@ void security_describe(void *engine, struct security_figures *out)
     for (uint32_t i = 0; i < secrets->count; i++) {
         secret_fingerprint(&secrets->lines[i], out->fingerprints[i]);
     }
+    if (own->settings->keyring != NULL) {
+        keyring_explain(own->settings->keyring, &out->warnings[FIGURES_WARNING_SECRET]);
+    }
     const struct validity_report *expiries = own->progress->expiries;
     for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
         validity_add_warnings(&expiries[subject], subject,

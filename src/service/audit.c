@@ -1,6 +1,7 @@
 #include "service/audit.h"
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "base/escape.h"
 #include "base/log.h"
 
@@ -43,23 +44,6 @@ void audit_quote(struct cs_buffer *out, struct cs_view key)
     add(out, is_cut ? "\"..." : "\"");
 }
 
-static void add_key(struct cs_buffer *out, struct cs_view key)
-{
-    add(out, " key=");
-    audit_quote(out, key);
-}
-
-static void add_keys(struct cs_buffer *out, const struct branches *branches)
-{
-    uint32_t count = 0;
-    while (count < branches->total.operation_count && out->bytes < LINE_FULL_BYTES) {
-        add_key(out, branches->operations[count++].key);
-    }
-    if (count < branches->total.operation_count) {
-        add_number(out, "more_keys", branches->total.operation_count - count);
-    }
-}
-
 /* A token that was pasted in place of a user's name is too long for a name. */
 static bool has_key(const struct audit_subject *subject)
 {
@@ -86,43 +70,111 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
     escape_append(out, caller->address.bytes > 0 ? caller->address : view_of_text("-"));
     add(out, " operation=");
     add(out, op_row_of(subject->request->command.op.number)->word);
-    if (subject->branches != NULL) {
-        add_keys(out, subject->branches);
-    } else if (has_key(subject)) {
-        add_key(out, subject->key);
+    if (subject->branches == NULL && has_key(subject)) {
+        add(out, " key=");
+        audit_quote(out, subject->key);
     }
 }
 
-static void emit(struct audit *audit)
+/* Continues the line in `out`. Further lines repeat its head. */
+static void add_operations(struct cs_buffer *out, const struct branches *branches)
+{
+    size_t head_bytes = out->bytes;
+    size_t line_start = 0;
+    uint32_t line_count = 1;
+    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
+        if (out->bytes - line_start >= LINE_FULL_BYTES) {
+            add(out, "\n");
+            line_start = out->bytes;
+            uint8_t *head = buffer_extend(out, head_bytes);
+            memcpy(head, out->data, head_bytes);
+            add_number(out, "line", ++line_count);
+        }
+        add(out, " ");
+        add(out, op_row_of(branches->operations[i].number)->word);
+        add(out, "=");
+        audit_quote(out, branches->operations[i].key);
+    }
+}
+
+static void emit(struct audit *audit, enum log_share share)
 {
     buffer_append(&audit->line, "", 1);
     if (audit->callbacks->audit != NULL) {
-        audit->callbacks->audit(audit->callbacks->context,
+        audit->callbacks->audit(audit->callbacks->context, share,
                                 (const char *)audit->line.data);
     }
 }
 
-static void emit_with_result(struct audit *audit, enum cs_status result)
+static void
+emit_with_result(struct audit *audit, enum log_share share, enum cs_status result)
 {
     add(&audit->line, " result=");
     add(&audit->line, status_word(result));
-    emit(audit);
+    emit(audit, share);
 }
 
-char *audit_begin(struct audit *audit, const struct audit_subject *subject)
+static enum log_share share_of(const struct request *request)
 {
-    describe(&audit->line, "event=audit", subject);
-    char *begun = strndup((const char *)audit->line.data, audit->line.bytes);
+    enum op_right right = op_row_of(request->command.op.number)->right;
+    return right == NEEDS_ADMIN || right == NEEDS_TOKENS ? LOG_SHARE_ADMINISTRATION
+                                                         : LOG_SHARE_WRITES;
+}
+
+bool audit_is_behind(const struct audit *audit, const struct request *request)
+{
+    return share_of(request) == LOG_SHARE_WRITES &&
+           audit->callbacks->is_log_behind != NULL && audit->callbacks->is_log_behind();
+}
+
+/* False if the same line, with user, address and slot, was logged in this AUDIT_READER_MS. */
+static bool note_reader(struct audit *audit, uint64_t now_ms)
+{
+    uint64_t digest =
+        digest_64(audit->line.data, audit->line.bytes, now_ms / AUDIT_READER_MS);
+    for (uint32_t i = 0; i < AUDIT_READERS; i++) {
+        if (audit->readers[i] == digest) {
+            return false;
+        }
+    }
+    audit->readers[audit->next_reader++ % AUDIT_READERS] = digest;
+    return true;
+}
+
+struct audit_entry *
+audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t now_ms)
+{
+    const struct request *request = subject->request;
+    struct cs_buffer *text = &audit->line;
+    describe(text, "event=audit", subject);
+    if (subject->branches != NULL) {
+        add_operations(text, subject->branches);
+    }
+    if (request->command.op.number == OP_SNAPSHOT && request->snapshot_slot != 0) {
+        add_number(text, "slot", request->snapshot_slot);
+        if (request->offset != 0 && !note_reader(audit, now_ms)) {
+            return NULL;
+        }
+    }
+    add(text, "\n");
+    struct audit_entry *begun = malloc(sizeof *begun + text->bytes);
     CHECK(begun != NULL);
+    begun->share = share_of(request);
+    begun->bytes = text->bytes;
+    memcpy(begun->lines, text->data, text->bytes);
     return begun;
 }
 
-void audit_finish(struct audit *audit, const char *begun, enum cs_status result)
+void audit_finish(struct audit *audit,
+                  const struct audit_entry *begun,
+                  enum cs_status result)
 {
-    if (begun != NULL) {
+    for (size_t at = 0, bytes = 0; begun != NULL && at < begun->bytes; at += bytes + 1) {
+        const char *end = memchr(begun->lines + at, '\n', begun->bytes - at);
+        bytes = (size_t)(end - begun->lines) - at;
         audit->line.bytes = 0;
-        add(&audit->line, begun);
-        emit_with_result(audit, result);
+        buffer_append(&audit->line, begun->lines + at, bytes);
+        emit_with_result(audit, begun->share, result);
     }
 }
 
@@ -132,7 +184,7 @@ void audit_flush(struct audit *audit, uint64_t now_ms)
         audit->line.bytes = 0;
         add(&audit->line, "event=refusals_not_logged");
         add_number(&audit->line, "count", audit->skipped_count);
-        emit(audit);
+        emit(audit, LOG_SHARE_EVENTS);
         audit->skipped_count = 0;
     }
 }
@@ -156,5 +208,5 @@ void audit_refusal(struct audit *audit,
     }
     (*lines)++;
     describe(&audit->line, "event=refused", subject);
-    emit_with_result(audit, result);
+    emit_with_result(audit, LOG_SHARE_EVENTS, result);
 }

@@ -2,6 +2,7 @@
  * audit.h - the lines of the audit log. They have names and keys, never values or credentials.
  *
  *   event=audit user=ops address=::1 operation=token_rm key="web" result=deleted
+ *   event=audit user=web address=::1 operation=txn put="web/a" clear="web/b/" result=ok
  *   event=refused user=web address=::1 operation=get key="db/password" result=forbidden
  *   event=refusals_not_logged count=1520
  *
@@ -17,6 +18,14 @@ enum {
     AUDIT_PERIOD_MS = 1000,
     AUDIT_PERIOD_REFUSALS = 10, // logged for strangers, and as many for users
     AUDIT_KEY_BYTES = 256,      // the rest of a key is cut
+    AUDIT_READERS = 16,         // of backups, remembered so that not every part is logged
+    AUDIT_READER_MS = 60 * 1000,
+};
+
+struct audit_entry { // of a request that has no result yet
+    enum log_share share;
+    size_t bytes;
+    char lines[]; // each ends with a newline, and lacks only the result
 };
 
 struct audit {
@@ -25,6 +34,8 @@ struct audit {
     uint32_t stranger_lines; // in this period
     uint32_t user_lines;
     uint64_t skipped_count;
+    uint64_t readers[AUDIT_READERS]; // digests of their lines
+    uint32_t next_reader;
     struct cs_buffer line; // scratch
 };
 
@@ -37,10 +48,15 @@ struct audit_subject {
 
 void audit_fini(struct audit *audit);
 
-/* Returns a line that lacks only the result. The caller frees it. */
-char *audit_begin(struct audit *audit, const struct audit_subject *subject);
+/* True if the request's lines could be lost because of other writes, so it must be refused. */
+bool audit_is_behind(const struct audit *audit, const struct request *request);
+/* The caller frees the entry. NULL: a part of a backup whose reader was just logged. */
+struct audit_entry *
+audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t now_ms);
 /* Does nothing if `begun` is NULL. */
-void audit_finish(struct audit *audit, const char *begun, enum cs_status result);
+void audit_finish(struct audit *audit,
+                  const struct audit_entry *begun,
+                  enum cs_status result);
 
 void audit_refusal(struct audit *audit,
                    const struct audit_subject *subject,

@@ -21,6 +21,9 @@ static const char UNKNOWN_NAME[] =
 static const char UNDECIDED[] =
     "this node does not know the credential, and cannot tell at present whether it is "
     "new. Nothing was applied; retry, or use another node";
+static const char LOG_BEHIND[] =
+    "writes arrive faster than this node can write its audit log. Nothing was applied; "
+    "retry later";
 
 /* ---- strangers ---- */
 
@@ -172,16 +175,29 @@ static void forbid(struct authorizer *authorizer,
                           why.text);
 }
 
-/* A backup is logged once, not with each of its parts. */
 static bool is_audited(const struct service_settings *settings,
                        const struct request *request)
 {
     enum op_right right = op_row_of(request->command.op.number)->right;
     if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
-        return (settings->security != SERVICE_OPEN || settings->audits_writes) &&
-               (request->snapshot_slot == 0 || request->offset == 0);
+        return settings->security != SERVICE_OPEN || settings->audits_writes;
     }
     return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES);
+}
+
+static bool begin_audit(struct authorizer *authorizer,
+                        uint64_t client,
+                        const struct audit_subject *subject)
+{
+    uint64_t now_ms = replica_now_ms(authorizer->replica);
+    if (audit_is_behind(authorizer->audit, subject->request)) {
+        audit_refusal(authorizer->audit, subject, CS_OVERLOADED, now_ms);
+        responder_refuse_text(authorizer->responder, client, subject->request->ticket,
+                              CS_OVERLOADED, LOG_BEHIND);
+        return false;
+    }
+    authorizer->responder->audit_entry = audit_begin(authorizer->audit, subject, now_ms);
+    return true;
 }
 
 /* `user` is NULL for a caller that needs no credential. */
@@ -210,10 +226,7 @@ static bool check_rights(struct authorizer *authorizer,
         forbid(authorizer, client, &subject, &missing);
         return false;
     }
-    if (is_logged) {
-        authorizer->responder->audit_line = audit_begin(authorizer->audit, &subject);
-    }
-    return true;
+    return !is_logged || begin_audit(authorizer, client, &subject);
 }
 
 /* ---- the check ---- */

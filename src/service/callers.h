@@ -24,6 +24,11 @@ struct identity {   // stays with a request or a watch until it ends
     uint32_t sight; // enum sight
 };
 
+static inline bool identity_is_anonymous(const struct identity *identity)
+{
+    return identity->user == 0 && identity->root == 0;
+}
+
 enum denial_kind { // for /-/metrics
     DENIAL_MISSING,
     DENIAL_UNKNOWN,

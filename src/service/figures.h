@@ -16,6 +16,7 @@ enum { FIGURES_FINGERPRINT_BYTES = 16 };
 enum figures_warning {
     FIGURES_WARNING_PEERS,       // a peer has another secret, or none
     FIGURES_WARNING_CERTIFICATE, // it expires soon, or cannot be reloaded
+    FIGURES_WARNING_SECRET,      // its file is unusable, or open to all local users
     FIGURES_WARNINGS,
 };
 

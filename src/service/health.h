@@ -28,6 +28,10 @@ uint32_t warnings_collect(const struct replica *replica,
                           struct cs_buffer *out);
 
 /* The node also logs these warnings. */
+#define WARNING_TOKENS_IGNORED                                                           \
+    "the data holds tokens, but this node has no secret, so everybody can read and "     \
+    "write all keys. Set cluster/secret and restart it. To run without a secret and "    \
+    "without this warning, remove all tokens first"
 bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
 /* %s: the reason. */
 #define WARNING_OTHER_RELEASE                                                            \

@@ -37,10 +37,16 @@ void responder_send(struct responder *responder,
                     uint64_t client,
                     struct response *response)
 {
-    audit_finish(responder->audit, responder->audit_line, response->result.status);
-    free(responder->audit_line);
-    responder->audit_line = NULL;
+    audit_finish(responder->audit, responder->audit_entry, response->result.status);
+    free(responder->audit_entry);
+    responder->audit_entry = NULL;
     deliver(responder, client, &responder->identity, response);
+}
+
+static bool is_anonymous(const struct waiter *waiter)
+{
+    return identity_is_anonymous(&waiter->identity) &&
+           op_row_of(waiter->operation)->right != NEEDS_NOTHING;
 }
 
 void responder_forget(struct responder *responder, struct waiter *waiter)
@@ -50,6 +56,7 @@ void responder_forget(struct responder *responder, struct waiter *waiter)
         write_item_destroy(&waiter->item);
     }
     long_polls_end(responder->polls, waiter);
+    responder->waiters.anonymous_count -= is_anonymous(waiter);
     waiters_remove(&responder->waiters, waiter);
 }
 
@@ -57,7 +64,7 @@ static void
 finish(struct responder *responder, struct waiter *waiter, struct response *response)
 {
     response->id = waiter->ticket;
-    audit_finish(responder->audit, waiter->audit_line, response->result.status);
+    audit_finish(responder->audit, waiter->audit_entry, response->result.status);
     deliver(responder, waiter->client, &waiter->identity, response);
     responder_forget(responder, waiter);
 }
@@ -159,8 +166,13 @@ struct waiter *responder_await(struct responder *responder,
     struct waiter *waiter =
         waiters_add(&responder->waiters, client, request, replica_now_ms(replica));
     waiter->identity = responder->identity;
-    waiter->audit_line = responder->audit_line;
-    responder->audit_line = NULL;
+    waiter->audit_entry = responder->audit_entry;
+    responder->audit_entry = NULL;
+    if (waiter->audit_entry != NULL) {
+        waiter->held_bytes += (uint32_t)waiter->audit_entry->bytes;
+        responder->waiters.held_bytes += waiter->audit_entry->bytes;
+    }
+    responder->waiters.anonymous_count += is_anonymous(waiter);
     if (request_needs_client(request)) {
         long_polls_begin(responder->polls, waiter);
     }

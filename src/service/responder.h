@@ -25,7 +25,7 @@ struct responder {
     struct service_callbacks callbacks;
     // Of the request that is being dispatched (authorizer.h). Its waiter takes them over.
     struct identity identity;
-    char *audit_line;
+    struct audit_entry *audit_entry;
     struct waiters waiters;
     uint64_t refused_count;
 };

@@ -200,6 +200,8 @@ serve_local(struct service *service, uint64_t client, const struct request *requ
         .user = callers_user_of(&service->callers, &service->responder.identity),
         .requests_waiting = service->responder.waiters.count,
         .watches = service->watches.count,
+        .anonymous_open =
+            service->responder.waiters.anonymous_count + service->watches.anonymous_count,
         .reads_answered = service->reads.answered_count,
         .requests_refused = service->responder.refused_count,
     };

@@ -13,6 +13,7 @@
 
 #include "api/request.h"
 #include "api/response.h"
+#include "base/log.h"
 #include "base/progress.h"
 #include "replica/replica.h"
 
@@ -36,7 +37,9 @@ struct service_callbacks {
     // ended, apart from writes in flight. May be NULL.
     void (*revoked)(void *context);
     // A line of the audit log, which begins with event=. May be NULL.
-    void (*audit)(void *context, const char *line);
+    void (*audit)(void *context, enum log_share share, const char *line);
+    // See log_is_behind(). May be NULL.
+    bool (*is_log_behind)(void);
     // Fills in the figures (figures.h). May be NULL.
     void (*describe)(void *context, struct security_figures *out);
 };

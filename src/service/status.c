@@ -388,6 +388,9 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
     if (facts->settings->security != SERVICE_OPEN) {
         figures_write_metrics(facts->figures, facts->callers, out);
+        metric_write_gauge(out, "consens_requests_without_credential_open",
+                           "Watches and waiting requests that have no credential.",
+                           facts->anonymous_open);
     }
     if (traffic != NULL) {
         write_requests(traffic, out);

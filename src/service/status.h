@@ -17,6 +17,7 @@ struct status_facts {
     const struct user *user; // that asks; NULL: none
     uint32_t requests_waiting;
     uint32_t watches;
+    uint32_t anonymous_open; // the waiting requests and watches without a credential
     uint64_t reads_answered;
     uint64_t requests_refused;
 };

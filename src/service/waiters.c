@@ -126,7 +126,7 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
     }
     *at = waiter->next;
     buffer_fini(&waiter->key);
-    free(waiter->audit_line);
+    free(waiter->audit_entry);
     waiters->held_bytes -= waiter->held_bytes;
     waiters->count--;
     *waiter = (struct waiter){.next = waiters->free_first};

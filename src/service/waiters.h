@@ -22,6 +22,7 @@
 #include <bsd/sys/tree.h>
 #include <consens/paxos.h>
 
+struct audit_entry;
 struct group;
 struct write_item;
 
@@ -53,15 +54,15 @@ struct waiter {
     uint64_t client; // as given to service_on_request()
     uint64_t ticket; // the client's id of the request
     struct identity identity;
-    char *audit_line;        // audit_begin(); NULL: the request is not logged
-    uint64_t min_revision;   // reads; 0: any
-    uint64_t read_id;        // ASKED
-    cs_slot slot;            // CONFIRMED: served once this slot is applied
-                             // BACKUP: of the snapshot; 0: none yet
-    uint64_t connection;     // reads and backups: as in the request
-    cs_slot min_slot;        // BACKUP: the snapshot must include this slot
-    uint64_t offset;         // BACKUP: of the part
-    struct write_item *item; // writes
+    struct audit_entry *audit_entry; // audit_begin(); NULL: the request is not logged
+    uint64_t min_revision;           // reads; 0: any
+    uint64_t read_id;                // ASKED
+    cs_slot slot;                    // CONFIRMED: served once this slot is applied
+                                     // BACKUP: of the snapshot; 0: none yet
+    uint64_t connection;             // reads and backups: as in the request
+    cs_slot min_slot;                // BACKUP: the snapshot must include this slot
+    uint64_t offset;                 // BACKUP: of the part
+    struct write_item *item;         // writes
     uint64_t timeout_ms;
     uint64_t wait_until_ms;              // end of the long poll; 0: it cannot be held
     struct subscription subscription;    // HELD reads: by key
@@ -94,7 +95,8 @@ struct waiters {
     struct waiter *table;
     uint32_t capacity;
     uint32_t count;
-    uint32_t used; // table[used..] has never been allocated
+    uint32_t anonymous_count; // of those, the ones admitted without a credential
+    uint32_t used;            // table[used..] has never been allocated
     struct waiter *free_first;
     struct waiter **chains; // chains[id & mask]
     uint64_t mask;
@@ -120,7 +122,7 @@ void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64
 /* Returns NULL if the request has ended or belongs to an earlier run. */
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id);
 uint32_t waiters_index_of(const struct waiters *waiters, const struct waiter *waiter);
-/* The waiter must be in no list and hold no item. Frees its key and its audit line. */
+/* The waiter must be in no list and hold no item. Frees its key and its audit entry. */
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
 
 /* UINT64_MAX: none. */

@@ -140,7 +140,8 @@ static void warn_of_settings(const struct service_settings *settings, struct lis
     if (settings->security == SERVICE_MIXED) {
         warn(list, "insecure is set, so clients without a token can read and write all "
                    "keys. Remove it and restart each node once "
-                   "consens_requests_without_credential_total has stopped rising");
+                   "consens_requests_without_credential_total has stopped rising and "
+                   "consens_requests_without_credential_open is 0");
     }
     if (settings->durability != WAL_SYNC) {
         warn(list,
@@ -196,6 +197,9 @@ uint32_t warnings_collect(const struct replica *replica,
     struct list list = {.texts = out};
     warn_of_cluster(replica, &list);
     warn_of_settings(settings, &list);
+    if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {
+        warn(&list, WARNING_TOKENS_IGNORED);
+    }
     for (uint32_t i = 0; i < FIGURES_WARNINGS; i++) {
         warn(&list, figures->warnings[i].text);
     }

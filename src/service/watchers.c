@@ -47,6 +47,7 @@ static void forget(struct watches *watches, struct watcher *watcher)
     TAILQ_REMOVE(&watches->all, watcher, all_links);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
+    watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
     buffer_fini(&watcher->cursor);
     free(watcher);
     watches->count--;
@@ -109,6 +110,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     watches_move(watches, watcher, &watches->pending);
     TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
     watches->count++;
+    watches->anonymous_count += identity_is_anonymous(&watcher->identity);
     return watcher;
 }
 

@@ -59,6 +59,7 @@ struct watches {
     const struct replica *replica;
     const struct responder *responder;
     uint32_t count;
+    uint32_t anonymous_count;       // of those, the ones without a credential
     struct watcher_queue all;       // by all_links, for revocation.c
     struct watcher_queue pending;   // not admitted yet
     struct watcher_queue due;       // to be served

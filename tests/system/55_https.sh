@@ -74,6 +74,37 @@ like "and the client is told" "unknown ca" "$(cat output)"
 is "no other failure is logged" 7 "$(count_lines event=tls_failed)"
 
 like "the manual's client certificate names its user" '"name":"alice"' "$(run_block 3)"
+
+# ---- files that change ----
+as_alice() { curl -sSN -m 60 -w ' %{http_code}' --cert alice.pem --key alice.key "$@" 2>&1; }
+status_has() { as_root "$(url 0)/-/status" | grep -qE -- "$1"; }
+is_held() { [ "$(field 0 requests_waiting) $(field 0 watches)" = "2 1" ]; }
+as_root -XPUT -d 1 "$(url 0)/web/lock" >/dev/null
+as_alice "$(url 0)/web/?watch" >watch.out &
+held=($!)
+as_alice "$(url 0)/web/none?wait=50s" >read.out &
+held+=($!)
+as_alice -XPUT -d 2 -H "If-None-Match: *" "$(url 0)/web/lock?wait=50s" >write.out &
+held+=($!)
+is "a certificate has a watch and long polls" yes "$(until_true 20 is_held && echo yes)"
+cp clients.pem clients.old
+printf '\n  # no CA\r\n' >clients.pem
+wait "${held[@]}"
+mv clients.old clients.pem
+like "without its CA, the watch ends with 401" '"status":401.*no longer valid' "$(tail -n 2 watch.out)"
+for kind in read write; do
+    like "and so does the waiting $kind" 'no longer valid.* 401$' "$(tr -d '\n' <$kind.out)"
+done
+logs "a token in a key is masked" 'event=refused .*key="a/cs1_\*{64}_' as_root \
+    --oauth2-bearer "$("$consens" token add none --config consens.cfg)" "$(url 0)/a/$root_token"
+mv secret secret.old
+is "a missing secret is a warning" yes "$(until_true 20 status_has 'secret file is unusable' && echo yes)"
+is "and is logged with the reason" yes "$(until_true 20 has_lines 'event=secret_unusable .*No such file' 1 && echo yes)"
+install -m 644 secret.old secret
+is "a readable secret is a warning" yes "$(until_true 20 status_has 'chmod 600' && echo yes)"
+chmod 600 secret
+has_no_secret_warning() { as_root "$(url 0)/-/status" >status && ! grep -q 'secret file' status; }
+is "until its mode is corrected" yes "$(until_true 20 has_no_secret_warning && echo yes)"
 stop
 
 # ---- the operator's own certificate ----
@@ -85,7 +116,15 @@ openssl req -new -newkey ed25519 -noenc -subj /CN=node -keyout brief/node.key 2>
 { cat initial.cfg && block 1; } >consens.cfg
 like "a missing certificate is fatal" "cannot read .*tls/node.pem.* exit 2" \
     "$("$consens" server --config consens.cfg --node n1 2>&1 | tr '\n' ' '; echo "exit ${PIPESTATUS[0]}")"
-ln -s brief tls
+mkdir client
+issue client/node 9 -subj /CN=node -addext extendedKeyUsage=clientAuth
+ln -s client tls
+like "so is one for clients only" "lacks serverAuth" "$("$consens" server --config consens.cfg --node n1 2>&1)"
+sed "s/secret = .*/secret = \"$(tail -n 1 secret)\"/" initial.cfg >inline.cfg
+like "a secret in place of its file is explained, and not repeated" '^[^"]*cluster/secret must name a file[^0-9]*$' \
+    "$("$consens" server --config inline.cfg --node n1 2>&1)"
+like "nor is a secret that is given as the configuration" '[*]{64}' "$("$consens" server --config secret --node n1 2>&1)"
+ln -sfn brief tls
 logs "an expired certificate is logged" "event=tls_expiry .*server/tls/certificate expired on" start 0
 is_ready_unverified() { [ "$(code -k "$(url 0)/-/ready")" = 200 ]; }
 until_true 30 is_ready_unverified
@@ -104,9 +143,10 @@ stop
 
 # ---- a node without a secret ----
 grep -v secret initial.cfg >consens.cfg
-start 0 --data open
+logs "tokens without a secret are logged" event=tokens_ignored start 0
 is_open_ready() { [ "$(code "http://127.0.0.1:$port/-/ready")" = 200 ]; }
 until_true 30 is_open_ready
+like "and are a warning" "the data holds tokens" "$(curl -sS -m 10 "http://127.0.0.1:$port/-/status")"
 logs "HTTPS to an open node is logged" "${failed_for}no_tls " curl -sS -m 10 "$(url 0)/"
 like "and fails without a timeout" '^curl: \(35\)' "$(cat output)"
 stop

@@ -23,7 +23,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-enum { PIPE_BYTES = 4096, SAID_BYTES = 2 * LOG_QUEUE_BYTES + PIPE_BYTES, LINES = 5000 };
+enum { PIPE_BYTES = 4096, SAID_BYTES = 4 * LOG_AUDIT_BYTES, LINES = 5000 };
 
 struct reader { // of a pipe that takes the place of stderr
     int stderr_before;
@@ -38,7 +38,9 @@ static int catch_stderr(void **state)
 {
     (void)state;
     int ends[2];
-    reader = (struct reader){.stderr_before = dup(STDERR_FILENO)};
+    reader.stderr_before = dup(STDERR_FILENO);
+    reader.bytes = 0;
+    reader.said[0] = '\0';
     assert_int_equal(pipe(ends), 0);
     assert_true(fcntl(ends[1], F_SETPIPE_SZ, PIPE_BYTES) >= PIPE_BYTES);
     assert_int_equal(dup2(ends[1], STDERR_FILENO), STDERR_FILENO);
@@ -129,6 +131,69 @@ static void a_line_that_is_too_long_is_cut(void **state)
     assert_int_equal(reader.bytes, LOG_LINE_BYTES);
 }
 
+static void the_secret_of_a_token_is_masked(void **state)
+{
+    (void)state;
+    log_line(LOG_LEVEL_INFO, "key=docs1_ab/cs1_%064d_12 cs1_00000000cs1_0123456789.", 7);
+    assert_true(read_until(".\n"));
+    assert_non_null(strstr(reader.said, "key=docs1_ab/cs1_****"));
+    assert_non_null(strstr(reader.said, "****_12 cs1_*********s1_**********.\n"));
+    log_message("unknown key \"%064d\", digest %032d!", 7, 7);
+    assert_true(read_until("0007!\n"));
+    assert_non_null(strstr(reader.said, "****\", digest 0000"));
+}
+
+static void read_all_until(const char *last)
+{
+    size_t bytes = strlen(last);
+    while (reader.bytes < bytes ||
+           strcmp(reader.said + reader.bytes - bytes, last) != 0) {
+        assert_true(read_more());
+    }
+    log_flush();
+}
+
+static uint32_t log_writes_until_behind(const char *text)
+{
+    uint32_t count = 0;
+    for (; !log_is_behind() && count < 3 * LOG_AUDIT_BYTES / 1024; count++) {
+        log_audit(LOG_SHARE_WRITES, text);
+    }
+    return count;
+}
+
+static void writes_displace_no_line_while_stderr_is_read(void **state)
+{
+    (void)state;
+    char text[1024] = "event=write";
+    memset(text + strlen(text), 'x', 1000);
+    uint32_t count = log_writes_until_behind(text);
+    assert_true(log_is_behind());
+    log_audit(LOG_SHARE_WRITES, text); // it was admitted earlier
+    log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
+    log_line(LOG_LEVEL_INFO, "event=last");
+    read_all_until("event=last\n");
+    assert_int_equal(count_of("event=write"), count + 1);
+    assert_int_equal(count_of("event=token_rm"), 1);
+    assert_false(log_is_behind());
+}
+
+static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
+{
+    (void)state;
+    char text[1024] = "event=write";
+    memset(text + strlen(text), 'x', 1000);
+    (void)log_writes_until_behind(text);
+    while (log_is_behind()) {
+        (void)poll(NULL, 0, 10);
+    }
+    uint32_t count = log_writes_until_behind(text);
+    log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
+    read_all_until("stderr did not keep up\"\n");
+    assert_true(count_dropped() >= count / 2);
+    assert_int_equal(count_of("event=token_rm"), 1);
+}
+
 static void nobody_waits_for_a_reader_that_stands_still(void **state)
 {
     (void)state;
@@ -186,8 +251,15 @@ int main(void)
                                         catch_stderr, release_stderr),
         cmocka_unit_test_setup_teardown(a_line_that_is_too_long_is_cut, catch_stderr,
                                         release_stderr),
+        cmocka_unit_test_setup_teardown(the_secret_of_a_token_is_masked, catch_stderr,
+                                        release_stderr),
         cmocka_unit_test_setup_teardown(nobody_waits_for_a_reader_that_stands_still,
                                         catch_stderr, release_stderr),
+        cmocka_unit_test_setup_teardown(writes_displace_no_line_while_stderr_is_read,
+                                        catch_stderr, release_stderr),
+        cmocka_unit_test_setup_teardown(
+            a_stalled_stderr_loses_writes_but_not_administration, catch_stderr,
+            release_stderr),
         cmocka_unit_test_setup_teardown(
             a_failed_check_ends_a_process_whose_stderr_nobody_reads, catch_stderr,
             release_stderr),

@@ -176,6 +176,36 @@ static void an_unusable_pair_is_a_warning_and_the_previous_one_stays(void **stat
     assert_true(serves(is_same, "new") && !expiries[VALIDITY_CERTIFICATE].is_stale);
 }
 
+static void rewrite_start(const char *name, long from_now_s)
+{
+    X509 *certificate = tls_rig_read(name);
+    FILE *file = fopen("own.pem", "w");
+    EVP_PKEY *signer = EVP_PKEY_Q_keygen(NULL, NULL, "EC", "P-256");
+    assert_non_null(X509_gmtime_adj(X509_getm_notBefore(certificate), from_now_s));
+    assert_true(X509_sign(certificate, signer, EVP_sha256()) > 0);
+    assert_int_equal(PEM_write_X509(file, certificate), 1);
+    assert_int_equal(fclose(file), 0);
+    EVP_PKEY_free(signer);
+    X509_free(certificate);
+}
+
+static void a_valid_certificate_is_replaced_only_by_a_valid_one(void **state)
+{
+    (void)state;
+    tls_rig_issue("own", "own", "ca", 100);
+    tls_rig_join("first.pem", "own.pem", NULL);
+    open_with("own.pem", "own.key", "");
+    tls_rig_issue("own", "own", "ca", -1);
+    settle();
+    assert_true(serves(is_same, "first") && expiries[VALIDITY_CERTIFICATE].is_stale);
+    tls_rig_join("own.key", "new.key", NULL);
+    rewrite_start("new", DAY_S);
+    settle();
+    assert_true(serves(is_same, "first") && expiries[VALIDITY_CERTIFICATE].is_stale);
+    pass((int64_t)2 * DAY_S);
+    assert_true(serves(is_same, "own") && !expiries[VALIDITY_CERTIFICATE].is_stale);
+}
+
 static void the_first_expiry_of_each_file_is_reported(void **state)
 {
     (void)state;
@@ -296,6 +326,7 @@ int main(void)
         TEST(changed_files_are_taken_once_they_have_settled),
         TEST(a_swapped_symbolic_link_is_followed),
         TEST(an_unusable_pair_is_a_warning_and_the_previous_one_stays),
+        TEST(a_valid_certificate_is_replaced_only_by_a_valid_one),
         TEST(the_first_expiry_of_each_file_is_reported),
         TEST(an_unusable_file_is_explained_at_the_start),
         TEST(a_client_is_distrusted_when_it_or_its_ca_expires),

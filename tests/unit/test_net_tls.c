@@ -66,11 +66,18 @@ static void destroy_stream(struct http_stream *stream)
     open_count--;
 }
 
+static void refuse_stream(struct http_stream *stream, const struct refusal *refusal)
+{
+    (void)stream;
+    (void)refusal;
+}
+
 static struct http_stream *open_stream(size_t bytes)
 {
     struct source *source = malloc(sizeof *source);
     *source = (struct source){
-        .stream = {begin_stream, read_stream, destroy_stream, .descriptor = -1},
+        .stream = {begin_stream, read_stream, destroy_stream, .descriptor = -1,
+                   .refuse = refuse_stream},
         .reply = {.status = 200, .content_fields = "", .stream = &source->stream},
         .left_bytes = bytes};
     open_count++;

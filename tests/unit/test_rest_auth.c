@@ -153,6 +153,21 @@ static void a_revoked_long_poll_ends_with_401(void **state)
     next.wait->destroy(next.wait);
 }
 
+static void
+an_applied_write_gets_its_result_although_the_certificate_is_lost(void **state)
+{
+    (void)state;
+    static const struct refusal distrust = {.status = CS_UNAUTHORIZED};
+    authorize("Bearer " ANN);
+    engine.status = CS_CREATED;
+    (void)ask("PUT", "/k?if-none-match=*&wait=1s");
+    next.wait = reply->wait;
+    next.distrust = &distrust;
+    assert_true(next.wait->is_over(next.wait, false));
+    assert_int_equal(ask("PUT", "/k?if-none-match=*&wait=1s"), 201);
+    next.wait->destroy(next.wait);
+}
+
 static void a_watch_keeps_its_caller_and_ends_with_the_revocation(void **state)
 {
     (void)state;
@@ -219,6 +234,7 @@ int main(void)
         TEST(a_write_of_unknown_outcome_stays_504),
         TEST(every_part_of_a_backup_carries_the_caller),
         TEST(a_revoked_long_poll_ends_with_401),
+        TEST(an_applied_write_gets_its_result_although_the_certificate_is_lost),
         TEST(a_watch_keeps_its_caller_and_ends_with_the_revocation),
         TEST(other_sites_cannot_use_what_a_browser_attaches_by_itself),
     };

@@ -1,6 +1,7 @@
 /* The audit log has administration, some refusals and, on request, writes; never a secret. */
 #include "base/log.h"
 #include "service/audit.h"
+#include "service/state.h"
 #include "unit/support/secure_rig.h"
 
 #include <setjmp.h>
@@ -34,8 +35,6 @@ static void administration_is_logged_with_its_result(void **state)
     struct request part = secure_request("ops", OP_SNAPSHOT, "");
     part.snapshot_slot = 2;
     secure_expect(part, CS_STOPPING, "");
-    part.offset = CLIENT_PART_ALIGN_BYTES;
-    secure_expect(part, CS_STOPPING, "");
     assert_string_equal(
         logged(),
         "event=audit user=root address=::1 operation=token_add key=\"ops\" "
@@ -43,7 +42,7 @@ static void administration_is_logged_with_its_result(void **state)
         "event=audit user=ops address=::1 operation=token_rm key=\"none\" "
         "result=not_found\n"
         "event=audit user=ops address=::1 operation=tokens result=ok\n"
-        "event=audit user=ops address=::1 operation=snapshot result=stopping\n");
+        "event=audit user=ops address=::1 operation=snapshot slot=2 result=stopping\n");
 }
 
 static void writes_are_logged_on_request_without_their_values(void **state)
@@ -59,7 +58,7 @@ static void writes_are_logged_on_request_without_their_values(void **state)
     assert_string_equal(
         logged(), "event=audit user=web address=::1 operation=put "
                   "key=\"web/\\x22 result=ok\\n\\xff\\\\\" result=created\n"
-                  "event=audit user=- address=::1 operation=txn key=\"a\" key=\"b\" "
+                  "event=audit user=- address=::1 operation=txn put=\"a\" clear=\"b\" "
                   "result=ok\n");
 }
 
@@ -78,9 +77,47 @@ static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
     }
     secure_set_mode(SERVICE_SECURE, true);
     secure_expect(secure_txn("root", (const char *)json.data), CS_OK, "");
-    assert_int_equal(count_logged("\\x7f\"... more_keys=3 result=ok\n"), 1);
-    assert_true(strlen(logged()) < LOG_LINE_BYTES - 256);
+    assert_int_equal(count_logged(" delete=\""), 5);
+    assert_int_equal(count_logged("event=audit user=root address=::1 operation=txn "), 3);
+    assert_int_equal(count_logged("operation=txn line=3 delete=\"e"), 1);
+    assert_int_equal(count_logged("\\x7f\"... result=ok\n"), 3);
+    assert_true(strcspn(logged(), "\n") < LOG_LINE_BYTES - 256);
     buffer_fini(&json);
+}
+
+static void each_reader_of_a_backup_is_logged_once(void **state)
+{
+    (void)state;
+    secure_add("ops", "{'admin':true}");
+    service_stop(secure.nodes->node[secure.leader].service, secure.nodes->now_ms);
+    for (uint64_t i = 1; i <= 4; i++) {
+        struct request part =
+            secure_request(i % 2 == 0 ? "ops" : "root", OP_SNAPSHOT, "");
+        part.snapshot_slot = 2;
+        part.offset = i * CLIENT_PART_ALIGN_BYTES;
+        secure_expect(part, CS_STOPPING, "");
+    }
+    assert_int_equal(count_logged("user=root address=::1 operation=snapshot slot=2 "), 1);
+    assert_int_equal(count_logged("user=ops address=::1 operation=snapshot slot=2 "), 1);
+}
+
+static bool is_behind(void)
+{
+    return true;
+}
+
+static void a_log_that_is_behind_refuses_only_writes(void **state)
+{
+    (void)state;
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(secure_request("web", OP_PUT, "web/a"), CS_CREATED, "");
+    assert_int_equal(secure.share, LOG_SHARE_WRITES);
+    secure.nodes->node[secure.leader].service->responder.callbacks.is_log_behind =
+        is_behind;
+    secure_expect(secure_request("web", OP_PUT, "web/b"), CS_OVERLOADED, "audit log");
+    secure_expect(secure_request("web", OP_GET, "web/b"), CS_NOT_FOUND, "");
+    secure_remove("web");
+    assert_int_equal(secure.share, LOG_SHARE_ADMINISTRATION);
 }
 
 static void a_token_in_place_of_a_name_is_not_logged(void **state)
@@ -131,6 +168,8 @@ int main(void)
         SECURE_TEST(administration_is_logged_with_its_result),
         SECURE_TEST(writes_are_logged_on_request_without_their_values),
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
+        SECURE_TEST(each_reader_of_a_backup_is_logged_once),
+        SECURE_TEST(a_log_that_is_behind_refuses_only_writes),
         SECURE_TEST(a_token_in_place_of_a_name_is_not_logged),
         SECURE_TEST(a_refusal_names_the_key_that_was_missed),
         SECURE_TEST(refusals_beyond_the_limit_are_only_counted),

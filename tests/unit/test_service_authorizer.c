@@ -109,6 +109,23 @@ static void a_mixed_cluster_checks_only_those_who_present_a_credential(void **st
     expect_metric("\nconsens_requests_without_credential_total 2\n");
 }
 
+static void open_requests_without_a_credential_are_counted(void **state)
+{
+    (void)state;
+    secure_set_mode(SERVICE_MIXED, false);
+    struct request poll = secure_request(NULL, OP_GET, "none");
+    poll.wait_ms = 1000;
+    (void)secure_send(secure.leader, poll);
+    (void)secure_send(secure.leader, secure_request("root", OP_WATCH, "web/"));
+    const struct request cancel = {
+        .ticket = secure_send(secure.leader, secure_request(NULL, OP_WATCH, "web/")),
+        .command.op.number = OP_CANCEL};
+    expect_metric("\nconsens_requests_without_credential_open 2\n");
+    nodes_request(secure.nodes, secure.leader, &cancel);
+    nodes_run(secure.nodes, 2 * poll.wait_ms);
+    expect_metric("\nconsens_requests_without_credential_open 0\n");
+}
+
 /* ---- credentials that are not in the node's state ---- */
 
 static void a_lagging_node_serves_a_new_token_once_it_has_caught_up(void **state)
@@ -266,6 +283,7 @@ int main(void)
         SECURE_TEST(tokens_lists_what_was_added_on_any_node),
         SECURE_TEST(an_open_cluster_ignores_credentials_and_has_no_tokens),
         SECURE_TEST(a_mixed_cluster_checks_only_those_who_present_a_credential),
+        SECURE_TEST(open_requests_without_a_credential_are_counted),
         SECURE_TEST(a_lagging_node_serves_a_new_token_once_it_has_caught_up),
         SECURE_TEST(a_barrier_passes_only_when_its_slot_is_applied),
         SECURE_TEST(a_node_that_cannot_know_says_so_within_a_second),

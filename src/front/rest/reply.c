@@ -7,7 +7,8 @@
 
 #define TYPE(type)        "Content-Type: " type "\r\nX-Content-Type-Options: nosniff\r\n"
 #define CHALLENGE(scheme) "WWW-Authenticate: " scheme " realm=\"consens\"\r\n"
-#define UNBUFFERED        "X-Accel-Buffering: no\r\n" // otherwise nginx holds back up to 4 KiB
+// Without this field, nginx holds back up to 4 KiB.
+#define UNBUFFERED "X-Accel-Buffering: no\r\n"
 
 static const char *const content_fields[] = {
     [CONTENT_NONE] = NULL,

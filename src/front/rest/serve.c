@@ -134,6 +134,14 @@ static bool resume_long_poll(struct exchange *exchange,
 {
     const struct long_poll *poll = (const struct long_poll *)exchange->request->wait;
     exchange->has_resumed = true;
+    bool may_be_applied = op_is_write(request->command.op.number) &&
+                          (!poll->has_response ||
+                           status_applied(poll->response.result.status) != CS_APPLIED_NO);
+    if (exchange->request->distrust != NULL && !may_be_applied) {
+        exchange->refusal = *exchange->request->distrust;
+        exchange->trust = TRUST_STRANGER;
+        return false;
+    }
     exchange->has_response = poll->has_response;
     request->command.condition_revision = poll->condition_revision; // write.c varies it
     *out_response = poll->response;

@@ -163,6 +163,15 @@ static enum http_flow read_events(struct http_stream *stream, struct cs_buffer *
     return HTTP_FLOW_IDLE;
 }
 
+// Replaces the engine's next response.
+static void take_refusal(struct http_stream *stream, const struct refusal *refusal)
+{
+    struct watch *watch = (struct watch *)stream;
+    watch->response = (struct response){.result.status = refusal->status,
+                                        .detail = view_of_text(refusal->detail)};
+    watch->has_response = true;
+}
+
 static void destroy(struct http_stream *stream)
 {
     struct watch *watch = (struct watch *)stream;
@@ -189,6 +198,7 @@ bool watch_serve(struct exchange *exchange)
     watch->stream = (struct http_stream){.begin = begin,
                                          .read = read_events,
                                          .destroy = destroy,
+                                         .refuse = take_refusal,
                                          .descriptor = -1,
                                          .heartbeat = is_events ? ":\n\n" : NULL};
     watch->rest = exchange->worker->shared;

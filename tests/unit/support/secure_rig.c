@@ -47,9 +47,10 @@ static struct token_digests digests_of(const char *name)
 
 /* ---- the nodes ---- */
 
-static void note_line(void *context, const char *line)
+static void note_line(void *context, enum log_share share, const char *line)
 {
     (void)context;
+    secure.share = share;
     secure.audit.bytes--;
     buffer_append(&secure.audit, line, strlen(line));
     buffer_append(&secure.audit, "\n", 2);

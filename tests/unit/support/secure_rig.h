@@ -14,6 +14,7 @@ struct secure_rig {
     uint32_t leader;
     uint32_t follower;
     struct cs_buffer audit; // the lines of all nodes, with a terminating NUL
+    enum log_share share;   // of the last line
     uint32_t revoked_calls;
     uint32_t change_count; // the changes that watchers have got
 };
