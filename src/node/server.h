@@ -11,7 +11,7 @@
 /* Serves until a signal or a failure. Logs errors to stderr, and returns the exit code. */
 int server_run(const struct settings *settings, const char *version);
 
-/* Loads the secret and the certificates as a start would. Logs problems, and returns an exit code. */
+/* Loads the secret and certificates as a start would. Logs problems, and returns an exit code. */
 int server_check_files(const struct settings *settings);
 
 #endif
