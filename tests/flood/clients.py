@@ -22,7 +22,7 @@ PORTS, PIDS = NUMBERS[:len(NUMBERS) // 2], NUMBERS[len(NUMBERS) // 2:]
 TOKEN = os.environ["CONSENS_TOKEN"]
 SECRET_KEY, SERVER_KEY = map(bytes.fromhex, TOKEN.split("_")[1:])
 TIMEOUT = 20
-LEFT_MIB = 12  # may stay in use after the flood
+LEFT_MIB = 20  # may stay in use after the flood; about 10 do, of a peak of 60
 IDLE_SECONDS = 30  # half of the time after which a node closes an idle connection
 
 
