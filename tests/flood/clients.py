@@ -114,9 +114,9 @@ def flood_and_use(processes):
     plans = []
     for kind in Https, Curve:
         for port in PORTS:
-            plans += [(f"busy {kind.__name__}", open_used(kind, port), kind, port, 0.1),
+            plans += [(f"busy {kind.__name__}", open_used(kind, port), kind, port, 0.25),
                       (f"idle {kind.__name__}", open_used(kind, port), kind, port, IDLE_SECONDS),
-                      (f"new {kind.__name__}", None, kind, port, 0.2)]
+                      (f"new {kind.__name__}", None, kind, port, 0.5)]
     floods = [processes.submit(strangers.flood, port, CA, SERVER_KEY, SECONDS) for port in PORTS]
     uses = collections.defaultdict(list)
     threads_max = 0

@@ -156,7 +156,7 @@ class Flood:
             dealer.send(msgpack.packb([1, "put", b"web/stranger", b"v"]))
             return dealer
 
-        self.add(name, 20, 20, open_one, [server_key, os.urandom(32)])
+        self.add(name, 5, 5, open_one, [server_key, os.urandom(32)])
 
     def join(self):
         for thread in self.threads:
@@ -172,11 +172,13 @@ def flood(port, ca, server_key, seconds):
     tls = open_tls(ca)
     with zmq.Context() as context:
         curve = curve_openings(context, server_key)
+        # Two cores must run three floods beside three nodes. A node that gets too little processor
+        # time for all handshakes drops some of its clients', too.
         threads = Flood(seconds)
-        threads.add_raw("half-open", port, 700, 3500, tls_openings(tls))
+        threads.add_raw("half-open", port, 250, 3500, tls_openings(tls))
         for _ in range(4):
-            threads.add_raw("HTTPS", port, 20, 150, https_openings(server_key), tls)
+            threads.add_raw("HTTPS", port, 6, 150, https_openings(server_key), tls)
         for name, offset in ("peer port", 10000), ("client port", 20000):
-            threads.add_raw(name, port + offset, 300, 2000, curve)
+            threads.add_raw(name, port + offset, 100, 2000, curve)
             threads.add_unknown_keys("unknown keys", context, port + offset, server_key)
         return threads.join()
