@@ -6,6 +6,9 @@
 #include <unistd.h>
 
 enum { RESERVED_PART = 4 }; // of the places, for addresses within their share
+// An overload begins when the oldest has waited this many times `grace_ms`. A shorter backlog is
+// served in order, since a handshake that is overtaken may wait until the overload ends.
+enum { OVERLOAD_GRACES = 12 };
 
 bool handshakes_init(struct handshakes *all)
 {
@@ -51,7 +54,8 @@ static struct connection *find_waiting(const struct handshakes *all,
                                        enum handshake_phase phase)
 {
     struct connection *oldest = TAILQ_FIRST(&all->lists[phase]);
-    if (oldest == NULL || clock_now_ms() - oldest->handshake.since_ms < all->grace_ms) {
+    uint64_t overload_ms = (uint64_t)OVERLOAD_GRACES * all->grace_ms;
+    if (oldest == NULL || clock_now_ms() - oldest->handshake.since_ms < overload_ms) {
         return oldest;
     }
     return TAILQ_LAST(&all->lists[phase], connection_list);
