@@ -262,8 +262,8 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(THREADED) $(sort $(wildcard tests/system/tsan*.sh))
 
-ASAN_SYSTEM_TESTS := tests/system/10_first_minute.sh tests/system/20_kill_nine.sh
-asan-system: ## the first minute and kill -9 with nodes under ASan and UBSan
+ASAN_SYSTEM_TESTS := $(addprefix tests/system/,20_kill_nine.sh 10_first_minute.sh 56_rights.sh)
+asan-system: ## the first minute, kill -9 and rights with nodes under ASan and UBSan
 	@$(MAKE) --no-print-directory VARIANT=asan program
 	@CONSENS=build/asan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh $(ASAN_SYSTEM_TESTS)
 

@@ -1,6 +1,7 @@
 #include "unit/support/curve_rig.h"
 
 #include "base/socket.h"
+#include "net/seam.h"
 #include "wire/client_response.h"
 
 #include <arpa/inet.h>
@@ -74,6 +75,7 @@ static struct curve_pair pair_of(int number)
 
 static struct curve_rig *open_rig(bool is_curve)
 {
+    seam_catch_listen(NULL); // links its recv(), for which a sanitizer has a stand-in
     struct curve_rig *rig = calloc(1, sizeof *rig);
     struct error error = {0};
     assert_non_null(rig);
