@@ -2,13 +2,13 @@
  * listener.c - every descriptor is polled with EPOLLONESHOT, and armed only while the listener
  * holds its connection. So no event refers to a connection that a worker owns.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): accept4
 #include "net/listener.h"
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "net/handshakes.h"
 #include "net/listen.h"
+#include "net/seam.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -360,12 +360,10 @@ static bool accept_some(struct listener *listener)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
         struct sockaddr_storage address = {0};
-        socklen_t bytes = sizeof address;
         if (!make_room(listener)) {
             return false;
         }
-        int descriptor = accept4(listener->socket, (void *)&address, &bytes,
-                                 SOCK_NONBLOCK | SOCK_CLOEXEC);
+        int descriptor = seam_accept_client(listener->socket, &address);
         if (descriptor < 0) {
             return errno == EAGAIN || errno == ECONNABORTED;
         }

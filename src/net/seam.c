@@ -1,11 +1,14 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): accept4, syscall
 #include "net/seam.h"
 
+#include "base/check.h"
 #include "handshake/guard.h"
 
+#include <dlfcn.h>
 #include <errno.h>
 #include <limits.h>
-#include <sys/socket.h>
+#include <pthread.h>
+#include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
 
@@ -42,6 +45,27 @@ void seam_replace_recv(size_t (*receive)(void *context, void *out, size_t bytes)
 {
     own_receive = receive;
     own_context = context;
+}
+
+static int (*next_accept)(int descriptor,
+                          struct sockaddr *out,
+                          socklen_t *bytes,
+                          int flags);
+
+static void find_next_accept(void)
+{
+    void *found = dlsym(RTLD_NEXT, "accept4");
+    CHECK(found != NULL);
+    memcpy(&next_accept, &found, sizeof next_accept);
+}
+
+int seam_accept_client(int descriptor, struct sockaddr_storage *out_address)
+{
+    static pthread_once_t once = PTHREAD_ONCE_INIT;
+    CHECK(pthread_once(&once, find_next_accept) == 0);
+    socklen_t bytes = sizeof *out_address;
+    return next_accept(descriptor, (void *)out_address, &bytes,
+                       SOCK_NONBLOCK | SOCK_CLOEXEC);
 }
 
 int seam_listen(int descriptor, int backlog)

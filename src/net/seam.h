@@ -13,6 +13,7 @@
 
 #include <stdbool.h>
 #include <stddef.h>
+#include <sys/socket.h>
 
 /* The next listen() only stores its socket in *out_socket. NULL cancels that. */
 void seam_catch_listen(int *out_socket);
@@ -23,5 +24,11 @@ void seam_replace_accept(bool (*admit)(void *context), void *context);
 /* recv() on such a connection calls `receive`, which may block. A result of 0 is end-of-file. */
 void seam_replace_recv(size_t (*receive)(void *context, void *out, size_t bytes),
                        void *context);
+
+/*
+ * Accepts a non-blocking socket with libc's accept4(). The program's own (handshake/guard.h) would
+ * hide the socket from TSan.
+ */
+int seam_accept_client(int descriptor, struct sockaddr_storage *out_address);
 
 #endif

@@ -24,7 +24,9 @@ struct exchange {
     char text[128];
 };
 
-static struct rig rig; // only its settings and its server
+static struct rig rig;
+static struct http *_Atomic
+    server; // http_stop() clears rig.http while workers still run // only its settings and its server
 static struct rig_response response;
 static atomic_uint finished_count;
 static atomic_uint admitted_count;
@@ -67,7 +69,8 @@ static const struct http_reply *respond(void *worker)
 static void finish(void *worker)
 {
     (void)worker;
-    (void)atomic_fetch_add(&admitted_count, atomic_load(&rig.http->regular.count));
+    (void)atomic_fetch_add(&admitted_count,
+                           atomic_load(&atomic_load(&server)->regular.count));
     (void)atomic_fetch_add(&finished_count, 1);
 }
 
@@ -87,6 +90,7 @@ static int start(void **state)
     atomic_store(&finished_count, 0);
     atomic_store(&admitted_count, 0);
     rig.http = http_start(&rig.settings, &handler, NULL, &exit_code, &error);
+    atomic_store(&server, rig.http);
     return rig.http != NULL ? 0 : -1;
 }
 
