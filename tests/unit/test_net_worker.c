@@ -24,9 +24,8 @@ struct exchange {
     char text[128];
 };
 
-static struct rig rig;
-static struct http *_Atomic
-    server; // http_stop() clears rig.http while workers still run // only its settings and its server
+static struct rig rig;              // only its settings and its server
+static struct http *_Atomic server; // http_stop() clears rig.http while workers run
 static struct rig_response response;
 static atomic_uint finished_count;
 static atomic_uint admitted_count;
