@@ -39,40 +39,39 @@ static bool fail(struct cluster *cluster, const char *format, ...)
     return false;
 }
 
-static void close_if_open(int descriptor)
+/*
+ * Returns a free port, or 0. It stays bound until cluster_stop(), so that the kernel gives it to no
+ * other socket while its node is down. With SO_REUSEADDR, the node can listen on it nevertheless.
+ */
+static uint16_t reserve_port(struct cluster *cluster)
 {
-    if (descriptor >= 0) {
-        (void)close(descriptor);
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t bytes = sizeof address;
+    const int yes = 1;
+    int held = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (held < 0) {
+        return 0;
     }
+    cluster->reserved[cluster->reserved_count++] = held;
+    bool is_bound = bind(held, (const struct sockaddr *)&address, bytes) == 0 &&
+                    setsockopt(held, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes) == 0 &&
+                    getsockname(held, (struct sockaddr *)&address, &bytes) == 0;
+    return is_bound ? ntohs(address.sin_port) : 0;
 }
 
-/* Ports that nobody listens on now; held until all are found, so that none comes twice. */
 static bool take_ports(struct cluster *cluster)
 {
-    enum { PORTS = 3 };
-    int held[PLAN_NODES_MAX * PORTS];
-    uint16_t ports[PLAN_NODES_MAX][PORTS] = {{0}};
-    uint32_t count = cluster->count * PORTS;
-    bool is_found = true;
-    for (uint32_t i = 0; i < count; i++) {
-        struct sockaddr_in address = {.sin_family = AF_INET,
-                                      .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
-        socklen_t bytes = sizeof address;
-        held[i] = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-        is_found = is_found && held[i] >= 0 &&
-                   bind(held[i], (const struct sockaddr *)&address, bytes) == 0 &&
-                   getsockname(held[i], (struct sockaddr *)&address, &bytes) == 0;
-        ports[i / PORTS][i % PORTS] = ntohs(address.sin_port);
-    }
-    for (uint32_t i = 0; i < count; i++) {
-        close_if_open(held[i]);
-    }
     for (uint32_t i = 0; i < cluster->count; i++) {
-        cluster->nodes[i].http = ports[i][0];
-        cluster->nodes[i].peer = ports[i][1];
-        cluster->nodes[i].client = ports[i][2];
+        struct cluster_node *node = &cluster->nodes[i];
+        node->http = reserve_port(cluster);
+        node->peer = reserve_port(cluster);
+        node->client = reserve_port(cluster);
+        if (node->http == 0 || node->peer == 0 || node->client == 0) {
+            return false;
+        }
     }
-    return is_found;
+    return true;
 }
 
 /* One file a node: with a relay each sees the others at ports of its own. */
@@ -200,15 +199,26 @@ static bool fail_with_last_words(struct cluster *cluster, uint32_t node)
     return fail(cluster, "node n%u exited before it was ready: %s", node + 1, words);
 }
 
+/* A new cluster forms only with all its nodes. */
+static bool are_all_running(struct cluster *cluster)
+{
+    for (uint32_t i = 0; i < cluster->count; i++) {
+        int how = 0;
+        if (waitpid(cluster->nodes[i].pid, &how, WNOHANG) == cluster->nodes[i].pid) {
+            cluster->nodes[i].pid = 0;
+            return fail_with_last_words(cluster, i);
+        }
+    }
+    return true;
+}
+
 static bool wait_until_ready(struct cluster *cluster)
 {
     uint64_t deadline = now_ns() + READY_S * NS_PER_S;
     for (uint32_t i = 0; i < cluster->count; i++) {
         while (!is_ready(cluster, &cluster->nodes[i])) {
-            int how = 0;
-            if (waitpid(cluster->nodes[i].pid, &how, WNOHANG) == cluster->nodes[i].pid) {
-                cluster->nodes[i].pid = 0;
-                return fail_with_last_words(cluster, i);
+            if (!are_all_running(cluster)) {
+                return false;
             }
             if (now_ns() > deadline) {
                 return fail(cluster, "node n%u is not ready after %d s", i + 1, READY_S);
@@ -335,6 +345,9 @@ void cluster_stop(struct cluster *cluster)
         }
     }
     relay_destroy(&cluster->relay);
+    while (cluster->reserved_count > 0) {
+        (void)close(cluster->reserved[--cluster->reserved_count]);
+    }
     if (cluster->directory[0] != '\0') {
         // NOLINTNEXTLINE(concurrency-mt-unsafe): changes no directory without FTW_CHDIR
         (void)nftw(cluster->directory, remove_entry, 16, FTW_DEPTH | FTW_PHYS);

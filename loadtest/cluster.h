@@ -26,6 +26,8 @@ struct cluster {
     const char *program;
     struct cluster_node nodes[PLAN_NODES_MAX];
     uint32_t count;
+    int reserved[3 * PLAN_NODES_MAX]; // sockets that hold the nodes' ports
+    uint32_t reserved_count;
     SSL_CTX *tls;        // the plan's; NULL: the nodes have no secret
     struct relay *relay; // NULL: no partitions are planned
     char error[CLUSTER_ERROR_BYTES];

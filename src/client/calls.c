@@ -364,7 +364,7 @@ static void complete_at_deadline(struct calls *calls, struct consens_future *fut
     } else if (call->is_in_doubt) {
         complete_unknown(calls, future, "no other node was reached in time");
     } else if (call->try_count > 0) {
-        struct error detail;
+        struct error detail = {0};
         (void)error_set(&detail, "%s did not respond in time", name_of(calls, call));
         complete_unreachable(calls, future, detail.text, name_of(calls, call));
     } else {

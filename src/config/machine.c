@@ -89,14 +89,14 @@ bool machine_find_node(struct settings *settings, const char *machine_name)
 static void add_host(struct settings *settings, struct cs_view host)
 {
     char *hosts = settings->own_hosts;
-    struct cs_view rest = view_of_text(hosts);
+    size_t used = strlen(hosts);
+    struct cs_view rest = view_of(hosts, used);
     struct cs_view known = {0};
     while (text_take_part(&rest, ' ', &known)) {
         if (view_compare(known, host) == 0) {
             return;
         }
     }
-    size_t used = strlen(hosts);
     if (host.bytes > 0) {
         (void)snprintf(hosts + used, sizeof settings->own_hosts - used, "%s%.*s",
                        used > 0 ? " " : "", (int)host.bytes, (const char *)host.data);

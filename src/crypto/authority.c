@@ -198,11 +198,11 @@ static void add_hosts(X509 *certificate, struct cs_view hosts)
     struct cs_view host = {0};
     while (text_take_part(&hosts, ' ', &host)) {
         GENERAL_NAME *name = name_of_host(host);
-        if (name != NULL && !has_name(names, name)) {
-            CHECK(sk_GENERAL_NAME_push(names, name) > 0);
-        } else {
+        if (name == NULL || has_name(names, name)) {
             GENERAL_NAME_free(name);
+            continue;
         }
+        CHECK(sk_GENERAL_NAME_push(names, name) > 0);
     }
     CHECK(X509_add1_ext_i2d(certificate, NID_subject_alt_name, names, 0, 0) == 1);
     GENERAL_NAMES_free(names);

@@ -36,8 +36,10 @@ static void set_policy(SSL_CTX *context)
         CHECK(SSL_CTX_set_min_proto_version(context, TLS1_2_VERSION) == 1);
     }
     (void)SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
-    if (SSL_CTX_set1_groups_list(context, "X25519MLKEM768:" GROUPS) != 1) { // OpenSSL 3.5
-        (void)SSL_CTX_set1_groups_list(context, GROUPS);
+    char newer_groups[] = "X25519MLKEM768:" GROUPS; // OpenSSL 3.5
+    char groups[] = GROUPS;
+    if (SSL_CTX_set1_groups_list(context, newer_groups) != 1) {
+        (void)SSL_CTX_set1_groups_list(context, groups);
     }
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);
     // No session is resumed, because that skips the verification of the client's certificate.

@@ -284,8 +284,8 @@ static void drain_lost_peers(struct engine *engine)
 
 static void reconnect_peers(struct engine *engine)
 {
-    void *sockets[PEERS_SOCKETS_MAX] = {0};
     if (peers_reconnect(engine->peers, clock_now_ms())) {
+        void *sockets[PEERS_SOCKETS_MAX] = {0};
         (void)peers_sockets(engine->peers, sockets);
         poll_set_replace_socket(&engine->input.set, engine->input.frames, sockets[0]);
     }

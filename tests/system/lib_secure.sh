@@ -3,7 +3,7 @@
 # secure_init leaves consens.cfg, secret and ca.pem in $work, and root's token in $root_token.
 # Node i is named n(i+1). url() then gives https://, and curl trusts ca.pem. Outside this file's
 # functions curl sends no token.
-# shellcheck shell=bash disable=SC2154 # lib.sh sets work, ports and consens
+# shellcheck shell=bash disable=SC2154,SC2034 # lib.sh sets work, ports and consens, and uses pids
 unset CONSENS_TOKEN CONSENS_CA
 export CURL_CA_BUNDLE=$work/ca.pem
 

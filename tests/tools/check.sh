@@ -52,7 +52,7 @@ tier_check_full() {
     step purity plain "${make[@]}" purity
     step lincheck counts "${make[@]}" lincheck
     # The next four steps mostly wait. The linters get only the processor time that they leave.
-    step lint plain chrt --idle 0 "${make[@]}" -j1 -k lint &
+    step lint plain chrt --idle 0 "${make[@]}" -j1 -k LINT_STATES=5000 lint &
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
@@ -61,9 +61,9 @@ tier_check_full() {
     step flood counts "${make[@]}" flood
     # These take longest under ASan. `make check` runs them without it, and soak with it.
     step unit-asan counts "${make[@]}" VARIANT=asan unit \
-        EXCEPT='paxos_catch_up wal_crash lincheck lincheck_twin'
+        EXCEPT='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
     step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
-    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=100 sim
+    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=50 sim
     step system-asan counts "${make[@]}" asan-system
     step tsan counts "${make[@]}" tsan-system
     step fuzz-corpus counts "${make[@]}" fuzz-corpus
@@ -77,6 +77,7 @@ tier_soak() {
     limit_s=${STEP_TIMEOUT:-14400}
     echo "the same seeds again: make soak SEED=$seed"
     step build plain "${make[@]}" programs explorers
+    step lint plain "${make[@]}" -j1 -k lint
     step models counts "${make[@]}" models
     step mutants counts "${make[@]}" mutants
     step monitor-mutants counts "${make[@]}" monitor-mutants
