@@ -16,6 +16,9 @@ SSL_CTX *tls_client_trust(const char *ca_file, struct error *out_error)
 {
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     CHECK(context != NULL);
+    // The system's first choice may take ten times as long, which outlasts the warm-up.
+    char groups[] = "X25519:P-256:P-384";
+    (void)SSL_CTX_set1_groups_list(context, groups);
     SSL_CTX_set_verify(context, SSL_VERIFY_PEER, NULL);
     (void)SSL_CTX_set_mode(context, SSL_MODE_ENABLE_PARTIAL_WRITE);
     (void)SSL_CTX_set_read_ahead(context, 1); // one system call for a record, not two
