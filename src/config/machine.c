@@ -123,7 +123,7 @@ void machine_add_hosts(struct settings *settings, const struct settings_node *ow
     machine_read_name(name);
     const char *const lists[] = {settings->http_names, name, "localhost 127.0.0.1 [::1]"};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
-        struct cs_view rest = view_of_text(lists[i]);
+        struct cs_view rest = view_of(lists[i], strlen(lists[i]));
         struct cs_view host = {0};
         while (text_take_part(&rest, ' ', &host)) {
             add_host(settings, host);

@@ -117,7 +117,7 @@ void keyring_poll(struct keyring *keyring)
     if (!are_equal(&read, &keyring->seen)) {
         keyring->seen = read;
     } else if (read.count == 0) {
-        struct error warning;
+        struct error warning = {0};
         (void)error_set(&warning,
                         "the secret file is unusable, so this node keeps its previous "
                         "secrets, and a restart would fail: %s",

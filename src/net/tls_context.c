@@ -37,8 +37,8 @@ static void set_policy(SSL_CTX *context)
     }
     (void)SSL_CTX_set_cipher_list(context, "ECDHE+AESGCM:ECDHE+CHACHA20");
     char newer_groups[] = "X25519MLKEM768:" GROUPS; // OpenSSL 3.5
-    char groups[] = GROUPS;
     if (SSL_CTX_set1_groups_list(context, newer_groups) != 1) {
+        char groups[] = GROUPS;
         (void)SSL_CTX_set1_groups_list(context, groups);
     }
     (void)SSL_CTX_set_options(context, SSL_OP_NO_RENEGOTIATION);

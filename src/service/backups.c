@@ -72,7 +72,7 @@ static void enqueue(struct backups *backups, struct waiter *waiter, bool is_loca
     if (waiter->slot != 0) {
         waiter_list_push(&backups->reading, waiter);
     } else if (count_waiters(&backups->new) >= LIMIT_BACKUPS) {
-        struct error why;
+        struct error why = {0};
         (void)error_set(
             &why,
             "%u backups are already waiting for a snapshot of %s. Retry shortly, or "
@@ -148,7 +148,7 @@ static enum cs_status find_refusal(const struct replica *replica, struct error *
 
 static void find_snapshot(struct backups *backups, struct waiter *waiter)
 {
-    struct error why;
+    struct error why = {0};
     waiter->slot =
         replica_find_snapshot(backups->replica, waiter->min_slot, waiter->min_revision);
     waiter->offset = 0;
@@ -193,7 +193,7 @@ bool backups_take_part(struct backups *backups,
         return false; // the request has timed out
     }
     if (part->data.bytes == 0) {
-        struct error why;
+        struct error why = {0};
         (void)error_set(
             &why,
             "%s cannot read offset %llu of the snapshot of slot %llu, which may have "
