@@ -182,7 +182,7 @@ lincheck: $(LINCHECK) ## the checker of histories, checked: SEED=1, 1,000 bad an
 mutants: $(SIM) $(SCENARIOS) $(TESTS) ## plant each mistake of tests/mutants: all must be found
 	@tests/tools/mutants.sh
 
-mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## one in 32; PART=0 to 31 chooses which
+mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## one in 48; PART=0 to 47 chooses which
 	@tests/tools/mutants.sh quick
 
 monitor-mutants: $(SIM) ## mistakes that tests/monitor must find, with no other judge

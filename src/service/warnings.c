@@ -1,4 +1,5 @@
 /* warnings.c - the warnings of /-/status. */
+#include "base/check.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/errors.h"
@@ -95,6 +96,7 @@ struct list {
 /* Ignores NULL and "". */
 static void warn(struct list *list, const char *text)
 {
+    CHECK(list != NULL);
     if (text != NULL && text[0] != '\0') {
         buffer_append(list->texts, text, strlen(text) + 1);
         list->count++;

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # The sandbox of config/systemd/consens.service is tight, and forbids nothing that a node does. strace records a
-# node that looks up names, replicates, writes a snapshot and stops, and the record is compared with the unit.
+# secure node that looks up names, replicates, writes a snapshot and stops, and the record is compared with the unit.
 # needs: root
 [ -n "${IS_CONTAINED:-}" ] || IS_CONTAINED=1 exec unshare -mnpf --mount-proc --kill-child bash "$0"
 # shellcheck source=tests/system/lib.sh
@@ -28,7 +28,11 @@ echo 'nameserver 127.0.0.1' >/etc/resolv.conf
 echo 'hosts: files dns' >/etc/nsswitch.conf
 echo '127.0.0.1 localhost kv1.test kv2.test' >/etc/hosts
 ports=(3000 4000 5000)
-printf 'cluster\n    node\n' >/etc/consens.cfg
+./program init localhost >out && install -o nobody -m 600 secret /etc/secret
+printf 'cluster\n    secret = secret\n    node\n' >/etc/consens.cfg
+export CURL_HOME=$work
+printf '%s\n' "cacert = $work/ca.pem" "oauth2-bearer = $(./program token root --config consens.cfg)" >.curlrc
+url() { echo "https://127.0.0.1:${ports[$1]}"; }
 for i in 0 1 2; do
     printf '        n%d\n            http = "127.0.0.1:%d"\n            peer-advertise = "tcp://kv%d.test:1%d"\n' \
         $((i + 1)) "${ports[i]}" $((i + 1)) "${ports[i]}"
@@ -48,7 +52,7 @@ for i in 1 2; do
 done
 until_true 60 all_ready
 is "it takes a write" created "$(put_until 0 k v)"
-is "and serves its client port" v "$(./program get k --timeout 30s --endpoints tcp://127.0.0.1:23000)"
+is "and serves its client port" v "$(./program get k --timeout 30s --config consens.cfg --endpoints tcp://127.0.0.1:23000)"
 insist "$(url 0)/-/snapshot" -o backup >out
 like "it writes a snapshot" "snapshot-" "$(grep -rh ^rename threads)"
 is "and reports its metrics" 200 "$(code "$(url 0)/-/metrics")"

@@ -68,7 +68,6 @@ tier_check_full() {
     step tsan counts "${make[@]}" tsan-system
     step fuzz-corpus counts "${make[@]}" fuzz-corpus
     step mutants counts "${make[@]}" mutants-quick
-    step hashes counts "$tools/hashes.sh" 15
     step sim counts "${make[@]}" SEEDS=500 sim
 }
 

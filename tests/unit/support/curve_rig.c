@@ -90,7 +90,7 @@ static struct curve_rig *open_rig(bool is_curve)
         rig->users[user] = pair_of(user + 1);
         rig->verdicts[user] = ZAP_ADMIT;
     }
-    for (int reason = 0; reason < REFUSAL_REASONS; reason++) {
+    for (uint32_t reason = 0; reason < REFUSAL_REASONS; reason++) {
         rig->refusals_before[reason] = refusals_count(CURVE_PORT_CLIENT, reason);
     }
     reserve_port(rig);
