@@ -212,6 +212,16 @@ static void a_client_that_hangs_up_waits_no_longer(void **state)
     (void)close(connection);
     await_seen(before + 2);
     assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_CANCEL);
+
+    // A request for a lock that is no long poll stays on its worker, which must notice it too.
+    connection = rig_connect(&rig);
+    rig_send_text(connection,
+                  "PUT /k?ttl=5s&timeout=60s" HOST "If-None-Match: *\r\n\r\n");
+    await_seen(before + 3);
+    assert_int_equal(rig_seen(&rig)->request.wait_ms, 0);
+    (void)close(connection);
+    await_seen(before + 4);
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_CANCEL);
 }
 
 // With all workers for requests that wait in use, all others are served as ever.
