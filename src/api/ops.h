@@ -22,7 +22,7 @@ enum op_kind {
     OP_IS_END,   // cancels a blocking request or a watch, and gets no response itself
 };
 
-enum op_right {   // what a secure cluster requires of the caller (access.h)
+enum op_right {   // the right that a secure cluster requires (access.h)
     NEEDS_TOKENS, // admin, and a credential even while others may go without
     NEEDS_ADMIN,
     NEEDS_MONITOR,

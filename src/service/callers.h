@@ -12,7 +12,7 @@
 
 #include "service/service.h"
 
-enum sight {          // what responses may tell a caller about the cluster
+enum sight {          // the details of the cluster that a caller may see
     SEES_NOTHING = 0, // a stranger
     SEES_REVISION,    // and the leader's name
     SEES_ALL,         // the right monitor: also sizes, and the state of each node

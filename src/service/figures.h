@@ -1,5 +1,5 @@
 /*
- * figures.h - what the node knows about its secrets, certificates and handshakes, for /-/status and
+ * figures.h - the state of the node's secrets, certificates and handshakes, for /-/status and
  * /-/metrics. The service asks for it with each such request (service_callbacks.describe).
  *
  * Thread: engine only.
