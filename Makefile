@@ -21,7 +21,7 @@ RELEASE  = $(shell sed -n 's/.*define RELEASE_VERSION "\(.*\)"/\1/p' src/base/le
 .DEFAULT_GOAL := all
 .DELETE_ON_ERROR:
 .SUFFIXES:
-.PHONY: FORCE help all program deps run demo deb install uninstall clean
+.PHONY: FORCE help all program generated deps run demo deb install uninstall clean
 
 help: ## this list
 	@awk -F ':.*## ' '/^[a-z-]+:.*## /{printf "  make %-18s %s\n", $$1, $$2}' Makefile tests/tests.mk
@@ -52,6 +52,7 @@ $(error VARIANT=fuzz is for libFuzzer: CC=clang)
 endif
 
 B := build/$(if $(IS_CLANG),clang-)$(VARIANT)
+GENERATED := build/generated
 
 WARNINGS := -Wall -Wextra -Wpedantic -Wshadow -Wconversion -Wsign-conversion \
     -Wstrict-prototypes -Wmissing-prototypes -Wold-style-definition -Wpointer-arith \
@@ -82,13 +83,14 @@ VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_cov     := -O0 -g
 
-BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -fno-common -pthread \
+BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) -fno-common -pthread \
     $(WARNINGS) $(if $(WERROR),-Werror) $(VARIANT_$(VARIANT)) $(SANITIZE_$(VARIANT))
 COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 # The program and libconsens share their objects. Only the functions of client.h are visible.
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
-LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lpthread -lm
+LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
+    -lpthread -lm
 
 # Rewritten only when the command changes, so that other flags rebuild the objects.
 $(B)/flags: FORCE
@@ -101,13 +103,22 @@ missing = $(shell $(CC) --version >/dev/null 2>&1 && for header in $(1); do \
     echo "\#include <$$header>" | $(CC) $(CFLAGS) -E -x c - >/dev/null 2>&1 || echo $$header; done)
 require = $(if $(call missing,$(1)),$(error The compiler does not find $(call missing,$(1)). \
     `make $(2)` installs the packages that are missing))
-$(B)/has-headers: $(B)/flags
-	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h openssl/ssl.h,deps)touch $@
+$(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
+	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h openssl/ssl.h \
+	    nghttp2/nghttp2.h protobuf-c/protobuf-c.h,deps)touch $@
+
+# The C types of etcd's messages. All variants share them.
+generated: $(GENERATED)/etcd.pb-c.h
+$(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/proto/%.proto
+	@$(if $(shell command -v protoc-c),,$(error protoc-c is missing. `make deps` installs it))
+	@mkdir -p $(@D)
+	@echo "GEN  $<"
+	@protoc-c -I$(<D) --c_out=$(@D) $<
 
 # ---- the program and libconsens -----------------------------------------------------------
 
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-OBJECTS := $(call objects,src/*/*.c src/*/*/*.c)
+OBJECTS := $(call objects,src/*/*.c src/*/*/*.c) $(B)/etcd.pb-c.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
 SONAME  := libconsens.so.0
@@ -128,6 +139,8 @@ $(B)/src/%.o: src/%.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
 	@echo "CC   $< ($(notdir $(B)))"
 	@$(COMPILE) $(SHARED) -c $< -o $@
+$(B)/etcd.pb-c.o: $(GENERATED)/etcd.pb-c.c $(B)/flags | $(B)/has-headers
+	@$(COMPILE) $(SHARED) -w -c $< -o $@
 -include $(OBJECTS:.o=.d) $(B)/src/main.d
 
 $(ARCHIVE): $(OBJECTS)
@@ -158,7 +171,7 @@ deps: ## install the Debian packages that building and running need
 	@config/deps.sh run
 
 # These goals install missing packages first. A plain `make` never installs anything.
-$(B)/has-headers: | $(if $(filter run demo bench,$(MAKECMDGOALS)),deps)
+$(B)/has-headers $(GENERATED)/etcd.pb-c.h: | $(if $(filter run demo bench,$(MAKECMDGOALS)),deps)
 
 run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 	@build/consens dev 3

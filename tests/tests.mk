@@ -330,10 +330,10 @@ shellcheck:
 pyflakes:
 	@tests/tools/lint.sh python
 
-clang-tidy:
+clang-tidy: generated
 	@JOBS=$(JOBS) tests/tools/lint.sh c
 
-cppcheck:
+cppcheck: generated
 	@mkdir -p build/cppcheck
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \

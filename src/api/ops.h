@@ -49,12 +49,16 @@ enum op_takes { // arguments, and groups of options (options.h)
     TAKES_WAIT = 1 << 11,
     TAKES_REVISION = 1 << 12, // consistency, min_revision
     TAKES_READING = 1 << 13,  // unless_revision
-    TAKES_PAGE = 1 << 14,     // after, delimiter, limit
+    TAKES_PAGE = 1 << 14,     // after, limit
     TAKES_KEYS = 1 << 15,
     TAKES_SINCE = 1 << 16, // since, exact, every
     TAKES_PART = 1 << 17,  // slot, offset
+    TAKES_END = 1 << 18,   // makes the prefix a range (range.h)
+    TAKES_PAST = 1 << 19,  // revision, prefer_revision
+    TAKES_LEASE = 1 << 20,
+    TAKES_PREVIOUS = 1 << 21, // prev_item
     CHANGES_KEY = TAKES_KEY | TAKES_CONDITION | TAKES_GUARD | TAKES_WAIT,
-    READS_KEY = TAKES_KEY | TAKES_READING | TAKES_REVISION,
+    READS_KEY = TAKES_KEY | TAKES_READING | TAKES_REVISION | TAKES_PAST | TAKES_WAIT,
 };
 
 enum op_returns {   // the body of an HTTP response, and the output of the command line
@@ -101,14 +105,15 @@ enum op_target { // of an HTTP request
 // clang-format off
 #define KEY_OPS(X) /* apply_NAME() in kv/operations.c */                                 \
     X(PUT, put, 1, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                                \
-      CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER | TAKES_FLAGS, \
+      CHANGES_KEY | TAKES_SESSION | TAKES_VALUE | TAKES_TTL | TAKES_OWNER |              \
+      TAKES_FLAGS | TAKES_LEASE | TAKES_PREVIOUS,                                        \
       RETURNS_STATUS, STATE(EFFECT_STORES, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("PUT", ON_KEY, NULL), LIBRARY(KEY_VALUE),                                     \
       CLI("put", "KEY VALUE", "set the value of a key",                                  \
           "Prints created or updated. Retries never apply the write twice. Without\n"    \
           "--keep it replaces the TTL and the owner.\n"))                                \
     X(DELETE, delete, 2, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_WRITE,                          \
-      CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS,                                         \
+      CHANGES_KEY | TAKES_SESSION | TAKES_FLAGS | TAKES_PREVIOUS,                        \
       RETURNS_STATUS, STATE(EFFECT_DELETES, OWNER_REPLACED, check_nothing, size_given),  \
       HTTP("DELETE", ON_KEY, NULL), LIBRARY(KEY),                                        \
       CLI("del", "KEY", "delete a key", "Also deletes the keys that it owns.\n"))        \
@@ -134,7 +139,7 @@ enum op_target { // of an HTTP request
       CLI("add", "PREFIX VALUE", "create a sequential key under a prefix",               \
           "Prints the new key: PREFIX, such as jobs/, and a rising 20-digit number.\n")) \
     X(CLEAR, clear, 4, LEVEL_FIRST, OP_IS_WRITE, NEEDS_WRITE,                            \
-      TAKES_KEY | TAKES_PREFIX | TAKES_GUARD,                                            \
+      TAKES_KEY | TAKES_PREFIX | TAKES_GUARD | TAKES_END | TAKES_PREVIOUS,               \
       RETURNS_NUMBER, STATE(EFFECT_CLEARS, OWNER_REPLACED, check_nothing, size_given),   \
       HTTP("DELETE", ON_PREFIX, "recurse"), LIBRARY(KEY),                                \
       CLI("clear", "PREFIX", "delete all keys with a prefix",                            \
@@ -142,7 +147,7 @@ enum op_target { // of an HTTP request
           "number. The limit is 100,000, including the keys that they own. The\n"        \
           "prefix \"\" matches all keys.\n"))
 #define CLI_OPS(X) /* all rows with a CLI column */                                      \
-    X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY | TAKES_WAIT,          \
+    X(GET, get, 8, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_KEY, NULL), LIBRARY(KEY),                   \
       CLI("get", "KEY", "print the value of a key",                                      \
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
@@ -168,11 +173,31 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(WHOAMI, whoami, 23, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,           \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
+#define ETCD_OPS(X) /* for front/etcd; README.md has their arguments and results */      \
+    X(LEASE_GRANT, lease_grant, 24, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER,                 \
+      TAKES_AMOUNT | TAKES_LEASE,                                                        \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(LEASE_RENEW, lease_renew, 25, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,    \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(LEASE_REVOKE, lease_revoke, 26, LEVEL_ETCD, OP_IS_WRITE, NEEDS_USER, TAKES_LEASE,  \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(LEASE, lease, 27, LEVEL_PLAIN, OP_IS_READ, NEEDS_USER, TAKES_LEASE | TAKES_PAGE,   \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(LEASES, leases, 28, LEVEL_PLAIN, OP_IS_READ, NEEDS_USER, TAKES_LEASE,              \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(COMPACT, compact, 29, LEVEL_ETCD, OP_IS_WRITE, NEEDS_ADMIN, TAKES_AMOUNT,          \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(ANNOUNCE, announce, 30, LEVEL_ETCD, OP_IS_WRITE, NEEDS_ADMIN,                      \
+      TAKES_KEY | TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)    \
+    X(CLUSTER, cluster, 31, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,      \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
 #define OPS(X) CLI_OPS(X) LOCAL_OPS(X)                                                   \
-    X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY | TAKES_WAIT,        \
+    X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                     \
       RETURNS_STATUS, NO_STATE, NO_HTTP, LIBRARY(KEY), NO_CLI)                           \
     X(LIST, list, 17, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ,                               \
-      READS_KEY | TAKES_PREFIX | TAKES_PAGE | TAKES_KEYS,                                \
+      READS_KEY | TAKES_PREFIX | TAKES_PAGE | TAKES_KEYS | TAKES_END,                    \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PREFIX, NULL), LIBRARY(KEY), NO_CLI)        \
     X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
@@ -185,18 +210,19 @@ enum op_target { // of an HTTP request
       TAKES_REVISION | TAKES_PART,                                                       \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)            \
     X(WATCH, watch, 19, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_READ,                            \
-      TAKES_KEY | TAKES_PREFIX | TAKES_KEYS | TAKES_SINCE, RETURNS_STATUS, NO_STATE,     \
+      TAKES_KEY | TAKES_PREFIX | TAKES_KEYS | TAKES_SINCE | TAKES_END | TAKES_PREVIOUS,  \
+      RETURNS_STATUS, NO_STATE,                                                          \
       HTTP("GET", ON_KEY | ON_PREFIX, "watch"), LIBRARY(KEY), NO_CLI)                    \
     X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    USER_OPS(X)
+    USER_OPS(X) ETCD_OPS(X)
 // clang-format on
 
 enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 25 // larger than any
+        OP_NUMBERS = 34 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates

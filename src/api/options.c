@@ -53,7 +53,7 @@ const struct option_row *option_row_of(enum option_id id)
 /* Every request passes here and through option_mask(). Unrolled, they read no table. */
 enum option_id option_find(struct cs_view word)
 {
-#pragma GCC unroll 32
+#pragma GCC unroll 64
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {
         const char *known = ENTRIES[id].row.word;
         if (word.bytes == strlen(known) && memcmp(word.data, known, strlen(known)) == 0) {
@@ -117,7 +117,7 @@ void option_store(enum option_id id, struct option_value value, struct request *
             view_is_text(value.text, "local") ? REQUEST_LOCAL : REQUEST_LINEARIZABLE;
         break;
     case STORE_DELIMITER:
-        request->listing.delimiter = value.text.data[0];
+        request->command.op.listing.delimiter = value.text.data[0];
         break;
     case STORE_OFFSET:
         request->offset = value.number;
@@ -206,8 +206,8 @@ static inline __attribute__((always_inline)) bool load(const struct entry *entry
         out_value->text = view_of_text("local");
         return request->consistency == REQUEST_LOCAL;
     case STORE_DELIMITER:
-        out_value->text = view_of(&request->listing.delimiter, 1);
-        return request->listing.delimiter != 0;
+        out_value->text = view_of(&request->command.op.listing.delimiter, 1);
+        return request->command.op.listing.delimiter != 0;
     case STORE_OFFSET:
         out_value->number = request->offset;
         break;
@@ -222,14 +222,14 @@ bool option_get(enum option_id id,
     return load(&ENTRIES[id], request, out_value);
 }
 
-uint32_t option_mask(const struct request *request)
+uint64_t option_mask(const struct request *request)
 {
-    _Static_assert(OPTION_COUNT <= 32, "one bit each");
-    uint32_t mask = 0;
-#pragma GCC unroll 32
+    _Static_assert(OPTION_COUNT <= 64, "one bit each");
+    uint64_t mask = 0;
+#pragma GCC unroll 64
     for (enum option_id id = 0; id < OPTION_COUNT; id++) {
         struct option_value unused;
-        mask |= (uint32_t)load(&ENTRIES[id], request, &unused) << id;
+        mask |= (uint64_t)load(&ENTRIES[id], request, &unused) << id;
     }
     return mask;
 }

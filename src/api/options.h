@@ -78,17 +78,17 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(UNLESS_REVISION, "unless_revision", TAKES_READING, FORM_NUMBER, 0, UINT64_MAX,     \
       OPTIONAL(unless_revision, has_unless_revision), NO_HTTP, NO_CLI)                   \
     X(AFTER, "after", TAKES_PAGE, FORM_TEXT, 0, LIMIT_KEY_BYTES,                         \
-      TEXT(listing.after), HTTP("after", NO_HEADER, 0),                                  \
+      TEXT(command.op.listing.after), HTTP("after", NO_HEADER, 0),                       \
       CLI("after", "KEY", 0, "start after KEY"))                                         \
-    X(DELIMITER, "delimiter", TAKES_PAGE, FORM_TEXT, 1, 1,                               \
+    X(DELIMITER, "delimiter", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, 1,                \
       SPECIAL(DELIMITER), HTTP("delimiter", NO_HEADER, 0),                               \
       CLI("delimiter", "C", 0, "group keys up to the next C after PREFIX, such as /"))   \
     X(LIMIT, "limit", TAKES_PAGE, FORM_NUMBER, 1, LIMIT_LIST_KEYS,                       \
-      NUMBER(listing.limit), HTTP("limit", NO_HEADER, 0),                                \
+      NUMBER(command.op.listing.limit), HTTP("limit", NO_HEADER, 0),                     \
       CLI("limit", "N", 0, "at most N keys"))                                            \
     /* An HTTP list chooses this by its Accept header. */                                \
     X(KEYS, "keys", TAKES_KEYS, FORM_FLAG, 0, 0,                                         \
-      BOOL(listing.keys_only), HTTP("keys", NO_HEADER, TAKES_SINCE),                     \
+      BOOL(command.op.listing.keys_only), HTTP("keys", NO_HEADER, TAKES_SINCE),          \
       CLI("keys", NULL, 0, "omit the values"))                                           \
     X(SINCE, "since", TAKES_SINCE, FORM_NUMBER, 0, UINT64_MAX,                           \
       OPTIONAL(watching.since, watching.has_since), HTTP("since", NO_HEADER, 0),         \
@@ -108,7 +108,26 @@ enum option_form { // in msgpack; in HTTP and on the command line
       NUMBER(wait_ms), HTTP("wait", NO_HEADER, 0),                                       \
       CLI("wait", "TIME", 0, "block until the request can succeed, up to 60s"))          \
     X(LEADER, "leader", TAKES_NOTHING, FORM_FLAG, 0, 0,                                  \
-      BOOL(wants_leader), NO_HTTP, NO_CLI)
+      BOOL(wants_leader), NO_HTTP, NO_CLI)                                               \
+    X(END, "end", TAKES_END, FORM_TEXT, 1, LIMIT_KEY_BYTES,                              \
+      TEXT(command.op.end), NO_HTTP, NO_CLI)                                             \
+    X(COUNT_KEYS, "count", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                   \
+      BOOL(command.op.listing.counts), NO_HTTP, NO_CLI)                                  \
+    X(OWNED_BY, "owned_by", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, LIMIT_KEY_BYTES,    \
+      TEXT(command.op.listing.owner), NO_HTTP, NO_CLI)                                   \
+    X(REVISION, "revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,                      \
+      NUMBER(past.revision), NO_HTTP, NO_CLI)                                            \
+    X(PREFER_REVISION, "prefer_revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,        \
+      NUMBER(past.preferred), NO_HTTP, NO_CLI)                                           \
+    X(PREV_ITEM, "prev_item", TAKES_PREVIOUS, FORM_FLAG, 0, 0,                           \
+      BIT(OPERATION_PREV_ITEM), NO_HTTP, NO_CLI)                                         \
+    X(KEEP_VALUE, "keep_value", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
+      BIT(OPERATION_KEEPS_VALUE), NO_HTTP, NO_CLI)                                       \
+    X(MUST_EXIST, "must_exist", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
+      BIT(OPERATION_MUST_EXIST), NO_HTTP, NO_CLI)                                        \
+    X(LEASE, "lease", TAKES_LEASE, FORM_NUMBER, 1, UINT64_MAX,                           \
+      NUMBER(command.op.lease), NO_HTTP, NO_CLI)                                         \
+    X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 
 enum option_id {
@@ -153,7 +172,7 @@ bool option_get(enum option_id id,
                 const struct request *request,
                 struct option_value *out_value);
 /* The options that the request has, as bits: 1 << id. */
-uint32_t option_mask(const struct request *request);
+uint64_t option_mask(const struct request *request);
 
 struct option_hint {
     char text[112];

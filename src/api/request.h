@@ -27,6 +27,19 @@ enum {
 enum operation_flags {
     OPERATION_KEEPS = 1, // the key keeps its TTL and its owner
     OPERATION_PREV = 2,  // the result has the previous value
+    // The result's items are those that it replaced or deleted; a watch's changes have them, too.
+    OPERATION_PREV_ITEM = 4,
+    OPERATION_KEEPS_VALUE = 8, // a key that exists keeps its value
+    OPERATION_MUST_EXIST = 16, // otherwise the whole request is refused with CS_NO_KEY
+};
+
+struct listing {          // the options of a list
+    struct cs_view after; // only keys after this one; empty: all
+    struct cs_view owner; // only the keys that this one owns; empty: all
+    uint64_t limit;       // of keys
+    uint8_t delimiter;    // keys with this byte after the prefix are grouped; 0: none
+    bool keys_only;       // without values; also for a watch
+    bool counts;          // the result counts the keys of this and all further pages
 };
 
 struct operation {   // fields that its row in ops.h does not take are empty or 0
@@ -36,7 +49,10 @@ struct operation {   // fields that its row in ops.h does not take are empty or 
     uint64_t ttl_ms;      // 0: none
     struct cs_view owner; // empty: none
     int64_t amount;
-    uint64_t flags; // enum operation_flags
+    uint64_t flags;     // enum operation_flags
+    struct cs_view end; // with `key` a range (range.h)
+    uint64_t lease;     // the id of a lease of etcd's API; 0: none
+    struct listing listing;
 };
 
 enum command_condition {
@@ -67,11 +83,9 @@ struct command {
 
 enum request_consistency { REQUEST_LINEARIZABLE = 0, REQUEST_LOCAL = 1 };
 
-struct listing {          // the options of a list
-    struct cs_view after; // only keys after this one; empty: all
-    uint64_t limit;       // of keys
-    uint8_t delimiter;    // keys with this byte after the prefix are grouped; 0: none
-    bool keys_only;       // without values; also for a watch
+struct past {           // the revision that a read shows; both 0: the current one
+    uint64_t revision;  // exactly this one, or the read fails
+    uint64_t preferred; // this one while the history has it, else the current one
 };
 
 struct watching {   // the options of a watch
@@ -94,8 +108,10 @@ struct request {
     uint64_t wait_ms;       // for a failed condition or a missing key; 0: do not block
     int descriptor;         // of the client's connection, set by the port; 0: unknown
     bool is_lock_txn;       // txn_takes_lock()
-    struct listing listing;
+    struct past past;
     struct watching watching;
+    // It comes from etcd's API: README.md lists the effects.
+    bool is_etcd;
     // The port applies these options to the response.
     bool has_unless_revision;
     uint64_t unless_revision;

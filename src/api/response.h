@@ -22,6 +22,21 @@ struct key_result {
     uint64_t version;
     // The value read, the previous value, the sum of an incr or the name of an added key.
     struct cs_view value;
+
+    // Of a key that was read, or of a lease
+    uint64_t ttl_ms; // 0: none
+    uint64_t
+        ttl_left_ms; // until it, its owner or its lease expires, at least 1; 0: never
+    struct cs_view owner;
+    uint64_t lease;
+
+    // Of a list in a transaction, and of a write with OPERATION_PREV_ITEM: packed items
+    struct cs_view items;
+    uint32_t item_count;
+    bool has_more_items; // a further page follows, or a stored response has dropped them
+
+    bool has_count; // of a list that counts
+    uint64_t count;
 };
 
 /* The path that a transaction took. All 0: unknown. */
@@ -46,8 +61,10 @@ struct response {
     uint64_t id;              // the request's ticket; 0: the message could not be parsed
     struct key_result result; // of a transaction, only the status is sent
     uint64_t revision;        // of the state that was read or written
-    uint64_t session;         // the session that was opened
-    bool is_replay;           // a retried write: this is its first response
+    uint64_t
+        current_revision; // of the node, if the request named a past revision; else 0
+    uint64_t session;     // the session that was opened
+    bool is_replay;       // a retried write: this is its first response
 
     // Lists and watches: result.value holds list_count packed items.
     bool is_list;
@@ -68,12 +85,15 @@ struct response {
     struct cs_view detail; // the error message; empty: status_text()
     uint64_t limit;        // the limit that was exceeded
     uint64_t actual;
+    uint64_t oldest_revision; // CS_CHANGES_LOST: the first one that can still be read
 
     // The responding node
     struct cs_view leader;
     struct cs_view durability; // empty: sync
     uint64_t lag_ms; // since the node last had all that the leader reported as decided
     bool sends_lag;  // true for local reads
+    uint64_t cluster_id; // this and the next: only for requests of etcd's API
+    uint64_t term;       // rises with the leader's ballot
 
     // Only response_unpack() sets these, as a later release may send an unknown status.
     bool is_retryable;
@@ -102,6 +122,9 @@ struct response_item {
     uint64_t version;
     uint64_t ttl_ms;      // 0: none
     struct cs_view owner; // empty: none
+    // Clients of earlier releases expect neither, so these are set only on request.
+    uint64_t lease;
+    struct cs_view previous; // of a change: the packed item before it; empty: none
 };
 
 /* True if a response with this status carries an error message. */

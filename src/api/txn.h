@@ -20,6 +20,8 @@ enum condition_what {      // a missing key has 0 for the numbers, and no value 
     CONDITION_COUNT,       // the number of keys with the prefix `key`
     CONDITION_VALUE,
     CONDITION_OWNER,
+    CONDITION_NUMBER, // the value as a counter: a missing key is 0, other text fails
+    CONDITION_LEASE,  // the id of the key's lease (etcd's API); 0: none
     CONDITION_WHATS,
 };
 
@@ -35,8 +37,11 @@ struct condition {
     uint32_t what;
     uint32_t relation;
     struct cs_view key;
-    uint64_t number;
+    uint64_t number;     // signed for CONDITION_NUMBER and CONDITION_LEASE
     struct cs_view text; // replaces `number` if condition_is_textual()
+    // If not empty, `key` begins a range (range.h). CONDITION_COUNT counts its keys. Any other
+    // condition must hold for each of them, or for a missing key if there is none.
+    struct cs_view end;
 };
 
 static inline bool condition_is_textual(const struct condition *condition)

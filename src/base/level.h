@@ -11,12 +11,12 @@
 #define CONSENS_BASE_LEVEL_H
 
 /* The minor number equals LEVEL_OWN. */
-#define RELEASE_VERSION "0.3.0"
+#define RELEASE_VERSION "0.4.0"
 
 enum {
     LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
     LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 3,   // the highest level that this release supports
+    LEVEL_OWN = 4,   // the highest level that this release supports
 };
 
 enum {
@@ -32,6 +32,11 @@ enum {
     LEVEL_SHORT_NUMBERS = 2,
     // token_add, token_rm, and commands that name their user (U4).
     LEVEL_USERS = 3,
+    // Reads and key ranges in transactions, their newer flags and conditions, and commands that
+    // exceed the sizes of earlier releases.
+    LEVEL_RANGES = 4,
+    // The state of etcd's API: numbered leases, the compaction mark, and the nodes' URLs.
+    LEVEL_ETCD = 4,
 };
 
 /* The first release that supports a level of 2 or higher; %u is the level. */

@@ -104,6 +104,9 @@ enum {
     // Recent changes, for watchers that keep up. A watcher that lags further resyncs from its keys.
     LIMIT_EVENT_BUFFER_BYTES = 8 * 1024 * 1024,
 
+    /* ---- etcd's API ---- */
+    LIMIT_ETCD_LINKS = 4096, // watch streams and waiting locks; each has a socket
+
     /* ---- others ---- */
     LIMIT_HTTP_THREADS = 4096,
     // Beside one for each worker. Fewer if the limit of open files is low.

@@ -64,7 +64,12 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
     X(CS_CHANGES_LOST, "changes_lost", 410, NO, false,                              \
       "changes since that revision are no longer retained individually")            \
     X(CS_UNAUTHORIZED, "unauthorized", 401, NO, false,                              \
-      "the token is missing, unknown or revoked")
+      "the token is missing, unknown or revoked")                                   \
+    X(CS_FUTURE_REVISION, "future_revision", 400, NO, false,                        \
+      "the store has not reached that revision")                                    \
+    X(CS_NO_KEY, "no_key", 409, NO, false, "a key that must exist is missing")      \
+    X(CS_NO_LEASE, "no_lease", 409, NO, false,                                      \
+      "the lease does not exist, or has expired")
 // clang-format on
 
 enum cs_status {

@@ -47,6 +47,7 @@ struct settings_node {
     char client[SETTINGS_TEXT_BYTES];         // tcp://host:port, the client port
     char client_secure[SETTINGS_TEXT_BYTES];  // a further one, always CURVE; or ""
     char peer_advertise[SETTINGS_TEXT_BYTES]; // where other nodes connect; default: peer
+    char etcd[SETTINGS_TEXT_BYTES];           // host:port of etcd's API; "": off
     uint32_t line;                            // of its name in the file; 0: no file
 };
 
@@ -80,6 +81,7 @@ struct settings {
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;
     uint64_t limit_value_bytes;
+    uint64_t limit_history_bytes;
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
     uint32_t heartbeat_ms;

@@ -154,8 +154,8 @@ static void
 respond_now(struct read_path *reads, uint64_t client, const struct request *request)
 {
     const struct command *command = &request->command;
-    struct response response =
-        read_item(reads, command->op.number, command->op.key, &request->listing);
+    struct response response = read_item(reads, command->op.number, command->op.key,
+                                         &request->command.op.listing);
     response.id = request->ticket;
     responder_send(reads->responder, client, &response);
 }
@@ -222,11 +222,11 @@ void read_path_add(struct read_path *reads,
         return;
     }
     struct cs_view key = request->command.op.key;
-    struct cs_view after = request->listing.after;
+    struct cs_view after = request->command.op.listing.after;
     buffer_append(&waiter->key, key.data, key.bytes);
     buffer_append(&waiter->key, after.data, after.bytes);
     waiter->key_bytes = key.bytes;
-    waiter->listing = request->listing;
+    waiter->listing = request->command.op.listing;
     if (is_ready) {
         waiter->wait_until_ms = 0; // a local read does not wait for its key
         read_path_serve(reads, waiter);

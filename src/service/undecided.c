@@ -16,9 +16,17 @@ struct undecided_request *undecided_add(struct undecided *undecided,
 {
     struct request copy = *request;
     struct cs_view *const views[] = {
-        &copy.command.op.key,   &copy.command.op.value,  &copy.command.op.owner,
-        &copy.command.branches, &copy.command.fence,     &copy.command.once,
-        &copy.listing.after,    &copy.caller.credential, &copy.caller.address,
+        &copy.command.op.key,
+        &copy.command.op.value,
+        &copy.command.op.owner,
+        &copy.command.branches,
+        &copy.command.fence,
+        &copy.command.once,
+        &copy.command.op.listing.after,
+        &copy.command.op.listing.owner,
+        &copy.command.op.end,
+        &copy.caller.credential,
+        &copy.caller.address,
     };
     size_t bytes = 0;
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {

@@ -95,7 +95,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     watcher->client = client;
     watcher->ticket = request->ticket;
     watcher->watching = request->watching;
-    watcher->keys_only = request->listing.keys_only;
+    watcher->keys_only = request->command.op.listing.keys_only;
     watcher->sent_revision = request->watching.since;
     watcher->deadline_ms = replica_now_ms(watches->replica) + request->timeout_ms;
     watcher->read_id = UINT64_MAX;

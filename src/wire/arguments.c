@@ -60,9 +60,9 @@ void arguments_put_options(struct writer_map *map,
                            const struct request *request,
                            enum option_id first)
 {
-    uint32_t mask = option_mask(request) >> first << first;
+    uint64_t mask = option_mask(request) >> first << first;
     for (; mask != 0; mask &= mask - 1) {
-        enum option_id id = (enum option_id)__builtin_ctz(mask);
+        enum option_id id = (enum option_id)__builtin_ctzll(mask);
         struct option_value value;
         (void)option_get(id, request, &value);
         writer_put_key(map, option_row_of(id)->word);

@@ -160,7 +160,8 @@ static bool take_request(struct reader *reader, struct request *out, char *out_r
         return fail(out_reason, UNKNOWN_OPERATION);
     }
     uint32_t takes = op_row_of(command->op.number)->takes;
-    out->listing.limit = (takes & TAKES_PAGE) != 0 ? CLIENT_LIST_DEFAULT_KEYS : 0;
+    out->command.op.listing.limit =
+        (takes & TAKES_PAGE) != 0 ? CLIENT_LIST_DEFAULT_KEYS : 0;
     uint32_t fixed = 1 + arguments_count(command->op.number);
     if (fields != fixed && fields != fixed + 1) {
         return fail(out_reason, "a request is [id, op], then its key and its value if op "

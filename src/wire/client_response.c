@@ -3,10 +3,14 @@
  *
  *   response       98 id code revision item_revision created_revision version value|nil info|nil
  *   item           97 key value|nil modified created version ttl_ms owner
- *                  92 key reason                      a deleted key
+ *                  98 ... lease | 99 ... lease previous
+ *                  92 key reason | 93 key reason previous      a deleted key
  *                  91 key                             a common prefix
  *   sent result    95 code item_revision created_revision version value|nil
  *   stored result  96 status item_revision created_revision version has_value value
+ *
+ * Either result may end with a map of the fields that the info of a response has for its key. A
+ * sent one has it only if it is not empty; so has a stored one, which then has 7 elements.
  *
  * A code is the status as a word. Stored results are part of snapshots and of the state's digest.
  */
@@ -98,22 +102,108 @@ static enum cs_status find_status(struct cs_view word)
     return (enum cs_status)status;
 }
 
+/* The packed elements of an array, without its header. */
+static struct cs_view take_elements(struct reader *reader, uint32_t *out_count)
+{
+    *out_count = reader_take_array(reader, 0, UINT32_MAX);
+    size_t from = reader->at;
+    for (uint32_t i = 0; i < *out_count && !reader->has_failed; i++) {
+        reader_skip(reader);
+    }
+    return reader_since(reader, from);
+}
+
+static bool has_details(const struct key_result *result)
+{
+    return result->ttl_ms != 0 || result->ttl_left_ms != 0 || result->owner.bytes > 0 ||
+           result->lease != 0 || result->item_count > 0 || result->has_more_items ||
+           result->has_count;
+}
+
+static void put_unless_zero(struct writer_map *map, const char *key, uint64_t number)
+{
+    if (number != 0) {
+        writer_put_number(map, key, number);
+    }
+}
+
+static void put_details(struct writer_map *map, const struct key_result *result)
+{
+    put_unless_zero(map, "ttl_ms", result->ttl_ms);
+    put_unless_zero(map, "ttl_left_ms", result->ttl_left_ms);
+    put_unless_zero(map, "lease", result->lease);
+    if (result->owner.bytes > 0) {
+        writer_put_key(map, "owner");
+        writer_put_bytes(&map->packer, result->owner);
+    }
+    if (result->item_count > 0) {
+        writer_put_key(map, "items");
+        writer_put_array(&map->packer, result->item_count);
+        buffer_append(map->out, result->items.data, result->items.bytes);
+    }
+    if (result->has_more_items) {
+        writer_put_true(map, "more_items");
+    }
+    if (result->has_count) {
+        writer_put_number(map, "count", result->count);
+    }
+}
+
+static void maybe_put_details(struct cs_buffer *out, const struct key_result *result)
+{
+    if (has_details(result)) {
+        struct writer_map map = writer_start_map(out);
+        put_details(&map, result);
+        writer_end_map(&map);
+    }
+}
+
+/* Skips the value of an unknown key. */
+static void take_detail(struct reader *reader, struct cs_view key, struct key_result *out)
+{
+    if (view_is_text(key, "ttl_ms")) {
+        out->ttl_ms = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "ttl_left_ms")) {
+        out->ttl_left_ms = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "lease")) {
+        out->lease = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "owner")) {
+        out->owner = reader_take_bytes(reader, SIZE_MAX);
+    } else if (view_is_text(key, "items")) {
+        out->items = take_elements(reader, &out->item_count);
+    } else if (view_is_text(key, "more_items")) {
+        out->has_more_items = reader_take_bool(reader);
+    } else if (view_is_text(key, "count")) {
+        out->has_count = true;
+        out->count = reader_take_u64(reader, UINT64_MAX);
+    } else {
+        reader_skip(reader);
+    }
+}
+
 void key_result_pack(struct cs_buffer *out, const struct key_result *result)
 {
     msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, STORED_RESULT_FIELDS);
+    writer_put_array(&packer, STORED_RESULT_FIELDS + (has_details(result) ? 1 : 0));
     writer_put_u64(&packer, result->status);
     put_revisions(&packer, result);
     writer_put_u64(&packer, result->has_value ? 1 : 0);
     writer_put_bytes(&packer, result->value);
+    maybe_put_details(out, result);
 }
 
 bool key_result_take(struct cs_view *rest, struct key_result *out_result)
 {
     struct reader reader = reader_over(*rest, false);
     *out_result = (struct key_result){0};
-    if (reader_take_array(&reader, SENT_RESULT_FIELDS, STORED_RESULT_FIELDS) ==
-        STORED_RESULT_FIELDS) {
+    uint32_t fields =
+        reader_take_array(&reader, SENT_RESULT_FIELDS, STORED_RESULT_FIELDS + 1);
+    struct reader code = reader;
+    (void)reader_take_u64(&code, UINT64_MAX);
+    bool is_stored = !code.has_failed;
+    uint32_t fixed = is_stored ? STORED_RESULT_FIELDS : SENT_RESULT_FIELDS;
+    reader.has_failed = reader.has_failed || fields < fixed || fields > fixed + 1;
+    if (is_stored) {
         out_result->status =
             (enum cs_status)reader_take_u64(&reader, CS_STATUS_COUNT - 1);
         take_revisions(&reader, out_result);
@@ -124,6 +214,10 @@ bool key_result_take(struct cs_view *rest, struct key_result *out_result)
         take_revisions(&reader, out_result);
         out_result->has_value = take_value(&reader, &out_result->value);
     }
+    uint32_t pairs = fields > fixed ? reader_take_map(&reader, INFO_PAIRS_MAX) : 0;
+    for (uint32_t i = 0; i < pairs && !reader.has_failed; i++) {
+        take_detail(&reader, reader_take_bytes(&reader, SIZE_MAX), out_result);
+    }
     return advance(rest, &reader);
 }
 
@@ -132,13 +226,16 @@ bool key_result_take(struct cs_view *rest, struct key_result *out_result)
 void response_item_pack(struct cs_buffer *out, const struct response_item *item)
 {
     msgpack_packer packer = writer_over(out);
+    bool has_previous = item->previous.bytes > 0;
+    uint32_t extra_count = has_previous ? 2 : item->lease != 0 ? 1 : 0;
     if (item->reason != REASON_WRITTEN) {
-        writer_put_array(&packer, DELETED_ITEM_FIELDS);
+        writer_put_array(&packer, DELETED_ITEM_FIELDS + (has_previous ? 1 : 0));
         writer_put_bytes(&packer, item->key);
         writer_put_word(&packer, REASONS[item->reason]);
+        buffer_append(out, item->previous.data, item->previous.bytes);
         return;
     }
-    writer_put_array(&packer, item->is_prefix ? 1 : ITEM_FIELDS);
+    writer_put_array(&packer, item->is_prefix ? 1 : ITEM_FIELDS + extra_count);
     writer_put_bytes(&packer, item->key);
     if (item->is_prefix) {
         return;
@@ -149,6 +246,10 @@ void response_item_pack(struct cs_buffer *out, const struct response_item *item)
     writer_put_u64(&packer, item->version);
     writer_put_u64(&packer, item->ttl_ms);
     writer_put_bytes(&packer, item->owner);
+    if (extra_count > 0) {
+        writer_put_u64(&packer, item->lease);
+        buffer_append(out, item->previous.data, item->previous.bytes);
+    }
 }
 
 /* An unknown reason, from a later release, counts as a deletion. */
@@ -165,10 +266,10 @@ static enum change_reason take_reason(struct reader *reader)
 bool response_item_take(struct cs_view *rest, struct response_item *out_item)
 {
     struct reader reader = reader_over(*rest, false);
-    uint32_t fields = reader_take_array(&reader, 1, ITEM_FIELDS);
+    uint32_t fields = reader_take_array(&reader, 1, ITEM_FIELDS + 2);
     *out_item = (struct response_item){.key = reader_take_bytes(&reader, SIZE_MAX),
                                        .is_prefix = fields == 1};
-    if (fields == DELETED_ITEM_FIELDS) {
+    if (fields == DELETED_ITEM_FIELDS || fields == DELETED_ITEM_FIELDS + 1) {
         out_item->reason = take_reason(&reader);
     } else if (fields > 1) {
         out_item->has_value = take_value(&reader, &out_item->value);
@@ -177,6 +278,12 @@ bool response_item_take(struct cs_view *rest, struct response_item *out_item)
         out_item->version = reader_take_u64(&reader, UINT64_MAX);
         out_item->ttl_ms = reader_take_u64(&reader, UINT64_MAX);
         out_item->owner = reader_take_bytes(&reader, SIZE_MAX);
+        out_item->lease = fields > ITEM_FIELDS ? reader_take_u64(&reader, UINT64_MAX) : 0;
+    }
+    if (fields == DELETED_ITEM_FIELDS + 1 || fields == ITEM_FIELDS + 2) {
+        size_t from = reader.at;
+        reader_skip(&reader);
+        out_item->previous = reader_since(&reader, from);
     }
     return advance(rest, &reader);
 }
@@ -207,6 +314,7 @@ static void put_error(struct writer_map *map, const struct response *response)
         writer_put_number(map, "limit", response->limit);
         writer_put_number(map, "actual", response->actual);
     }
+    put_unless_zero(map, "oldest", response->oldest_revision);
 }
 
 static void put_results(struct writer_map *map, struct cs_view results)
@@ -219,10 +327,12 @@ static void put_results(struct writer_map *map, struct cs_view results)
     writer_put_key(map, "results");
     writer_put_array(&map->packer, count);
     for (struct cs_view rest = results; key_result_take(&rest, &result);) {
-        writer_put_array(&map->packer, SENT_RESULT_FIELDS);
+        writer_put_array(&map->packer,
+                         SENT_RESULT_FIELDS + (has_details(&result) ? 1 : 0));
         writer_put_word(&map->packer, status_word(result.status));
         put_revisions(&map->packer, &result);
         put_value(&map->packer, result.has_value, result.value);
+        maybe_put_details(map->out, &result);
     }
 }
 
@@ -255,6 +365,10 @@ static void put_info(struct cs_buffer *out, const struct response *response)
         writer_put_number(&map, "lag_ms", response->lag_ms);
     }
     put_text(&map, "durability", response->durability);
+    put_details(&map, &response->result);
+    put_unless_zero(&map, "current", response->current_revision);
+    put_unless_zero(&map, "cluster", response->cluster_id);
+    put_unless_zero(&map, "term", response->term);
     writer_end_map(&map);
 }
 
@@ -317,18 +431,7 @@ static enum watch_event take_event(struct reader *reader)
     return (enum watch_event)event;
 }
 
-/* The packed elements of an array, without its header. */
-static struct cs_view take_elements(struct reader *reader, uint32_t *out_count)
-{
-    *out_count = reader_take_array(reader, 0, UINT32_MAX);
-    size_t from = reader->at;
-    for (uint32_t i = 0; i < *out_count && !reader->has_failed; i++) {
-        reader_skip(reader);
-    }
-    return reader_since(reader, from);
-}
-
-/* Takes one pair of the info map. Skips the value of an unknown key. */
+/* Takes one pair of the info map. */
 static void take_info(struct reader *reader, struct response *out)
 {
     struct cs_view key = reader_take_bytes(reader, SIZE_MAX);
@@ -364,8 +467,16 @@ static void take_info(struct reader *reader, struct response *out)
         out->results = take_elements(reader, &out->result_count);
     } else if (view_is_text(key, "event")) {
         out->event = take_event(reader);
+    } else if (view_is_text(key, "oldest")) {
+        out->oldest_revision = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "current")) {
+        out->current_revision = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "cluster")) {
+        out->cluster_id = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "term")) {
+        out->term = reader_take_u64(reader, UINT64_MAX);
     } else {
-        reader_skip(reader);
+        take_detail(reader, key, &out->result);
     }
 }
 

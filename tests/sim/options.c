@@ -217,14 +217,15 @@ static void add_list(struct world *world,
                      struct request *request)
 {
     const struct request_options *options = &operation->options;
-    request->listing.limit = options->limit < CLIENT_LIST_DEFAULT_KEYS
-                                 ? options->limit
-                                 : CLIENT_LIST_DEFAULT_KEYS;
+    request->command.op.listing.limit = options->limit < CLIENT_LIST_DEFAULT_KEYS
+                                            ? options->limit
+                                            : CLIENT_LIST_DEFAULT_KEYS;
     if (operation->key != KEY_FOLDER) {
         request->command.op.key = view_of_text("k");
     }
     if (options->has_after) {
-        request->listing.after = options_key_name(options->other_key, world->names.other);
+        request->command.op.listing.after =
+            options_key_name(options->other_key, world->names.other);
     }
 }
 

@@ -103,8 +103,9 @@ void watchers_deliver(struct world *world, struct node *node, uint32_t index)
     const struct request request = {
         .timeout_ms = TIMEOUT_MS,
         .ticket = watcher->number,
-        .command = {.op.number = OP_WATCH, .op.key = view_of_text(watcher->prefix)},
-        .listing = {.keys_only = watcher->keys_only},
+        .command = {.op.number = OP_WATCH,
+                    .op.key = view_of_text(watcher->prefix),
+                    .op.listing.keys_only = watcher->keys_only},
         .watching = {.has_since = true,
                      .since = watcher->known,
                      .is_exact = watcher->is_exact,

@@ -31,7 +31,7 @@ tidy_one() {
     [[ $1 == tests/sim/* ]] && probes=(-DPROBES)
     out=$("$tidy" --quiet --header-filter="$headers" "$1" -- -std=c11 "${probes[@]}" \
         -Xclang -analyzer-config -Xclang max-nodes="${LINT_STATES:-30000}" \
-        -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I. 2>&1) && return
+        -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I. -isystem build/generated 2>&1) && return
     printf '%s\n' "$out"
     return 1
 }

@@ -59,12 +59,12 @@ static uint64_t put_keys(void)
 
 static uint64_t list(uint64_t connection, uint32_t consistency, uint64_t timeout_ms)
 {
-    return ask(
-        (struct request){.command = {.op.number = OP_LIST, .op.key = view_of_text("k/")},
-                         .listing = {.limit = KEYS},
-                         .connection = connection,
-                         .consistency = consistency,
-                         .timeout_ms = timeout_ms});
+    return ask((struct request){.command = {.op.number = OP_LIST,
+                                            .op.key = view_of_text("k/"),
+                                            .op.listing.limit = KEYS},
+                                .connection = connection,
+                                .consistency = consistency,
+                                .timeout_ms = timeout_ms});
 }
 
 static void run_into_a_slot(void)

@@ -101,10 +101,10 @@ static void options_of_lists_and_watches_arrive(void **state)
     consens_request_set_keys_only(list);
     struct request read = send(list);
     assert_true(view_is_text(read.command.op.key, "dir/"));
-    assert_true(view_is_text(read.listing.after, "dir/a"));
-    assert_int_equal(read.listing.limit, CONSENS_LIST_MAX);
-    assert_int_equal(read.listing.delimiter, '/');
-    assert_true(read.listing.keys_only);
+    assert_true(view_is_text(read.command.op.listing.after, "dir/a"));
+    assert_int_equal(read.command.op.listing.limit, CONSENS_LIST_MAX);
+    assert_int_equal(read.command.op.listing.delimiter, '/');
+    assert_true(read.command.op.listing.keys_only);
     assert_text(list, "list \"dir/\" after=\"dir/a\" limit=10000 delimiter=\"/\" keys "
                       "timeout_ms=5000");
     consens_request_destroy(&list);

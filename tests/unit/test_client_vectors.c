@@ -120,7 +120,7 @@ static void append_number(char *text, const char *name, uint64_t number)
 /* Of a watch or a list. */
 static void describe_keys(const struct request *request, char *text)
 {
-    const struct listing *listing = &request->listing;
+    const struct listing *listing = &request->command.op.listing;
     const struct watching *watching = &request->watching;
     if (listing->after.bytes > 0) {
         append_bytes(text, "after", listing->after);

@@ -74,7 +74,7 @@ static void an_event_has_what_the_node_said(void **state)
     assert_int_equal(sent.watching.since, 7);
     assert_true(sent.watching.is_every);
     assert_false(sent.watching.is_exact);
-    assert_true(sent.listing.keys_only);
+    assert_true(sent.command.op.listing.keys_only);
     response_item_pack(&items, &(struct response_item){.key = view_of_text("dir/a"),
                                                        .modified_revision = 8});
     response_item_pack(&items, &(struct response_item){.key = view_of_text("dir/b"),

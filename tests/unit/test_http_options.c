@@ -385,7 +385,7 @@ static void watches_begin_where_they_are_told(void **state)
     assert_true(options.request.watching.has_since);
     assert_int_equal(options.request.watching.since, 0);
     assert_true(options.request.watching.is_every);
-    assert_true(options.request.listing.keys_only);
+    assert_true(options.request.command.op.listing.keys_only);
     // A browser repeats the query, and adds the last event that it had.
     head.fields[HEAD_LAST_EVENT_ID] = view_of_text("41");
     assert_true(read_query("watch&since=0"));
@@ -401,13 +401,13 @@ static void pages_of_folders(void **state)
     begin(OP_LIST);
     route.kind = ROUTE_PREFIX;
     assert_true(read_query("limit=7&after=a%2Fb&delimiter=/&prefix=x&consistency=local"));
-    assert_int_equal(options.request.listing.limit, 7);
-    assert_int_equal(options.request.listing.delimiter, '/');
-    assert_true(view_is_text(options.request.listing.after, "a/b"));
+    assert_int_equal(options.request.command.op.listing.limit, 7);
+    assert_int_equal(options.request.command.op.listing.delimiter, '/');
+    assert_true(view_is_text(options.request.command.op.listing.after, "a/b"));
     assert_true(view_is_text(options.prefix, "x"));
     assert_int_equal(options.request.consistency, REQUEST_LOCAL);
     assert_true(read_query(""));
-    assert_int_equal(options.request.listing.limit, LIMIT_LIST_KEYS);
+    assert_int_equal(options.request.command.op.listing.limit, LIMIT_LIST_KEYS);
     assert_false(read_query("limit=10001"));
     assert_false(read_query("limit=0"));
     assert_false(read_query("delimiter=ab"));

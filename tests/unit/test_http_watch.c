@@ -82,7 +82,7 @@ static void a_watch_goes_on_until_the_engine_ends_it(void **state)
     assert_true(request->watching.has_since);
     assert_int_equal(request->watching.since, 3);
     assert_false(request->watching.is_exact);
-    assert_true(request->listing.keys_only);
+    assert_true(request->command.op.listing.keys_only);
     assert_int_equal(rig_seen(&rig)->key.bytes, 3);
     struct cs_buffer items = {0};
     const struct response_item gone = {.key = view_of_text("d/a"),

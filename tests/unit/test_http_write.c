@@ -131,7 +131,7 @@ static void folders_are_listed_in_three_forms(void **state)
     rig_set_reply(&rig, &reply);
     expect("GET /d/?delimiter=/&after=c" HOST "\r\n", 200, "/d/%FF\n/d/e/\n");
     expect_field("Link", "</d/?delimiter=/&after=d/e/>; rel=\"next\"");
-    assert_true(rig_seen(&rig)->request.listing.keys_only);
+    assert_true(rig_seen(&rig)->request.command.op.listing.keys_only);
     expect(
         "GET /d/" HOST "Accept: application/x-ndjson\r\n\r\n", 200,
         "{\"key\":{\"base64\":\"ZC//\"},\"value\":\"v\\\"\",\"revision\":4,\"created\":3,"

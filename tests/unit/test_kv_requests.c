@@ -339,16 +339,16 @@ static void conditions_see_the_state_before(void **context)
         struct condition condition;
         bool holds;
     } table[] = {
-        {{CONDITION_VERSION, RELATION_EQUAL, TEXT("no"), 0, TEXT("")}, true},
-        {{CONDITION_VERSION, RELATION_GREATER, TEXT("s/a"), 1, TEXT("")}, true},
-        {{CONDITION_REVISION, RELATION_EQUAL, TEXT("s/a"), 3, TEXT("")}, true},
-        {{CONDITION_CREATED, RELATION_UNEQUAL, TEXT("s/a"), 1, TEXT("")}, false},
-        {{CONDITION_COUNT, RELATION_LESS, TEXT("s/"), 3, TEXT("")}, true},
-        {{CONDITION_COUNT, RELATION_LESS, TEXT("s/"), 2, TEXT("")}, false},
-        {{CONDITION_COUNT, RELATION_EQUAL, TEXT(""), 2, TEXT("")}, true},
-        {{CONDITION_VALUE, RELATION_EQUAL, TEXT("s/a"), 0, TEXT("value")}, true},
-        {{CONDITION_VALUE, RELATION_UNEQUAL, TEXT("no"), 0, TEXT("value")}, false},
-        {{CONDITION_OWNER, RELATION_EQUAL, TEXT("s/a"), 0, TEXT("")}, true},
+        {{CONDITION_VERSION, RELATION_EQUAL, TEXT("no"), 0, TEXT(""), {0}}, true},
+        {{CONDITION_VERSION, RELATION_GREATER, TEXT("s/a"), 1, TEXT(""), {0}}, true},
+        {{CONDITION_REVISION, RELATION_EQUAL, TEXT("s/a"), 3, TEXT(""), {0}}, true},
+        {{CONDITION_CREATED, RELATION_UNEQUAL, TEXT("s/a"), 1, TEXT(""), {0}}, false},
+        {{CONDITION_COUNT, RELATION_LESS, TEXT("s/"), 3, TEXT(""), {0}}, true},
+        {{CONDITION_COUNT, RELATION_LESS, TEXT("s/"), 2, TEXT(""), {0}}, false},
+        {{CONDITION_COUNT, RELATION_EQUAL, TEXT(""), 2, TEXT(""), {0}}, true},
+        {{CONDITION_VALUE, RELATION_EQUAL, TEXT("s/a"), 0, TEXT("value"), {0}}, true},
+        {{CONDITION_VALUE, RELATION_UNEQUAL, TEXT("no"), 0, TEXT("value"), {0}}, false},
+        {{CONDITION_OWNER, RELATION_EQUAL, TEXT("s/a"), 0, TEXT(""), {0}}, true},
     };
     (void)put(state, "s/a", 0, "");
     (void)put(state, "s/b", 0, "");

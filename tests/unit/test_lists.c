@@ -40,7 +40,9 @@ list(const char *prefix, const char *after, uint8_t delimiter, uint32_t limit)
     const struct request request = {
         .ticket = ++nodes->last_ticket,
         .command = {.op.number = OP_LIST, .op.key = view_of_text(prefix)},
-        .listing = {.after = view_of_text(after), .delimiter = delimiter, .limit = limit},
+        .command.op.listing = {.after = view_of_text(after),
+                               .delimiter = delimiter,
+                               .limit = limit},
         .timeout_ms = 1000};
     nodes_request(nodes, 0, &request);
     const struct nodes_answer *answer = nodes_await(nodes, request.ticket, 1000);

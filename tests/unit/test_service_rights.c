@@ -253,8 +253,8 @@ static void after_does_not_lead_a_list_out_of_its_prefix(void **state)
     secure_expect(secure_request("root", OP_PUT, "secret/k"), CS_CREATED, "");
     for (size_t i = 0; i < 2 * sizeof AFTERS / sizeof AFTERS[0]; i++) {
         struct request list = secure_request("web", OP_LIST, "pub/");
-        list.listing.after = view_of_text(AFTERS[i / 2]);
-        list.listing.delimiter = i % 2 == 0 ? 0 : '/';
+        list.command.op.listing.after = view_of_text(AFTERS[i / 2]);
+        list.command.op.listing.delimiter = i % 2 == 0 ? 0 : '/';
         const struct nodes_answer *answer = secure_expect(list, CS_OK, "");
         assert_int_equal(answer->reply.list_count, 0);
         assert_false(answer->reply.has_more);

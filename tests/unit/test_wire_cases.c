@@ -32,10 +32,10 @@ static void assert_same(struct cs_view left, struct cs_view right)
 }
 
 static const struct condition CONDITIONS[] = {
-    {CONDITION_VERSION, RELATION_GREATER, BYTES("a"), 0, NONE},
-    {CONDITION_COUNT, RELATION_LESS, BYTES(""), LIMIT_COUNTED_KEYS, NONE},
-    {CONDITION_VALUE, RELATION_EQUAL, BYTES("b"), 0, BYTES("text")},
-    {CONDITION_REVISION, RELATION_UNEQUAL, BYTES("c"), UINT64_MAX, NONE},
+    {CONDITION_VERSION, RELATION_GREATER, BYTES("a"), 0, NONE, {0}},
+    {CONDITION_COUNT, RELATION_LESS, BYTES(""), LIMIT_COUNTED_KEYS, NONE, {0}},
+    {CONDITION_VALUE, RELATION_EQUAL, BYTES("b"), 0, BYTES("text"), {0}},
+    {CONDITION_REVISION, RELATION_UNEQUAL, BYTES("c"), UINT64_MAX, NONE, {0}},
 };
 static const struct operation OPERATIONS[] = {
     {.number = OP_PUT,
@@ -92,7 +92,7 @@ static void a_fence_is_the_last_condition_of_each_case(void **state)
                                     RELATION_EQUAL,
                                     BYTES("l"),
                                     7,
-                                    {0}};
+                                    {0, {0}}};
     const struct branches branches = {2, sizes, CONDITIONS, OPERATIONS, &fence, {0}, 0};
     struct cs_buffer bytes = {0};
     branches_pack(&bytes, &branches);

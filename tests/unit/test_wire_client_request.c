@@ -296,11 +296,11 @@ static void a_node_reads_each_question_as_it_was_meant(void **state)
     assert_true(taken.wants_leader);
     struct request watch = {.command = {.op.number = OP_WATCH, .op.key = TEXT("")},
                             .timeout_ms = 1,
-                            .listing = {.keys_only = true},
+                            .command.op.listing = {.keys_only = true},
                             .watching = {.has_since = true, .is_exact = true}};
     taken = over_the_wire(&watch);
     assert_int_equal(taken.command.op.key.bytes, 0);
-    assert_true(taken.listing.keys_only);
+    assert_true(taken.command.op.listing.keys_only);
     assert_true(taken.watching.has_since);
     assert_int_equal(taken.watching.since, 0);
     assert_true(taken.watching.is_exact);

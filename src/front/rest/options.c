@@ -346,7 +346,8 @@ bool options_read(const struct route *route,
     request->command.op.number = route->operation;
     request->timeout_ms =
         route->kind == ROUTE_SNAPSHOT ? OPTIONS_SNAPSHOT_MS : CLIENT_TIMEOUT_DEFAULT_MS;
-    request->listing.limit = op_takes(route->operation, TAKES_PAGE) ? LIMIT_LIST_KEYS : 0;
+    request->command.op.listing.limit =
+        op_takes(route->operation, TAKES_PAGE) ? LIMIT_LIST_KEYS : 0;
     if (!collect(&parser, head, query)) {
         return false;
     }

@@ -72,7 +72,7 @@ static bool count_keys(struct exchange *exchange, struct request *request)
         struct cs_view key = find_last_key(response.result.value);
         last->bytes = 0;
         buffer_append(last, key.data, key.bytes);
-        request->listing.after = view_of_buffer(last);
+        request->command.op.listing.after = view_of_buffer(last);
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
     } while (response.has_more && !options->has_limit);
@@ -144,7 +144,8 @@ bool read_serve_list(struct exchange *exchange)
         return false;
     }
     struct request request = serve_request_of(exchange);
-    request.listing.keys_only = type == ACCEPT_TEXT || exchange->request->is_head;
+    request.command.op.listing.keys_only =
+        type == ACCEPT_TEXT || exchange->request->is_head;
     if (exchange->request->is_head) {
         return count_keys(exchange, &request);
     }

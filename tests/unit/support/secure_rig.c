@@ -151,9 +151,10 @@ struct caller secure_caller(const char *name, uint32_t kind)
 struct request secure_request(const char *name, uint32_t operation, const char *key)
 {
     return (struct request){
-        .command.op = {.number = operation, .key = view_of_text(key)},
+        .command.op = {.number = operation,
+                       .key = view_of_text(key),
+                       .listing.limit = CLIENT_LIST_DEFAULT_KEYS},
         .caller = secure_caller(name, CREDENTIAL_HASH),
-        .listing.limit = CLIENT_LIST_DEFAULT_KEYS,
         .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS,
     };
 }

@@ -1,0 +1,126 @@
+/*
+ * etcd.h - etcd's v3 API for a transport: gRPC (front/grpc) or JSON (front/gateway).
+ *
+ *   transport --request messages--> call --native requests--> link --inproc--> engine
+ *             <--------sink--------      <-----responses-----
+ *
+ * The transport finds the method, opens a call on a link, and passes it the decoded messages. It
+ * polls the link, whose responses advance the calls. Nothing here blocks.
+ *
+ * Thread: main creates and destroys the front. A link and its calls belong to one thread at a time.
+ */
+#ifndef CONSENS_FRONT_ETCD_ETCD_H
+#define CONSENS_FRONT_ETCD_ETCD_H
+
+#include "base/progress.h"
+#include "config/settings.h"
+#include "proto/message.h"
+
+/* The release of etcd whose behavior clients may rely on. */
+#define ETCD_VERSION         "3.5.21"
+#define ETCD_CLUSTER_VERSION "3.5.0"
+
+enum etcd_code { // gRPC's status codes
+    ETCD_OK = 0,
+    ETCD_CANCELED = 1,
+    ETCD_UNKNOWN = 2,
+    ETCD_INVALID_ARGUMENT = 3,
+    ETCD_DEADLINE_EXCEEDED = 4,
+    ETCD_NOT_FOUND = 5,
+    ETCD_PERMISSION_DENIED = 7,
+    ETCD_RESOURCE_EXHAUSTED = 8,
+    ETCD_FAILED_PRECONDITION = 9,
+    ETCD_OUT_OF_RANGE = 11,
+    ETCD_UNIMPLEMENTED = 12,
+    ETCD_INTERNAL = 13,
+    ETCD_UNAVAILABLE = 14,
+    ETCD_UNAUTHENTICATED = 16,
+};
+
+/* ---- the front: what all links of a node share ---- */
+
+/* The arguments must outlive it. Until `progress` is over, calls end with ETCD_UNAVAILABLE. */
+struct etcd *etcd_new(void *zmq_context,
+                      const struct settings *settings,
+                      const struct progress *progress);
+void etcd_destroy(struct etcd **etcd);
+
+/* ---- methods ---- */
+
+struct etcd_method {
+    const char *grpc_path; // such as /etcdserverpb.KV/Put
+    const char *json_path; // after /v3, such as /kv/put; NULL: none
+    const ProtobufCMessageDescriptor *request;
+    bool takes_stream; // of requests
+    bool gives_stream; // of responses
+    // It may last for hours, and needs a link of its own. The transport reads that link only as
+    // fast as the client reads, which holds the engine back.
+    bool is_lasting;
+    const struct etcd_handler *handler;
+};
+
+/* These return NULL for an unknown path. A method that is not offered ends its calls at once. */
+const struct etcd_method *etcd_method_of_grpc(struct cs_view path);
+/* The path begins with /v3, /v3beta or /v3alpha. */
+const struct etcd_method *etcd_method_of_json(struct cs_view path);
+
+/* ---- links ---- */
+
+/* NULL: the node has LIMIT_ETCD_LINKS lasting ones, or no socket is left. */
+struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting);
+/* Its calls must have been closed. */
+void etcd_link_close(struct etcd_link **link);
+/* Edge-triggered. Sending may consume an edge, so also drain the link after any use of a call. */
+int etcd_link_descriptor(const struct etcd_link *link);
+/* Passes one response of the engine to its call. False: the link is drained. */
+bool etcd_link_receive(struct etcd_link *link);
+
+/* ---- calls ---- */
+
+struct etcd_caller {      // copied by etcd_call_open()
+    struct cs_view token; // the field `token` or `authorization`, as sent; empty: none
+    struct cs_view
+        client_name; // as in struct http_request: data is NULL without a certificate
+    const char *address;
+    uint64_t timeout_ms; // the client's deadline; 0: none
+    bool needs_leader;   // the field `hasleader`
+};
+
+/*
+ * Receives the output of a call, from within any function of the call or its link. It must not call
+ * these functions itself.
+ */
+struct etcd_sink {
+    void (*send)(struct etcd_sink *sink, const ProtobufCMessage *message);
+    /* Called once, and last. `text` is empty with ETCD_OK. */
+    void (*end)(struct etcd_sink *sink, enum etcd_code code, const char *text);
+};
+
+/* The sink must outlive the call, and may be ended at once. */
+struct etcd_call *etcd_call_open(struct etcd_link *link,
+                                 const struct etcd_method *method,
+                                 const struct etcd_caller *caller,
+                                 struct etcd_sink *sink);
+/*
+ * Passes a request of the method's type, and takes over the arena that holds it, leaving *arena
+ * empty. `wire_bytes` is its size as protobuf. A call that has ended ignores it.
+ */
+void etcd_call_receive(struct etcd_call *call,
+                       ProtobufCMessage *request,
+                       size_t wire_bytes,
+                       struct arena *arena);
+/* True while a stream of requests must pause, until responses of the link end that. */
+bool etcd_call_is_busy(const struct etcd_call *call);
+/* The client sends no more requests. A watch goes on. */
+void etcd_call_end_input(struct etcd_call *call);
+/*
+ * True once the engine has accepted the call's credential, or if the node demands none. Until then
+ * the transport treats the connection as a stranger's.
+ */
+bool etcd_call_is_trusted(const struct etcd_call *call);
+/* Asks the engine about the credential before a request has arrived. A bad one ends the call. */
+void etcd_call_authenticate(struct etcd_call *call);
+/* Cancels it if it has not ended. The sink is not called again. */
+void etcd_call_close(struct etcd_call **call);
+
+#endif

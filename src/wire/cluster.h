@@ -1,0 +1,33 @@
+/*
+ * cluster.h - the result of the operation `cluster`: what etcd's member list and status need.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_WIRE_CLUSTER_H
+#define CONSENS_WIRE_CLUSTER_H
+
+#include "base/bytes.h"
+
+#include <consens/paxos.h>
+
+struct cluster_member {
+    struct cs_view name;
+    struct cs_view peer; // tcp://host:port
+    struct cs_view url;  // of etcd's API; empty: it has none
+    bool is_learner;     // as far as this node knows
+};
+
+struct cluster_report {    // views are borrowed
+    struct cs_view leader; // its name; empty: unknown, or this node has no quorum
+    uint64_t decided;      // slots
+    uint64_t applied;
+    uint64_t state_bytes;
+    bool is_full; // writes that need space are refused
+    uint32_t member_count;
+    struct cluster_member members[PAXOS_MEMBERS_MAX];
+};
+
+void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report);
+bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_report);
+
+#endif
