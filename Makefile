@@ -74,10 +74,10 @@ SANITIZE_cov  := --coverage
 BRANCHES_x86_64  := -fcf-protection
 BRANCHES_aarch64 := -mbranch-protection=standard
 
-VARIANT_debug   := -O0 -g3
+# Unoptimized or instrumented code hides ranges: the compiler then warns of impossible truncation.
+VARIANT_debug   := -O0 -g3 -Wno-format-truncation
 VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
     -fstack-clash-protection $(BRANCHES_$(MACHINE))
-# Instrumented code hides ranges from the compiler: it then warns of truncation that cannot be.
 VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation

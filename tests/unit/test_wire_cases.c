@@ -146,9 +146,9 @@ static void results_follow_each_other(void **state)
 {
     (void)state;
     const struct key_result results[] = {
-        {CS_CREATED, 5, 5, 1, false, NONE},
-        {CS_UPDATED, 6, 5, 2, true, BYTES("before")},
-        {CS_OK, UINT64_MAX, 1, 3, true, NONE},
+        {CS_CREATED, 5, 5, 1, false, .value = NONE},
+        {CS_UPDATED, 6, 5, 2, true, .value = BYTES("before")},
+        {CS_OK, UINT64_MAX, 1, 3, true, .value = NONE},
     };
     struct cs_buffer bytes = {0};
     struct key_result got;
