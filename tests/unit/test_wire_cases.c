@@ -88,11 +88,8 @@ static void a_fence_is_the_last_condition_of_each_case(void **state)
 {
     (void)state;
     const struct branch_size sizes[] = {{1, 1}, {0, 1}};
-    const struct condition fence = {CONDITION_CREATED,
-                                    RELATION_EQUAL,
-                                    BYTES("l"),
-                                    7,
-                                    {0, {0}}};
+    const struct condition fence = {CONDITION_CREATED, RELATION_EQUAL, BYTES("l"), 7,
+                                    .text = NONE};
     const struct branches branches = {2, sizes, CONDITIONS, OPERATIONS, &fence, {0}, 0};
     struct cs_buffer bytes = {0};
     branches_pack(&bytes, &branches);
