@@ -315,6 +315,25 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
     return CS_OK;
 }
 
+/* Of two deadlines, of which 0 means never. */
+static uint64_t earlier(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms == 0 || (other_ms != 0 && other_ms < one_ms) ? other_ms : one_ms;
+}
+
+uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms)
+{
+    uint64_t deadline_ms = item->deadline_ms;
+    struct kv_item owner;
+    if (item->owner.bytes > 0 && kv_get(kv, item->owner, &owner) == CS_OK) {
+        deadline_ms = earlier(deadline_ms, owner.deadline_ms);
+    }
+    if (deadline_ms == 0) {
+        return 0;
+    }
+    return deadline_ms > time_ms ? deadline_ms - time_ms : 1;
+}
+
 static void walk(struct item *item, kv_visit *visit, void *context)
 {
     while (item != NULL) {
@@ -380,6 +399,11 @@ uint64_t kv_user_count(const struct kv *kv)
 uint64_t kv_user_removals(const struct kv *kv)
 {
     return kv->users.removals;
+}
+
+uint64_t kv_compaction_mark(const struct kv *kv)
+{
+    return kv->compacted_revisions > 0 ? kv->compacted_revisions - 1 : 0;
 }
 
 uint64_t kv_revision(const struct kv *kv)

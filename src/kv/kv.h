@@ -32,6 +32,7 @@ struct kv_item {
     uint64_t ttl_ms;      // 0: none
     uint64_t deadline_ms; // when it expires, in log time; 0: never
     struct cs_view owner; // it is deleted with this key; empty: none
+    uint64_t lease;       // of etcd's API; 0: none. It excludes a TTL and an owner.
 };
 
 struct kv_change {
@@ -130,6 +131,11 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command);
 
 /* CS_OK or CS_NOT_FOUND. */
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item);
+/*
+ * The time until a current item expires, by its own TTL, its owner's or its lease's: at least 1.
+ * 0: it never expires.
+ */
+uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms);
 
 /*
  * These visit the items in key order until `visit` returns false. They start at the key, after the
@@ -162,6 +168,9 @@ const struct user *kv_user_after(const struct kv *kv, struct cs_view name);
 uint64_t kv_user_count(const struct kv *kv);
 /* The number of users that were ever removed. */
 uint64_t kv_user_removals(const struct kv *kv);
+
+/* etcd's API refuses revisions before this one. 0: it refuses none. */
+uint64_t kv_compaction_mark(const struct kv *kv);
 
 uint64_t kv_revision(const struct kv *kv);
 bool kv_is_idempotency_nearly_full(const struct kv *kv);

@@ -30,6 +30,7 @@ struct kv {
     struct idempotency idempotency;
     struct users users;
     struct deletions deletions;
+    uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     struct scratch *scratch;
     uint32_t level;          // of the cluster (K3)
     struct save *save;       // NULL: the state is not being saved

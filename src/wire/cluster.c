@@ -1,0 +1,56 @@
+/*
+ * cluster.c - a cluster report as bytes. Only fronts of the same process read it.
+ *
+ *   report  96 leader decided applied state_bytes is_full [member...]
+ *   member  94 name peer url is_learner
+ */
+#include "wire/cluster.h"
+
+#include "base/check.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
+
+enum { REPORT_FIELDS = 6, MEMBER_FIELDS = 4 };
+
+void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report)
+{
+    CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
+    msgpack_packer packer = writer_over(out);
+    writer_put_array(&packer, REPORT_FIELDS);
+    writer_put_bytes(&packer, report->leader);
+    writer_put_u64(&packer, report->decided);
+    writer_put_u64(&packer, report->applied);
+    writer_put_u64(&packer, report->state_bytes);
+    writer_put_u64(&packer, report->is_full);
+    writer_put_array(&packer, report->member_count);
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct cluster_member *member = &report->members[i];
+        writer_put_array(&packer, MEMBER_FIELDS);
+        writer_put_bytes(&packer, member->name);
+        writer_put_bytes(&packer, member->peer);
+        writer_put_bytes(&packer, member->url);
+        writer_put_u64(&packer, member->is_learner);
+    }
+}
+
+bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_report)
+{
+    struct reader reader = reader_over(bytes, true);
+    *out_report = (struct cluster_report){0};
+    (void)reader_take_array(&reader, REPORT_FIELDS, REPORT_FIELDS);
+    out_report->leader = reader_take_bytes(&reader, SIZE_MAX);
+    out_report->decided = reader_take_u64(&reader, UINT64_MAX);
+    out_report->applied = reader_take_u64(&reader, UINT64_MAX);
+    out_report->state_bytes = reader_take_u64(&reader, UINT64_MAX);
+    out_report->is_full = reader_take_u64(&reader, 1) == 1;
+    out_report->member_count = reader_take_array(&reader, 0, PAXOS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < out_report->member_count; i++) {
+        struct cluster_member *member = &out_report->members[i];
+        (void)reader_take_array(&reader, MEMBER_FIELDS, MEMBER_FIELDS);
+        member->name = reader_take_bytes(&reader, SIZE_MAX);
+        member->peer = reader_take_bytes(&reader, SIZE_MAX);
+        member->url = reader_take_bytes(&reader, SIZE_MAX);
+        member->is_learner = reader_take_u64(&reader, 1) == 1;
+    }
+    return reader_end(&reader);
+}
