@@ -110,21 +110,29 @@ enum option_form { // in msgpack; in HTTP and on the command line
     X(LEADER, "leader", TAKES_NOTHING, FORM_FLAG, 0, 0,                                  \
       BOOL(wants_leader), NO_HTTP, NO_CLI)                                               \
     X(END, "end", TAKES_END, FORM_TEXT, 1, LIMIT_KEY_BYTES,                              \
-      TEXT(command.op.end), NO_HTTP, NO_CLI)                                             \
+      TEXT(command.op.end), HTTP("end", NO_HEADER, 0),                                   \
+      CLI("end", "KEY", 0, "a range: from PREFIX up to, but excluding, KEY"))            \
     X(COUNT_KEYS, "count", TAKES_PAGE | TAKES_PREFIX, FORM_FLAG, 0, 0,                   \
-      BOOL(command.op.listing.counts), NO_HTTP, NO_CLI)                                  \
+      BOOL(command.op.listing.counts), HTTP("count", NO_HEADER, 0),                      \
+      CLI("count", NULL, 0, "print only the number of keys"))                            \
     X(OWNED_BY, "owned_by", TAKES_PAGE | TAKES_PREFIX, FORM_TEXT, 1, LIMIT_KEY_BYTES,    \
-      TEXT(command.op.listing.owner), NO_HTTP, NO_CLI)                                   \
+      TEXT(command.op.listing.owner), HTTP("owned-by", NO_HEADER, 0),                    \
+      CLI("owned-by", "KEY", 0, "only the keys that KEY owns"))                          \
     X(REVISION, "revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,                      \
-      NUMBER(past.revision), NO_HTTP, NO_CLI)                                            \
+      NUMBER(past.revision), HTTP("revision", NO_HEADER, 0),                             \
+      CLI("revision", "N", 0, "read the store as it was at revision N"))                 \
     X(PREFER_REVISION, "prefer_revision", TAKES_PAST, FORM_NUMBER, 1, UINT64_MAX,        \
-      NUMBER(past.preferred), NO_HTTP, NO_CLI)                                           \
+      NUMBER(past.preferred), HTTP("prefer-revision", NO_HEADER, 0),                     \
+      NO_CLI)                                                                            \
     X(PREV_ITEM, "prev_item", TAKES_PREVIOUS, FORM_FLAG, 0, 0,                           \
-      BIT(OPERATION_PREV_ITEM), NO_HTTP, NO_CLI)                                         \
+      BIT(OPERATION_PREV_ITEM), HTTP("prev-item", NO_HEADER, 0),                         \
+      CLI("prev-item", NULL, 0, "print the replaced or deleted items as JSON"))          \
     X(KEEP_VALUE, "keep_value", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
-      BIT(OPERATION_KEEPS_VALUE), NO_HTTP, NO_CLI)                                       \
+      BIT(OPERATION_KEEPS_VALUE), HTTP("keep-value", NO_HEADER, 0),                      \
+      CLI("keep-value", NULL, 0, "an existing key keeps its value"))                     \
     X(MUST_EXIST, "must_exist", TAKES_VALUE | TAKES_FLAGS, FORM_FLAG, 0, 0,              \
-      BIT(OPERATION_MUST_EXIST), NO_HTTP, NO_CLI)                                        \
+      BIT(OPERATION_MUST_EXIST), HTTP("must-exist", NO_HEADER, 0),                       \
+      CLI("must-exist", NULL, 0, "fail with no_key if the key does not exist"))          \
     X(LEASE, "lease", TAKES_LEASE, FORM_NUMBER, 1, UINT64_MAX,                           \
       NUMBER(command.op.lease), NO_HTTP, NO_CLI)                                         \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
