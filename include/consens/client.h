@@ -119,7 +119,7 @@ extern "C" {
 enum {
     CONSENS_ENDPOINTS_MAX = 16,            // twice the size of the largest cluster
     CONSENS_KEY_BYTES_MAX = 1024,          // a key has at least 1 byte
-    CONSENS_VALUE_BYTES_MAX = 1024 * 1024, // a node may allow less
+    CONSENS_VALUE_BYTES_MAX = 1536 * 1024, // a node allows 1 MiB by default
     CONSENS_TIMEOUT_MS = 5 * 1000,         // default timeout of a request
     CONSENS_TIMEOUT_MAX_MS = 60 * 1000,
     CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client; a node allows more

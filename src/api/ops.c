@@ -41,6 +41,11 @@ bool op_changes_users(uint32_t number)
     return number == OP_TOKEN_ADD || number == OP_TOKEN_RM;
 }
 
+bool op_is_step(uint32_t number)
+{
+    return number == OP_GET || number == OP_LIST || op_effect(number) != EFFECT_NONE;
+}
+
 bool op_takes(uint32_t number, uint32_t takes)
 {
     const struct op_row *row = op_row_of(number);

@@ -69,7 +69,7 @@ enum op_returns {   // the body of an HTTP response, and the output of the comma
 };
 
 enum op_effect {    // on the key; the quota and the ownership rules follow from it
-    EFFECT_NONE,    // writes no key, so it cannot be a step of a transaction
+    EFFECT_NONE,    // writes no key
     EFFECT_STORES,  // the key exists afterwards, with a new value
     EFFECT_CREATES, // likewise a new key: the given one with a generated suffix
     EFFECT_RENEWS,  // neither creates a key nor changes a value; safe to repeat
@@ -248,6 +248,8 @@ uint32_t op_find(struct cs_view word);
 bool op_is_write(uint32_t number);
 /* True for token_add and token_rm. */
 bool op_changes_users(uint32_t number);
+/* True for get, list and the operations that write keys: the steps of a transaction. */
+bool op_is_step(uint32_t number);
 bool op_takes(uint32_t number, uint32_t takes);
 enum op_effect op_effect(uint32_t number);
 /* The bytes that the operation adds to the given key; they count toward LIMIT_KEY_BYTES. */

@@ -71,8 +71,10 @@ bool option_applies(enum option_id id, uint32_t operation)
 bool option_applies_to_step(enum option_id id, uint32_t operation)
 {
     size_t first = offsetof(struct request, command.op);
-    return option_applies(id, operation) && ENTRIES[id].at >= first &&
-           ENTRIES[id].at < first + sizeof(struct operation);
+    return option_applies(id, operation) &&
+           (id == OPTION_DELIMITER ||
+            (ENTRIES[id].at >= first &&
+             ENTRIES[id].at < first + sizeof(struct operation)));
 }
 
 /* ---- storing ---- */
@@ -117,7 +119,8 @@ void option_store(enum option_id id, struct option_value value, struct request *
             view_is_text(value.text, "local") ? REQUEST_LOCAL : REQUEST_LINEARIZABLE;
         break;
     case STORE_DELIMITER:
-        request->command.op.listing.delimiter = value.text.data[0];
+        request->command.op.listing.delimiter =
+            value.text.bytes > 0 ? value.text.data[0] : 0;
         break;
     case STORE_OFFSET:
         request->offset = value.number;

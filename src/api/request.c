@@ -8,9 +8,16 @@ bool operation_is_leased(const struct operation *operation)
            op_takes(operation->number, TAKES_VALUE);
 }
 
+bool operation_fits_lease(const struct operation *operation)
+{
+    return operation->lease == 0 ||
+           (operation->ttl_ms == 0 && operation->owner.bytes == 0);
+}
+
 bool command_fits_session(const struct command *command)
 {
-    return command->once.bytes == 0 && (command->op.flags & OPERATION_PREV) == 0;
+    return command->once.bytes == 0 &&
+           (command->op.flags & (OPERATION_PREV | OPERATION_PREV_ITEM)) == 0;
 }
 
 static bool has_valid_session(const struct command *command)
@@ -32,7 +39,11 @@ static bool is_valid_operation(const struct operation *operation, uint32_t takes
            operation->value.bytes <= value_max &&
            operation->ttl_ms <= ((takes & TAKES_TTL) != 0 ? LIMIT_TTL_MS : 0) &&
            operation->owner.bytes <= ((takes & TAKES_OWNER) != 0 ? LIMIT_KEY_BYTES : 0) &&
-           (operation->flags == 0 || (takes & TAKES_FLAGS) != 0);
+           operation->end.bytes <= ((takes & TAKES_END) != 0 ? LIMIT_KEY_BYTES : 0) &&
+           (operation->lease == 0 || (takes & TAKES_LEASE) != 0) &&
+           operation_fits_lease(operation) &&
+           ((takes & TAKES_FLAGS) != 0 || operation->flags == 0 ||
+            (operation->flags == OPERATION_PREV_ITEM && (takes & TAKES_PREVIOUS) != 0));
 }
 
 bool command_is_valid(const struct command *command)

@@ -121,7 +121,11 @@ struct request {
 /* True if it stores a value with a TTL or an owner. With a condition, that takes a lock. */
 bool operation_is_leased(const struct operation *operation);
 
-/* A session stores no values and replaces the idempotency key: no `prev`, and no `once`. */
+/* A key with a lease of etcd's API has neither a TTL nor an owner. */
+bool operation_fits_lease(const struct operation *operation);
+#define OPERATION_LEASE_CONFLICT "lease excludes ttl_ms and owner: give only one of them"
+
+/* A session stores no values and replaces the idempotency key: no `prev`, `prev_item` or `once`. */
 bool command_fits_session(const struct command *command);
 /* Whether it has the arguments of its operation, within their limits, and no others. */
 bool command_is_valid(const struct command *command);

@@ -1,6 +1,7 @@
 #include "api/txn.h"
 
 #include "base/check.h"
+#include "base/level.h"
 
 bool txn_takes_lock(const struct branches *branches)
 {
@@ -14,6 +15,48 @@ bool txn_takes_lock(const struct branches *branches)
         }
     }
     return false;
+}
+
+bool txn_only_reads(const struct branches *branches)
+{
+    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
+        if (op_is_write(branches->operations[i].number)) {
+            return false;
+        }
+    }
+    return true;
+}
+
+uint32_t txn_operation_level(const struct operation *operation)
+{
+    const struct op_row *row = op_row_of(operation->number);
+    bool is_newer =
+        row->kind == OP_IS_READ || operation->end.bytes > 0 || operation->lease != 0 ||
+        (operation->flags & ~(uint64_t)(OPERATION_KEEPS | OPERATION_PREV)) != 0 ||
+        operation->value.bytes > LIMIT_VALUE_DEFAULT_BYTES;
+    uint32_t level = is_newer ? LEVEL_RANGES : LEVEL_FIRST;
+    return row->level > level ? row->level : level;
+}
+
+uint32_t txn_condition_level(const struct condition *condition)
+{
+    bool is_newer = condition->what > CONDITION_OWNER || condition->end.bytes > 0 ||
+                    condition->text.bytes > LIMIT_VALUE_DEFAULT_BYTES;
+    return is_newer ? LEVEL_RANGES : LEVEL_FIRST;
+}
+
+uint32_t txn_level(const struct branches *branches)
+{
+    uint32_t highest = LEVEL_FIRST;
+    for (uint32_t i = 0; i < branches->total.condition_count; i++) {
+        uint32_t level = txn_condition_level(&branches->conditions[i]);
+        highest = level > highest ? level : highest;
+    }
+    for (uint32_t i = 0; i < branches->total.operation_count; i++) {
+        uint32_t level = txn_operation_level(&branches->operations[i]);
+        highest = level > highest ? level : highest;
+    }
+    return highest;
 }
 
 struct cs_view txn_branch_name(uint32_t branch)

@@ -3,7 +3,8 @@
  *
  * The first branch whose conditions all hold is executed. Conditions see the state before the
  * request. The operations run in order, in one revision; if one of them is refused, none is
- * applied. A key is written at most once.
+ * applied. A key is written at most once, but deletions may overlap. A get or a list sees the
+ * operations before it.
  *
  * Thread: any.
  */
@@ -49,6 +50,11 @@ static inline bool condition_is_textual(const struct condition *condition)
     return condition->what == CONDITION_VALUE || condition->what == CONDITION_OWNER;
 }
 
+static inline bool condition_is_signed(const struct condition *condition)
+{
+    return condition->what == CONDITION_NUMBER || condition->what == CONDITION_LEASE;
+}
+
 struct branch_size { // a branch's share of the arrays below
     uint32_t condition_count;
     uint32_t operation_count;
@@ -75,6 +81,14 @@ struct branches_storage { // holds the arrays of a decoded transaction
 
 /* True if a branch with conditions writes a key with a TTL or an owner (K4). */
 bool txn_takes_lock(const struct branches *branches);
+/* True if no branch of a decoded transaction has a write. */
+bool txn_only_reads(const struct branches *branches);
+
+/* The cluster level that a step or a condition requires in the log: LEVEL_FIRST or higher. */
+uint32_t txn_operation_level(const struct operation *operation);
+uint32_t txn_condition_level(const struct condition *condition);
+/* The highest of these levels in a decoded transaction. */
+uint32_t txn_level(const struct branches *branches);
 
 /*
  * The name of a branch (1 to LIMIT_CASES) in responses: "then", "else", and "else.else" for the

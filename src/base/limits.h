@@ -9,24 +9,34 @@
 enum {
     /* ---- commands, slots, messages between nodes ---- */
     LIMIT_KEY_BYTES = 1024,
-    LIMIT_VALUE_BYTES = 1024 * 1024, // default of limits/value, and its maximum
-    // Conditions and operations of one request: the largest value plus the keys a PUT can name.
-    LIMIT_CASES_BYTES = LIMIT_VALUE_BYTES + 6 * LIMIT_KEY_BYTES,
+    LIMIT_VALUE_BYTES =
+        1536 * 1024, // the maximum of limits/value: etcd's largest request
+    // The default of limits/value, and the maximum below LEVEL_RANGES.
+    LIMIT_VALUE_DEFAULT_BYTES = 1024 * 1024,
+    // Conditions and operations of one request: the largest value, and 32 bytes for each of
+    // LIMIT_CASE_PARTS operations, whose log form is longer than etcd's.
+    LIMIT_CASES_BYTES = LIMIT_VALUE_BYTES + 32 * 1024,
+    // The same below LEVEL_RANGES: the largest value plus the keys a PUT can name.
+    LIMIT_CASES_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 6 * LIMIT_KEY_BYTES,
     // 256 bytes for the other fields of a command and for its origin.
     LIMIT_COMMAND_BYTES = LIMIT_CASES_BYTES + 256,
     // The payload of one slot, a batch of commands. The largest command fits.
     LIMIT_ENTRY_BYTES = LIMIT_COMMAND_BYTES + 64,
     // Earlier releases reject larger batches. Only commands they cannot read exceed this.
-    LIMIT_BATCH_BYTES = LIMIT_VALUE_BYTES + LIMIT_KEY_BYTES + 256 + 64,
+    LIMIT_BATCH_BYTES = LIMIT_VALUE_DEFAULT_BYTES + LIMIT_KEY_BYTES + 256 + 64,
     LIMIT_LIST_KEYS = 10000,        // per page; 1,000 if the client sets no limit
     LIMIT_LIST_BYTES = 1024 * 1024, // per page, approximately
     // Branches per transaction: bounds the time needed to apply it.
     LIMIT_CASES = 16,
     LIMIT_NUMBER_BYTES = 1024, // parsed by incr, including leading zeros
     LIMIT_CASE_PARTS = 1024,   // conditions, and operations, in all branches
-    // Values in the results of one request: a response must fit in one snapshot record.
+    // The prev values and added names of one request; the second: below LEVEL_RANGES.
     LIMIT_RESULTS_BYTES = LIMIT_VALUE_BYTES + 512,
-    LIMIT_OWNED_KEYS = 100000, // per owner; they are deleted with it
+    LIMIT_RESULTS_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 512,
+    // Keys that the reads and range conditions of one request visit: bounds its time.
+    LIMIT_VISITED_KEYS = 100000,
+    LIMIT_READ_BYTES = 8 * 1024 * 1024, // of the reads and previous items of one request
+    LIMIT_OWNED_KEYS = 100000,          // per owner; they are deleted with it
     LIMIT_DELETIONS_BYTES =
         8 * 1024 * 1024,           // recently deleted keys, retained for watchers
     LIMIT_ONCE_KEY_BYTES = 128,    // of an idempotency key

@@ -85,7 +85,7 @@ static void set_value(struct consens_request *request, struct cs_view value)
         request->base.command.op.value = value;
     } else {
         request_refuse(request, CONSENS_TOO_LARGE,
-                       "the value is too large: it has at most 1 MiB");
+                       "the value is too large: it has at most 1.5 MiB");
         request->limit = CONSENS_VALUE_BYTES_MAX;
         request->actual = value.bytes;
     }

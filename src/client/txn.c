@@ -20,7 +20,7 @@ static void limit_size(struct consens_request *txn)
                    txn->texts[REQUEST_OTHERS].bytes;
     if (bytes > LIMIT_CASES_BYTES) {
         request_refuse(txn, CONSENS_TOO_LARGE,
-                       "the txn is too large: it has at most 1 MiB");
+                       "the txn is too large: it has at most 1.5 MiB");
         txn->limit = LIMIT_CASES_BYTES;
         txn->actual = bytes;
     }

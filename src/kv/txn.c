@@ -117,7 +117,8 @@ check_all(const struct kv *kv, struct operation *operations, uint32_t count)
     for (uint32_t i = 0; i < count; i++) {
         bytes += operation_result_bytes(kv, &operations[i]);
     }
-    if (bytes > LIMIT_RESULTS_BYTES) {
+    if (bytes >
+        (kv->level >= LEVEL_RANGES ? LIMIT_RESULTS_BYTES : LIMIT_RESULTS_OLD_BYTES)) {
         return (struct txn_trace){.cause = CAUSE_RESULTS_TOO_LARGE};
     }
     if (!has_quota && clears_too_many(kv, operations, count)) {
@@ -204,9 +205,8 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
         (void)state_decode(kv, command, &branches);
         return branches.level;
     }
-    uint32_t form = command_is_plain(command) ? LEVEL_PLAIN : LEVEL_FIRST;
-    uint32_t level = op_row_of(command->op.number)->level;
-    return level > form ? level : form;
+    uint32_t level = txn_operation_level(&command->op);
+    return level == LEVEL_FIRST && command_is_plain(command) ? LEVEL_PLAIN : level;
 }
 
 bool kv_stores(const struct kv *kv, const struct command *command)

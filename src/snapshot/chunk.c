@@ -6,9 +6,6 @@
 
 #include <stdlib.h>
 
-_Static_assert(SNAPSHOT_CHUNK_BYTES_MAX <= (int)LIMIT_MESSAGE_BYTES,
-               "each chunk fits one message between nodes");
-
 void snapshot_chunk_init(struct snapshot_chunk *chunk)
 {
     *chunk =

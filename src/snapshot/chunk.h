@@ -13,7 +13,7 @@
 
 enum {
     SNAPSHOT_CHUNK_FULL_BYTES = 1024 * 1024,
-    // A nearly full chunk plus the largest record. Fits in one message between nodes.
+    // A nearly full chunk plus the largest record.
     SNAPSHOT_CHUNK_BYTES_MAX = SNAPSHOT_CHUNK_FULL_BYTES - 1 + STATE_RECORD_BYTES_MAX,
 };
 

@@ -4,8 +4,13 @@
  *   branches   9x branch...                      1 to LIMIT_CASES
  *   branch     92 [condition...] [operation...]  in all at most LIMIT_CASE_PARTS of each
  *   condition  94 what relation key operand      bin for VALUE and OWNER, else an integer
- *   operation  9x number key value ttl_ms owner amount flags     only those that its row takes
+ *            | 95 what relation key operand end  the end is not empty
+ *   operation  9x number key value ttl_ms owner amount flags extras   only those its row takes
+ *   extras     9x end lease flags after owned_by limit delimiter keys count
+ *              likewise, and flags only if the operation has none; absent if all are 0 or empty
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
+ *
+ * An end, extras, a read, and a flag or a condition that release 0.3.0 lacks need LEVEL_RANGES.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
@@ -17,7 +22,12 @@
 #include "wire/reader.h"
 #include "wire/writer.h"
 
-enum { CONDITION_FIELDS = 4 };
+enum {
+    CONDITION_FIELDS = 4,
+    LISTING_FIELDS = 6,
+    KNOWN_FLAGS = OPERATION_KEEPS | OPERATION_PREV | OPERATION_PREV_ITEM |
+                  OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST,
+};
 
 static uint64_t fold_sign(int64_t amount)
 {
@@ -39,11 +49,34 @@ static uint32_t count_fields(uint32_t takes)
                                               TAKES_OWNER | TAKES_AMOUNT | TAKES_FLAGS));
 }
 
+static bool has_flags_in_extras(uint32_t takes)
+{
+    return (takes & (TAKES_PREVIOUS | TAKES_FLAGS)) == TAKES_PREVIOUS;
+}
+
+static uint32_t count_extras(uint32_t takes)
+{
+    return (uint32_t)__builtin_popcount(takes & (TAKES_END | TAKES_LEASE)) +
+           (has_flags_in_extras(takes) ? 1U : 0U) +
+           ((takes & TAKES_PAGE) != 0 ? LISTING_FIELDS : 0U);
+}
+
+static bool has_extras(const struct operation *operation, uint32_t takes)
+{
+    const struct listing *listing = &operation->listing;
+    return operation->end.bytes > 0 || operation->lease != 0 ||
+           (has_flags_in_extras(takes) && operation->flags != 0) ||
+           ((takes & TAKES_PAGE) != 0 &&
+            (listing->after.bytes > 0 || listing->owner.bytes > 0 ||
+             listing->limit != 0 || listing->delimiter != 0 || listing->keys_only ||
+             listing->counts));
+}
+
 /* ---- packing ------------------------------------------------------------------------ */
 
 static void put_condition(msgpack_packer *packer, const struct condition *condition)
 {
-    writer_put_array(packer, CONDITION_FIELDS);
+    writer_put_array(packer, CONDITION_FIELDS + (condition->end.bytes > 0 ? 1 : 0));
     writer_put_u64(packer, condition->what);
     writer_put_u64(packer, condition->relation);
     writer_put_bytes(packer, condition->key);
@@ -52,12 +85,39 @@ static void put_condition(msgpack_packer *packer, const struct condition *condit
     } else {
         writer_put_u64(packer, condition->number);
     }
+    if (condition->end.bytes > 0) {
+        writer_put_bytes(packer, condition->end);
+    }
+}
+
+static void
+put_extras(msgpack_packer *packer, const struct operation *operation, uint32_t takes)
+{
+    writer_put_array(packer, count_extras(takes));
+    if ((takes & TAKES_END) != 0) {
+        writer_put_bytes(packer, operation->end);
+    }
+    if ((takes & TAKES_LEASE) != 0) {
+        writer_put_u64(packer, operation->lease);
+    }
+    if (has_flags_in_extras(takes)) {
+        writer_put_u64(packer, operation->flags);
+    }
+    if ((takes & TAKES_PAGE) != 0) {
+        writer_put_bytes(packer, operation->listing.after);
+        writer_put_bytes(packer, operation->listing.owner);
+        writer_put_u64(packer, operation->listing.limit);
+        writer_put_u64(packer, operation->listing.delimiter);
+        writer_put_u64(packer, operation->listing.keys_only ? 1 : 0);
+        writer_put_u64(packer, operation->listing.counts ? 1 : 0);
+    }
 }
 
 static void put_operation(msgpack_packer *packer, const struct operation *operation)
 {
     uint32_t takes = op_row_of(operation->number)->takes;
-    writer_put_array(packer, count_fields(takes));
+    bool is_extended = has_extras(operation, takes);
+    writer_put_array(packer, count_fields(takes) + (is_extended ? 1 : 0));
     writer_put_u64(packer, operation->number);
     if ((takes & TAKES_KEY) != 0) {
         writer_put_bytes(packer, operation->key);
@@ -76,6 +136,9 @@ static void put_operation(msgpack_packer *packer, const struct operation *operat
     }
     if ((takes & TAKES_FLAGS) != 0) {
         writer_put_u64(packer, operation->flags);
+    }
+    if (is_extended) {
+        put_extras(packer, operation, takes);
     }
 }
 
@@ -110,7 +173,7 @@ struct unpacking {
     uint32_t condition_count;
     uint32_t operation_count;
     uint64_t counted_keys; // by conditions
-    uint32_t level;
+    bool is_unknown;
     const char *reason;
 };
 
@@ -126,7 +189,7 @@ static void fail(struct unpacking *unpacking, const char *reason)
 static void fail_as_unknown(struct unpacking *unpacking, const char *reason)
 {
     if (!unpacking->reader.has_failed) {
-        unpacking->level = LEVEL_OWN + 1;
+        unpacking->is_unknown = true;
     }
     fail(unpacking, reason);
 }
@@ -137,7 +200,7 @@ static void take_condition(struct unpacking *unpacking)
     struct condition *condition =
         &unpacking->storage->conditions[unpacking->condition_count];
     *condition = (struct condition){0};
-    (void)reader_take_array(reader, CONDITION_FIELDS, CONDITION_FIELDS);
+    uint32_t fields = reader_take_array(reader, CONDITION_FIELDS, CONDITION_FIELDS + 1);
     condition->what = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     condition->relation = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     if (condition->what >= CONDITION_WHATS || condition->relation >= RELATIONS) {
@@ -149,9 +212,13 @@ static void take_condition(struct unpacking *unpacking)
     } else {
         condition->number = reader_take_u64(reader, UINT64_MAX);
     }
+    bool has_end = fields > CONDITION_FIELDS;
+    if (has_end) {
+        condition->end = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+    }
     bool is_count = condition->what == CONDITION_COUNT;
     if (condition->what == 0 || condition->relation == 0 ||
-        (condition->key.bytes == 0 && !is_count)) {
+        (has_end ? condition->end.bytes == 0 : condition->key.bytes == 0 && !is_count)) {
         fail(unpacking, "a condition is [what, relation, key, operand]");
     }
     if (is_count && condition->number > LIMIT_COUNTED_KEYS - unpacking->counted_keys) {
@@ -182,6 +249,36 @@ static void take_arguments(struct reader *reader, uint32_t takes, struct operati
     }
 }
 
+static void
+take_extras(struct unpacking *unpacking, uint32_t takes, struct operation *out)
+{
+    struct reader *reader = &unpacking->reader;
+    if (!reader_is_at_array(reader) ||
+        reader_take_array(reader, 0, UINT8_MAX) != count_extras(takes)) {
+        fail_as_unknown(unpacking, "an option is unknown");
+    }
+    if ((takes & TAKES_END) != 0) {
+        out->end = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+    }
+    if ((takes & TAKES_LEASE) != 0) {
+        out->lease = reader_take_u64(reader, UINT64_MAX);
+    }
+    if (has_flags_in_extras(takes)) {
+        out->flags = reader_take_u64(reader, UINT64_MAX);
+    }
+    if ((takes & TAKES_PAGE) != 0) {
+        out->listing.after = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+        out->listing.owner = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+        out->listing.limit = reader_take_u64(reader, LIMIT_LIST_KEYS);
+        out->listing.delimiter = (uint8_t)reader_take_u64(reader, UINT8_MAX);
+        out->listing.keys_only = reader_take_u64(reader, 1) == 1;
+        out->listing.counts = reader_take_u64(reader, 1) == 1;
+    }
+    if (!has_extras(out, takes)) {
+        fail(unpacking, "the options of an operation are empty");
+    }
+}
+
 static void take_operation(struct unpacking *unpacking)
 {
     struct reader *reader = &unpacking->reader;
@@ -191,18 +288,23 @@ static void take_operation(struct unpacking *unpacking)
     uint32_t fields = reader_take_array(reader, 1, UINT8_MAX);
     operation->number = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     const struct op_row *row = op_row_of(operation->number);
-    if (op_effect(operation->number) == EFFECT_NONE ||
-        fields != count_fields(row->takes)) {
+    if (!op_is_step(operation->number) || fields < count_fields(row->takes) ||
+        fields > count_fields(row->takes) + 1) {
         fail_as_unknown(unpacking, "an operation is [number, argument, ...]");
         return;
     }
-    unpacking->level = row->level > unpacking->level ? row->level : unpacking->level;
     take_arguments(reader, row->takes, operation);
-    if ((operation->flags & ~(uint64_t)(OPERATION_KEEPS | OPERATION_PREV)) != 0) {
+    if (fields > count_fields(row->takes)) {
+        take_extras(unpacking, row->takes, operation);
+    }
+    if ((operation->flags & ~(uint64_t)KNOWN_FLAGS) != 0) {
         fail_as_unknown(unpacking, "a flag is unknown");
     }
     if (!op_accepts_key(operation->number, operation->key.bytes)) {
         fail(unpacking, "a key has 1 to 1024 bytes");
+    }
+    if (!operation_fits_lease(operation)) {
+        fail(unpacking, OPERATION_LEASE_CONFLICT);
     }
     unpacking->operation_count++;
 }
@@ -228,20 +330,21 @@ bool branches_unpack(struct cs_view bytes,
                      struct branches *out_branches,
                      const char **out_reason)
 {
-    struct unpacking unpacking = {.reader = reader_over(bytes, true),
-                                  .storage = storage,
-                                  .level = LEVEL_FIRST};
+    struct unpacking unpacking = {.reader = reader_over(bytes, true), .storage = storage};
     uint32_t count = reader_take_array(&unpacking.reader, 1, LIMIT_CASES);
     for (uint32_t i = 0; i < count && !unpacking.reader.has_failed; i++) {
         take_branch(&unpacking, &storage->sizes[i]);
     }
-    *out_branches =
-        (struct branches){.count = count,
-                          .sizes = storage->sizes,
-                          .conditions = storage->conditions,
-                          .operations = storage->operations,
-                          .total = {unpacking.condition_count, unpacking.operation_count},
-                          .level = unpacking.level};
+    *out_branches = (struct branches){
+        .count = count,
+        .sizes = storage->sizes,
+        .conditions = storage->conditions,
+        .operations = storage->operations,
+        .total = {unpacking.condition_count, unpacking.operation_count}};
+    out_branches->level = unpacking.is_unknown ? LEVEL_OWN + 1 : txn_level(out_branches);
+    if (bytes.bytes > LIMIT_CASES_OLD_BYTES && out_branches->level < LEVEL_RANGES) {
+        out_branches->level = LEVEL_RANGES;
+    }
     *out_reason =
         unpacking.reason == NULL
             ? "there are too many conditions or operations, or a value is too large"

@@ -112,9 +112,13 @@ static bool take_options(struct reader *reader, struct request *out, char *out_r
         }
     }
     interpret_zeros(&out->command);
+    if (!operation_fits_lease(&out->command.op)) {
+        return fail(out_reason, OPERATION_LEASE_CONFLICT);
+    }
     return out->command.session == 0 || command_fits_session(&out->command) ||
            fail(out_reason, "a write in a session can have neither prev nor once: a "
-                            "session stores no values, and replaces the idempotency key");
+                            "session stores no values, and replaces the idempotency key. "
+                            "The same holds for prev_item");
 }
 
 static void take_operand(struct reader *reader, uint32_t takes, struct command *out)

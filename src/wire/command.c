@@ -65,7 +65,7 @@ bool command_is_plain(const struct command *command)
     return op_is_write(operation->number) &&
            op_row_of(operation->number)->level == LEVEL_PLAIN && operation->ttl_ms == 0 &&
            operation->owner.bytes == 0 && operation->flags == 0 &&
-           command->fence.bytes == 0 && command->once.bytes == 0;
+           operation->lease == 0 && command->fence.bytes == 0 && command->once.bytes == 0;
 }
 
 static void put_session(msgpack_packer *packer, const struct command *command)
@@ -157,8 +157,9 @@ size_t command_bytes_max(const struct command *command)
 {
     bool has_branches = op_is_write(command->op.number) && !command_is_plain(command);
     return COMMAND_OVERHEAD_BYTES_MAX + command->op.key.bytes + command->op.value.bytes +
-           command->op.owner.bytes + command->fence.bytes + command->branches.bytes +
-           command->once.bytes + (has_branches ? BRANCHES_OVERHEAD_BYTES_MAX : 0);
+           command->op.owner.bytes + command->op.end.bytes + command->fence.bytes +
+           command->branches.bytes + command->once.bytes +
+           (has_branches ? BRANCHES_OVERHEAD_BYTES_MAX : 0);
 }
 
 static void take_plain(struct reader *reader, uint32_t fields, struct command *out)

@@ -62,7 +62,7 @@ static bool take_value(struct txn *txn, struct cs_view *out_value)
         return fail(txn, "a value is a string: put a number or JSON text in quotes");
     }
     return out_value->bytes <= LIMIT_VALUE_BYTES ||
-           fail(txn, "the value is too large: a value has up to 1 MiB");
+           fail(txn, "the value is too large: a value has up to 1.5 MiB");
 }
 
 /* ---- conditions ------------------------------------------------------------------------ */
@@ -71,6 +71,7 @@ static const char *const WHATS[CONDITION_WHATS] = {
     [CONDITION_VERSION] = "version", [CONDITION_REVISION] = "revision",
     [CONDITION_CREATED] = "created", [CONDITION_COUNT] = "count",
     [CONDITION_VALUE] = "value",     [CONDITION_OWNER] = "owner",
+    [CONDITION_NUMBER] = "number",   [CONDITION_LEASE] = "lease",
 };
 
 static const char *const RELATION_WORDS[RELATIONS] = {
@@ -113,11 +114,12 @@ static bool take_presence(struct txn *txn, struct cs_view word, struct condition
     return take_key(txn, &out->key);
 }
 
-/* The elements after `what`. */
-static bool take_comparison(struct txn *txn, struct condition *out)
+/* The key, the relation and the operand. */
+static bool take_comparison(struct txn *txn, bool has_end, struct condition *out)
 {
     struct reader *reader = &txn->reader;
-    if (!(out->what == CONDITION_COUNT ? take_prefix : take_key)(txn, &out->key)) {
+    bool may_be_empty = out->what == CONDITION_COUNT || has_end;
+    if (!(may_be_empty ? take_prefix : take_key)(txn, &out->key)) {
         return false;
     }
     out->relation =
@@ -129,10 +131,28 @@ static bool take_comparison(struct txn *txn, struct condition *out)
     if (condition_is_textual(out)) {
         return take_value(txn, &out->text);
     }
+    if (condition_is_signed(out)) {
+        out->number = (uint64_t)reader_take_i64(reader);
+        return !reader->has_failed ||
+               fail(txn,
+                    "number and lease are compared with a signed integer of 64 bits, "
+                    "without quotes");
+    }
     out->number = reader_take_u64(reader, UINT64_MAX);
     return !reader->has_failed ||
            fail(txn, "revision, created, version and count are compared with an integer "
                      "from 0, without quotes");
+}
+
+static bool take_end(struct txn *txn, struct condition *out)
+{
+    struct reader *reader = &txn->reader;
+    bool is_end = reader_take_map(reader, 1) == 1 &&
+                  view_is_text(reader_take_bytes(reader, WORD_BYTES_MAX), "end");
+    out->end = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+    return (is_end && out->end.bytes > 0) ||
+           fail(txn, "the fifth element of a condition is {\"end\": key}, and that key "
+                     "has 1 to 1024 bytes");
 }
 
 static bool take_condition(struct txn *txn)
@@ -151,13 +171,14 @@ static bool take_condition(struct txn *txn)
     if (fields == 2) {
         return take_presence(txn, word, condition);
     }
-    if (fields != 4 || condition->what == 0) {
+    if ((fields != 4 && fields != 5) || condition->what == 0) {
         return fail(txn,
                     "a condition is [\"exists\" or \"absent\", key], or [what, key, "
-                    "relation, operand] with revision, created, version, count, value "
-                    "or owner");
+                    "relation, operand] with revision, created, version, count, value, "
+                    "owner or number");
     }
-    return take_comparison(txn, condition);
+    return take_comparison(txn, fields == 5, condition) &&
+           (fields == 4 || take_end(txn, condition));
 }
 
 /* ---- operations ------------------------------------------------------------------------ */
@@ -208,6 +229,9 @@ static bool take_options(struct txn *txn, struct operation *operation)
         }
     }
     *operation = step.command.op;
+    if (!operation_fits_lease(operation)) {
+        return fail(txn, OPERATION_LEASE_CONFLICT);
+    }
     return !txn->reader.has_failed || fail(txn, "the options of an operation are a map");
 }
 
@@ -256,10 +280,10 @@ static bool take_operation(struct txn *txn)
     }
     uint32_t number = op_find(reader_take_bytes(reader, WORD_BYTES_MAX));
     *operation = (struct operation){.number = number};
-    if (op_effect(number) == EFFECT_NONE) {
+    if (!op_is_step(number)) {
 #define X(NAME, name, ...) #name ", "
         return fail(txn, "an operation of a txn is [op, key, ...], and op is one "
-                         "of " KEY_OPS(X) "but not a read");
+                         "of " KEY_OPS(X) "get or list");
 #undef X
     }
     uint32_t fixed = arguments_count(number);
@@ -368,6 +392,7 @@ bool txn_unpack(struct cs_view bytes,
                           .conditions = storage->conditions,
                           .operations = storage->operations,
                           .total = {txn.condition_count, txn.operation_count}};
+    out_branches->level = is_valid ? txn_level(out_branches) : 0;
     return is_valid;
 }
 
@@ -376,22 +401,29 @@ bool txn_unpack(struct cs_view bytes,
 void txn_condition_pack(struct cs_buffer *out, const struct condition *condition)
 {
     msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, 4);
+    writer_put_array(&packer, condition->end.bytes > 0 ? 5 : 4);
     writer_put_word(&packer, WHATS[condition->what]);
     writer_put_bytes(&packer, condition->key);
     writer_put_word(&packer, RELATION_WORDS[condition->relation]);
     if (condition_is_textual(condition)) {
         writer_put_bytes(&packer, condition->text);
+    } else if (condition_is_signed(condition)) {
+        (void)msgpack_pack_int64(&packer, (int64_t)condition->number);
     } else {
         writer_put_u64(&packer, condition->number);
+    }
+    if (condition->end.bytes > 0) {
+        struct writer_map map = writer_start_map(out);
+        writer_put_key(&map, "end");
+        writer_put_bytes(&map.packer, condition->end);
+        writer_end_map(&map);
     }
 }
 
 void txn_operation_pack(struct cs_buffer *out, const struct operation *operation)
 {
     const struct request step = {.command.op = *operation};
-    bool has_options =
-        operation->ttl_ms != 0 || operation->owner.bytes > 0 || operation->flags != 0;
+    bool has_options = option_mask(&step) != 0;
     msgpack_packer packer = writer_over(out);
     writer_put_array(&packer, arguments_count(operation->number) + (has_options ? 1 : 0));
     arguments_pack(out, &step.command);

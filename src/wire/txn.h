@@ -3,8 +3,8 @@
  *
  *   {"if": [condition, ...], "then": [operation, ...], "else": [operation, ...] | {...}}
  *   condition  ["exists" | "absent", key]
- *              ["revision" | "created" | "version" | "count" | "value" | "owner",
- *               key, relation, operand]
+ *              ["revision" | "created" | "version" | "count" | "value" | "owner" |
+ *               "number" | "lease", key, relation, operand, {"end": key}]   the map is optional
  *   operation  [op, key, value or amount if op has one, options]    as in other requests
  *
  * Relations are "=", "!=", "<" and ">". "if" is optional. If a condition fails, "else" is

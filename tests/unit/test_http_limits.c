@@ -34,6 +34,10 @@ static const char *const inner[] = {
     "unread_bytes_max",
     "client_frame_bytes",
     "client_inbox_messages",
+    "value_default_bytes",
+    // Only until all nodes run release 0.4.0.
+    "cases_old_bytes",
+    "results_old_bytes",
 };
 
 static bool is_inner(const char *name)

@@ -129,6 +129,8 @@ bool admin_serve_limits(struct exchange *exchange)
         {"case_parts", LIMIT_CASE_PARTS},
         {"counted_keys", LIMIT_COUNTED_KEYS},
         {"results_bytes", LIMIT_RESULTS_BYTES},
+        {"visited_keys", LIMIT_VISITED_KEYS},
+        {"read_bytes", LIMIT_READ_BYTES},
         {"number_bytes", LIMIT_NUMBER_BYTES},
         {"http_threads", settings->http_threads},
         {"http_requests_with_wait", settings->http_threads},

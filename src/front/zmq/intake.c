@@ -113,7 +113,7 @@ static struct refusal convert_txn(struct router *router, struct request *request
     command->branches = view_of_buffer(&router->branches);
     command->fence = view_of(NULL, 0);
     if (command->branches.bytes > LIMIT_CASES_BYTES) {
-        return (struct refusal){CS_TOO_LARGE, "the txn exceeds the limit of 1 MiB",
+        return (struct refusal){CS_TOO_LARGE, "the txn exceeds the limit of 1.5 MiB",
                                 LIMIT_CASES_BYTES, command->branches.bytes};
     }
     bool is_valid =
