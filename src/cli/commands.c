@@ -29,6 +29,8 @@ static const struct cli_command COMMANDS[] = {
       "                      Default: the node with this machine's name or address\n"
       "  --data DIR          data directory (or CONSENS_DATA); DIR/NAME if the file\n"
       "                      lists nodes. Default: ./consens-data\n"
+      "  --etcd HOST:PORT    also serve etcd's v3 API, as gRPC and JSON, on this\n"
+      "                      address (or CONSENS_ETCD). Default: off\n"
       "  --durability MODE   sync (default), interval:10ms or none; the last two\n"
       "                      can lose acknowledged writes\n"
       "  --log-level LEVEL   error, warn, info (default) or debug\n"
@@ -45,12 +47,13 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "On SIGTERM or SIGINT the node transfers leadership and stops. A second signal\n"
       "stops it immediately.\n",
-     .words = "--config= --node= --data= --durability= --log-level= --join --adopt ",
+     .words = "--config= --node= --data= --etcd= --durability= --log-level= --join "
+      "--adopt ",
      .run = cli_run_server},
     {.name = "init",
      .about = "write the files of a new secure cluster",
      .usage =
-      "usage: consens init HOST[:PORT]... [--data DIR]\n"
+      "usage: consens init HOST[:PORT]... [--data DIR] [--etcd]\n"
       "\n"
       "Writes consens.cfg, secret and ca.pem into the current directory, for nodes\n"
       "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"
@@ -58,8 +61,10 @@ static const struct cli_command COMMANDS[] = {
       "It never overwrites a file.\n"
       "\n"
       "  --data DIR          data directory of the nodes, such as /var/lib/consens.\n"
-      "                      Default: ./consens-data\n",
-     .words = "--data= ",
+      "                      Default: ./consens-data\n"
+      "  --etcd              also serve etcd's v3 API, on port 2379. Further nodes on\n"
+      "                      the same host get 2479, 2579, and so on\n",
+     .words = "--data= --etcd ",
      .run = cli_run_init},
     {.name = "ca",
      .about = "print the CA file that clients need",
@@ -83,6 +88,8 @@ static const struct cli_command COMMANDS[] = {
       "  --data DIR          data directory. Default: ./consens-dev\n"
       "  --port BASE         HTTP port of n1; each further node adds 1000. A node's\n"
       "                      peer port is 10000 higher, its client port 20000\n"
+      "  --etcd              also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
+      "                      so on. With another BASE, on each node's HTTP port + 1\n"
       "  --log-level LEVEL   error, warn, info (default) or debug\n"
       "  --adopt             accept data that was copied from elsewhere\n"
       "\n"
@@ -96,8 +103,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "The nodes use DIR/consens.cfg. Pass that file to \"consens server\" to restart\n"
       "a node that you have killed.\n",
-     .words = "--data= --port= --log-level= --adopt --kill= --pause= --partition= "
-      "--slow-disk= --every= ",
+     .words = "--data= --port= --etcd --log-level= --adopt --kill= --pause= "
+      "--partition= --slow-disk= --every= ",
      .run = cli_run_dev},
     CLI_OPS(X)
     {.name = "ls",

@@ -32,6 +32,7 @@ struct dev_options { // NULL: not given
     const char *port;
     const char *log_level;
     bool adopts;
+    bool has_etcd;
     const char *every;
     const char *faults[DEV_FAULTS];
 };
@@ -63,8 +64,9 @@ static bool read_count(const struct cli_arguments *arguments, struct dev *dev)
     return dev->count != 0;
 }
 
-static bool read_port(const char *text, struct dev *dev)
+static bool read_port(const struct dev_options *options, struct dev *dev)
 {
+    const char *text = options->port;
     uint32_t max = ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - PORT_STEP * (dev->count - 1);
     uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
     if (port == 0) {
@@ -76,6 +78,11 @@ static bool read_port(const char *text, struct dev *dev)
         struct dev_node *node = &dev->nodes[i];
         node->number = i + 1;
         node->port = port + i * PORT_STEP;
+        if (options->has_etcd) {
+            node->etcd_port = port == DEFAULT_PORT
+                                  ? MEMBERS_ETCD_PORT + i * MEMBERS_ETCD_STEP
+                                  : node->port + 1;
+        }
         (void)snprintf(node->name, sizeof node->name, "n%u", node->number);
     }
     return port != 0;
@@ -132,18 +139,21 @@ static bool read_faults(const struct dev_options *options, struct dev *dev)
 
 static bool check_ports(const struct dev *dev)
 {
-    static const uint32_t STEPS[] = {0, MEMBERS_PEER_STEP, MEMBERS_CLIENT_STEP};
-    static const char *const USES[] = {"HTTP", "between nodes", "msgpack over ZeroMQ"};
+    static const char *const USES[] = {"HTTP", "between nodes", "msgpack over ZeroMQ",
+                                       "etcd's API"};
     for (uint32_t i = 0; i < dev->count; i++) {
-        for (size_t j = 0; j < sizeof STEPS / sizeof STEPS[0]; j++) {
-            uint32_t port = dev->nodes[i].port + STEPS[j];
+        const struct dev_node *node = &dev->nodes[i];
+        const uint32_t ports[] = {node->port, node->port + MEMBERS_PEER_STEP,
+                                  node->port + MEMBERS_CLIENT_STEP, node->etcd_port};
+        for (size_t j = 0; j < sizeof ports / sizeof ports[0] && ports[j] != 0; j++) {
+            uint32_t port = ports[j];
             int error = dev_try_port(port);
             if (error != 0) {
                 log_message("consens dev: port %u of %s (%s) cannot be used: %s. "
                             "Stop the process that listens there, or choose other "
                             "ports with --port BASE (%s uses BASE, the next node "
                             "BASE + %d)",
-                            port, dev->nodes[i].name, USES[j],
+                            port, node->name, USES[j],
                             error == EADDRINUSE ? "it is in use"
                                                 : files_strerror(error).text,
                             dev->nodes[0].name, PORT_STEP);
@@ -194,6 +204,10 @@ static bool write_config(const struct dev *dev, const char *directory)
     for (uint32_t i = 0; i < dev->count; i++) {
         (void)fprintf(file, "        %s\n            http = \"127.0.0.1:%u\"\n",
                       dev->nodes[i].name, dev->nodes[i].port);
+        if (dev->nodes[i].etcd_port != 0) {
+            (void)fprintf(file, "            etcd = \"127.0.0.1:%u\"\n",
+                          dev->nodes[i].etcd_port);
+        }
     }
     (void)fprintf(file, "\nserver\n    data = \"%s\"\n", directory);
     return fclose(file) == 0;
@@ -262,6 +276,7 @@ int cli_run_dev(int argc, char **argv)
     const struct cli_option options[] = {
         {"data", .value = &dev.data},
         {"port", .value = &given.port},
+        {"etcd", .flag = &given.has_etcd},
         {"log-level", .value = &given.log_level},
         {"every", .value = &given.every},
         {"kill", .value = &given.faults[DEV_KILL]},
@@ -276,7 +291,7 @@ int cli_run_dev(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
-    if (!read_count(&arguments, &dev) || !read_port(given.port, &dev) ||
+    if (!read_count(&arguments, &dev) || !read_port(&given, &dev) ||
         !read_faults(&given, &dev)) {
         return CLI_USAGE;
     }

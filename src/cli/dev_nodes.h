@@ -24,6 +24,7 @@ struct dev_node {
     char name[DEV_NODE_NAME_BYTES]; // n1
     uint32_t number;                // 1
     uint32_t port;                  // of HTTP
+    uint32_t etcd_port;             // 0: off
     struct settings settings;       // settings.faults equals `faults`
     struct fault_switch *faults;    // shared with the child
     pid_t pid;                      // 0: not running

@@ -67,6 +67,16 @@ report(const struct run *run, const char *format, ...)
     va_end(arguments);
 }
 
+static void print_etcd(const struct dev *dev)
+{
+    (void)printf("\netcd's API is at ");
+    for (uint32_t i = 0; i < dev->count; i++) {
+        (void)printf("%s127.0.0.1:%u", i > 0 ? "," : "", dev->nodes[i].etcd_port);
+    }
+    (void)printf(":\n\n  etcdctl --endpoints 127.0.0.1:%u get mykey\n",
+                 dev->nodes[0].etcd_port);
+}
+
 static void print_ready(const struct run *run)
 {
     const struct dev *dev = run->dev;
@@ -82,10 +92,14 @@ static void print_ready(const struct run *run)
     (void)printf("\nIn another terminal:\n\n"
                  "  curl -XPUT localhost:%u/mykey -d mydata\n"
                  "  curl -XGET localhost:%u/mykey\n"
-                 "  curl -XGET localhost:%u/mykey\n"
-                 "\nCtrl-C stops %s; the data is kept for the next start.\n\n",
+                 "  curl -XGET localhost:%u/mykey\n",
                  dev->nodes[0].port, dev->nodes[1 % dev->count].port,
-                 dev->nodes[2 % dev->count].port, dev->count == 1 ? "it" : "all");
+                 dev->nodes[2 % dev->count].port);
+    if (dev->nodes[0].etcd_port != 0) {
+        print_etcd(dev);
+    }
+    (void)printf("\nCtrl-C stops %s; the data is kept for the next start.\n\n",
+                 dev->count == 1 ? "it" : "all");
     (void)fflush(stdout);
 }
 

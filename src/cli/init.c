@@ -29,6 +29,7 @@ struct new_file {
 
 struct plan {
     const char *data; // server/data; NULL: the default
+    bool has_etcd;
     size_t count;
     struct address addresses[SETTINGS_NODES_MAX]; // of HTTP
 };
@@ -66,14 +67,29 @@ parse_host(const char *argument, struct address *out_address, struct error *out_
                      ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP, MEMBERS_CLIENT_STEP);
 }
 
+static bool is_same_host(const struct address *left, const struct address *right)
+{
+    return address_has_same_ip(left, right) &&
+           text_equals_any_case(view_of_text(left->name), right->name);
+}
+
+static uint32_t etcd_port_of(const struct plan *plan, size_t index)
+{
+    uint32_t port = MEMBERS_ETCD_PORT;
+    for (size_t i = 0; i < index; i++) {
+        port += is_same_host(&plan->addresses[i], &plan->addresses[index])
+                    ? MEMBERS_ETCD_STEP
+                    : 0;
+    }
+    return port;
+}
+
 static bool do_ports_collide(const struct address *left, const struct address *right)
 {
     uint32_t distance =
         left->port > right->port ? left->port - right->port : right->port - left->port;
-    return address_has_same_ip(left, right) &&
-           text_equals_any_case(view_of_text(left->name), right->name) &&
-           (distance == 0 || distance == MEMBERS_PEER_STEP ||
-            distance == MEMBERS_CLIENT_STEP);
+    return is_same_host(left, right) && (distance == 0 || distance == MEMBERS_PEER_STEP ||
+                                         distance == MEMBERS_CLIENT_STEP);
 }
 
 static bool add_host(const char *argument, struct plan *plan, struct error *out_error)
@@ -112,11 +128,12 @@ static void append_key(struct cs_buffer *out,
 
 // A node with a host name listens on all addresses: on the machine itself, that name often resolves
 // to loopback, or to the public address of a NAT.
-static void append_addresses(struct cs_buffer *out, const struct address *http)
+// Returns the address on which it listens for HTTP.
+static struct address append_addresses(struct cs_buffer *out, const struct address *http)
 {
     if (http->name[0] == '\0') {
         append_key(out, "http", "", http);
-        return;
+        return *http;
     }
     struct address resolved = *http;
     struct error unknown;
@@ -128,6 +145,7 @@ static void append_addresses(struct cs_buffer *out, const struct address *http)
     peer.port += MEMBERS_PEER_STEP;
     append_key(out, "http", "", &any);
     append_key(out, "peer-advertise", "tcp://", &peer);
+    return any;
 }
 
 static void append_config(struct cs_buffer *out, const struct plan *plan)
@@ -142,7 +160,11 @@ static void append_config(struct cs_buffer *out, const struct plan *plan)
         text_append(out, "        n");
         text_append_u64(out, i + 1);
         text_append(out, "\n");
-        append_addresses(out, &plan->addresses[i]);
+        struct address etcd = append_addresses(out, &plan->addresses[i]);
+        etcd.port = etcd_port_of(plan, i);
+        if (plan->has_etcd) {
+            append_key(out, "etcd", "", &etcd);
+        }
     }
     if (plan->data != NULL) {
         text_append(out, "server\n    data = \"");
@@ -252,7 +274,9 @@ static int write_cluster(const struct plan *plan)
 int cli_run_init(int argc, char **argv)
 {
     struct plan plan = {0};
-    const struct cli_option options[] = {{"data", .value = &plan.data}, {0}};
+    const struct cli_option options[] = {{"data", .value = &plan.data},
+                                         {"etcd", .flag = &plan.has_etcd},
+                                         {0}};
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, options, NULL, &arguments);
     if (code != CLI_CONTINUE) {

@@ -16,6 +16,7 @@ int cli_run_server(int argc, char **argv)
         {"config", .value = &source.file},
         {"node", .value = &source.node},
         {"data", .value = &source.data},
+        {"etcd", .value = &source.etcd},
         {"durability", .value = &source.durability},
         {"log-level", .value = &source.log_level},
         {"join", .flag = &joins},

@@ -119,6 +119,7 @@ void machine_add_hosts(struct settings *settings, const struct settings_node *ow
     add_host_of(settings, "tcp://", own->peer_advertise);
     add_host_of(settings, "tcp://", own->peer);
     add_host_of(settings, "tcp://", own->client);
+    add_host_of(settings, "", own->etcd);
     char name[SETTINGS_TEXT_BYTES];
     machine_read_name(name);
     const char *const lists[] = {settings->http_names, name, "localhost 127.0.0.1 [::1]"};

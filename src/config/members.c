@@ -10,14 +10,14 @@
 #include <stdlib.h>
 #include <string.h>
 
-enum { URL_BYTES = 256, LISTENERS = 3, LISTENERS_MAX = 4 }; // the fourth is optional
+enum { URL_BYTES = 256, LISTENERS = 3, LISTENERS_MAX = 5 }; // the last two are optional
 
 _Static_assert(SETTINGS_TEXT_BYTES >= (int)ADDRESS_NAMED_TEXT_BYTES, "all addresses fit");
 
 static const char URL_PREFIX[] = "http://";
 static const char SPACES[] = " \t\r\n";
 static const char *const LISTENER_KINDS[LISTENERS_MAX] = {"http", "peer", "client",
-                                                          "client-secure"};
+                                                          "client-secure", "etcd"};
 static const uint32_t PORT_STEPS[LISTENERS] = {0, MEMBERS_PEER_STEP, MEMBERS_CLIENT_STEP};
 
 static bool
@@ -235,24 +235,33 @@ static void label_node(const struct settings_source *source,
                        size_t label_bytes)
 {
     if (node->line == 0) {
-        (void)snprintf(out_label, label_bytes, "CLUSTER: node %s", node->name);
+        (void)snprintf(out_label, label_bytes, "%s: node %s",
+                       node->etcd[0] != '\0' ? "--etcd" : "CLUSTER", node->name);
         return;
     }
     (void)snprintf(out_label, label_bytes, "%s:%u: node %s", source->file, node->line,
                    node->name);
 }
 
-static size_t read_listeners(const struct settings_node *node,
-                             struct address *out_addresses)
+struct listening {
+    const char *kind;
+    struct address address;
+};
+
+static size_t read_listeners(const struct settings_node *node, struct listening *out)
 {
-    out_addresses[0] = known_address("", node->http);
-    out_addresses[1] = known_address("tcp://", node->peer);
-    out_addresses[2] = known_address("tcp://", node->client);
-    if (node->client_secure[0] == '\0') {
-        return LISTENERS;
+    const char *const texts[LISTENERS_MAX] = {node->http, node->peer, node->client,
+                                              node->client_secure, node->etcd};
+    size_t count = 0;
+    for (size_t i = 0; i < LISTENERS_MAX; i++) {
+        const char *prefix =
+            texts[i] == node->http || texts[i] == node->etcd ? "" : "tcp://";
+        if (texts[i][0] != '\0') {
+            out[count++] =
+                (struct listening){LISTENER_KINDS[i], known_address(prefix, texts[i])};
+        }
     }
-    out_addresses[3] = known_address("tcp://", node->client_secure);
-    return LISTENERS_MAX;
+    return count;
 }
 
 // Nodes with loopback peer addresses share a machine, so their ports must differ.
@@ -266,19 +275,19 @@ static bool check_ports(const char *label,
     if (!address_is_loopback(&earlier_peer) || !address_is_loopback(&later_peer)) {
         return true;
     }
-    struct address earlier_all[LISTENERS_MAX] = {0};
-    struct address later_all[LISTENERS_MAX] = {0};
+    struct listening earlier_all[LISTENERS_MAX] = {0};
+    struct listening later_all[LISTENERS_MAX] = {0};
     size_t earlier_count = read_listeners(earlier, earlier_all);
     size_t later_count = read_listeners(later, later_all);
     for (size_t i = 0; i < later_count; i++) {
         for (size_t j = 0; j < earlier_count; j++) {
-            if (address_has_same_ip(&later_all[i], &earlier_all[j]) &&
-                later_all[i].port == earlier_all[j].port) {
+            if (address_has_same_ip(&later_all[i].address, &earlier_all[j].address) &&
+                later_all[i].address.port == earlier_all[j].address.port) {
                 return error_set(out_error,
                                  "%s: its %s has port %u, which is the %s of node %s on "
                                  "the same machine; choose another",
-                                 label, LISTENER_KINDS[i], later_all[i].port,
-                                 LISTENER_KINDS[j], earlier->name);
+                                 label, later_all[i].kind, later_all[i].address.port,
+                                 earlier_all[j].kind, earlier->name);
             }
         }
     }
@@ -310,36 +319,6 @@ static bool check_pairs(const struct settings_source *source,
     return true;
 }
 
-bool members_from_environment(const struct settings_source *source,
-                              struct settings *settings,
-                              struct error *out_error)
-{
-    if (source->node != NULL && source->file != NULL) {
-        return error_set(out_error,
-                         "--node %.64s (or CONSENS_NODE), but %s %s; add the nodes to it",
-                         source->node, source->file,
-                         settings->is_file_blank ? "is empty" : "names no nodes");
-    }
-    if (source->node != NULL) {
-        return error_set(
-            out_error,
-            "--node %.64s (or CONSENS_NODE) needs a configuration file that names the "
-            "nodes; pass one with --config, or omit --node",
-            source->node);
-    }
-    if (!own_node(source, settings, out_error)) {
-        return false;
-    }
-    char own_name[SETTINGS_NAME_BYTES] = "";
-    memcpy(own_name, settings->nodes[0].name, sizeof own_name);
-    if (source->cluster != NULL && !add_members(source->cluster, settings, out_error)) {
-        return false;
-    }
-    sort_nodes(settings);
-    CHECK(find_node(settings, own_name, &settings->node_index));
-    return check_pairs(source, settings, out_error);
-}
-
 static bool check_loopback(const char *label,
                            const char *kind,
                            const struct address *address,
@@ -363,11 +342,11 @@ static bool check_node(const char *label,
                        const struct settings_node *node,
                        struct error *out_error)
 {
-    struct address addresses[LISTENERS_MAX] = {0};
-    size_t count = read_listeners(node, addresses);
+    struct listening all[LISTENERS_MAX] = {0};
+    size_t count = read_listeners(node, all);
     bool may_be_reached = settings->is_insecure || settings->secret[0] != '\0';
     for (size_t i = 0; i < count && !may_be_reached; i++) {
-        if (!check_loopback(label, LISTENER_KINDS[i], &addresses[i], out_error)) {
+        if (!check_loopback(label, all[i].kind, &all[i].address, out_error)) {
             return false;
         }
     }
@@ -382,10 +361,10 @@ static bool check_node(const char *label,
     for (size_t i = 1; i < count; i++) {
         for (size_t j = 0; j < i; j++) {
             // Even on different addresses: one may be 0.0.0.0, which takes the port on all.
-            if (addresses[i].port == addresses[j].port) {
+            if (all[i].address.port == all[j].address.port) {
                 return error_set(
                     out_error, "%s: %s and %s have the same port %u; each needs its own",
-                    label, LISTENER_KINDS[j], LISTENER_KINDS[i], addresses[i].port);
+                    label, all[j].kind, all[i].kind, all[i].address.port);
             }
         }
     }
@@ -450,11 +429,13 @@ look_up_node(const char *label, struct settings_node *node, struct error *out_er
                      {"tcp://", node->peer},
                      {"tcp://", node->client},
                      {"tcp://", node->peer_advertise},
-                     {"tcp://", node->client_secure}};
+                     {"tcp://", node->client_secure},
+                     {"", node->etcd}};
     bool is_ipv6_only = members_is_ipv6_only(node); // as the other nodes see it
-    size_t count =
-        sizeof endpoints / sizeof endpoints[0] - (node->client_secure[0] == '\0');
-    for (size_t i = 0; i < count; i++) {
+    for (size_t i = 0; i < sizeof endpoints / sizeof endpoints[0]; i++) {
+        if (endpoints[i].text[0] == '\0') {
+            continue;
+        }
         struct address address = known_address(endpoints[i].prefix, endpoints[i].text);
         struct error why = {0};
         address.prefers_ipv6 = is_ipv6_only && endpoints[i].text == node->peer_advertise;
@@ -503,6 +484,59 @@ static bool look_up_own_name(const struct settings_source *source,
     return !settings->is_name_unknown && check_node(label, settings, own, out_error);
 }
 
+// The flag replaces the address in the file.
+static bool take_etcd(const struct settings_source *source,
+                      struct settings *settings,
+                      struct error *out_error)
+{
+    struct settings_node *own = &settings->nodes[settings->node_index];
+    struct address address = {0};
+    struct error why = {0};
+    if (source->etcd == NULL) {
+        return true;
+    }
+    if (!address_read("", source->etcd, &address, &why)) {
+        return error_set(out_error,
+                         "--etcd (or CONSENS_ETCD): \"%.300s\" is invalid: %.400s",
+                         source->etcd, why.text);
+    }
+    memset(own->etcd, 0, sizeof own->etcd);
+    address_format("", &address, own->etcd, sizeof own->etcd);
+    return check_pairs(source, settings, out_error);
+}
+
+bool members_from_environment(const struct settings_source *source,
+                              struct settings *settings,
+                              struct error *out_error)
+{
+    if (source->node != NULL && source->file != NULL) {
+        return error_set(out_error,
+                         "--node %.64s (or CONSENS_NODE), but %s %s; add the nodes to it",
+                         source->node, source->file,
+                         settings->is_file_blank ? "is empty" : "names no nodes");
+    }
+    if (source->node != NULL) {
+        return error_set(
+            out_error,
+            "--node %.64s (or CONSENS_NODE) needs a configuration file that names the "
+            "nodes; pass one with --config, or omit --node",
+            source->node);
+    }
+    if (!own_node(source, settings, out_error)) {
+        return false;
+    }
+    char own_name[SETTINGS_NAME_BYTES] = "";
+    memcpy(own_name, settings->nodes[0].name, sizeof own_name);
+    if (source->cluster != NULL && !add_members(source->cluster, settings, out_error)) {
+        return false;
+    }
+    sort_nodes(settings);
+    CHECK(find_node(settings, own_name, &settings->node_index));
+    return check_pairs(source, settings, out_error) &&
+           take_etcd(source, settings, out_error) &&
+           (source->etcd == NULL || look_up_own_name(source, settings, out_error));
+}
+
 bool members_from_file(const struct settings_source *source,
                        struct settings *settings,
                        struct error *out_error)
@@ -518,7 +552,8 @@ bool members_from_file(const struct settings_source *source,
     }
     sort_nodes(settings);
     if (!check_pairs(source, settings, out_error) ||
-        !choose_seat(source, settings, out_error)) {
+        !choose_seat(source, settings, out_error) ||
+        !take_etcd(source, settings, out_error)) {
         return false;
     }
     if (source->is_any_node) {

@@ -17,6 +17,8 @@ enum {
     MEMBERS_PORT_PRESET = 3000,
     MEMBERS_PEER_STEP = 10000, // the other ports default to the HTTP port plus this
     MEMBERS_CLIENT_STEP = 20000,
+    MEMBERS_ETCD_PORT = 2379, // where etcd's clients look by default
+    MEMBERS_ETCD_STEP = 100,  // to the next node on the same machine
 };
 
 /* Fills in the nodes from CLUSTER (the other nodes, optionally this one too) and PORT. */

@@ -59,9 +59,9 @@ bool outgoing_warn(const char *directory,
                    struct error *out_warning)
 {
     const struct settings_node *own = &settings->nodes[settings->node_index];
-    const char *const names[] = {"http", "client", "peer"};
-    const char *const endpoints[] = {own->http, own->client, own->peer};
-    size_t count = settings->node_count > 1 ? 3 : 2; // a single node has no peer port
+    const char *const names[] = {"http", "client", "etcd", "peer"};
+    const char *const endpoints[] = {own->http, own->client, own->etcd, own->peer};
+    size_t count = settings->node_count > 1 ? 4 : 3; // a single node has no peer port
     unsigned long first = 0;
     unsigned long last = 0;
     out_warning->text[0] = '\0';

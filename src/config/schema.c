@@ -47,6 +47,7 @@ static const struct schema_key KEYS[] = {
     {"cluster/node/*/peer-advertise", AT_NODE(peer_advertise), ENDPOINT, NULL},
     {"cluster/node/*/client", AT_NODE(client), ENDPOINT, NULL},
     {"cluster/node/*/client-secure", AT_NODE(client_secure), ENDPOINT, ""},
+    {"cluster/node/*/etcd", AT_NODE(etcd), ADDRESS, ""},
     {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, "./consens-data"},
     {"server/join", AT(is_join), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
@@ -76,6 +77,11 @@ static const struct schema_key KEYS[] = {
      AT(limit_value_bytes),
      {VALUE_BYTES, 1, LIMIT_VALUE_BYTES, 0},
      "1M"},
+    // The largest change, with the item that it replaces, fits at least twice.
+    {"server/limits/history",
+     AT(limit_history_bytes),
+     {VALUE_BYTES, 8 * MIB, 2 * GIB, 0},
+     "16M"},
     {"server/limits/memory", AT(limit_memory), {VALUE_MEMORY, MIB, UINT64_MAX, 0}, "60%"},
 };
 // clang-format on

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/error.h"
+#include "base/limits.h"
 #include "config/cgroup.h"
 #include "config/machine.h"
 #include "config/members.h"
@@ -16,6 +17,7 @@ enum {
     FILES_PER_NODE = 16,    // connections both ways, reconnecting, the sockets' eventfds
     HTTP_RESERVE_PART = 10, // one extra HTTP thread for /-/ per this many
     FILES_BESIDES = 256,    // log segments, listeners, standard streams, libraries
+    ETCD_HISTORY_BYTES = 64 * 1024 * 1024, // minutes of a small Kubernetes cluster
 };
 
 void settings_source_from_environment(struct settings_environment *environment,
@@ -30,6 +32,7 @@ void settings_source_from_environment(struct settings_environment *environment,
         .join = environment_read("JOIN", texts[4]),
         .data = environment_read("CONSENS_DATA", texts[5]),
         .step_trace = environment_read("CONSENS_TRACE", texts[6]),
+        .etcd = environment_read("CONSENS_ETCD", texts[7]),
     };
 }
 
@@ -208,12 +211,35 @@ static void choose_memory(struct settings *settings)
         is_share ? cgroup_memory_bytes("") / VALUE_SHARE_MAX * limit : limit;
 }
 
+// Any node's etcd port counts, so that all nodes of one file accept the same values.
+static void
+choose_limits(uint64_t value_bytes, uint64_t history_bytes, struct settings *settings)
+{
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        if (settings->nodes[i].etcd[0] != '\0') {
+            value_bytes = LIMIT_VALUE_BYTES;
+            history_bytes = ETCD_HISTORY_BYTES;
+        }
+    }
+    if (settings->limit_value_bytes == 0) {
+        settings->limit_value_bytes = value_bytes;
+    }
+    if (settings->limit_history_bytes == 0) {
+        settings->limit_history_bytes = history_bytes;
+    }
+}
+
 static bool load(const struct settings_source *source,
                  struct settings *settings,
                  struct error *out_error)
 {
     schema_apply_defaults(settings);
-    settings->data[0] = '\0'; // its default depends on where the members come from
+    // These defaults depend on the members.
+    uint64_t value_bytes = settings->limit_value_bytes;
+    uint64_t history_bytes = settings->limit_history_bytes;
+    settings->limit_value_bytes = 0;
+    settings->limit_history_bytes = 0;
+    settings->data[0] = '\0';
     if (source->file != NULL && !load_file(source, settings, out_error)) {
         return false;
     }
@@ -225,6 +251,7 @@ static bool load(const struct settings_source *source,
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_directory(source, settings);
     choose_memory(settings);
+    choose_limits(value_bytes, history_bytes, settings);
     CHECK(settings->node_index < settings->node_count);
     return true;
 }

@@ -99,13 +99,14 @@ struct settings_source {
     const char *join;       // JOIN, or "true" for --join, or NULL
     bool is_adopt;          // --adopt
     const char *data;       // --data / CONSENS_DATA, or NULL
+    const char *etcd;       // --etcd / CONSENS_ETCD, or NULL
     const char *durability; // --durability, or NULL
     const char *log_level;  // --log-level, or NULL
     const char *step_trace; // CONSENS_TRACE, or NULL
     bool is_any_node;       // no node is started: `node` may be NULL
 };
 
-enum { SETTINGS_VARIABLES = 7 };
+enum { SETTINGS_VARIABLES = 8 };
 
 struct settings_environment { // the values that a struct settings_source points to
     char texts[SETTINGS_VARIABLES][ENVIRONMENT_TEXT_BYTES];

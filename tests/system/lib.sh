@@ -9,8 +9,8 @@ here=$(cd "$(dirname "${BASH_SOURCE[0]}")" && pwd)
 work=$(mktemp -d "${TMPDIR:-/tmp}/consens-system.XXXXXX")
 passed=0
 failed=0
-declare -a ports=() pids=() helpers=()
-unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE CONSENS_TOKEN CONSENS_CA
+declare -a ports=() etcd_ports=() pids=() helpers=()
+unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE CONSENS_TOKEN CONSENS_CA CONSENS_ETCD
 
 # is_own PID: it is a descendant of this script, or an orphan in its process group. The number of a
 # process that has ended soon belongs to another test's.
@@ -104,6 +104,15 @@ free_ports() {
     mapfile -t ports < <(/usr/bin/python3 -S "$here/ports.py" $$ "$@")
 }
 
+# with_etcd: after free_ports, gives each node the etcd port etcd_ports[i], which start() then opens.
+with_etcd() {
+    mapfile -t etcd_ports < <(/usr/bin/python3 -S "$here/ports.py" $$ "${#ports[@]}")
+}
+etcd_address() { echo "${etcd_ports[$1]:+127.0.0.1:${etcd_ports[$1]}}"; } # node; empty without the port
+
+# etcd_cluster N: starts N nodes with the etcd port, and waits until all are ready.
+etcd_cluster() { free_ports "$1" && with_etcd && start_all && until_true 30 all_ready; }
+
 others() { # URLs of all nodes but $1
     local i list=
     for i in "${!ports[@]}"; do
@@ -115,8 +124,8 @@ others() { # URLs of all nodes but $1
 start() { # node index [NAME=VALUE...]
     local i=$1
     shift
-    (cd "$work" && exec env CLUSTER="$(others "$i")" PORT="${ports[$i]}" "$@" \
-        "$consens" server) >>"$work/node-$i.log" 2>&1 &
+    (cd "$work" && exec env CLUSTER="$(others "$i")" PORT="${ports[$i]}" \
+        CONSENS_ETCD="$(etcd_address "$i")" "$@" "$consens" server) >>"$work/node-$i.log" 2>&1 &
     pids[i]=$!
 }
 

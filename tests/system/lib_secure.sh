@@ -29,8 +29,8 @@ PYTHON
 start() { # node index [OPTION...]
     local i=$1
     shift
-    (cd "$work" && exec "$consens" server --config consens.cfg --node "n$((i + 1))" "$@") \
-        >>"$work/node-$i.log" 2>&1 &
+    (cd "$work" && CONSENS_ETCD="$(etcd_address "$i")" exec "$consens" server --config consens.cfg \
+        --node "n$((i + 1))" "$@") >>"$work/node-$i.log" 2>&1 &
     pids[i]=$!
 }
 
@@ -38,6 +38,7 @@ url() { echo "https://127.0.0.1:${ports[$1]}"; }
 
 # secure_cluster N: initializes and starts N nodes, and waits until all are ready.
 secure_cluster() { secure_init "$1" && start_all && until_true 30 all_ready; }
+secure_etcd_cluster() { secure_init "$1" && with_etcd && start_all && until_true 30 all_ready; }
 
 as_root() { curl -sS -m 10 --oauth2-bearer "$root_token" "$@" 2>&1; }
 

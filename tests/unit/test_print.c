@@ -81,6 +81,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "            peer-advertise = \"tcp://127.0.0.1:13000\"\n"
               "            client = \"tcp://127.0.0.1:23000\"\n"
               "            client-secure = \"\"\n"
+              "            etcd = \"\"\n"
               "server\n"
               "    data = \"./consens-data\"\n"
               "    join = 0\n"
@@ -99,6 +100,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "        audit = 0\n"
               "    limits\n"
               "        value = 1M\n"
+              "        history = 16M\n"
               "        memory = \"60%\"\n");
 }
 

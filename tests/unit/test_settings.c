@@ -1,6 +1,7 @@
 #include "config/settings.h"
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "base/log.h"
 
 #include <setjmp.h>
@@ -105,6 +106,53 @@ static void flags_beat_the_file(void **state)
     assert_int_equal(load(&source), 0);
     assert_int_equal(settings.log_durability, SETTINGS_SYNC);
     assert_int_equal(settings.log_interval_ms, 0);
+}
+
+static void the_etcd_port_raises_the_default_limits(void **state)
+{
+    (void)state;
+    assert_int_equal(load(&(struct settings_source){0}), 0);
+    assert_string_equal(settings.nodes[0].etcd, "");
+    assert_int_equal(settings.limit_value_bytes, 1 << 20);
+    assert_int_equal(settings.limit_history_bytes, 16 << 20);
+    assert_int_equal(load(&(struct settings_source){.etcd = "[0::1]:2379"}), 0);
+    assert_string_equal(settings.nodes[0].etcd, "[::1]:2379");
+    assert_int_equal(settings.limit_value_bytes, LIMIT_VALUE_BYTES);
+    assert_int_equal(settings.limit_history_bytes, 64 << 20);
+    scratch_write("limits.cfg",
+                  "server\n    limits\n        value = 1M\n        history = 16M\n");
+    assert_int_equal(
+        load(&(struct settings_source){.file = "limits.cfg", .etcd = "localhost:2379"}),
+        0);
+    assert_int_equal(settings.limit_value_bytes, 1 << 20);
+    assert_int_equal(settings.limit_history_bytes, 16 << 20);
+}
+
+static void the_etcd_port_follows_the_rules_of_all_ports(void **state)
+{
+    (void)state;
+    scratch_write("etcd.cfg",
+                  "cluster\n    node\n        n1\n            etcd = 127.0.0.2:2379\n"
+                  "        n2\n            http = 127.0.0.1:4000\n");
+    assert_int_equal(load(&(struct settings_source){.file = "etcd.cfg", .node = "n1"}),
+                     0);
+    assert_non_null(strstr(settings.own_hosts, "127.0.0.2"));
+    static const struct {
+        struct settings_source source;
+        const char *error;
+    } CASES[] = {
+        {{.etcd = "2379"}, "--etcd (or CONSENS_ETCD): \"2379\" is invalid"},
+        {{.etcd = "0.0.0.0:2379"}, "etcd listens on 0.0.0.0:2379, which other machines"},
+        {{.etcd = "localhost:23000"}, "client and etcd have the same port 23000"},
+        {{.file = "etcd.cfg", .node = "n1", .etcd = "[::]:2379"},
+         "other machines can reach"},
+        {{.file = "etcd.cfg", .node = "n2", .etcd = "127.0.0.2:2379"},
+         "its etcd has port 2379, which is the etcd of node n1"},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        assert_int_equal(load(&CASES[i].source), 2);
+        assert_non_null(strstr(error, CASES[i].error));
+    }
 }
 
 static void unusable_flags_are_named(void **state)
@@ -222,8 +270,8 @@ static void variables_are_read_and_empty_ones_are_not_set(void **state)
     struct settings_source source = {0};
     static const char *const NAMES[] = {"CONSENS_CONFIG", "CONSENS_NODE", "CLUSTER",
                                         "PORT",           "JOIN",         "CONSENS_DATA",
-                                        "CONSENS_TRACE"};
-    for (size_t i = 0; i < 7; i++) {
+                                        "CONSENS_TRACE",  "CONSENS_ETCD"};
+    for (size_t i = 0; i < 8; i++) {
         assert_int_equal(setenv(NAMES[i], NAMES[i], 1), 0);
     }
     settings_source_from_environment(&environment, &source);
@@ -234,9 +282,10 @@ static void variables_are_read_and_empty_ones_are_not_set(void **state)
     assert_string_equal(source.join, "JOIN");
     assert_string_equal(source.data, "CONSENS_DATA");
     assert_string_equal(source.step_trace, "CONSENS_TRACE");
+    assert_string_equal(source.etcd, "CONSENS_ETCD");
     assert_null(source.durability);
     assert_null(source.log_level);
-    for (size_t i = 0; i < 7; i++) {
+    for (size_t i = 0; i < 8; i++) {
         assert_int_equal(setenv(NAMES[i], "", 1), 0);
     }
     settings_source_from_environment(&environment, &source);
@@ -257,6 +306,8 @@ int main(void)
         cmocka_unit_test(a_file_without_nodes_leaves_them_to_the_environment),
         cmocka_unit_test(a_file_with_nodes_and_cluster_or_port_are_refused),
         cmocka_unit_test(flags_beat_the_file),
+        cmocka_unit_test(the_etcd_port_raises_the_default_limits),
+        cmocka_unit_test(the_etcd_port_follows_the_rules_of_all_ports),
         cmocka_unit_test(unusable_flags_are_named),
         cmocka_unit_test(join_is_true_or_false_and_needs_others),
         cmocka_unit_test(errors_of_the_file_come_with_its_name),
