@@ -115,7 +115,22 @@ enum {
     LIMIT_EVENT_BUFFER_BYTES = 8 * 1024 * 1024,
 
     /* ---- etcd's API ---- */
-    LIMIT_ETCD_LINKS = 4096, // watch streams and waiting locks; each has a socket
+    LIMIT_ETCD_LINKS = 4096,       // watch streams and waiting locks; each has a socket
+    LIMIT_GRPC_CONNECTIONS = 8192, // fewer if the limit of open files is low
+    LIMIT_GRPC_STREAMS = 2048,     // per connection; clients wait at this limit
+    LIMIT_GRPC_MESSAGE_BYTES = 2 * 1024 * 1024, // of a request, as in etcd
+    LIMIT_GRPC_HEADER_BYTES = 16 * 1024,
+    LIMIT_GRPC_REQUEST_MS = 30 * 1000, // for a request to arrive, once it may be sent
+    // Large requests that are arriving, on one connection and on all. Further ones wait.
+    LIMIT_GRPC_CONNECTION_INPUT_BYTES = 16 * 1024 * 1024,
+    LIMIT_GRPC_INPUT_BYTES = 128 * 1024 * 1024,
+    // Unsent responses of one connection. Beyond it, its new calls wait.
+    LIMIT_GRPC_UNSENT_BYTES = 16 * 1024 * 1024,
+    // The memory of all connections, and of those without an accepted credential. Beyond either,
+    // the largest of that kind is closed.
+    LIMIT_GRPC_MEMORY_BYTES = 512 * 1024 * 1024,
+    LIMIT_GRPC_STRANGERS_BYTES = 32 * 1024 * 1024,
+    LIMIT_GRPC_STRANGER_MS = 30 * 1000, // to present a credential
 
     /* ---- others ---- */
     LIMIT_HTTP_THREADS = 4096,

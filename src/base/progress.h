@@ -1,7 +1,7 @@
 /*
  * progress.h - startup progress and log size of a node. The log's owner writes them; the HTTP
  * server, which listens from the beginning, reports them. The expiry of the HTTP server's
- * certificates passes the other way.
+ * certificates and the gRPC thread's figures pass the other way.
  *
  * Thread: any.
  */
@@ -26,6 +26,8 @@ struct progress {
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
 
     struct validity_report expiries[VALIDITY_SUBJECTS];
+    atomic_uint grpc_connections;
+    atomic_uint grpc_streams;
 };
 
 #endif
