@@ -46,6 +46,12 @@ bool op_is_step(uint32_t number)
     return number == OP_GET || number == OP_LIST || op_effect(number) != EFFECT_NONE;
 }
 
+bool op_changes_etcd(uint32_t number)
+{
+    return number == OP_LEASE_GRANT || number == OP_LEASE_RENEW ||
+           number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE;
+}
+
 bool op_takes(uint32_t number, uint32_t takes)
 {
     const struct op_row *row = op_row_of(number);

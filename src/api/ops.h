@@ -250,6 +250,8 @@ bool op_is_write(uint32_t number);
 bool op_changes_users(uint32_t number);
 /* True for get, list and the operations that write keys: the steps of a transaction. */
 bool op_is_step(uint32_t number);
+/* True for the writes of ETCD_OPS. */
+bool op_changes_etcd(uint32_t number);
 bool op_takes(uint32_t number, uint32_t takes);
 enum op_effect op_effect(uint32_t number);
 /* The bytes that the operation adds to the given key; they count toward LIMIT_KEY_BYTES. */

@@ -36,7 +36,7 @@ enum {
     // Keys that the reads and range conditions of one request visit: bounds its time.
     LIMIT_VISITED_KEYS = 100000,
     LIMIT_READ_BYTES = 8 * 1024 * 1024, // of the reads and previous items of one request
-    LIMIT_OWNED_KEYS = 100000,          // per owner; they are deleted with it
+    LIMIT_OWNED_KEYS = 100000,          // per owner or lease; they are deleted with it
     LIMIT_DELETIONS_BYTES =
         8 * 1024 * 1024,           // recently deleted keys, retained for watchers
     LIMIT_ONCE_KEY_BYTES = 128,    // of an idempotency key
@@ -160,5 +160,7 @@ _Static_assert(LIMIT_CLIENT_MESSAGE_BYTES >= 2 * LIMIT_COMMAND_BYTES,
 
 #define LIMIT_ONCE_MS ((uint64_t)300 * 1000)             // retention of idempotency keys
 #define LIMIT_TTL_MS  ((uint64_t)366 * 24 * 3600 * 1000) // maximum TTL of a key: one year
+#define LIMIT_LEASE_MS                                                                   \
+    ((uint64_t)9000000000 * 1000) // TTL of a lease of etcd's API, as there
 
 #endif

@@ -45,6 +45,24 @@ static const struct {
         {CS_TOO_MANY,
          "the cluster has reached its limit of 4096 tokens, or of 512 KiB for their "
          "names and prefixes: remove some first"},
+    [CAUSE_LEASE_MISSING] = {CS_NO_LEASE, "the lease does not exist, or has expired"},
+    [CAUSE_LEASE_FOREIGN] =
+        {CS_FORBIDDEN,
+         "the lease belongs to another user: only that user and admins may use it"},
+    [CAUSE_LEASE_FULL] = {CS_TOO_MANY, "the lease would exceed the limit of 100000 keys"},
+    [CAUSE_LEASE_EXISTS] = {CS_PRECONDITION,
+                            "a lease with this id exists: choose another id"},
+    [CAUSE_LEASE_TERMS] =
+        {CS_MALFORMED,
+         "a lease needs an id other than 0, and a TTL from 1 ms to 9000000000 s"},
+    [CAUSE_KEY_IS_LEASED] =
+        {CS_NO_OWNER,
+         "the key has a lease of etcd's API, so it cannot get a TTL or own other keys. A put without the lease detaches it"},
+    [CAUSE_LEASE_ON_OWNER] = {CS_NO_OWNER,
+                              "the key owns other keys, so it cannot get a lease"},
+    [CAUSE_COMPACTED] =
+        {CS_CHANGES_LOST,
+         "the compaction mark is at this revision or a later one already"},
 };
 
 enum cs_status cause_status(enum kv_cause cause)

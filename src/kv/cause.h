@@ -26,6 +26,14 @@ enum kv_cause { // append only: stored responses contain these numbers
     CAUSE_NAME_IN_USE,
     CAUSE_SECRET_IN_USE,
     CAUSE_TOO_MANY_USERS,
+    CAUSE_LEASE_MISSING,
+    CAUSE_LEASE_FOREIGN,
+    CAUSE_LEASE_FULL,
+    CAUSE_LEASE_EXISTS,
+    CAUSE_LEASE_TERMS,
+    CAUSE_KEY_IS_LEASED,
+    CAUSE_LEASE_ON_OWNER,
+    CAUSE_COMPACTED,
     CAUSES,
 };
 

@@ -17,7 +17,7 @@ static int compare_expiries(const struct expiry *left, const struct expiry *righ
     return view_compare(item_key(left_item), item_key(right_item));
 }
 
-TREE_DEFINE(expiry_tree, expiry, by_deadline, compare_expiries);
+TREE_DEFINE(expiry_tree, expiry, links, compare_expiries);
 KEY_TREE_DEFINE(owner_tree, owner, owner_key);
 
 void expiries_init(struct expiries *expiries)

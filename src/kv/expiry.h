@@ -1,7 +1,7 @@
 /*
  * expiry.h - the TTLs and owners of items, indexed by deadline and by owner. An owner with a TTL is
- * a lease. Only an item with a TTL or an owner needs a struct expiry, which precedes it in the same
- * allocation (items.c).
+ * a lease. Only an item with a TTL, an owner or a lease of etcd's API (leases.h) needs a struct
+ * expiry, which precedes it in the same allocation (items.c).
  *
  * Deadlines are in log time, so a key expires at the same slot on all nodes.
  *
@@ -28,12 +28,15 @@ struct owner { // a key that owns others; it may be absent during a request
 };
 
 struct expiry {
-    uint64_t ttl_ms;      // 0: none
-    uint64_t deadline_ms; // in log time; 0: none
-    uint64_t saved;       // the last save that has the item already (save.c); 0: none
-    struct owner *owner;  // NULL: none
-    RB_ENTRY(expiry) by_deadline;
-    LIST_ENTRY(expiry) owned;
+    uint64_t ttl_ms;        // 0: none
+    uint64_t deadline_ms;   // in log time; 0: none
+    uint64_t saved;         // the last save that has the item already (save.c); 0: none
+    struct owner *owner;    // NULL: none
+    RB_ENTRY(expiry) links; // among the deadlines, or among the keys of its lease
+    union {
+        LIST_ENTRY(expiry) owned; // with an owner
+        uint64_t lease;           // without: the id of a lease of etcd's API; 0: none
+    };
 };
 
 RB_HEAD(expiry_tree, expiry);

@@ -5,6 +5,7 @@
  * The digest of an item is the XXH3-128 of these numbers, 8 bytes each, little endian:
  *   key bytes, value bytes, created, modified, version, H(key), H(value)
  *   and, if it has a TTL or an owner: ttl, deadline, owner's key bytes, H(owner's key)
+ *   or, if it has a lease: its id
  * Each write subtracts the old item's digest from the sum and adds the new one's.
  *
  * Renewing or deleting a key takes the same time for any size of value. For that, a large value is
@@ -77,6 +78,7 @@ void items_fini(struct items *items)
         item = next;
     }
     expiries_fini(&items->expiries);
+    leases_fini(&items->leases);
     cells_fini(&items->cells);
     items_init(items);
 }
@@ -156,6 +158,7 @@ struct kv_item item_view(const struct item *item)
         view.ttl_ms = expiry->ttl_ms;
         view.deadline_ms = expiry->deadline_ms;
         view.owner = expiry->owner == NULL ? view.owner : owner_key(expiry->owner);
+        view.lease = item_lease(item);
     }
     return view;
 }
@@ -173,11 +176,6 @@ struct key_result item_result(enum cs_status status, const struct item *item)
 
 /* ---- accounting: bytes, items and the sum of their digests ------------------------- */
 
-static bool has_expiry(const struct kv_item *item)
-{
-    return item->ttl_ms > 0 || item->owner.bytes > 0;
-}
-
 /* `value`: H(value). */
 static struct cs_digest digest_with(const struct kv_item *item, struct cs_digest value)
 {
@@ -191,8 +189,12 @@ static struct cs_digest digest_with(const struct kv_item *item, struct cs_digest
                                                   key.low,
                                                   value.high,
                                                   value.low};
-    if (!has_expiry(item)) {
+    if (!item_needs_expiry(item)) {
         return digest_words(words, PLAIN_WORDS);
+    }
+    if (item->lease != 0) {
+        words[PLAIN_WORDS] = item->lease;
+        return digest_words(words, PLAIN_WORDS + 1);
     }
     struct cs_digest owner = digest_128(item->owner.data, item->owner.bytes, 0);
     words[PLAIN_WORDS] = item->ttl_ms;
@@ -276,33 +278,38 @@ static void set_value(struct item *item, struct cs_view value)
 static struct item *copy(struct items *items, const struct kv_item *from)
 {
     struct item *item =
-        allocate(items, from->key.bytes, from->value.bytes, has_expiry(from));
+        allocate(items, from->key.bytes, from->value.bytes, item_needs_expiry(from));
     *item = (struct item){
         .created_revision = from->created_revision,
         .modified_revision = from->modified_revision,
         .version = from->version,
         .key_bytes = (uint16_t)from->key.bytes,
-        .has_expiry = has_expiry(from),
+        .has_expiry = item_needs_expiry(from),
     };
     memcpy(item->bytes, from->key.data, from->key.bytes);
     set_value(item, from->value);
     if (item->has_expiry) {
-        *item_expiry(item) =
-            (struct expiry){.ttl_ms = from->ttl_ms, .deadline_ms = from->deadline_ms};
+        *item_expiry(item) = (struct expiry){.ttl_ms = from->ttl_ms,
+                                             .deadline_ms = from->deadline_ms,
+                                             .lease = from->lease};
     }
     return item;
 }
 
 static void link_expiry(struct items *items, struct item *item, struct cs_view owner)
 {
-    if (item->has_expiry) {
+    if (item_lease(item) != 0) {
+        leases_attach(&items->leases, item);
+    } else if (item->has_expiry) {
         expiries_link(&items->expiries, item_expiry(item), owner);
     }
 }
 
 static void unlink_expiry(struct items *items, struct item *item)
 {
-    if (item->has_expiry) {
+    if (item_lease(item) != 0) {
+        leases_detach(&items->leases, item);
+    } else if (item->has_expiry) {
         expiries_unlink(&items->expiries, item_expiry(item));
     }
 }

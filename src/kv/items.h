@@ -10,6 +10,7 @@
 #include "kv/cells.h"
 #include "kv/expiry.h"
 #include "kv/kv.h"
+#include "kv/leases.h"
 
 #include <bsd/sys/tree.h>
 
@@ -34,9 +35,15 @@ struct items {
     struct cs_digest sum; // of their digests
     struct cells cells;
     struct expiries expiries;
+    struct leases leases;
 };
 
-/* NULL: the item has neither a TTL nor an owner. */
+static inline bool item_needs_expiry(const struct kv_item *item)
+{
+    return item->ttl_ms > 0 || item->owner.bytes > 0 || item->lease != 0;
+}
+
+/* NULL: the item has no TTL, owner or lease. */
 static inline struct expiry *item_expiry(struct item *item)
 {
     return item->has_expiry ? (struct expiry *)item - 1 : NULL;
@@ -45,6 +52,16 @@ static inline struct expiry *item_expiry(struct item *item)
 static inline struct item *item_of_expiry(struct expiry *expiry)
 {
     return (struct item *)(expiry + 1);
+}
+
+/* 0: it has none. */
+static inline uint64_t item_lease(const struct item *item)
+{
+    if (!item->has_expiry) {
+        return 0;
+    }
+    const struct expiry *expiry = (const struct expiry *)item - 1;
+    return expiry->owner == NULL ? expiry->lease : 0;
 }
 
 static inline struct cs_view item_key(const struct item *item)
@@ -57,7 +74,7 @@ static inline bool item_is_marked(const struct item *item)
     return item->removal != REASON_WRITTEN;
 }
 
-/* True if a struct expiry precedes the item: it has a TTL, an owner or a very large value. */
+/* True if a struct expiry precedes the item: it needs one, or has a very large value. */
 bool item_has_expiry_space(const struct item *item);
 
 void items_init(struct items *items);
@@ -91,7 +108,7 @@ uint64_t items_count_bytes(uint64_t count, uint64_t bytes);
 /* Adds a copy. The key must be new. */
 struct item *items_create(struct items *items, const struct kv_item *item);
 /* The next three functions may move the item, and return its new address. */
-/* Sets the value of an item that has neither a TTL nor an owner. */
+/* Sets the value of an item that has no TTL, owner or lease. */
 struct item *items_update(struct items *items,
                           struct item *item,
                           struct cs_view value,

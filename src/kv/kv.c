@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/conditions.h"
+#include "kv/etcd_commands.h"
 #include "kv/operations.h"
 #include "kv/pace.h"
 #include "kv/save.h"
@@ -36,6 +37,7 @@ void kv_destroy(struct kv **kv)
     sessions_fini(&(*kv)->sessions);
     idempotency_fini(&(*kv)->idempotency);
     users_fini(&(*kv)->users);
+    urls_fini(&(*kv)->urls);
     deletions_fini(&(*kv)->deletions);
     buffer_fini(&(*kv)->scratch->names);
     buffer_fini(&(*kv)->scratch->texts);
@@ -59,6 +61,7 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
     // Watchers of the old cluster may know keys that this state does not have.
     deletions_forget(&kv->deletions, kv->revision);
     sessions_end_all(&kv->sessions, session_gap);
+    urls_fini(&kv->urls);
 }
 
 /* ---- writes --------------------------------------------------------------------------- */
@@ -163,6 +166,8 @@ static void apply(struct kv *kv,
         add_user(kv, &command->op, out_response);
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
+    } else if (op_changes_etcd(command->op.number)) {
+        etcd_commands_apply(kv, command, time_ms, out_response);
     } else if (command->op.number != OP_TXN) {
         apply_plain(kv, command, time_ms, out_response);
     } else if (command->once.bytes > 0) {
@@ -256,6 +261,9 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
         state_remove(kv, item_of_expiry(expiry), REASON_EXPIRED);
         count += 1 + state_remove_owned(kv);
     }
+    if (count < LIMIT_CLEARED_KEYS) {
+        etcd_commands_expire(kv, time_ms, revision, LIMIT_CLEARED_KEYS - count);
+    }
 }
 
 bool kv_has_stored_response(const struct kv *kv, const struct command *command)
@@ -300,9 +308,13 @@ void kv_observe(struct kv *kv,
 uint64_t kv_next_deadline(const struct kv *kv)
 {
     const struct expiry *expiry = expiries_first(&kv->items.expiries);
-    uint64_t entries_ms = idempotency_next_deadline(&kv->idempotency);
-    return expiry != NULL && expiry->deadline_ms < entries_ms ? expiry->deadline_ms
-                                                              : entries_ms;
+    const struct lease *lease = leases_first_due(&kv->items.leases);
+    uint64_t next_ms = idempotency_next_deadline(&kv->idempotency);
+    if (lease != NULL && lease->terms.deadline_ms < next_ms) {
+        next_ms = lease->terms.deadline_ms;
+    }
+    return expiry != NULL && expiry->deadline_ms < next_ms ? expiry->deadline_ms
+                                                           : next_ms;
 }
 
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item)
@@ -323,7 +335,9 @@ static uint64_t earlier(uint64_t one_ms, uint64_t other_ms)
 
 uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms)
 {
-    uint64_t deadline_ms = item->deadline_ms;
+    const struct lease *lease =
+        item->lease != 0 ? leases_find(&kv->items.leases, item->lease) : NULL;
+    uint64_t deadline_ms = lease != NULL ? lease->terms.deadline_ms : item->deadline_ms;
     struct kv_item owner;
     if (item->owner.bytes > 0 && kv_get(kv, item->owner, &owner) == CS_OK) {
         deadline_ms = earlier(deadline_ms, owner.deadline_ms);
@@ -401,11 +415,6 @@ uint64_t kv_user_removals(const struct kv *kv)
     return kv->users.removals;
 }
 
-uint64_t kv_compaction_mark(const struct kv *kv)
-{
-    return kv->compacted_revisions > 0 ? kv->compacted_revisions - 1 : 0;
-}
-
 uint64_t kv_revision(const struct kv *kv)
 {
     return kv->revision;
@@ -424,7 +433,7 @@ uint64_t kv_session_count(const struct kv *kv)
 uint64_t kv_bytes(const struct kv *kv)
 {
     return kv->items.bytes + kv->items.expiries.bytes + kv->idempotency.bytes +
-           kv->users.bytes;
+           kv->users.bytes + kv->items.leases.count * LEASE_BYTES;
 }
 
 uint64_t kv_idempotency_bytes(const struct kv *kv)

@@ -51,8 +51,8 @@ void kv_destroy(struct kv **kv);
 void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms);
 
 /*
- * Prepares the state to start a new cluster: ends all sessions, and skips revisions and session
- * ids. The old cluster may have used these numbers for other writes.
+ * Prepares the state to start a new cluster: ends all sessions, forgets the nodes' URLs, and skips
+ * revisions and session ids. The old cluster may have used these numbers for other writes.
  */
 void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap);
 
@@ -69,11 +69,11 @@ void kv_apply(struct kv *kv,
               struct response *out_response);
 
 /*
- * Deletes the keys that have expired at this log time, all in one revision. Call it for each entry
- * before its commands are applied (K1).
+ * Deletes the keys and leases that have expired at this log time, all in one revision. Call it for
+ * each entry before its commands are applied (K1).
  */
 void kv_expire(struct kv *kv, uint64_t time_ms);
-/* The log time at which a key or many stored responses expire next; UINT64_MAX: never. */
+/* The log time at which a key, a lease or many stored responses expire next; else UINT64_MAX. */
 uint64_t kv_next_deadline(const struct kv *kv);
 
 struct kv_deletion {    // the tombstone of a recently deleted key
@@ -135,7 +135,8 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
  * The time until a current item expires, by its own TTL, its owner's or its lease's: at least 1.
  * 0: it never expires.
  */
-uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms);
+uint64_t
+kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms);
 
 /*
  * These visit the items in key order until `visit` returns false. They start at the key, after the
@@ -176,12 +177,12 @@ uint64_t kv_revision(const struct kv *kv);
 bool kv_is_idempotency_nearly_full(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
 uint64_t kv_session_count(const struct kv *kv);
-uint64_t kv_bytes(const struct kv *kv); // of items and users, bookkeeping included
+uint64_t kv_bytes(const struct kv *kv); // of items, leases and users, with bookkeeping
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()
 uint64_t kv_deletion_bytes(const struct kv *kv);    // tombstones; not in kv_bytes()
-/* True if the write only deletes, and names a prefix, an existing key or a user. */
+/* True if the write only deletes, and names a prefix, an existing key or lease, or a user. */
 bool kv_deletes(const struct kv *kv, const struct command *command);
-/* True if the write may store a new value or user, and so needs free space. */
+/* True if the write may store a new value, lease or user, and so needs free space. */
 bool kv_stores(const struct kv *kv, const struct command *command);
 /* The number of bytes that the write would add to kv_bytes(). */
 uint64_t kv_growth(const struct kv *kv, const struct command *command);

@@ -45,10 +45,40 @@ static bool load_totals(struct kv_load *load, struct cs_view fields)
 static bool load_item(struct kv_load *load, const struct state_record *record)
 {
     struct kv_item item = {0};
-    return kv_record_take_item(record, &item) && item.created_revision > 0 &&
-           item.created_revision <= item.modified_revision &&
-           item.modified_revision <= load->kv->revision &&
-           items_load(&load->kv->items, &item, &load->last);
+    if (!kv_record_take_item(record, &item) || item.created_revision == 0 ||
+        item.created_revision > item.modified_revision ||
+        item.modified_revision > load->kv->revision) {
+        return false;
+    }
+    if (item.lease != 0) {
+        leases_expect(&load->kv->items.leases, item.lease);
+    }
+    return items_load(&load->kv->items, &item, &load->last);
+}
+
+static bool load_lease(struct leases *leases, struct cs_view fields)
+{
+    struct kv_lease terms;
+    if (!kv_record_take_lease(fields, &terms)) {
+        return false;
+    }
+    const struct lease *twin = leases_find(leases, terms.id);
+    if (twin != NULL && twin->terms.ttl_ms != 0) {
+        return false;
+    }
+    (void)leases_add(leases, &terms);
+    return true;
+}
+
+static bool load_mark(struct kv *kv, struct cs_view fields)
+{
+    uint64_t words[2];
+    if (kv_record_take_words(fields, words, 2) != 2 || words[1] > kv->revision ||
+        kv->compacted_revisions != 0) {
+        return false;
+    }
+    kv->compacted_revisions = words[1] + 1;
+    return true;
 }
 
 /* The cluster has applied transactions. */
@@ -76,14 +106,23 @@ static bool load_level(struct kv_load *load, struct cs_view fields)
     return true;
 }
 
-static bool load_later(struct kv_load *load, struct cs_view fields)
+static bool load_later(struct kv_load *load, const struct state_record *record)
 {
+    struct cs_view fields = record->fields;
     struct kv *kv = load->kv;
     switch (kv_record_kind(fields)) {
     case KV_LATER_USERS:
         return kv->level >= LEVEL_USERS && users_load_counters(&kv->users, fields);
     case KV_LATER_USER:
         return users_load(&kv->users, fields);
+    case KV_LATER_LEASE:
+        return load_lease(&kv->items.leases, fields);
+    case KV_LATER_LEASED:
+        return load_item(load, record);
+    case KV_LATER_MARK:
+        return load_mark(kv, fields);
+    case KV_LATER_URL:
+        return urls_load(&kv->urls, fields);
     default:
         return load_level(load, fields);
     }
@@ -111,7 +150,7 @@ static const char *load_record(struct kv_load *load, const struct state_record *
         is_valid = load_txns(load, record->fields);
         break;
     case KV_RECORD_LATER:
-        is_valid = load_later(load, record->fields);
+        is_valid = load_later(load, record);
         break;
     case KV_RECORD_RESPONSE:
         is_valid = idempotency_load(&load->kv->idempotency, record->fields);
@@ -138,7 +177,9 @@ static bool is_complete(const struct kv_load *load)
 {
     uint64_t totals[KV_TOTALS];
     state_count(load->kv, totals);
-    return memcmp(totals, load->totals, sizeof(totals)) == 0;
+    return memcmp(totals, load->totals, sizeof(totals)) == 0 &&
+           load->kv->items.leases.expected_count == 0 &&
+           (load->kv->level >= LEVEL_ETCD || !state_has_etcd(load->kv));
 }
 
 const char *kv_load_end(struct kv_load **load, struct kv **out_kv)

@@ -135,7 +135,10 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
     if (operation_keeps_owner(operation, change->item)) {
         struct kv_item old = item_view(change->item);
         to.owner = old.owner;
+        to.lease = old.lease;
         set_ttl(&to, old.ttl_ms, change->time_ms);
+    } else if (operation->lease != 0) {
+        to.lease = operation->lease;
     } else {
         to.owner = operation->owner;
         set_ttl(&to, operation->ttl_ms, change->time_ms);
@@ -213,6 +216,7 @@ static enum cs_status apply_incr(struct kv *kv, struct change *change)
         to.ttl_ms = old.ttl_ms;
         to.deadline_ms = old.deadline_ms;
         to.owner = old.owner;
+        to.lease = old.lease;
     }
     return write(kv, change, &to);
 }
@@ -298,7 +302,14 @@ static bool is_owned_after(const struct item *item, const struct operation *last
     return (keeps ? item_view(item).owner : last->owner).bytes > 0;
 }
 
-/* A key that owns others cannot get an owner. */
+/* Likewise a lease. */
+static bool is_leased_after(const struct item *item, const struct operation *last)
+{
+    bool keeps = last == NULL || operation_keeps_owner(last, item);
+    return (keeps ? item_lease(item) : last->lease) != 0;
+}
+
+/* A key that owns others cannot get an owner or a lease. */
 static bool is_owning(const struct kv *kv, struct cs_view key)
 {
     const struct owner *owner = expiries_find_owner(&kv->items.expiries, key);
@@ -324,6 +335,9 @@ static enum kv_cause check_owner(const struct kv *kv,
     if (is_owned_after(owner, last)) {
         return CAUSE_OWNER_IS_OWNED;
     }
+    if (is_leased_after(owner, last)) {
+        return CAUSE_KEY_IS_LEASED;
+    }
     if (is_owning(kv, operation->key)) {
         return CAUSE_KEY_IS_OWNER;
     }
@@ -331,7 +345,30 @@ static enum kv_cause check_owner(const struct kv *kv,
     return is_full ? CAUSE_OWNER_FULL : CAUSE_NONE;
 }
 
+/* A key with a lease has no TTL and owns no keys, so it ends with its lease alone (E1). */
+static enum kv_cause
+check_lease(const struct kv *kv, uint64_t user, const struct operation *operation)
+{
+    bool sets_ttl =
+        op_effect(operation->number) == EFFECT_RENEWS && operation->ttl_ms > 0;
+    if (operation->lease == 0 && !sets_ttl) {
+        return CAUSE_NONE;
+    }
+    const struct item *item = items_find(&kv->items, operation->key);
+    if (sets_ttl) {
+        return item != NULL && item_lease(item) != 0 ? CAUSE_KEY_IS_LEASED : CAUSE_NONE;
+    }
+    if (operation_keeps_owner(operation, item)) {
+        return CAUSE_NONE;
+    }
+    struct kv_lease lease;
+    enum kv_cause cause = kv_find_lease(kv, user, operation->lease, &lease);
+    return cause == CAUSE_NONE && is_owning(kv, operation->key) ? CAUSE_LEASE_ON_OWNER
+                                                                : cause;
+}
+
 enum kv_cause operation_check(const struct kv *kv,
+                              uint64_t user,
                               const struct operation *operation,
                               const struct operation *(*find)(const void *request,
                                                               struct cs_view key),
@@ -343,6 +380,10 @@ enum kv_cause operation_check(const struct kv *kv,
         if (cause != CAUSE_NONE) {
             return cause;
         }
+    }
+    enum kv_cause of_lease = check_lease(kv, user, operation);
+    if (of_lease != CAUSE_NONE) {
+        return of_lease;
     }
     if (FUNCTIONS[operation->number].size(kv, operation) > LIMIT_VALUE_BYTES) {
         return CAUSE_VALUE_TOO_LARGE;

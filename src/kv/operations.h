@@ -16,7 +16,7 @@ bool operation_read_number(struct cs_view text, int64_t *out_number);
 
 /* True for the deletion of a key or of a prefix. */
 bool operation_is_removal(const struct operation *operation);
-/* True if the key exists and keeps its owner. `item` is the key's item, or NULL. */
+/* True if the key exists and keeps its owner or lease. `item` is the key's item, or NULL. */
 bool operation_keeps_owner(const struct operation *operation, const struct item *item);
 /* True if it deletes a key that exists, or a prefix. */
 bool operation_deletes(const struct kv *kv, const struct operation *operation);
@@ -28,9 +28,10 @@ uint64_t operation_growth(const struct kv *kv, const struct operation *operation
 /*
  * Returns why the operation is refused, or CAUSE_NONE. Its owner must exist at the end of the
  * request and have no owner itself. `find` returns the request's operation that writes or clears a
- * key, or NULL.
+ * key, or NULL. `user` is that of the command.
  */
 enum kv_cause operation_check(const struct kv *kv,
+                              uint64_t user,
                               const struct operation *operation,
                               const struct operation *(*find)(const void *request,
                                                               struct cs_view key),

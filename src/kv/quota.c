@@ -75,6 +75,37 @@ static bool fills_an_owner(const struct tally *tally)
     return false;
 }
 
+/* ---- leases ---- */
+
+/* Unlike for an owner, the keys that the same request detaches make no room. */
+static bool fills_a_lease(const struct kv *kv, const struct quota_request *request)
+{
+    const struct lease
+        *joined[LIMIT_CASE_PARTS]; // for each new key of a nearly full lease
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < request->count; i++) {
+        const struct operation *operation = &request->operations[i];
+        const struct lease *lease = leases_find(&kv->items.leases, operation->lease);
+        if (lease == NULL || lease->key_count + request->count <= LIMIT_OWNED_KEYS) {
+            continue;
+        }
+        const struct item *item = items_find(&kv->items, operation->key);
+        if (operation_keeps_owner(operation, item) ||
+            (item != NULL && item_lease(item) == operation->lease)) {
+            continue;
+        }
+        uint64_t keys = lease->key_count;
+        joined[count++] = lease;
+        for (uint32_t k = 0; k < count; k++) {
+            keys += joined[k] == lease ? 1 : 0;
+        }
+        if (keys > LIMIT_OWNED_KEYS) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- removals ---- */
 
 /* Below LEVEL_QUOTA an owner can exceed the limit. It must remain deletable. */
@@ -142,6 +173,9 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     *work += tally.visited * WORK_OF_VISIT;
     if (removes_too_many(&tally)) {
         return CAUSE_REMOVES_TOO_MANY;
+    }
+    if (fills_a_lease(kv, request)) {
+        return CAUSE_LEASE_FULL;
     }
     return fills_an_owner(&tally) ? CAUSE_OWNER_FULL : CAUSE_NONE;
 }

@@ -1,6 +1,7 @@
 /*
  * quota.h - the limits on all operations of a request together (Q3): the number of keys that it
- * deletes, which bounds the time to apply it, and the number of keys that an owner has afterwards.
+ * deletes, which bounds the time to apply it, and the number of keys that an owner or a lease has
+ * afterwards.
  *
  * Thread: engine only.
  */

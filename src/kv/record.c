@@ -7,6 +7,8 @@ enum {
     ITEM_WORDS = 3,
     KEY_SIZE_BYTES = 4,
     EXPIRING_WORDS = 7,
+    LEASED_WORDS = 6,
+    LEASE_WORDS = 5,
 };
 
 /* Appends the header and the words, and returns the space for `data_bytes` after them. */
@@ -93,7 +95,11 @@ void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item)
     };
     size_t bytes = item->key.bytes + item->owner.bytes + item->value.bytes;
     uint8_t *at = NULL;
-    if (item->ttl_ms > 0 || item->owner.bytes > 0) {
+    if (item->lease != 0) {
+        const uint64_t leased[LEASED_WORDS] = {
+            KV_LATER_LEASED, words[0], words[1], words[2], item->lease, item->key.bytes};
+        at = put_words(out, KV_RECORD_LATER, leased, LEASED_WORDS, bytes);
+    } else if (item->ttl_ms > 0 || item->owner.bytes > 0) {
         at = put_words(out, KV_RECORD_EXPIRING, words, EXPIRING_WORDS, bytes);
     } else {
         at = put_words(out, KV_RECORD_ITEM, words, ITEM_WORDS, KEY_SIZE_BYTES + bytes);
@@ -105,8 +111,34 @@ void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item)
     (void)put_bytes(at, item->value);
 }
 
+static bool take_leased(struct cs_view fields, struct kv_item *out_item)
+{
+    uint64_t words[LEASED_WORDS];
+    struct cs_view data = {0};
+    if (!kv_record_take_mixed(fields, words, LEASED_WORDS, &data)) {
+        return false;
+    }
+    uint64_t key_bytes = words[5];
+    if (key_bytes < 1 || key_bytes > LIMIT_KEY_BYTES || key_bytes > data.bytes ||
+        data.bytes - key_bytes > LIMIT_VALUE_BYTES) {
+        return false;
+    }
+    *out_item = (struct kv_item){
+        .created_revision = words[1],
+        .modified_revision = words[2],
+        .version = words[3],
+        .lease = words[4],
+        .key = view_of(data.data, key_bytes),
+        .value = view_of(data.data + key_bytes, data.bytes - key_bytes),
+    };
+    return out_item->lease != 0;
+}
+
 bool kv_record_take_item(const struct state_record *record, struct kv_item *out_item)
 {
+    if (record->type == KV_RECORD_LATER) {
+        return take_leased(record->fields, out_item);
+    }
     bool is_plain = record->type == KV_RECORD_ITEM;
     uint64_t words[EXPIRING_WORDS] = {0};
     struct cs_view data = {0};
@@ -140,4 +172,25 @@ bool kv_record_take_item(const struct state_record *record, struct kv_item *out_
     bool has_deadline = out_item->deadline_ms > 0;
     return (out_item->ttl_ms > 0) == has_deadline &&
            (is_plain || has_deadline || owner_bytes > 0);
+}
+
+/* ---- leases ---------------------------------------------------------------------------- */
+
+void kv_record_put_lease(struct cs_buffer *out, const struct kv_lease *lease)
+{
+    const uint64_t words[LEASE_WORDS] = {KV_LATER_LEASE, lease->id, lease->user,
+                                         lease->ttl_ms, lease->deadline_ms};
+    kv_record_put_words(out, KV_RECORD_LATER, words, LEASE_WORDS);
+}
+
+bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease)
+{
+    uint64_t words[LEASE_WORDS] = {0};
+    bool is_whole = kv_record_take_words(fields, words, LEASE_WORDS) == LEASE_WORDS;
+    *out_lease = (struct kv_lease){.id = words[1],
+                                   .user = words[2],
+                                   .ttl_ms = words[3],
+                                   .deadline_ms = words[4]};
+    return is_whole && out_lease->id != 0 && out_lease->ttl_ms >= 1 &&
+           out_lease->ttl_ms <= LIMIT_LEASE_MS && out_lease->deadline_ms > 0;
 }

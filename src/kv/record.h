@@ -14,13 +14,19 @@
  * RESPONSE  the response for an idempotency key: the words of idempotency.c; key; results
  * DELETION  revision, enum change_reason, highest revision of a discarded tombstone; key
  * TXNS      all members support transactions; highest revision of a discarded tombstone
- * LATER     one of these three, told apart by the first field:
+ * LATER     one of these, told apart by the first field:
  *   LEVEL   the cluster level, from 2 on; TXNS alone means level 1
  *   USERS   1; the last user id; the number of removed users
  *   USER    0; id; bytes of the name; name; the value of token_add (wire/user.h)
+ *   LEASE   2^16; id, user, ttl (ms), deadline (log time, ms)
+ *   LEASED  2^16 + 1; an item with a lease: created, modified, version, the lease's id, bytes of
+ *           the key; key; value
+ *   MARK    2^16 + 2; the compaction mark
+ *   URL     2^16 + 3; bytes of the node's name; name; URL
  *
  * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,
- * and all precede TXNS. Items may be anywhere after TOTALS. The digests do not cover the order.
+ * and all precede TXNS. Items and leases may be anywhere after TOTALS. The digests cover only the
+ * order of the URLs.
  *
  * A release that adds fields adds a type or a level. Loading refuses unknown ones, because
  * skipping them would yield a different state.
@@ -32,7 +38,7 @@
 
 #include "base/bytes.h"
 #include "base/state_record.h"
-#include "kv/kv.h"
+#include "kv/etcd.h"
 
 enum kv_record_type {
     // Release d24b885 checks a backup by its highest type and loads no unknown type. With 0 its
@@ -48,7 +54,14 @@ enum kv_record_type {
     KV_RECORD_NEWEST = KV_RECORD_TXNS, // the last type that this release knows
 };
 
-enum { KV_LATER_USER = 0, KV_LATER_USERS = 1 }; // any other kind is a level
+enum { // any other kind is a level
+    KV_LATER_USER = 0,
+    KV_LATER_USERS = 1,
+    KV_LATER_LEASE = 1 << 16,
+    KV_LATER_LEASED,
+    KV_LATER_MARK,
+    KV_LATER_URL,
+};
 
 enum kv_total { // the fields of TOTALS
     KV_TOTAL_REVISION,
@@ -87,9 +100,13 @@ bool kv_record_take_mixed(struct cs_view fields,
                           size_t count,
                           struct cs_view *out_data);
 
-/* Appends an ITEM or an EXPIRING record. */
+/* Appends an ITEM, EXPIRING or LEASED record. */
 void kv_record_put_item(struct cs_buffer *out, const struct kv_item *item);
-/* Reads either kind. The views point into the record. False: it is malformed. */
+/* Reads any of them. The views point into the record. False: it is malformed. */
 bool kv_record_take_item(const struct state_record *record, struct kv_item *out_item);
+
+void kv_record_put_lease(struct cs_buffer *out, const struct kv_lease *lease);
+/* False: the fields are no valid LEASE. */
+bool kv_record_take_lease(struct cs_view fields, struct kv_lease *out_lease);
 
 #endif

@@ -5,7 +5,8 @@
  * mark, and an abandoned save leaves nothing to clean up.
  *
  * A renewal changes an item without a new revision, so it stores the number of the save in the
- * item. Saving an item in advance does the same.
+ * item. Saving an item in advance does the same. The leases are scanned before the items, by id,
+ * and all use that mark.
  */
 #include "kv/save.h"
 
@@ -18,12 +19,14 @@
 
 struct save {
     struct cs_buffer *out;
-    uint64_t revision;         // at the start
-    struct cs_buffer kept;     // records of all but the items, made at the start
-    struct cs_view kept_left;  // the part of them that is not in `out` yet
-    struct cs_digest kept_sum; // digests at the start, minus those in `out`
-    struct cs_digest item_sum; // likewise
-    size_t key_bytes;          // the scan has passed this key and all before it
+    uint64_t revision;          // at the start
+    struct cs_buffer kept;      // records of all but the items, made at the start
+    struct cs_view kept_left;   // the part of them that is not in `out` yet
+    struct cs_digest kept_sum;  // digests at the start, minus those in `out`
+    struct cs_digest item_sum;  // likewise
+    struct cs_digest lease_sum; // likewise
+    uint64_t lease_id;          // the scan has passed this lease and all before it
+    size_t key_bytes;           // the scan has passed this key and all before it
     uint8_t key[LIMIT_KEY_BYTES];
 };
 
@@ -35,6 +38,7 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     save->out = out;
     save->revision = kv->revision;
     save->item_sum = kv->items.sum;
+    save->lease_sum = kv->items.leases.sum;
     save->kept_sum = kv->sessions.sum;
     digest_add(&save->kept_sum, kv->idempotency.sum);
     digest_add(&save->kept_sum, kv->users.sum);
@@ -44,6 +48,11 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
         kv_record_put_words(&save->kept, KV_RECORD_LATER, &level, 1);
     }
     users_save(&kv->users, &save->kept);
+    urls_save(&kv->urls, &save->kept);
+    if (kv->compacted_revisions > 0) {
+        const uint64_t mark[] = {KV_LATER_MARK, kv_compaction_mark(kv)};
+        kv_record_put_words(&save->kept, KV_RECORD_LATER, mark, 2);
+    }
     sessions_save(&kv->sessions, &save->kept);
     idempotency_save(&kv->idempotency, &save->kept);
     if (kv->level >= LEVEL_FIRST) {
@@ -100,6 +109,15 @@ size_t save_ahead(const struct kv *kv, struct item *item)
     return kv->save->out->bytes - before;
 }
 
+void save_lease(const struct kv *kv, struct lease *lease)
+{
+    if (kv->save != NULL && lease->saved != kv->save_count) {
+        lease->saved = kv->save_count;
+        kv_record_put_lease(kv->save->out, &lease->terms);
+        digest_subtract(&kv->save->lease_sum, lease_digest(&lease->terms));
+    }
+}
+
 /* Appends one record and returns its size. */
 static size_t append_kept(struct save *save)
 {
@@ -154,10 +172,18 @@ enum kv_save_step kv_save_next(struct kv *kv, size_t bytes)
     while (save->kept_left.bytes > 0 && done_bytes < bytes) {
         done_bytes += append_kept(save);
     }
+    struct lease *lease = NULL;
+    while (done_bytes < bytes &&
+           (lease = leases_find_after(&kv->items.leases, save->lease_id)) != NULL) {
+        save_lease(kv, lease);
+        save->lease_id = lease->terms.id;
+        done_bytes += sizeof *lease; // more than its record, for the search
+    }
     if (done_bytes >= bytes || !append_items(kv, bytes - done_bytes)) {
         return KV_SAVE_MORE;
     }
-    bool is_valid = is_zero(save->item_sum) && is_zero(save->kept_sum);
+    bool is_valid =
+        is_zero(save->item_sum) && is_zero(save->lease_sum) && is_zero(save->kept_sum);
     kv_save_abandon(kv);
     return is_valid ? KV_SAVE_DONE : KV_SAVE_DAMAGED;
 }

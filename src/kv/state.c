@@ -40,7 +40,7 @@ static void notify(const struct kv *kv, struct kv_item item, enum change_reason 
 static struct item *overwrite(struct kv *kv, struct item *item, const struct kv_item *to)
 {
     save_before_change(kv, item);
-    bool is_plain = !item->has_expiry && to->ttl_ms == 0 && to->owner.bytes == 0;
+    bool is_plain = !item->has_expiry && !item_needs_expiry(to);
     return is_plain ? items_update(&kv->items, item, to->value, to->modified_revision)
                     : items_replace(&kv->items, item, to);
 }

@@ -12,6 +12,7 @@
 #include "kv/items.h"
 #include "kv/record.h"
 #include "kv/sessions.h"
+#include "kv/urls.h"
 #include "kv/users.h"
 #include "wire/branches.h"
 
@@ -30,6 +31,7 @@ struct kv {
     struct idempotency idempotency;
     struct users users;
     struct deletions deletions;
+    struct urls urls;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     struct scratch *scratch;
     uint32_t level;          // of the cluster (K3)
@@ -60,11 +62,15 @@ void state_remove(struct kv *kv, struct item *item, enum change_reason reason);
 /* Ends a request: deletes the keys of the owners that it deleted. Returns their number. */
 uint64_t state_remove_owned(struct kv *kv);
 
+/* True if there is a lease, a compaction mark or a URL. */
+bool state_has_etcd(const struct kv *kv);
 /* Fills in the fields of a TOTALS record. */
 void state_count(const struct kv *kv, uint64_t out_totals[KV_TOTALS]);
 
 /* During a save, appends the item unless it is saved already. */
 void save_before_change(const struct kv *kv, const struct item *item);
+/* Likewise for a lease. */
+void save_lease(const struct kv *kv, struct lease *lease);
 /* The same in advance, for an item that may change. Skips small items. Returns the bytes saved. */
 size_t save_ahead(const struct kv *kv, struct item *item);
 

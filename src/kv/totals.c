@@ -5,9 +5,25 @@
  *   sum of the items' digests, revision, number of items, digest of the sessions
  *   and, if there are any: sum of the digests of stored responses
  * If there ever was a user, the digest of the users is added to it.
+ * If there is a lease, a compaction mark or a URL, the XXH3-128 of these numbers is added, too:
+ *   sum of the leases' digests, number of leases, the mark plus 1 (or 0), digest of the URLs
  * The level is not part of it, so an upgrade changes no digest.
  */
 #include "kv/state.h"
+
+bool state_has_etcd(const struct kv *kv)
+{
+    return kv->items.leases.count > 0 || kv->compacted_revisions > 0 ||
+           kv->urls.count > 0;
+}
+
+static struct cs_digest digest_etcd(const struct kv *kv)
+{
+    const struct leases *leases = &kv->items.leases;
+    const uint64_t words[] = {leases->sum.high, leases->sum.low, leases->count,
+                              kv->compacted_revisions, urls_digest(&kv->urls)};
+    return digest_words(words, sizeof words / sizeof words[0]);
+}
 
 struct cs_digest kv_digest(const struct kv *kv)
 {
@@ -21,6 +37,9 @@ struct cs_digest kv_digest(const struct kv *kv)
         digest_words(words, kv->idempotency.count == 0 ? count - 2 : count);
     if (kv->users.last_id != 0) {
         digest_add(&digest, users_digest(&kv->users));
+    }
+    if (state_has_etcd(kv)) {
+        digest_add(&digest, digest_etcd(kv));
     }
     return digest;
 }

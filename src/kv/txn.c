@@ -101,8 +101,10 @@ clears_too_many(const struct kv *kv, const struct operation *operations, uint32_
 }
 
 /* The cause is CAUSE_NONE if all operations can be applied. */
-static struct txn_trace
-check_all(const struct kv *kv, struct operation *operations, uint32_t count)
+static struct txn_trace check_all(const struct kv *kv,
+                                  uint64_t user,
+                                  struct operation *operations,
+                                  uint32_t count)
 {
     struct scratch *scratch = kv->scratch;
     bool has_quota = kv->level >= LEVEL_QUOTA;
@@ -126,7 +128,7 @@ check_all(const struct kv *kv, struct operation *operations, uint32_t count)
     }
     for (uint32_t i = 0; i < count; i++) {
         enum kv_cause cause =
-            operation_check(kv, &operations[i], find_operation, &written);
+            operation_check(kv, user, &operations[i], find_operation, &written);
         if (cause != CAUSE_NONE) {
             return refuse(cause, i);
         }
@@ -138,6 +140,7 @@ check_all(const struct kv *kv, struct operation *operations, uint32_t count)
 }
 
 static void apply_branch(struct kv *kv,
+                         uint64_t user,
                          struct operation *operations,
                          uint32_t count,
                          uint64_t time_ms,
@@ -145,7 +148,7 @@ static void apply_branch(struct kv *kv,
 {
     struct scratch *scratch = kv->scratch;
     struct key_result result = {0};
-    out_response->trace = check_all(kv, operations, count);
+    out_response->trace = check_all(kv, user, operations, count);
     out_response->result.status = cause_status(out_response->trace.cause);
     if (out_response->result.status != CS_OK) {
         return;
@@ -185,7 +188,8 @@ void txn_apply(struct kv *kv,
         const struct branch_size *size = &branches.sizes[i];
         if (conditions_find_failing(kv, conditions, size->condition_count) ==
             size->condition_count) {
-            apply_branch(kv, operations, size->operation_count, time_ms, out_response);
+            apply_branch(kv, command->user, operations, size->operation_count, time_ms,
+                         out_response);
             out_response->trace.branch = (uint8_t)(i + 1);
             break;
         }
@@ -212,7 +216,8 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
 bool kv_stores(const struct kv *kv, const struct command *command)
 {
     struct branches branches;
-    bool stores = command->op.number == OP_TOKEN_ADD;
+    bool stores =
+        command->op.number == OP_TOKEN_ADD || command->op.number == OP_LEASE_GRANT;
     if (!state_decode(kv, command, &branches)) {
         return false;
     }
@@ -228,6 +233,9 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
     bool deletes = false;
     if (command->op.number == OP_TOKEN_RM) {
         return true; // even if this node does not know the user yet (U4)
+    }
+    if (command->op.number == OP_LEASE_REVOKE) {
+        return leases_find(&kv->items.leases, command->op.lease) != NULL;
     }
     if (!state_decode(kv, command, &branches)) {
         return false;
@@ -247,6 +255,9 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
     uint64_t most = 0;
     if (command->op.number == OP_TOKEN_ADD) {
         return users_growth(&command->op);
+    }
+    if (command->op.number == OP_LEASE_GRANT) {
+        return LEASE_BYTES;
     }
     if (!state_decode(kv, command, &branches)) {
         return 0;

@@ -3,6 +3,7 @@
  *
  *   command  95 operation key value condition condition_revision             the plain form
  *          | 98 operation key value condition condition_revision session sequence acknowledged
+ *          | 97 operation key value 00 00 amount lease        ETCD_OPS; amount as uint64
  *          | 91 branches                                      a transaction (branches.c) as bin
  *          | 92 branches once                                 once is bin, and not empty
  *          | 93 branches once 01                              the same for a blocking write
@@ -32,6 +33,7 @@
 enum {
     COMMAND_FIELDS = 5,
     SESSION_FIELDS = 3,
+    ETCD_FIELDS = 2,
     BRANCHES_FIELDS_MAX = 3,
     USER_FIELDS = 2,
     ELEMENT_FIELDS = 4,
@@ -59,7 +61,7 @@ static bool is_for_log(const struct command *command)
 bool command_is_plain(const struct command *command)
 {
     const struct operation *operation = &command->op;
-    if (op_changes_users(operation->number)) {
+    if (op_changes_users(operation->number) || op_changes_etcd(operation->number)) {
         return true;
     }
     return op_is_write(operation->number) &&
@@ -82,17 +84,27 @@ static void take_session(struct reader *reader, struct command *out)
     out->acknowledged = reader_take_u64(reader, UINT64_MAX);
 }
 
+static uint32_t count_plain_fields(const struct command *command)
+{
+    if (op_changes_etcd(command->op.number)) {
+        return COMMAND_FIELDS + ETCD_FIELDS;
+    }
+    return COMMAND_FIELDS + (command->session != 0 ? SESSION_FIELDS : 0U);
+}
+
 static void pack_plain(struct cs_buffer *out, const struct command *command)
 {
     msgpack_packer packer = writer_over(out);
-    bool has_session = command->session != 0;
-    writer_put_array(&packer, COMMAND_FIELDS + (has_session ? SESSION_FIELDS : 0));
+    writer_put_array(&packer, count_plain_fields(command));
     writer_put_u64(&packer, command->op.number);
     writer_put_bytes(&packer, command->op.key);
     writer_put_bytes(&packer, command->op.value);
     writer_put_u64(&packer, command->condition);
     writer_put_u64(&packer, command->condition_revision);
-    if (has_session) {
+    if (op_changes_etcd(command->op.number)) {
+        writer_put_u64(&packer, (uint64_t)command->op.amount);
+        writer_put_u64(&packer, command->op.lease);
+    } else if (command->session != 0) {
         put_session(&packer, command);
     }
 }
@@ -169,11 +181,13 @@ static void take_plain(struct reader *reader, uint32_t fields, struct command *o
     out->op.value = reader_take_bytes(reader, LIMIT_VALUE_BYTES);
     out->condition = (uint32_t)reader_take_u64(reader, UINT32_MAX);
     out->condition_revision = reader_take_u64(reader, UINT64_MAX);
-    if (fields > COMMAND_FIELDS) {
+    if (op_changes_etcd(out->op.number)) {
+        out->op.amount = (int64_t)reader_take_u64(reader, UINT64_MAX);
+        out->op.lease = reader_take_u64(reader, UINT64_MAX);
+    } else if (fields > COMMAND_FIELDS) {
         take_session(reader, out);
     }
-    bool has_fields =
-        fields == COMMAND_FIELDS + (out->session != 0 ? SESSION_FIELDS : 0U);
+    bool has_fields = fields == count_plain_fields(out);
     reader->has_failed = reader->has_failed || !has_fields || !command_is_plain(out);
 }
 

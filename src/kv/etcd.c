@@ -1,0 +1,58 @@
+#include "kv/etcd.h"
+
+#include "kv/state.h"
+
+static bool is_admin(const struct kv *kv, uint64_t id)
+{
+    const struct user *user = users_find_id(&kv->users, id);
+    return id == 0 || (user != NULL && user->is_admin);
+}
+
+enum kv_cause
+kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *out_lease)
+{
+    const struct lease *lease = leases_find(&kv->items.leases, id);
+    if (lease == NULL) {
+        return CAUSE_LEASE_MISSING;
+    }
+    if (lease->terms.user != user && !is_admin(kv, user)) {
+        return CAUSE_LEASE_FOREIGN;
+    }
+    *out_lease = lease->terms;
+    return CAUSE_NONE;
+}
+
+uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id)
+{
+    const struct leases *leases = &kv->items.leases;
+    const struct lease *lease = is_admin(kv, user)
+                                    ? leases_find_after(leases, id)
+                                    : leases_find_own_after(leases, user, id);
+    return lease != NULL ? lease->terms.id : 0;
+}
+
+void kv_walk_lease(const struct kv *kv,
+                   uint64_t id,
+                   struct cs_view after,
+                   kv_visit *visit,
+                   void *context)
+{
+    const struct lease *lease = leases_find(&kv->items.leases, id);
+    struct item *item = lease != NULL ? lease_find_key_after(lease, after) : NULL;
+    for (; item != NULL; item = lease_next_key(item)) {
+        const struct kv_item view = item_view(item);
+        if (!item_is_marked(item) && !visit(context, &view)) {
+            return;
+        }
+    }
+}
+
+struct cs_view kv_url_of(const struct kv *kv, struct cs_view node)
+{
+    return urls_find(&kv->urls, node);
+}
+
+uint64_t kv_compaction_mark(const struct kv *kv)
+{
+    return kv->compacted_revisions > 0 ? kv->compacted_revisions - 1 : 0;
+}

@@ -1,0 +1,39 @@
+/*
+ * etcd.h - reads the state that only etcd's API needs: its leases and the nodes' URLs.
+ * api/README.md specifies the commands that change it.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_ETCD_H
+#define CONSENS_KV_ETCD_H
+
+#include "kv/kv.h"
+
+struct kv_lease {
+    uint64_t id;   // not 0
+    uint64_t user; // that was granted it; 0: root, or a caller without a credential
+    uint64_t ttl_ms;
+    uint64_t deadline_ms; // in log time
+};
+
+/*
+ * Finds a lease for this user (command.user). Returns CAUSE_NONE, CAUSE_LEASE_MISSING, or
+ * CAUSE_LEASE_FOREIGN if it is another's and the user is no admin (E2).
+ */
+enum kv_cause kv_find_lease(const struct kv *kv,
+                            uint64_t user,
+                            uint64_t id,
+                            struct kv_lease *out_lease);
+/* The next greater id among the leases that this user may name. 0: there is none. */
+uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id);
+/* Visits the lease's items that follow the key, in key order, until `visit` returns false. */
+void kv_walk_lease(const struct kv *kv,
+                   uint64_t id,
+                   struct cs_view after,
+                   kv_visit *visit,
+                   void *context);
+
+/* The URL that the node has announced, valid until the next apply; empty: none. */
+struct cs_view kv_url_of(const struct kv *kv, struct cs_view node);
+
+#endif

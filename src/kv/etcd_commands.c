@@ -1,0 +1,154 @@
+#include "kv/etcd_commands.h"
+
+#include "base/limits.h"
+#include "base/work.h"
+
+enum { EXPIRED_LEASES_MAX = 4096 }; // per entry: about 2 ms, which cannot be paced
+
+/* Deletes the keys in key order, as etcd does. Without keys it takes no revision (E1). */
+static uint64_t end_lease(struct kv *kv, struct lease *lease, uint64_t revision)
+{
+    uint64_t count = lease->key_count;
+    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
+    while (next != NULL) {
+        struct item *item = next;
+        next = lease_next_key(item);
+        kv->revision = revision;
+        state_remove(kv, item, REASON_OWNER_DELETED);
+    }
+    save_lease(kv, lease);
+    leases_remove(&kv->items.leases, lease);
+    kv->work += WORK_OF_STEP;
+    return count;
+}
+
+void etcd_commands_expire(struct kv *kv,
+                          uint64_t time_ms,
+                          uint64_t revision,
+                          uint64_t keys_max)
+{
+    uint64_t keys = 0;
+    for (uint32_t i = 0; i < EXPIRED_LEASES_MAX && keys < keys_max; i++) {
+        struct lease *lease = leases_first_due(&kv->items.leases);
+        if (lease == NULL || lease->terms.deadline_ms > time_ms) {
+            return;
+        }
+        keys += end_lease(kv, lease, revision);
+    }
+}
+
+static void refuse(enum kv_cause cause, struct response *out_response)
+{
+    out_response->result.status = cause_status(cause);
+    out_response->trace.cause = (uint8_t)cause;
+}
+
+static void grant(struct kv *kv,
+                  const struct command *command,
+                  uint64_t time_ms,
+                  struct response *out_response)
+{
+    const struct kv_lease terms = {.id = command->op.lease,
+                                   .user = command->user,
+                                   .ttl_ms = (uint64_t)command->op.amount,
+                                   .deadline_ms = time_ms + (uint64_t)command->op.amount};
+    if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {
+        refuse(CAUSE_LEASE_TERMS, out_response);
+    } else if (leases_find(&kv->items.leases, terms.id) != NULL) {
+        refuse(CAUSE_LEASE_EXISTS, out_response);
+    } else {
+        // A save that is running began without it.
+        leases_add(&kv->items.leases, &terms)->saved = kv->save_count;
+        out_response->result.status = CS_CREATED;
+        out_response->result.ttl_ms = terms.ttl_ms;
+    }
+}
+
+/* Returns NULL if it has refused the command. */
+static struct lease *
+find_lease(struct kv *kv, const struct command *command, struct response *out_response)
+{
+    struct kv_lease terms;
+    enum kv_cause cause = kv_find_lease(kv, command->user, command->op.lease, &terms);
+    if (cause != CAUSE_NONE) {
+        refuse(cause, out_response);
+        return NULL;
+    }
+    return leases_find(&kv->items.leases, terms.id);
+}
+
+static void renew(struct kv *kv,
+                  const struct command *command,
+                  uint64_t time_ms,
+                  struct response *out_response)
+{
+    struct lease *lease = find_lease(kv, command, out_response);
+    if (lease != NULL) {
+        save_lease(kv, lease);
+        leases_renew(&kv->items.leases, lease, time_ms + lease->terms.ttl_ms);
+        out_response->result.ttl_ms = lease->terms.ttl_ms;
+    }
+}
+
+static void
+revoke_lease(struct kv *kv, const struct command *command, struct response *out_response)
+{
+    struct lease *lease = find_lease(kv, command, out_response);
+    if (lease != NULL) {
+        (void)end_lease(kv, lease, kv->revision + 1);
+        out_response->result.status = CS_DELETED;
+    }
+}
+
+/* Like etcd, it accepts the mark 0 once. */
+static void compact(struct kv *kv, int64_t mark, struct response *out_response)
+{
+    if (mark < 0 || (uint64_t)mark < kv->compacted_revisions) {
+        refuse(CAUSE_COMPACTED, out_response);
+        out_response->oldest_revision = kv_compaction_mark(kv);
+    } else if ((uint64_t)mark > kv->revision) {
+        out_response->result.status = CS_FUTURE_REVISION;
+    } else {
+        kv->compacted_revisions = (uint64_t)mark + 1;
+    }
+}
+
+/* An empty etcd has revision 1, and Kubernetes refuses a store at revision 0 (E3). */
+static void
+announce(struct kv *kv, const struct operation *operation, struct response *out_response)
+{
+    if (operation->value.bytes > URL_BYTES_MAX) {
+        out_response->result.status = CS_TOO_LARGE;
+        return;
+    }
+    urls_set(&kv->urls, operation->key, operation->value);
+    if (kv->revision == 0 && operation->value.bytes > 0) {
+        kv->revision = 1;
+    }
+}
+
+void etcd_commands_apply(struct kv *kv,
+                         const struct command *command,
+                         uint64_t time_ms,
+                         struct response *out_response)
+{
+    kv_raise_level(kv, LEVEL_ETCD);
+    out_response->result.status = CS_OK;
+    switch (command->op.number) {
+    case OP_LEASE_GRANT:
+        grant(kv, command, time_ms, out_response);
+        break;
+    case OP_LEASE_RENEW:
+        renew(kv, command, time_ms, out_response);
+        break;
+    case OP_LEASE_REVOKE:
+        revoke_lease(kv, command, out_response);
+        break;
+    case OP_COMPACT:
+        compact(kv, command->op.amount, out_response);
+        break;
+    default:
+        announce(kv, &command->op, out_response);
+        break;
+    }
+}
