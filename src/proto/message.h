@@ -11,6 +11,11 @@
 
 #include <etcd.pb-c.h>
 
+enum {
+    MESSAGE_DEPTH_MAX = 64, // a level takes 1 KiB of stack; a nested txn takes two levels
+    MESSAGE_FIELDS_MAX = 65536, // on all levels; each takes up to 200 bytes of memory
+};
+
 /*
  * Decodes a message into the arena; it does not point into `bytes`. NULL: the bytes are malformed,
  * nested too deeply or have too many parts, as out_error says.

@@ -56,7 +56,9 @@ struct etcd_method {
     // It may last for hours, and needs a link of its own. The transport reads that link only as
     // fast as the client reads, which holds the engine back.
     bool is_lasting;
-    const struct etcd_handler *handler;
+    bool is_public;                     // it needs no credential, and ignores a bad one
+    const struct etcd_handler *handler; // NULL: the method is not offered
+    const char *advice;                 // then: what to do instead
 };
 
 /* These return NULL for an unknown path. A method that is not offered ends its calls at once. */
@@ -82,6 +84,7 @@ struct etcd_caller {      // copied by etcd_call_open()
     struct cs_view
         client_name; // as in struct http_request: data is NULL without a certificate
     const char *address;
+    bool is_tls;         // otherwise a token is refused
     uint64_t timeout_ms; // the client's deadline; 0: none
     bool needs_leader;   // the field `hasleader`
 };

@@ -1,11 +1,8 @@
 #include "front/rest/credential.h"
 
-#include "base/check.h"
+#include "api/token.h"
 #include "base/json.h"
 #include "base/text.h"
-#include "crypto/secret.h"
-
-_Static_assert((int)CREDENTIAL_BYTES <= (int)LIMIT_USER_NAME_BYTES, "a hash fits");
 
 struct authorization { // one header field
     bool is_ours;      // a part of it begins like a token
@@ -61,41 +58,29 @@ static bool is_ours(struct cs_view field)
     return has_token;
 }
 
-// Only the secret counts: the server key of a token is outdated after a rotation.
 static bool
 read_token(struct cs_view field, struct credential *out, struct refusal *refusal)
 {
     struct cs_buffer decoded = {0};
-    struct token token;
     struct error error;
     struct authorization found = split(field, &decoded);
-    bool is_read = found.problem == NULL && token_parse(found.token, &token, &error);
+    bool is_read =
+        found.problem == NULL && credential_set_token(found.token, out, &error);
     out->is_ambient = decoded.bytes > 0;
     buffer_fini(&decoded);
     if (!is_read) {
         return refuse(refusal, CS_UNAUTHORIZED, "%s",
                       found.problem != NULL ? found.problem : error.text);
     }
-    out->kind = CREDENTIAL_HASH;
-    out->bytes = CREDENTIAL_BYTES;
-    token_hash(&token, out->data);
     return true;
 }
 
 static bool
 read_certificate(struct cs_view name, struct credential *out, struct refusal *refusal)
 {
-    if (name.bytes == 0 || name.bytes > sizeof out->data) {
-        return refuse(refusal, CS_UNAUTHORIZED,
-                      "the client certificate names no user: it needs exactly one CN of "
-                      "up to %d bytes",
-                      LIMIT_USER_NAME_BYTES);
-    }
-    out->kind = CREDENTIAL_NAME;
-    out->is_ambient = true;
-    out->bytes = (uint8_t)name.bytes;
-    memcpy(out->data, name.data, name.bytes);
-    return true;
+    struct error error;
+    return credential_set_name(name, out, &error) ||
+           refuse(refusal, CS_UNAUTHORIZED, "%s", error.text);
 }
 
 bool credential_read(const struct http_request *request,
@@ -141,29 +126,4 @@ bool credential_check_query(struct cs_view query, struct refusal *refusal)
         }
     }
     return true;
-}
-
-static uint8_t copy(uint8_t *to, size_t capacity_bytes, struct cs_view from)
-{
-    CHECK(from.bytes <= capacity_bytes);
-    if (from.bytes > 0) {
-        memcpy(to, from.data, from.bytes);
-    }
-    return (uint8_t)from.bytes;
-}
-
-struct credential credential_of(const struct caller *caller)
-{
-    struct credential kept = {.kind = caller->kind};
-    kept.bytes = copy(kept.data, sizeof kept.data, caller->credential);
-    kept.address_bytes = copy(kept.address, sizeof kept.address, caller->address);
-    return kept;
-}
-
-struct caller credential_caller(const struct credential *credential)
-{
-    return (struct caller){.kind = credential->kind,
-                           .credential = view_of(credential->data, credential->bytes),
-                           .address =
-                               view_of(credential->address, credential->address_bytes)};
 }

@@ -13,20 +13,9 @@
 #ifndef CONSENS_FRONT_REST_CREDENTIAL_H
 #define CONSENS_FRONT_REST_CREDENTIAL_H
 
-#include "api/access.h"
+#include "crypto/credential.h"
 #include "net/http.h"
 #include "net/refusal.h"
-
-enum { CREDENTIAL_ADDRESS_BYTES = 64 };
-
-struct credential {  // a struct caller that owns its bytes, so that it can be copied
-    uint32_t kind;   // enum credential_kind
-    bool is_ambient; // browsers attach it by themselves, also to requests of other sites
-    uint8_t bytes;
-    uint8_t address_bytes;
-    uint8_t data[LIMIT_USER_NAME_BYTES];
-    uint8_t address[CREDENTIAL_ADDRESS_BYTES];
-};
 
 /*
  * Sets all of `out` but the address; a request without a credential leaves it alone. In
@@ -39,9 +28,5 @@ bool credential_read(const struct http_request *request,
 
 /* False: the raw query has a token, which is 401. */
 bool credential_check_query(struct cs_view query, struct refusal *refusal);
-
-struct credential credential_of(const struct caller *caller);
-/* The result points into `credential`. */
-struct caller credential_caller(const struct credential *credential);
 
 #endif

@@ -1,0 +1,36 @@
+/*
+ * credential.h - the credential that a front passes to the service, made from a token or from a
+ * client certificate. No error message quotes any part of it.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_CRYPTO_CREDENTIAL_H
+#define CONSENS_CRYPTO_CREDENTIAL_H
+
+#include "api/access.h"
+#include "base/error.h"
+
+enum { CREDENTIAL_ADDRESS_BYTES = 64 };
+
+struct credential {  // a struct caller that owns its bytes, so that it can be copied
+    uint32_t kind;   // enum credential_kind
+    bool is_ambient; // browsers attach it by themselves, also to requests of other sites
+    uint8_t bytes;
+    uint8_t address_bytes;
+    uint8_t data[LIMIT_USER_NAME_BYTES];
+    uint8_t address[CREDENTIAL_ADDRESS_BYTES];
+};
+
+/* These leave the address alone. `name` is the CN of a verified certificate. */
+bool credential_set_token(struct cs_view text,
+                          struct credential *out,
+                          struct error *out_error);
+bool credential_set_name(struct cs_view name,
+                         struct credential *out,
+                         struct error *out_error);
+
+struct credential credential_of(const struct caller *caller);
+/* The result points into `credential`. */
+struct caller credential_caller(const struct credential *credential);
+
+#endif

@@ -1,0 +1,395 @@
+/*
+ * call.c - the life of a call: its credential, its requests to the engine, and its end.
+ */
+#include "front/etcd/call.h"
+
+#include "api/token.h"
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/digest.h"
+#include "base/text.h"
+#include "front/etcd/link.h"
+
+#include <stdalign.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+struct call_block {
+    struct etcd_call call;
+    alignas(max_align_t) uint8_t state[];
+};
+
+uint64_t call_member_id(struct cs_view name)
+{
+    return digest_64(name.data, name.bytes, 0) >> 1 | 1;
+}
+
+struct etcd *etcd_new(void *zmq_context,
+                      const struct settings *settings,
+                      const struct progress *progress)
+{
+    struct etcd *etcd = malloc(sizeof *etcd);
+    CHECK(etcd != NULL);
+    *etcd = (struct etcd){
+        .zmq_context = zmq_context,
+        .settings = settings,
+        .progress = progress,
+        .security = settings_security(settings),
+        .member_id =
+            call_member_id(view_of_text(settings->nodes[settings->node_index].name)),
+    };
+    return etcd;
+}
+
+void etcd_destroy(struct etcd **etcd)
+{
+    free(*etcd);
+    *etcd = NULL;
+}
+
+/* ---- output ---- */
+
+void call_send(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    if (!call->has_ended) {
+        call->sink->send(call->sink, message);
+    }
+}
+
+void call_end(struct etcd_call *call, struct failure failure)
+{
+    if (!call->has_ended) {
+        call->has_ended = true;
+        call->has_succeeded = failure.code == ETCD_OK;
+        call->sink->end(call->sink, failure.code, failure.text);
+    }
+}
+
+void call_reply(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    call_send(call, message);
+    call_end(call, FAILURE_NONE);
+}
+
+void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, ...)
+{
+    char text[ERROR_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    call_end(call, (struct failure){code, text});
+}
+
+void call_refuse(struct etcd_call *call, const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    bool is_late = (status == CS_TIMED_OUT || status == CS_UNKNOWN) &&
+                   call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
+    struct error storage;
+    call_end(call, is_late ? FAILURE_DEADLINE
+                           : failure_of(response, call->credential.kind, &storage));
+}
+
+bool call_check(struct etcd_call *call, const struct response *response)
+{
+    if (response_is_error(response->result.status)) {
+        call_refuse(call, response);
+    }
+    return !call->has_ended;
+}
+
+static uint64_t set_held(struct etcd_call *call, uint64_t bytes)
+{
+    uint64_t change = bytes - call->held_bytes; // wraps around if it is negative
+    call->held_bytes = bytes;
+    return change == 0 ? 0 : atomic_fetch_add(&call->etcd->held_bytes, change) + change;
+}
+
+bool call_hold(struct etcd_call *call, uint64_t bytes)
+{
+    if (bytes > LIMIT_ETCD_RESPONSE_BYTES) {
+        call_fail(call, ETCD_FAILED_PRECONDITION,
+                  "consens: the response would take more than %d MiB of memory. Set "
+                  "`limit`, and read the keys in pages",
+                  LIMIT_ETCD_RESPONSE_BYTES / (1024 * 1024));
+    } else if (set_held(call, bytes) > LIMIT_ETCD_RESPONSES_BYTES) {
+        call_end(call, FAILURE_OVERLOADED);
+    }
+    return !call->has_ended;
+}
+
+/* Follows every entry into a handler, whose state must outlast its own functions. */
+static void maybe_release(struct etcd_call *call)
+{
+    if (!call->has_ended || call->is_released) {
+        return;
+    }
+    const struct etcd_handler *handler = call->method->handler;
+    call->is_released = true;
+    etcd_link_abandon(call->link, call);
+    if (handler != NULL && handler->close != NULL) {
+        handler->close(call);
+    }
+    arena_fini(&call->arena);
+    (void)set_held(call, 0);
+}
+
+/* ---- native requests ---- */
+
+static uint32_t
+send_request(struct etcd_call *call, struct request *request, struct pending pending)
+{
+    request->is_etcd = true;
+    request->caller = credential_caller(&call->credential);
+    pending.operation = request->command.op.number;
+    return etcd_link_send(call->link, request, pending);
+}
+
+uint32_t call_ask(struct etcd_call *call,
+                  struct request *request,
+                  call_callback *callback,
+                  void *context)
+{
+    request->timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
+    if (call->deadline_ms != 0) {
+        uint64_t now_ms = clock_now_ms();
+        if (now_ms >= call->deadline_ms) {
+            call_end(call, FAILURE_DEADLINE);
+        } else if (call->deadline_ms - now_ms < request->timeout_ms) {
+            request->timeout_ms = call->deadline_ms - now_ms;
+        }
+    }
+    if (call->has_ended) {
+        return 0;
+    }
+    uint32_t ticket = send_request(
+        call, request,
+        (struct pending){.call = call, .callback = callback, .context = context});
+    if (ticket == 0) {
+        call_end(call, FAILURE_STOPPED);
+    }
+    return ticket;
+}
+
+void call_cancel(struct etcd_call *call, uint32_t ticket)
+{
+    if (!call->has_ended) {
+        etcd_link_cancel(call->link, ticket);
+    }
+}
+
+void call_ask_last(struct etcd_call *call, struct request *request)
+{
+    request->timeout_ms = CLIENT_TIMEOUT_MAX_MS;
+    (void)send_request(call, request, (struct pending){0});
+}
+
+/* The service gives these responses only to a caller whom it knows. */
+static bool proves_credential(uint32_t operation, enum cs_status status)
+{
+    return op_row_of(operation)->right != NEEDS_NOTHING &&
+           (response_is_result(status) || status == CS_FORBIDDEN ||
+            status_applied(status) == CS_APPLIED_UNKNOWN);
+}
+
+static void note_header(Pb__Header *header, const struct response *response)
+{
+    uint64_t revision =
+        response->current_revision != 0 ? response->current_revision : response->revision;
+    header->revision = revision != 0 ? (int64_t)revision : header->revision;
+    header->cluster_id =
+        response->cluster_id != 0 ? response->cluster_id : header->cluster_id;
+    header->raft_term = response->term != 0 ? response->term : header->raft_term;
+}
+
+/* True if the handler ran: it may have sent a request, after which the link must be read again. */
+static bool maybe_drain(struct etcd_call *call)
+{
+    if (call == NULL || call->method->handler->drain == NULL) {
+        return false;
+    }
+    call->method->handler->drain(call);
+    maybe_release(call);
+    return true;
+}
+
+bool etcd_link_receive(struct etcd_link *link)
+{
+    struct response response;
+    struct pending pending;
+    if (!etcd_link_take(link, &response, &pending)) {
+        return maybe_drain(etcd_link_take_last(link));
+    }
+    struct etcd_call *call = pending.call;
+    if (call != NULL) {
+        call->is_trusted = call->is_trusted ||
+                           proves_credential(pending.operation, response.result.status);
+        note_header(&call->header, &response);
+        pending.callback(call, pending.context, &response);
+        maybe_release(call);
+    }
+    return true;
+}
+
+/* ---- the transport's side ---- */
+
+static struct cs_view without_scheme(struct cs_view field)
+{
+    struct cs_view scheme = {0};
+    struct cs_view rest = field;
+    (void)text_take_part(&rest, ' ', &scheme);
+    return text_equals_any_case(scheme, "Bearer") ? text_trim(rest) : field;
+}
+
+/* A mixed node ignores a token that is none of ours, as an open node ignores all. */
+static struct failure read_credential(struct etcd_call *call,
+                                      const struct etcd_caller *caller)
+{
+    bool is_secure = call->etcd->security == SETTINGS_SECURE;
+    struct cs_view token = without_scheme(caller->token);
+    struct error ignored;
+    if (is_secure ? token.bytes > 0
+                  : view_begins_with(token, view_of_text(TOKEN_PREFIX))) {
+        if (!caller->is_tls) {
+            return FAILURE_PLAIN_TOKEN;
+        }
+        return credential_set_token(token, &call->credential, &ignored)
+                   ? FAILURE_NONE
+                   : FAILURE_BAD_TOKEN;
+    }
+    if (caller->client_name.data != NULL) {
+        return credential_set_name(caller->client_name, &call->credential, &ignored)
+                   ? FAILURE_NONE
+                   : FAILURE_NO_USER;
+    }
+    return is_secure ? FAILURE_NO_USER : FAILURE_NONE;
+}
+
+static void admit(struct etcd_call *call, const struct etcd_caller *caller)
+{
+    const struct etcd_method *method = call->method;
+    if (method->handler == NULL) {
+        call_fail(call, ETCD_UNIMPLEMENTED, "consens does not offer %s: %s",
+                  strrchr(method->grpc_path, '/') + 1, method->advice);
+        return;
+    }
+    struct failure failure = call->etcd->security == SETTINGS_OPEN
+                                 ? FAILURE_NONE
+                                 : read_credential(call, caller);
+    if (failure.code != ETCD_OK && !method->is_public) {
+        call_end(call, failure);
+    } else if (!atomic_load(&call->etcd->progress->is_over)) {
+        call_end(call, FAILURE_NO_LEADER);
+    }
+}
+
+struct etcd_call *etcd_call_open(struct etcd_link *link,
+                                 const struct etcd_method *method,
+                                 const struct etcd_caller *caller,
+                                 struct etcd_sink *sink)
+{
+    struct etcd *etcd = etcd_link_front(link);
+    size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
+    struct call_block *block = malloc(sizeof *block + state_bytes);
+    CHECK(block != NULL);
+    struct caller anonymous = {.address = view_of_text(caller->address)};
+    struct etcd_call *call = &block->call;
+    *call = (struct etcd_call){
+        .etcd = etcd,
+        .state = memset(block->state, 0, state_bytes),
+        .header = PB__HEADER__INIT,
+        .credential = credential_of(&anonymous),
+        .is_tls = caller->is_tls,
+        .needs_leader = caller->needs_leader,
+        .link = link,
+        .method = method,
+        .sink = sink,
+        .deadline_ms = caller->timeout_ms == 0 ? 0 : clock_now_ms() + caller->timeout_ms,
+        .is_trusted = etcd->security != SETTINGS_SECURE,
+    };
+    call->header.member_id = etcd->member_id;
+    admit(call, caller);
+    maybe_release(call);
+    return call;
+}
+
+void etcd_call_receive(struct etcd_call *call,
+                       ProtobufCMessage *request,
+                       size_t wire_bytes,
+                       struct arena *arena)
+{
+    const struct etcd_method *method = call->method;
+    CHECK(call->has_ended || request->descriptor == method->request);
+    if (call->has_ended || (call->has_request && !method->takes_stream)) {
+        arena_fini(arena);
+        return;
+    }
+    call->has_request = true;
+    if (!method->takes_stream) {
+        call->arena = *arena;
+        *arena = (struct arena){0};
+    }
+    if (wire_bytes > LIMIT_ETCD_REQUEST_BYTES) {
+        call_end(call, FAILURE_TOO_LARGE);
+    } else {
+        method->handler->receive(call, request);
+    }
+    arena_fini(arena);
+    maybe_release(call);
+}
+
+bool etcd_call_is_busy(const struct etcd_call *call)
+{
+    return call->is_busy && !call->has_ended;
+}
+
+void etcd_call_end_input(struct etcd_call *call)
+{
+    if (call->has_ended) {
+        return;
+    }
+    if (!call->method->takes_stream && !call->has_request) {
+        call_fail(call, ETCD_INTERNAL, "consens: the call has no request message");
+    } else if (call->method->handler->end_input != NULL) {
+        call->method->handler->end_input(call);
+    }
+    maybe_release(call);
+}
+
+bool etcd_call_is_trusted(const struct etcd_call *call)
+{
+    return call->is_trusted;
+}
+
+static void
+check_caller(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    // Once a request is under way, only its own response may say that it was not applied.
+    if (!call->has_request) {
+        (void)call_check(call, response);
+    }
+}
+
+void etcd_call_authenticate(struct etcd_call *call)
+{
+    if (call->has_ended || call->is_trusted || call->method->is_public) {
+        return;
+    }
+    struct request request = {.command.op.number = OP_WHOAMI};
+    (void)call_ask(call, &request, check_caller, NULL);
+    maybe_release(call);
+}
+
+void etcd_call_close(struct etcd_call **call)
+{
+    struct etcd_call *closing = *call;
+    *call = NULL;
+    if (closing != NULL) {
+        closing->has_ended = true;
+        maybe_release(closing);
+        free(closing);
+    }
+}

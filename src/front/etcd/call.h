@@ -1,0 +1,106 @@
+/*
+ * call.h - a call as its handler sees it. The handler turns etcd's messages into native requests,
+ * and their responses into etcd's messages.
+ *
+ * After the end of a call, the functions here do nothing and no callback runs. The handler's `close`
+ * runs once the current function of the handler has returned.
+ *
+ * Thread: that of the call's link.
+ */
+#ifndef CONSENS_FRONT_ETCD_CALL_H
+#define CONSENS_FRONT_ETCD_CALL_H
+
+#include "api/request.h"
+#include "api/response.h"
+#include "crypto/credential.h"
+#include "front/etcd/etcd.h"
+#include "front/etcd/failure.h"
+
+struct etcd {
+    void *zmq_context;
+    const struct settings *settings;
+    const struct progress *progress;
+    enum settings_security security;
+    uint64_t member_id;
+    _Atomic uint32_t lasting_count; // of links
+    _Atomic uint64_t held_bytes;    // by all calls (call_hold)
+};
+
+struct etcd_handler {
+    size_t state_bytes; // of call->state
+    // The only request of a method lives as long as the call, one of a stream until this returns.
+    void (*receive)(struct etcd_call *call, const ProtobufCMessage *request);
+    void (*end_input)(struct etcd_call *call); // of a stream of requests; may be NULL
+    // Of a lasting call: the link has no further response at present. May be NULL.
+    void (*drain)(struct etcd_call *call);
+    // Runs once, however the call ends, even before its first request. May be NULL.
+    void (*close)(struct etcd_call *call);
+};
+
+struct etcd_call {
+    // For the handler:
+    struct etcd *etcd;
+    void *state;        // starts zeroed
+    struct arena arena; // freed after `close`
+    // Follows the engine's responses: it has the node's revision of the one being handled.
+    Pb__Header header;
+    struct credential credential;
+    bool is_tls;
+    bool needs_leader;
+    bool is_busy; // set by the handler: see etcd_call_is_busy()
+    bool has_ended;
+    bool has_succeeded; // it has ended with ETCD_OK
+
+    // For call.c and link.c:
+    struct etcd_link *link;
+    const struct etcd_method *method;
+    struct etcd_sink *sink;
+    uint64_t deadline_ms; // 0: none
+    uint64_t held_bytes;
+    uint32_t first_ticket; // of its pending requests; 0: none
+    bool has_request;
+    bool is_trusted;
+    bool is_released;
+};
+
+/* Gets each event of a watch, and then the final response. Its views last until this returns. */
+typedef void
+call_callback(struct etcd_call *call, void *context, const struct response *response);
+
+/*
+ * Sends a native request, of which it sets the ticket, the caller, the option `etcd` and the timeout.
+ * Several may be pending; the end of the call cancels them. Returns the ticket, which is valid until
+ * the final response. 0: the call has ended, possibly just now.
+ */
+uint32_t call_ask(struct etcd_call *call,
+                  struct request *request,
+                  call_callback *callback,
+                  void *context);
+/* Cancels a watch or a blocking request. Its callback still runs, up to the final response. */
+void call_cancel(struct etcd_call *call, uint32_t ticket);
+/* Sends a request that outlives the call and its link, and ignores the response. Works in `close`. */
+void call_ask_last(struct etcd_call *call, struct request *request);
+
+/*
+ * Declares that the call holds this much memory in total for its response. False: that exceeds the
+ * limit of one call or of all calls, and the call has ended.
+ */
+bool call_hold(struct etcd_call *call, uint64_t bytes);
+
+/* Sends one message of a stream. */
+void call_send(struct etcd_call *call, const ProtobufCMessage *message);
+/* Sends the only message, and ends the call. */
+void call_reply(struct etcd_call *call, const ProtobufCMessage *message);
+/* Ends the call, with one of the constants of failure.h such as FAILURE_NONE. */
+void call_end(struct etcd_call *call, struct failure failure);
+void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, ...)
+    __attribute__((format(printf, 3, 4)));
+/* Ends the call with etcd's error for the response's status. */
+void call_refuse(struct etcd_call *call, const struct response *response);
+/* True unless response_is_error(); otherwise it calls call_refuse(). not_found is no error. */
+bool call_check(struct etcd_call *call, const struct response *response);
+
+/* The id of the member with that name: positive, and the same on every node. */
+uint64_t call_member_id(struct cs_view name);
+
+#endif

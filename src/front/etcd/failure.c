@@ -1,0 +1,69 @@
+#include "front/etcd/failure.h"
+
+static struct failure find_known(enum cs_status status, enum credential_kind credential)
+{
+    switch ((int)status) {
+    case CS_NO_QUORUM:
+    case CS_NO_LEADER:
+    case CS_STARTING:
+        return FAILURE_NO_LEADER;
+    case CS_STOPPING:
+        return FAILURE_STOPPED;
+    case CS_TIMED_OUT:
+    case CS_UNKNOWN:
+        return FAILURE_TIMED_OUT;
+    case CS_OVERLOADED:
+        return FAILURE_OVERLOADED;
+    case CS_DISK_FULL:
+    case CS_MEMORY_FULL:
+        return FAILURE_NO_SPACE;
+    case CS_TOO_LARGE:
+        return FAILURE_TOO_LARGE;
+    case CS_WRITTEN_TWICE:
+        return FAILURE_DUPLICATE_KEY;
+    case CS_CHANGES_LOST:
+        return FAILURE_COMPACTED;
+    case CS_FUTURE_REVISION:
+        return FAILURE_FUTURE;
+    case CS_NO_KEY:
+        return FAILURE_NO_KEY;
+    case CS_NO_LEASE:
+        return FAILURE_NO_LEASE;
+    case CS_FORBIDDEN:
+        return FAILURE_DENIED;
+    case CS_UNAUTHORIZED: // clients authenticate again after the first two
+        return credential == CREDENTIAL_NONE   ? FAILURE_NO_USER
+               : credential == CREDENTIAL_HASH ? FAILURE_BAD_TOKEN
+                                               : FAILURE_DENIED;
+    default:
+        return FAILURE_NONE;
+    }
+}
+
+static enum etcd_code code_of(enum cs_status status)
+{
+    if (status_applied(status) != CS_APPLIED_NO) {
+        return ETCD_UNKNOWN;
+    }
+    if (status_is_retryable(status)) {
+        return ETCD_UNAVAILABLE;
+    }
+    bool is_invalid = status == CS_MALFORMED || status == CS_KEY_TOO_LONG;
+    return is_invalid ? ETCD_INVALID_ARGUMENT : ETCD_FAILED_PRECONDITION;
+}
+
+struct failure failure_of(const struct response *response,
+                          enum credential_kind credential,
+                          struct error *storage)
+{
+    enum cs_status status = response->result.status;
+    struct failure known = find_known(status, credential);
+    if (known.code != ETCD_OK) {
+        return known;
+    }
+    struct cs_view detail =
+        response->detail.bytes > 0 ? response->detail : view_of_text(status_text(status));
+    (void)error_set(storage, "consens: %.*s", (int)detail.bytes,
+                    (const char *)detail.data);
+    return (struct failure){code_of(status), storage->text};
+}

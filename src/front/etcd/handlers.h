@@ -1,0 +1,35 @@
+/*
+ * handlers.h - the handlers (call.h) that the table of methods names.
+ *
+ * Thread: any; they are constant.
+ */
+#ifndef CONSENS_FRONT_ETCD_HANDLERS_H
+#define CONSENS_FRONT_ETCD_HANDLERS_H
+
+#include "front/etcd/call.h"
+
+// kv.c
+extern const struct etcd_handler etcd_range_handler;
+extern const struct etcd_handler etcd_put_handler;
+extern const struct etcd_handler etcd_delete_handler;
+extern const struct etcd_handler etcd_compact_handler;
+// txn.c
+extern const struct etcd_handler etcd_txn_handler;
+// lease.c
+extern const struct etcd_handler etcd_grant_handler;
+extern const struct etcd_handler etcd_revoke_handler;
+extern const struct etcd_handler etcd_keep_alive_handler;
+extern const struct etcd_handler etcd_time_to_live_handler;
+extern const struct etcd_handler etcd_leases_handler;
+// cluster.c
+extern const struct etcd_handler etcd_members_handler;
+extern const struct etcd_handler etcd_status_handler;
+extern const struct etcd_handler etcd_alarm_handler;
+extern const struct etcd_handler etcd_defragment_handler;
+extern const struct etcd_handler etcd_move_leader_handler;
+extern const struct etcd_handler etcd_health_handler;
+// auth.c
+extern const struct etcd_handler etcd_authenticate_handler;
+extern const struct etcd_handler etcd_auth_status_handler;
+
+#endif

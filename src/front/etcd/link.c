@@ -1,0 +1,218 @@
+#include "front/etcd/link.h"
+
+#include "base/check.h"
+#include "base/socket.h"
+#include "base/tsan.h"
+#include "wire/caller.h"
+#include "wire/client_request.h"
+#include "wire/client_response.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <zmq.h>
+
+enum { ENTRIES_MIN = 8, KEPT_BYTES_MAX = 16 * 1024 };
+
+struct
+    entry { // in its call's list, or in the list of free entries; a ticket of 0 ends a list
+    struct pending pending;
+    uint32_t previous;
+    uint32_t next;
+};
+
+struct etcd_link {
+    struct etcd *etcd;
+    bool is_lasting;
+    void *socket;
+    zmq_msg_t received;
+    struct cs_buffer packed;
+    struct entry *entries; // by ticket, which is reused only after its final response
+    uint32_t entry_count;
+    uint32_t first_free;
+    struct etcd_call *last_call;
+};
+
+static void *open_socket(void *zmq_context)
+{
+    void *socket = zmq_socket(zmq_context, ZMQ_DEALER);
+    if (socket == NULL) {
+        return NULL;
+    }
+    socket_set(socket, ZMQ_LINGER,
+               0); // inproc still delivers the messages that were sent
+    socket_set(socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
+    socket_set(socket, ZMQ_RCVHWM, 0);
+    if (zmq_connect(socket, CLIENT_INNER_ENDPOINT) != 0) {
+        (void)zmq_close(socket);
+        return NULL;
+    }
+    return socket;
+}
+
+struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+{
+    uint32_t weight = is_lasting ? 1 : 0;
+    bool is_admitted =
+        atomic_fetch_add(&etcd->lasting_count, weight) < LIMIT_ETCD_LINKS || !is_lasting;
+    void *socket = is_admitted ? open_socket(etcd->zmq_context) : NULL;
+    if (socket == NULL) {
+        (void)atomic_fetch_sub(&etcd->lasting_count, weight);
+        return NULL;
+    }
+    struct etcd_link *link = malloc(sizeof *link);
+    CHECK(link != NULL);
+    *link = (struct etcd_link){.etcd = etcd, .is_lasting = is_lasting, .socket = socket};
+    (void)zmq_msg_init(&link->received);
+    return link;
+}
+
+void etcd_link_close(struct etcd_link **link)
+{
+    struct etcd_link *closing = *link;
+    *link = NULL;
+    if (closing == NULL) {
+        return;
+    }
+    (void)atomic_fetch_sub(&closing->etcd->lasting_count, closing->is_lasting ? 1 : 0);
+    (void)zmq_msg_close(&closing->received);
+    (void)zmq_close(closing->socket);
+    buffer_fini(&closing->packed);
+    free(closing->entries);
+    free(closing);
+}
+
+int etcd_link_descriptor(const struct etcd_link *link)
+{
+    int descriptor = -1;
+    size_t bytes = sizeof descriptor;
+    int got = zmq_getsockopt(link->socket, ZMQ_FD, &descriptor, &bytes);
+    CHECK(got == 0);
+    return descriptor;
+}
+
+struct etcd *etcd_link_front(const struct etcd_link *link)
+{
+    return link->etcd;
+}
+
+static void add_free(struct etcd_link *link, uint32_t ticket)
+{
+    link->entries[ticket] = (struct entry){.next = link->first_free};
+    link->first_free = ticket;
+}
+
+static void grow(struct etcd_link *link)
+{
+    uint32_t first = link->entry_count == 0 ? 1 : link->entry_count;
+    link->entry_count = link->entry_count == 0 ? ENTRIES_MIN : 2 * link->entry_count;
+    struct entry *entries = realloc(link->entries, link->entry_count * sizeof *entries);
+    CHECK(entries != NULL);
+    link->entries = entries;
+    for (uint32_t ticket = link->entry_count - 1; ticket >= first; ticket--) {
+        add_free(link, ticket);
+    }
+}
+
+static bool transmit(struct etcd_link *link, const struct request *request)
+{
+    struct cs_buffer *packed = &link->packed;
+    packed->bytes = 0;
+    caller_pack(packed, &request->caller);
+    client_request_pack(packed, request);
+    int sent = 0;
+    do {
+        sent = zmq_send(link->socket, packed->data, packed->bytes, ZMQ_DONTWAIT);
+    } while (sent < 0 && errno == EINTR);
+    if (packed->capacity_bytes > KEPT_BYTES_MAX) {
+        buffer_fini(packed);
+    }
+    return sent >= 0;
+}
+
+uint32_t
+etcd_link_send(struct etcd_link *link, struct request *request, struct pending pending)
+{
+    if (link->first_free == 0) {
+        grow(link);
+    }
+    uint32_t ticket = link->first_free;
+    request->ticket = ticket;
+    if (!transmit(link, request)) {
+        return 0;
+    }
+    struct entry *entry = &link->entries[ticket];
+    link->first_free = entry->next;
+    *entry = (struct entry){.pending = pending};
+    if (pending.call != NULL) {
+        entry->next = pending.call->first_ticket;
+        pending.call->first_ticket = ticket;
+    }
+    if (entry->next != 0) {
+        link->entries[entry->next].previous = ticket;
+    }
+    return ticket;
+}
+
+static void detach(struct etcd_link *link, uint32_t ticket)
+{
+    struct entry *entry = &link->entries[ticket];
+    if (entry->previous != 0) {
+        link->entries[entry->previous].next = entry->next;
+    } else if (entry->pending.call != NULL) {
+        entry->pending.call->first_ticket = entry->next;
+    }
+    if (entry->next != 0) {
+        link->entries[entry->next].previous = entry->previous;
+    }
+    *entry = (struct entry){0};
+}
+
+void etcd_link_cancel(struct etcd_link *link, uint32_t ticket)
+{
+    const struct request cancel = {.ticket = ticket,
+                                   .command = {.op.number = OP_CANCEL},
+                                   .timeout_ms = 1};
+    (void)transmit(link, &cancel); // an engine that has stopped has ended the request
+}
+
+void etcd_link_abandon(struct etcd_link *link, struct etcd_call *call)
+{
+    link->last_call = link->last_call == call ? NULL : link->last_call;
+    while (call->first_ticket != 0) {
+        etcd_link_cancel(link, call->first_ticket);
+        detach(link, call->first_ticket);
+    }
+}
+
+bool etcd_link_take(struct etcd_link *link,
+                    struct response *out_response,
+                    struct pending *out_pending)
+{
+    zmq_msg_t *message = &link->received;
+    while (zmq_msg_recv(message, link->socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            return false;
+        }
+    }
+    TSAN_TAKE_OVER(zmq_msg_data(message));
+    bool is_unpacked = response_unpack(
+        view_of(zmq_msg_data(message), zmq_msg_size(message)), out_response);
+    CHECK(is_unpacked);
+    CHECK(out_response->id >= 1); // 0: the engine could not parse the request
+    CHECK(out_response->id < link->entry_count);
+    uint32_t ticket = (uint32_t)out_response->id;
+    *out_pending = link->entries[ticket].pending;
+    link->last_call = out_pending->call != NULL ? out_pending->call : link->last_call;
+    if (out_response->event == WATCH_EVENT_NONE) {
+        detach(link, ticket);
+        add_free(link, ticket);
+    }
+    return true;
+}
+
+struct etcd_call *etcd_link_take_last(struct etcd_link *link)
+{
+    struct etcd_call *call = link->last_call;
+    link->last_call = NULL;
+    return call;
+}

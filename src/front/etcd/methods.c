@@ -1,0 +1,119 @@
+/*
+ * methods.c - the table of all methods of etcd's v3 API, whether they are offered or not.
+ */
+#include "front/etcd/handlers.h"
+
+#define KV          "/etcdserverpb.KV/"
+#define LEASE       "/etcdserverpb.Lease/"
+#define CLUSTER     "/etcdserverpb.Cluster/"
+#define MAINTENANCE "/etcdserverpb.Maintenance/"
+#define AUTH        "/etcdserverpb.Auth/"
+#define LOCK        "/v3lockpb.Lock/"
+#define ELECTION    "/v3electionpb.Election/"
+
+#define METHOD(grpc, json, type, name)                                                   \
+    .grpc_path = (grpc), .json_path = (json), .request = &pb__##type##__descriptor,      \
+    .handler = &etcd_##name##_handler
+#define REFUSED(grpc, json, text)                                                        \
+    .grpc_path = (grpc), .json_path = (json), .request = &pb__empty__descriptor,         \
+    .advice = (text)
+
+static const char MEMBERS[] =
+    "the members are fixed in the configuration. Replace a node with `consens server "
+    "--join`; to change their number, use `consens backup` and `consens restore`";
+static const char USERS[] =
+    "a user is a token with its own rights, and there are no roles. Use `consens token "
+    "add`, `consens token ls` and `consens token rm`";
+static const char SECURITY[] =
+    "a cluster with a secret always authenticates. `consens init` creates one; "
+    "security.md explains how to secure a running cluster";
+static const char HASHES[] =
+    "the nodes compare the digests of their states by themselves. `consens status` "
+    "reports a difference";
+
+// A method with two JSON paths has two rows. The frequent methods come first.
+// clang-format off
+static const struct etcd_method METHODS[] = {
+    {METHOD(KV "Put", "/kv/put", put_request, put)},
+    //LATER {METHOD(KV "Range", "/kv/range", range_request, range)},
+    //LATER {METHOD(KV "Txn", "/kv/txn", txn_request, txn)},
+    //LATER {METHOD(KV "DeleteRange", "/kv/deleterange", delete_request, delete)},
+    //LATER {METHOD(KV "Compact", "/kv/compaction", compact_request, compact)},
+    //LATER {METHOD(LEASE "LeaseGrant", "/lease/grant", grant_request, grant)},
+    //LATER {METHOD(LEASE "LeaseKeepAlive", "/lease/keepalive", lease, keep_alive),
+    //LATER  .takes_stream = true, .gives_stream = true},
+    //LATER {METHOD(LEASE "LeaseRevoke", "/lease/revoke", lease, revoke)},
+    //LATER {METHOD(LEASE "LeaseRevoke", "/kv/lease/revoke", lease, revoke)},
+    //LATER {METHOD(LEASE "LeaseTimeToLive", "/lease/timetolive", time_to_live_request, time_to_live)},
+    //LATER {METHOD(LEASE "LeaseTimeToLive", "/kv/lease/timetolive", time_to_live_request, time_to_live)},
+    //LATER {METHOD(LEASE "LeaseLeases", "/lease/leases", empty, leases)},
+    //LATER {METHOD(LEASE "LeaseLeases", "/kv/lease/leases", empty, leases)},
+    //LATER {METHOD(CLUSTER "MemberList", "/cluster/member/list", empty, members), .is_public = true},
+    //LATER {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status)},
+    //LATER {METHOD(MAINTENANCE "Alarm", "/maintenance/alarm", alarm_request, alarm)},
+    //LATER {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment)},
+    //LATER {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership", move_leader_request, move_leader)},
+    //LATER {METHOD("/grpc.health.v1.Health/Check", NULL, empty, health), .is_public = true},
+    //LATER {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request, authenticate), .is_public = true},
+    //LATER {METHOD(AUTH "AuthStatus", "/auth/status", empty, auth_status), .is_public = true},
+
+    {REFUSED(KV "RangeStream", NULL, "use Range with `limit`, or `consens export`")},
+    {REFUSED("/grpc.health.v1.Health/Watch", NULL, "use Check, or `consens status`")},
+    {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", MEMBERS)},
+    {REFUSED(CLUSTER "MemberRemove", "/cluster/member/remove", MEMBERS)},
+    {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MEMBERS)},
+    {REFUSED(CLUSTER "MemberPromote", "/cluster/member/promote", MEMBERS)},
+    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot", "use `consens backup` and `consens restore`")},
+    {REFUSED(MAINTENANCE "Hash", "/maintenance/hash", HASHES)},
+    {REFUSED(MAINTENANCE "HashKV", "/maintenance/hashkv", HASHES)},
+    {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade", "move the keys with `consens export` and `consens import`")},
+    {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},
+    {REFUSED(AUTH "AuthDisable", "/auth/disable", SECURITY)},
+    {REFUSED(AUTH "UserAdd", "/auth/user/add", USERS)},
+    {REFUSED(AUTH "UserGet", "/auth/user/get", USERS)},
+    {REFUSED(AUTH "UserList", "/auth/user/list", USERS)},
+    {REFUSED(AUTH "UserDelete", "/auth/user/delete", USERS)},
+    {REFUSED(AUTH "UserChangePassword", "/auth/user/changepw", USERS)},
+    {REFUSED(AUTH "UserGrantRole", "/auth/user/grant", USERS)},
+    {REFUSED(AUTH "UserRevokeRole", "/auth/user/revoke", USERS)},
+    {REFUSED(AUTH "RoleAdd", "/auth/role/add", USERS)},
+    {REFUSED(AUTH "RoleGet", "/auth/role/get", USERS)},
+    {REFUSED(AUTH "RoleList", "/auth/role/list", USERS)},
+    {REFUSED(AUTH "RoleDelete", "/auth/role/delete", USERS)},
+    {REFUSED(AUTH "RoleGrantPermission", "/auth/role/grant", USERS)},
+    {REFUSED(AUTH "RoleRevokePermission", "/auth/role/revoke", USERS)},
+};
+// clang-format on
+
+enum { METHOD_COUNT = sizeof METHODS / sizeof METHODS[0] };
+
+const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
+{
+    for (size_t i = 0; i < METHOD_COUNT; i++) {
+        if (view_is_text(path, METHODS[i].grpc_path)) {
+            return &METHODS[i];
+        }
+    }
+    return NULL;
+}
+
+const struct etcd_method *etcd_method_of_json(struct cs_view path)
+{
+    const uint8_t *slash =
+        path.bytes > 1 ? memchr(path.data + 1, '/', path.bytes - 1) : NULL;
+    if (slash == NULL) {
+        return NULL;
+    }
+    struct cs_view version = view_of(path.data, (size_t)(slash - path.data));
+    struct cs_view rest = view_of(slash, path.bytes - version.bytes);
+    if (!view_is_text(version, "/v3") && !view_is_text(version, "/v3beta") &&
+        !view_is_text(version, "/v3alpha")) {
+        return NULL;
+    }
+    for (size_t i = 0; i < METHOD_COUNT; i++) {
+        if (METHODS[i].json_path != NULL && view_is_text(rest, METHODS[i].json_path)) {
+            return &METHODS[i];
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,74 @@
+#include "proto/arena.h"
+
+#include "base/check.h"
+
+#include <stdalign.h>
+#include <stdlib.h>
+
+enum {
+    BLOCK_BYTES_MIN = 960, // holds a typical request; malloc() caches blocks of this size
+    BLOCK_BYTES_MAX = 64 * 1024,
+};
+
+struct arena_block {
+    struct arena_block *next;
+    size_t bytes;
+    size_t used_bytes;
+    alignas(max_align_t) uint8_t data[];
+};
+
+static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
+{
+    size_t usual = arena->bytes < BLOCK_BYTES_MIN   ? BLOCK_BYTES_MIN
+                   : arena->bytes < BLOCK_BYTES_MAX ? arena->bytes
+                                                    : BLOCK_BYTES_MAX;
+    // A large piece gets a block of its own, and the current block stays in use.
+    bool is_large = needed_bytes > usual / 4;
+    size_t bytes = is_large ? needed_bytes : usual;
+    struct arena_block *block = malloc(sizeof *block + bytes);
+    CHECK(block != NULL);
+    struct arena_block **place =
+        is_large && arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
+    *block = (struct arena_block){.next = *place, .bytes = bytes};
+    *place = block;
+    arena->bytes += bytes;
+    return block;
+}
+
+void *arena_reserve(struct arena *arena, size_t bytes)
+{
+    CHECK(bytes < SIZE_MAX / 2);
+    size_t rounded = (bytes + alignof(max_align_t) - 1) & ~(alignof(max_align_t) - 1);
+    struct arena_block *block = arena->blocks;
+    if (block == NULL || block->bytes - block->used_bytes < rounded) {
+        block = add_block(arena, rounded);
+    }
+    void *piece = block->data + block->used_bytes;
+    block->used_bytes += rounded;
+    return piece;
+}
+
+void *arena_alloc(struct arena *arena, size_t bytes)
+{
+    return memset(arena_reserve(arena, bytes), 0, bytes);
+}
+
+uint8_t *arena_copy(struct arena *arena, struct cs_view bytes)
+{
+    uint8_t *copy = arena_reserve(arena, bytes.bytes + 1);
+    if (bytes.bytes > 0) {
+        memcpy(copy, bytes.data, bytes.bytes);
+    }
+    copy[bytes.bytes] = 0;
+    return copy;
+}
+
+void arena_fini(struct arena *arena)
+{
+    while (arena->blocks != NULL) {
+        struct arena_block *block = arena->blocks;
+        arena->blocks = block->next;
+        free(block);
+    }
+    arena->bytes = 0;
+}
