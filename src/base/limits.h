@@ -104,6 +104,9 @@ enum {
     LIMIT_USERS = 4096,
     LIMIT_USERS_TEXT_BYTES = 512 * 1024, // of all their names and prefixes
 
+    /* ---- the history ---- */
+    LIMIT_HISTORY_BYTES = 16 * 1024 * 1024, // default of limits/history
+
     /* ---- watches ---- */
     LIMIT_WATCHES = 20000, // per node; each uses less than 1 KiB plus its prefix
     // Each uses 24 KiB and two descriptors. Fewer if the limit of open files is low.

@@ -78,12 +78,18 @@ void deletions_forget(struct deletions *deletions, uint64_t revision)
     deletions->forgotten = revision;
 }
 
-void deletions_drop(struct deletions *deletions, struct cs_view key)
+uint64_t deletions_drop(struct deletions *deletions,
+                        struct cs_view key,
+                        enum change_reason *out_reason)
 {
     struct deletion *deletion = deletion_tree_find(&deletions->tree, key);
-    if (deletion != NULL) {
-        remove_one(deletions, deletion);
+    if (deletion == NULL) {
+        return 0;
     }
+    uint64_t revision = deletion->revision;
+    *out_reason = (enum change_reason)deletion->reason;
+    remove_one(deletions, deletion);
+    return revision;
 }
 
 bool deletions_next(const struct deletions *deletions,

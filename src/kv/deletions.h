@@ -33,8 +33,10 @@ void deletions_add(struct deletions *deletions,
                    struct cs_view key,
                    uint64_t revision,
                    enum change_reason reason);
-/* Removes the tombstone of a key that is created again. */
-void deletions_drop(struct deletions *deletions, struct cs_view key);
+/* Removes the tombstone of a key that is created again. Returns its revision; 0: none. */
+uint64_t deletions_drop(struct deletions *deletions,
+                        struct cs_view key,
+                        enum change_reason *out_reason);
 
 /* Discards the tombstones up to this revision. */
 void deletions_forget(struct deletions *deletions, uint64_t revision);

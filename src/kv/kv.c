@@ -21,6 +21,7 @@ struct kv *kv_new(void)
     sessions_init(&kv->sessions);
     idempotency_init(&kv->idempotency);
     deletions_init(&kv->deletions);
+    history_init(&kv->history);
     kv->scratch = calloc(1, sizeof *kv->scratch);
     CHECK(kv->scratch != NULL);
     kv->mark_at_work = UINT64_MAX;
@@ -39,6 +40,8 @@ void kv_destroy(struct kv **kv)
     users_fini(&(*kv)->users);
     urls_fini(&(*kv)->urls);
     deletions_fini(&(*kv)->deletions);
+    history_fini(&(*kv)->history);
+    CHECK(LIST_EMPTY(&(*kv)->scratch->scans));
     buffer_fini(&(*kv)->scratch->names);
     buffer_fini(&(*kv)->scratch->texts);
     buffer_fini(&(*kv)->scratch->results);
@@ -55,11 +58,22 @@ void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms)
     kv->sessions.idle_ms = idle_ms;
 }
 
+void kv_keep_history(struct kv *kv, uint64_t bytes)
+{
+    history_resize(&kv->history, bytes, kv->revision);
+}
+
+const struct history *kv_history(const struct kv *kv)
+{
+    return &kv->history;
+}
+
 void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap)
 {
     kv->revision += revision_gap;
     // Watchers of the old cluster may know keys that this state does not have.
     deletions_forget(&kv->deletions, kv->revision);
+    history_forget(&kv->history, kv->revision);
     sessions_end_all(&kv->sessions, session_gap);
     urls_fini(&kv->urls);
 }

@@ -21,6 +21,7 @@
 #include "kv/cause.h"
 #include "wire/command.h"
 
+struct history;
 struct kv;
 
 struct kv_item {
@@ -39,6 +40,7 @@ struct kv_change {
     uint64_t revision; // the changes of one revision are consecutive
     enum change_reason reason;
     struct kv_item item; // the new item; of a deleted one, only the key
+    uint64_t position;   // of its record, which the history may have dropped already
 };
 
 struct kv *kv_new(void);
@@ -49,6 +51,10 @@ void kv_destroy(struct kv **kv);
  * before the first kv_apply(). All nodes need the same limits, or their states diverge.
  */
 void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms);
+
+/* Starts a history (history.h) of this size at the current revision. A new state has none. */
+void kv_keep_history(struct kv *kv, uint64_t bytes);
+const struct history *kv_history(const struct kv *kv);
 
 /*
  * Prepares the state to start a new cluster: ends all sessions, forgets the nodes' URLs, and skips

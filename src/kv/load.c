@@ -35,6 +35,7 @@ static bool load_totals(struct kv_load *load, struct cs_view fields)
     }
     load->has_totals = true;
     load->kv->revision = totals[KV_TOTAL_REVISION];
+    history_forget(&load->kv->history, load->kv->revision);
     load->kv->sessions.last_id = totals[KV_TOTAL_LAST_SESSION];
     kv_limit_sessions(load->kv, totals[KV_TOTAL_SESSIONS_MAX],
                       totals[KV_TOTAL_SESSION_IDLE_MS]);

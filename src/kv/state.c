@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/work.h"
 #include "kv/pace.h"
+#include "kv/page.h"
 
 bool state_decode(const struct kv *kv,
                   const struct command *command,
@@ -27,12 +28,22 @@ static void count_work(struct kv *kv, size_t bytes)
     kv->work += WORK_OF_STEP + bytes / WORK_COPIED_BYTES;
 }
 
+/* Call it before the change, as the old item must be intact. */
+static void remember(struct kv *kv, const struct history_record *record)
+{
+    if (!LIST_EMPTY(&kv->scratch->scans)) {
+        kv->work += scans_note_change(kv, &record->old);
+    }
+    kv->work += history_append(&kv->history, record) / WORK_COPIED_BYTES;
+}
+
 static void notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
 {
     if (kv->changed != NULL) {
         const struct kv_change change = {.revision = kv->revision,
                                          .reason = reason,
-                                         .item = item};
+                                         .item = item,
+                                         .position = kv->history.end - 1};
         kv->changed(kv->changed_context, &change);
     }
 }
@@ -49,10 +60,15 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
 {
     count_work(kv,
                to->key.bytes + to->value.bytes + (item == NULL ? 0 : item->value_bytes));
+    struct history_record record = {.revision = kv->revision, .item = *to};
     if (item == NULL) {
-        deletions_drop(&kv->deletions, to->key);
+        record.deleted_revision =
+            deletions_drop(&kv->deletions, to->key, &record.deleted_reason);
+        remember(kv, &record);
         item = items_create(&kv->items, to);
     } else {
+        record.old = item_view(item);
+        remember(kv, &record);
         // Freeing a value of 1 MiB takes a tenth of a millisecond or more.
         kv->items.cells.is_deferring = kv->work >= kv->mark_at_work;
         item = overwrite(kv, item, to);
@@ -80,6 +96,10 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
     const struct kv_item deleted = {.key = item_key(item)};
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     save_before_change(kv, item);
+    remember(kv, &(struct history_record){.revision = kv->revision,
+                                          .reason = reason,
+                                          .item = deleted,
+                                          .old = item_view(item)});
     deletions_add(&kv->deletions, deleted.key, kv->revision, reason);
     notify(kv, deleted, reason);
     items_remove(&kv->items, item);

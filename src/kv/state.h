@@ -1,6 +1,6 @@
 /*
  * state.h - the contents of struct kv, and the only functions that change an item. They save the
- * old item, notify the observer and count the work.
+ * old item, append to the history, notify the observer and count the work.
  *
  * Thread: engine only.
  */
@@ -8,6 +8,7 @@
 #define CONSENS_KV_STATE_H
 
 #include "kv/deletions.h"
+#include "kv/history.h"
 #include "kv/idempotency.h"
 #include "kv/items.h"
 #include "kv/record.h"
@@ -18,10 +19,11 @@
 
 struct scratch { // working memory; it may change while the state is const
     struct branches_storage storage;
-    struct cs_buffer names;   // of the keys that ADD operations create
-    struct cs_buffer texts;   // values in results
-    struct cs_buffer results; // packed
-    uint64_t work;            // of conditions and checks
+    struct cs_buffer names;           // of the keys that ADD operations create
+    struct cs_buffer texts;           // values in results
+    struct cs_buffer results;         // packed
+    uint64_t work;                    // of conditions and checks
+    LIST_HEAD(scan_list, scan) scans; // in progress (page.h)
 };
 
 struct kv {
@@ -33,6 +35,7 @@ struct kv {
     struct deletions deletions;
     struct urls urls;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
+    struct history history;
     struct scratch *scratch;
     uint32_t level;          // of the cluster (K3)
     struct save *save;       // NULL: the state is not being saved

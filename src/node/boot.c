@@ -420,6 +420,7 @@ static void create_replica(struct engine *engine)
         .batch_bytes_max = LIMIT_BATCH_BYTES,
         .snapshot_log_bytes = LIMIT_LOG_BYTES,
         .segment_bytes = engine->settings->log_segment_bytes,
+        .history_bytes = engine->settings->limit_history_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);

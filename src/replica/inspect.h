@@ -34,6 +34,7 @@ struct replica_settings {
     uint64_t batch_bytes_max;     // unless it has one command; at most LIMIT_ENTRY_BYTES
     uint32_t slots_in_flight_max; // proposed, not decided; 0: only the core's window
     uint32_t turn_work;       // for decided commands, and for reads (Q1); 0: WORK_OF_TURN
+    uint64_t history_bytes;   // of the state machine; 0: LIMIT_HISTORY_BYTES
     uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS
     uint64_t session_idle_ms; // used only with sessions_max
     // A snapshot is taken when the log since the last one exceeds these bytes plus half the size of

@@ -37,6 +37,12 @@ static void make_core(struct replica *replica, const struct paxos_recovered *rec
     }
 }
 
+static void keep_history(struct replica *replica)
+{
+    uint64_t bytes = replica->settings.history_bytes;
+    kv_keep_history(replica->kv, bytes > 0 ? bytes : LIMIT_HISTORY_BYTES);
+}
+
 struct replica *replica_new(const struct replica_settings *settings,
                             const struct replica_callbacks *callbacks,
                             const struct wal_recovery *recovery)
@@ -57,6 +63,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     write_queue_init(&replica->writes);
     replica->kv = kv_new();
     CHECK(replica->kv != NULL);
+    keep_history(replica);
     apply_init(replica);
 
     if (settings->sessions_max > 0) {
@@ -99,6 +106,7 @@ void replica_load(struct replica *replica, struct kv **kv)
     CHECK(replica->applied == 0);
     kv_destroy(&replica->kv);
     replica->kv = *kv;
+    keep_history(replica);
     *kv = NULL;
     kv_observe(replica->kv, replica->observer.key_changed, replica->observer.context);
     replica->saving.base_revision = kv_revision(replica->kv);

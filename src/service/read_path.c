@@ -10,80 +10,21 @@ enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
 
 /* ---- lists ---- */
 
-struct page {
-    struct cs_buffer *items;
-    struct cs_view prefix;
-    const struct listing *listing;
-    struct cs_view common_prefix; // ended the scan; stands for all its keys
-    uint32_t count;
-    bool has_more;
-};
-
-static bool is_full(const struct page *page)
-{
-    return page->count >= page->listing->limit || page->items->bytes >= LIMIT_LIST_BYTES;
-}
-
-/* The key up to and including the first delimiter after the prefix; empty if there is none. */
-static struct cs_view common_prefix_of(const struct page *page, struct cs_view key)
-{
-    const uint8_t *end = NULL;
-    size_t from = page->prefix.bytes;
-    if (page->listing->delimiter != 0 && key.bytes > from) {
-        end = memchr(key.data + from, (int)page->listing->delimiter, key.bytes - from);
-    }
-    return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
-}
-
-static bool visit(void *context, const struct kv_item *item)
-{
-    struct page *page = context;
-    bool has_prefix = view_begins_with(item->key, page->prefix);
-    if (!has_prefix || is_full(page)) {
-        page->has_more = has_prefix;
-        return false;
-    }
-    page->count++;
-    page->common_prefix = common_prefix_of(page, item->key);
-    bool is_prefix = page->common_prefix.bytes > 0;
-    struct response_item entry = response_item_of(item, !page->listing->keys_only);
-    if (is_prefix) {
-        entry = (struct response_item){.key = page->common_prefix, .is_prefix = true};
-    }
-    response_item_pack(page->items, &entry);
-    return !is_prefix; // read_page() continues after the prefix
-}
-
-/*
- * A page is built in one step, so it shows one revision. That blocks the engine, hence its limits.
- */
 static void read_page(const struct kv *kv,
                       struct cs_view prefix,
                       const struct listing *listing,
                       struct cs_buffer *items,
                       struct response *response)
 {
-    struct page page = {.items = items, .prefix = prefix, .listing = listing};
-    bool is_first = listing->after.bytes == 0 || view_compare(listing->after, prefix) < 0;
+    const struct page_query query = {.range.key = prefix,
+                                     .listing = *listing,
+                                     .bytes_max = LIMIT_LIST_BYTES};
+    struct page page;
     items->bytes = 0;
-    if (is_first) {
-        kv_walk_from(kv, prefix, visit, &page);
-    } else {
-        struct cs_view common_prefix = common_prefix_of(&page, listing->after);
-        if (common_prefix.bytes == listing->after.bytes) {
-            kv_walk_after_prefix(kv, common_prefix, visit, &page);
-        } else {
-            kv_walk_after(kv, listing->after, visit, &page);
-        }
-    }
-    while (page.common_prefix.bytes > 0) {
-        struct cs_view common_prefix = page.common_prefix;
-        page.common_prefix = view_of(NULL, 0);
-        kv_walk_after_prefix(kv, common_prefix, visit, &page);
-    }
+    (void)page_read(kv, &query, UINT64_MAX, items, &page);
     response->result.status = CS_OK;
     response->is_list = true;
-    response->list_count = page.count;
+    response->list_count = page.item_count;
     response->has_more = page.has_more;
     response->result.value = view_of_buffer(items);
 }

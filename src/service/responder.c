@@ -4,20 +4,6 @@
 
 #include <stdlib.h>
 
-struct response_item response_item_of(const struct kv_item *item, bool has_value)
-{
-    return (struct response_item){
-        .key = item->key,
-        .has_value = has_value,
-        .value = item->value,
-        .modified_revision = item->modified_revision,
-        .created_revision = item->created_revision,
-        .version = item->version,
-        .ttl_ms = item->ttl_ms,
-        .owner = item->owner,
-    };
-}
-
 static void deliver(struct responder *responder,
                     uint64_t client,
                     const struct identity *identity,

@@ -13,6 +13,7 @@
 #ifndef CONSENS_SERVICE_RESPONDER_H
 #define CONSENS_SERVICE_RESPONDER_H
 
+#include "kv/page.h"
 #include "service/audit.h"
 #include "service/long_polls.h"
 #include "service/service.h"
@@ -38,8 +39,6 @@ static inline struct response response_of(enum cs_status status, struct cs_view 
     }
     return (struct response){.result.status = status, .detail = text};
 }
-
-struct response_item response_item_of(const struct kv_item *item, bool has_value);
 
 /* These respond to the request that is being dispatched. */
 void responder_send(struct responder *responder,

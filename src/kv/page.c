@@ -1,0 +1,487 @@
+/*
+ * Each item of revision R is in exactly one place: still in the table, or the old item of a change
+ * after R. A scan first collects the old items from the history. Then it walks the table in key
+ * order, skips newer items, and merges the old ones in.
+ *
+ * An item that changes while the scan runs comes from state.c directly, and counts as old unless
+ * the walk has passed it. So a scan needs only the records that existed when it began, and no
+ * write load can make a scan of the current revision fail.
+ *
+ * An entry is an element of the page: an item, or a common prefix that stands for all its keys.
+ */
+#include "kv/page.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/tree.h"
+#include "base/work.h"
+#include "kv/state.h"
+#include "wire/client_response.h"
+
+#include <stdlib.h>
+
+// The keys of an owner have no order. Sorting this many takes a millisecond or two. Those of a
+// larger owner are found by walking the range.
+enum { SORTED_KEYS_MAX = 8192 };
+
+struct old_entry { // an old item that waits for the walk
+    RB_ENTRY(old_entry) links;
+    size_t key_bytes;
+    size_t packed_bytes;
+    bool is_prefix;
+    uint8_t bytes[]; // the key, then the packed item
+};
+
+RB_HEAD(old_tree, old_entry);
+
+static struct cs_view entry_key(const struct old_entry *entry)
+{
+    return view_of(entry->bytes, entry->key_bytes);
+}
+
+KEY_TREE_DEFINE(old_tree, old_entry, entry_key);
+
+struct bound { // a place between two keys
+    enum { BEFORE_KEY, AFTER_KEY, AFTER_PREFIX } side;
+    struct cs_view key;
+};
+
+struct scan {
+    const struct kv *kv;
+    struct page_query query;
+    uint64_t revision;
+    uint64_t position; // the records from here to end_position are still to be read
+    uint64_t end_position;
+    struct bound cursor; // the walk has passed the keys before it
+    bool is_done;
+    struct old_tree old; // at most one page; the smallest keys
+    uint64_t old_count;
+    uint64_t old_bytes;
+    struct cs_buffer packed; // scratch
+    struct cs_buffer *items;
+    size_t start_bytes;         // of `items`
+    struct cs_view last_prefix; // the last common prefix on the page; empty: none
+    struct page page;
+    LIST_ENTRY(scan) links;
+    uint8_t *cursor_bytes; // these two have LIMIT_KEY_BYTES
+    uint8_t *prefix_bytes;
+};
+
+struct response_item response_item_of(const struct kv_item *item, bool has_value)
+{
+    return (struct response_item){
+        .key = item->key,
+        .has_value = has_value,
+        .value = item->value,
+        .modified_revision = item->modified_revision,
+        .created_revision = item->created_revision,
+        .version = item->version,
+        .ttl_ms = item->ttl_ms,
+        .owner = item->owner,
+    };
+}
+
+/* ---- entries ------------------------------------------------------------------------- */
+
+/* The key up to and including the first delimiter after the range's prefix; empty: none. */
+static struct cs_view common_prefix_of(const struct page_query *query, struct cs_view key)
+{
+    const uint8_t *end = NULL;
+    if (query->listing.delimiter != 0) {
+        size_t from = range_common_prefix(query->range).bytes;
+        end = key.bytes <= from
+                  ? NULL
+                  : memchr(key.data + from, query->listing.delimiter, key.bytes - from);
+    }
+    return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
+}
+
+static struct response_item entry_of(const struct scan *scan, const struct kv_item *item)
+{
+    struct cs_view prefix = common_prefix_of(&scan->query, item->key);
+    if (prefix.bytes > 0) {
+        return (struct response_item){.key = prefix, .is_prefix = true};
+    }
+    struct response_item entry = response_item_of(item, !scan->query.listing.keys_only);
+    entry.lease = scan->query.has_leases ? item->lease : 0;
+    return entry;
+}
+
+static bool fills_page(const struct scan *scan, uint64_t count, uint64_t bytes)
+{
+    return count >= scan->query.listing.limit || bytes >= scan->query.bytes_max;
+}
+
+static bool is_full(const struct scan *scan)
+{
+    return fills_page(scan, scan->page.item_count,
+                      scan->items->bytes - scan->start_bytes);
+}
+
+/* True if a common prefix on the page stands for this key. */
+static bool is_covered(const struct scan *scan, struct cs_view key)
+{
+    return scan->last_prefix.bytes > 0 && view_begins_with(key, scan->last_prefix);
+}
+
+static struct cs_view copy_key(uint8_t *to, struct cs_view key)
+{
+    memmove(to, key.data, key.bytes);
+    return view_of(to, key.bytes);
+}
+
+/* Takes the next entry in key order. True: the caller must append it to the page. */
+static bool admit(struct scan *scan, struct cs_view key, bool is_prefix)
+{
+    if (is_covered(scan, key)) {
+        return false;
+    }
+    if (is_full(scan)) {
+        scan->page.has_more = true;
+        return false;
+    }
+    if (is_prefix) {
+        scan->last_prefix = copy_key(scan->prefix_bytes, key);
+    }
+    scan->page.item_count++;
+    return true;
+}
+
+/* ---- old items ----------------------------------------------------------------------- */
+
+static void remove_old(struct scan *scan, struct old_entry *entry)
+{
+    (void)RB_REMOVE(old_tree, &scan->old, entry);
+    scan->old_count--;
+    scan->old_bytes -= entry->packed_bytes;
+    free(entry);
+}
+
+static void insert_old(struct scan *scan, const struct response_item *item)
+{
+    scan->packed.bytes = 0;
+    response_item_pack(&scan->packed, item);
+    struct old_entry *entry =
+        malloc(sizeof *entry + item->key.bytes + scan->packed.bytes);
+    CHECK(entry != NULL);
+    *entry = (struct old_entry){.key_bytes = item->key.bytes,
+                                .packed_bytes = scan->packed.bytes,
+                                .is_prefix = item->is_prefix};
+    memcpy(entry->bytes, item->key.data, item->key.bytes);
+    memcpy(entry->bytes + entry->key_bytes, scan->packed.data, scan->packed.bytes);
+    scan->page.work += WORK_OF_STEP + 2 * entry->packed_bytes / WORK_COPIED_BYTES;
+    if (RB_INSERT(old_tree, &scan->old, entry) != NULL) {
+        free(entry); // another key has the same common prefix
+        return;
+    }
+    scan->old_count++;
+    scan->old_bytes += entry->packed_bytes;
+}
+
+/* True if the old entries fill a page without the last one. */
+static bool has_spare_old(struct scan *scan)
+{
+    const struct old_entry *last = RB_MAX(old_tree, &scan->old);
+    return last != NULL &&
+           fills_page(scan, scan->old_count - 1, scan->old_bytes - last->packed_bytes);
+}
+
+/* Counts the item, and keeps it while it may be on the page, or be the first one after it. */
+static void add_old(struct scan *scan, const struct kv_item *item)
+{
+    const struct response_item entry = entry_of(scan, item);
+    scan->page.count++;
+    if (scan->page.has_more || is_covered(scan, entry.key) ||
+        (has_spare_old(scan) &&
+         view_compare(entry.key, entry_key(RB_MAX(old_tree, &scan->old))) >= 0)) {
+        return;
+    }
+    insert_old(scan, &entry);
+    while (has_spare_old(scan)) {
+        struct old_entry *last = RB_MAX(old_tree, &scan->old);
+        const struct old_entry *before = RB_PREV(old_tree, &scan->old, last);
+        if (before == NULL ||
+            !fills_page(scan, scan->old_count - 2,
+                        scan->old_bytes - last->packed_bytes - before->packed_bytes)) {
+            break;
+        }
+        remove_old(scan, last);
+    }
+}
+
+/* Moves the old entries up to this key to the page; all of them if it is NULL. */
+static void merge_old(struct scan *scan, const struct cs_view *key)
+{
+    while (scan->old_count > 0) {
+        struct old_entry *entry = RB_MIN(old_tree, &scan->old);
+        if (key != NULL && view_compare(entry_key(entry), *key) > 0) {
+            return;
+        }
+        if (admit(scan, entry_key(entry), entry->is_prefix)) {
+            buffer_append(scan->items, entry->bytes + entry->key_bytes,
+                          entry->packed_bytes);
+        }
+        scan->page.work += WORK_OF_VISIT;
+        remove_old(scan, entry);
+    }
+}
+
+/* True if the key is in the range, and the walk has not passed it. */
+static bool is_ahead(const struct scan *scan, struct cs_view key)
+{
+    const struct bound *cursor = &scan->cursor;
+    int order = view_compare(key, cursor->key);
+    bool is_after = cursor->side == BEFORE_KEY ? order >= 0
+                    : cursor->side == AFTER_KEY
+                        ? order > 0
+                        : order > 0 && !view_begins_with(key, cursor->key);
+    return is_after && range_reaches(scan->query.range, key);
+}
+
+/* True if the item existed at the scan's revision, with the owner that the query asks for. */
+static bool is_wanted(const struct scan *scan, const struct kv_item *item)
+{
+    const struct cs_view owner = scan->query.listing.owner;
+    return item->version > 0 && item->modified_revision <= scan->revision &&
+           (owner.bytes == 0 || view_compare(item->owner, owner) == 0);
+}
+
+uint64_t scans_note_change(const struct kv *kv, const struct kv_item *old)
+{
+    uint64_t work = 0;
+    struct scan *scan = NULL;
+    LIST_FOREACH(scan, &kv->scratch->scans, links)
+    {
+        scan->page.work = WORK_OF_VISIT;
+        if (!scan->is_done && kv->revision > scan->revision && is_wanted(scan, old) &&
+            is_ahead(scan, old->key)) {
+            add_old(scan, old);
+        }
+        work += scan->page.work;
+    }
+    return work;
+}
+
+/* False: the history has dropped something that the scan needs. */
+static bool read_history(struct scan *scan, uint64_t work)
+{
+    const struct history *history = &scan->kv->history;
+    for (; scan->position < scan->end_position && scan->page.work < work;
+         scan->position++) {
+        if (scan->position < history->first) {
+            return false;
+        }
+        scan->page.work += WORK_OF_VISIT;
+        if (is_ahead(scan, history_key(history, scan->position))) {
+            const struct history_record record = history_read(history, scan->position);
+            if (is_wanted(scan, &record.old)) {
+                if (record.is_old_value_lost) {
+                    return false;
+                }
+                add_old(scan, &record.old);
+            }
+        }
+    }
+    return true;
+}
+
+/* ---- the walk ------------------------------------------------------------------------ */
+
+static void visit(struct scan *scan, const struct item *item)
+{
+    const struct kv_item view = item_view(item);
+    scan->page.work += WORK_OF_VISIT;
+    scan->page.visited_count++;
+    // A marked item was deleted in the current revision.
+    if ((item_is_marked(item) && scan->revision == scan->kv->revision) ||
+        !is_wanted(scan, &view)) {
+        return;
+    }
+    scan->page.count++;
+    if (scan->page.has_more) {
+        return;
+    }
+    const struct response_item entry = entry_of(scan, &view);
+    merge_old(scan, &entry.key);
+    if (admit(scan, entry.key, entry.is_prefix)) {
+        response_item_pack(scan->items, &entry);
+    }
+}
+
+static bool needs_more(const struct scan *scan)
+{
+    return !scan->page.has_more || scan->query.listing.counts;
+}
+
+static struct item *seek(struct scan *scan)
+{
+    const struct items *items = &scan->kv->items;
+    scan->page.work += WORK_OF_STEP;
+    switch (scan->cursor.side) {
+    case BEFORE_KEY:
+        return items_find_from(items, scan->cursor.key);
+    case AFTER_KEY:
+        return items_find_after(items, scan->cursor.key);
+    case AFTER_PREFIX:
+        break;
+    }
+    return items_find_after_prefix(items, scan->cursor.key);
+}
+
+/* False: the work is spent, or more keys than allowed were visited. It visits at least one. */
+static bool walk_range(struct scan *scan, uint64_t work, uint64_t visited_max)
+{
+    struct item *item = seek(scan);
+    while (item != NULL && needs_more(scan) &&
+           range_reaches(scan->query.range, item_key(item))) {
+        const struct cs_view key = item_key(item);
+        visit(scan, item);
+        merge_old(scan, &key); // so a page of old items ends the walk, too
+        bool skips = !scan->query.listing.counts && is_covered(scan, key);
+        scan->cursor = skips ? (struct bound){AFTER_PREFIX, scan->last_prefix}
+                             : (struct bound){AFTER_KEY, key};
+        if (scan->page.work >= work || scan->page.visited_count > visited_max) {
+            scan->cursor.key = copy_key(scan->cursor_bytes, scan->cursor.key);
+            return false;
+        }
+        item = skips ? seek(scan) : items_next(item);
+    }
+    return true;
+}
+
+static int compare_items(const void *left, const void *right)
+{
+    return view_compare(item_key(*(const struct item *const *)left),
+                        item_key(*(const struct item *const *)right));
+}
+
+/* Visits the keys of a small owner, which may be NULL, in one step. */
+static void walk_owned(struct scan *scan, const struct owner *owner)
+{
+    if (owner == NULL) {
+        return;
+    }
+    const struct item **sorted =
+        (const struct item **)calloc(owner->owned_count + 1, sizeof(struct item *));
+    CHECK(sorted != NULL);
+    size_t count = 0;
+    struct expiry *expiry = NULL;
+    LIST_FOREACH(expiry, &owner->owned, owned)
+    {
+        sorted[count] = item_of_expiry(expiry);
+        count += is_ahead(scan, item_key(sorted[count])) ? 1 : 0;
+    }
+    qsort((void *)sorted, count, sizeof(struct item *), compare_items);
+    uint64_t visited_count = scan->page.visited_count + owner->owned_count;
+    for (size_t i = 0; i < count && needs_more(scan); i++) {
+        visit(scan, sorted[i]);
+    }
+    scan->page.visited_count = visited_count;
+    scan->page.work += owner->owned_count * WORK_OF_VISIT + count * WORK_OF_STEP / 2;
+    free((void *)sorted);
+}
+
+static void walk(struct scan *scan, uint64_t work, uint64_t visited_max)
+{
+    const struct cs_view name = scan->query.listing.owner;
+    const struct owner *owner =
+        name.bytes == 0 ? NULL : expiries_find_owner(&scan->kv->items.expiries, name);
+    size_t before_bytes = scan->items->bytes;
+    if (name.bytes > 0 && (owner == NULL || owner->owned_count <= SORTED_KEYS_MAX)) {
+        walk_owned(scan, owner);
+        scan->is_done = true;
+    } else {
+        scan->is_done = walk_range(scan, work, visited_max);
+    }
+    if (scan->is_done) {
+        merge_old(scan, NULL);
+    }
+    scan->page.work += (scan->items->bytes - before_bytes) / WORK_COPIED_BYTES;
+}
+
+/* ---- scans --------------------------------------------------------------------------- */
+
+static struct bound start_of(const struct page_query *query)
+{
+    const struct cs_view after = query->listing.after;
+    bool is_prefix = after.bytes > 0 &&
+                     view_begins_with(after, range_common_prefix(query->range)) &&
+                     common_prefix_of(query, after).bytes == after.bytes;
+    if (is_prefix && view_begins_with(query->range.key, after)) {
+        return (struct bound){AFTER_PREFIX, after}; // the range begins within this prefix
+    }
+    if (after.bytes == 0 || view_compare(after, query->range.key) < 0) {
+        return (struct bound){BEFORE_KEY, query->range.key};
+    }
+    return (struct bound){is_prefix ? AFTER_PREFIX : AFTER_KEY, after};
+}
+
+static struct scan scan_of(const struct kv *kv,
+                           const struct page_query *query,
+                           struct cs_buffer *items,
+                           uint8_t keys[2 * LIMIT_KEY_BYTES])
+{
+    return (struct scan){.kv = kv,
+                         .query = *query,
+                         .revision = kv->revision,
+                         .cursor = start_of(query),
+                         .items = items,
+                         .start_bytes = items->bytes,
+                         .cursor_bytes = keys,
+                         .prefix_bytes = keys + LIMIT_KEY_BYTES};
+}
+
+bool page_read(const struct kv *kv,
+               const struct page_query *query,
+               uint64_t visited_max,
+               struct cs_buffer *items,
+               struct page *out_page)
+{
+    uint8_t keys[2 * LIMIT_KEY_BYTES];
+    struct scan scan = scan_of(kv, query, items, keys);
+    walk(&scan, UINT64_MAX, visited_max);
+    *out_page = scan.page;
+    return scan.page.visited_count <= visited_max;
+}
+
+struct scan *scan_new(const struct kv *kv,
+                      const struct page_query *query,
+                      uint64_t revision,
+                      struct cs_buffer *items)
+{
+    CHECK(revision <= kv->revision);
+    struct scan *scan = malloc(sizeof *scan + (size_t)2 * LIMIT_KEY_BYTES);
+    CHECK(scan != NULL);
+    *scan = scan_of(kv, query, items, (uint8_t *)(scan + 1));
+    scan->revision = revision;
+    scan->position = history_find_after(&kv->history, revision);
+    scan->end_position = kv->history.end;
+    LIST_INSERT_HEAD(&kv->scratch->scans, scan, links);
+    return scan;
+}
+
+void scan_destroy(struct scan **scan)
+{
+    if (*scan == NULL) {
+        return;
+    }
+    while ((*scan)->old_count > 0) {
+        remove_old(*scan, RB_ROOT(&(*scan)->old));
+    }
+    LIST_REMOVE(*scan, links);
+    buffer_fini(&(*scan)->packed);
+    free(*scan);
+    *scan = NULL;
+}
+
+enum scan_state scan_continue(struct scan *scan, uint64_t work, struct page *out_page)
+{
+    CHECK(work > 0 && !scan->is_done);
+    scan->page.work = 0;
+    bool is_lost = !read_history(scan, work);
+    if (scan->position == scan->end_position) {
+        walk(scan, work, UINT64_MAX);
+    }
+    *out_page = scan->page;
+    return is_lost ? SCAN_LOST : scan->is_done ? SCAN_DONE : SCAN_RUNNING;
+}

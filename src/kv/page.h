@@ -1,0 +1,64 @@
+/*
+ * page.h - one page of a list: the keys of a range at one revision, as packed items.
+ *
+ * page_read() reads the current state in one step. A scan reads any revision that the history
+ * still has, in slices between which the state may change (H2).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_PAGE_H
+#define CONSENS_KV_PAGE_H
+
+#include "api/range.h"
+#include "kv/kv.h"
+
+struct page_query {
+    struct key_range range;
+    struct listing listing; // a limit of 0 yields no items, but has_more and the count
+    uint64_t bytes_max;     // the page ends with the item that reaches this size
+    bool has_leases;        // items have their lease ids
+};
+
+struct page {
+    uint32_t item_count;
+    bool has_more;
+    uint64_t count; // if the listing counts: keys, however a delimiter groups them
+    uint64_t visited_count; // keys; the same on all nodes while none is marked (pace.h)
+    uint64_t work;          // base/work.h
+};
+
+/* The item as a list or a watch sends it, without its lease id. */
+struct response_item response_item_of(const struct kv_item *item, bool has_value);
+
+/* Appends the page's items. False: it would visit more keys than allowed, and is incomplete. */
+bool page_read(const struct kv *kv,
+               const struct page_query *query,
+               uint64_t visited_max,
+               struct cs_buffer *items,
+               struct page *out_page);
+
+enum scan_state {
+    SCAN_RUNNING,
+    SCAN_DONE,
+    SCAN_LOST, // the history has dropped a record; impossible for the current revision
+};
+
+struct scan;
+
+/*
+ * The revision is from history_oldest_readable() to the current one. The query's views and `items`, to
+ * which the scan appends, must outlive it; so must the state. Until it is destroyed, the scan adds
+ * to the cost of each write, and holds up to one page of old items.
+ */
+struct scan *scan_new(const struct kv *kv,
+                      const struct page_query *query,
+                      uint64_t revision,
+                      struct cs_buffer *items);
+void scan_destroy(struct scan **scan);
+/* Continues for about this much work. out_page->work is that of this call. */
+enum scan_state scan_continue(struct scan *scan, uint64_t work, struct page *out_page);
+
+/* For state.c: shows all scans an item that is about to change. Returns their work. */
+uint64_t scans_note_change(const struct kv *kv, const struct kv_item *old);
+
+#endif
