@@ -569,28 +569,39 @@ bool members_is_ipv6_only(const struct settings_node *node)
 }
 
 static void reach_endpoint(const struct settings_node *node,
-                           const char *endpoint,
+                           struct address client,
+                           const char *scheme,
                            char out_text[SETTINGS_TEXT_BYTES])
 {
-    struct address client = known_address("tcp://", endpoint);
     struct address host =
         address_is_any(&client) ? known_address("tcp://", node->peer_advertise) : client;
     if (address_is_any(&host)) {
         host = address_of_ipv4(INADDR_LOOPBACK, 0); // [::] accepts IPv4 too
     }
     host.port = client.port;
-    address_format("tcp://", &host, out_text, SETTINGS_TEXT_BYTES);
+    address_format(scheme, &host, out_text, SETTINGS_TEXT_BYTES);
 }
 
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES])
 {
-    reach_endpoint(node, node->client, out_text);
+    reach_endpoint(node, known_address("tcp://", node->client), "tcp://", out_text);
 }
 
 void members_secure_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES])
 {
     bool has_own = node->client_secure[0] != '\0';
-    reach_endpoint(node, has_own ? node->client_secure : node->client, out_text);
+    const char *endpoint = has_own ? node->client_secure : node->client;
+    reach_endpoint(node, known_address("tcp://", endpoint), "tcp://", out_text);
+}
+
+void members_etcd_url(const struct settings_node *node,
+                      const char *scheme,
+                      char out_text[SETTINGS_TEXT_BYTES])
+{
+    out_text[0] = '\0';
+    if (node->etcd[0] != '\0') {
+        reach_endpoint(node, known_address("", node->etcd), scheme, out_text);
+    }
 }

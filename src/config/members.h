@@ -41,6 +41,11 @@ bool members_is_ipv6_only(const struct settings_node *node);
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);
 
+/* The same for etcd's API, with the scheme "http://" or "https://". "": the node has none. */
+void members_etcd_url(const struct settings_node *node,
+                      const char *scheme,
+                      char out_text[SETTINGS_TEXT_BYTES]);
+
 /* The same for clients with a token: `client-secure` if the node has it. */
 void members_secure_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);

@@ -438,6 +438,10 @@ static void create_service(struct engine *engine, const char *version)
     bool is_direct = engine->files.is_direct(engine->files.context);
     bool has_port_warning =
         outgoing_warn(OUTGOING_DIRECTORY, engine->settings, &engine->port_warning);
+    // While `insecure` is set, the clients that do not use TLS yet must keep working.
+    bool is_secure = settings_security(engine->settings) == SETTINGS_SECURE;
+    members_etcd_url(&engine->settings->nodes[engine->settings->node_index],
+                     is_secure ? "https://" : "http://", engine->etcd_url);
     const struct service_settings settings = {
         .seat_addresses = engine->seat_addresses,
         .cluster_name = engine->settings->cluster_name,
@@ -450,6 +454,7 @@ static void create_service(struct engine *engine, const char *version)
         .progress = engine->progress,
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
+        .etcd_url = engine->etcd_url,
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);
     engine->service = service_new(engine->replica, &settings, &callbacks);

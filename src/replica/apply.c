@@ -96,6 +96,7 @@ static void end_slot(struct replica *replica)
     replica->stats.batches_applied++;
     replica->applied++;
     replica->applied_time_ms = backlog->run.time_ms;
+    replica->applied_at_ms = replica->now_ms;
     backlog->applied_chain = STAILQ_FIRST(&backlog->slots)->entry.chain;
     backlog->is_begun = false;
     if (backlog->spans_turns) {

@@ -86,6 +86,8 @@ const struct kv *replica_state(const struct replica *replica);
 cs_slot replica_applied(const struct replica *replica);
 /* The last slot of which the state may hold a part: a slot can span several turns (Q1). */
 cs_slot replica_newest_slot(const struct replica *replica);
+/* The present log time, for the TTL that is left. A follower estimates it from its last slot. */
+uint64_t replica_log_time_ms(const struct replica *replica);
 /* The digest of the state after replica_applied(). */
 struct cs_digest replica_digest(const struct replica *replica);
 /* The time since the state had all slots that the leader knew decided. UINT64_MAX: unknown. */

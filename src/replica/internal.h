@@ -417,6 +417,7 @@ struct replica {
     struct kv *kv;
     cs_slot applied;
     uint64_t applied_time_ms; // the log time of that slot
+    uint64_t applied_at_ms;   // when it was applied
     struct backlog backlog;
 
     struct write_queue writes;

@@ -172,6 +172,16 @@ static void advance_log_time(struct replica *replica)
     }
 }
 
+/* While a TTL runs, the leader logs its time often. A longer silence may be an outage (T3). */
+uint64_t replica_log_time_ms(const struct replica *replica)
+{
+    if (replica->view.role == PAXOS_LEADER) {
+        return paxos_log_time(replica->core, replica->now_ms);
+    }
+    uint64_t passed_ms = replica->now_ms - replica->applied_at_ms;
+    return replica->applied_time_ms + (passed_ms < UNLOGGED_MS ? passed_ms : UNLOGGED_MS);
+}
+
 uint64_t proposals_next_expiry_ms(const struct replica *replica)
 {
     if (!is_idle_with_ttls(replica)) {

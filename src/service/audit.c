@@ -54,6 +54,17 @@ static bool has_key(const struct audit_subject *subject)
     return subject->key.bytes > 0 || op_takes(number, TAKES_PREFIX);
 }
 
+static void add_arguments(struct cs_buffer *out, const struct operation *operation)
+{
+    if (operation->end.bytes > 0) {
+        add(out, " end=");
+        audit_quote(out, operation->end);
+    }
+    if (operation->lease != 0) {
+        add_number(out, "lease", operation->lease);
+    }
+}
+
 static void
 describe(struct cs_buffer *out, const char *event, const struct audit_subject *subject)
 {
@@ -74,6 +85,7 @@ describe(struct cs_buffer *out, const char *event, const struct audit_subject *s
         add(out, " key=");
         audit_quote(out, subject->key);
     }
+    add_arguments(out, &subject->request->command.op);
 }
 
 /* Continues the line in `out`. Further lines repeat its head. */
@@ -83,7 +95,9 @@ static void add_operations(struct cs_buffer *out, const struct branches *branche
     size_t line_start = 0;
     uint32_t line_count = 1;
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
-        if (out->bytes - line_start >= LINE_FULL_BYTES) {
+        size_t end_bytes =
+            branches->operations[i].end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0;
+        if (out->bytes - line_start + end_bytes >= LINE_FULL_BYTES) {
             add(out, "\n");
             line_start = out->bytes;
             uint8_t *head = buffer_extend(out, head_bytes);
@@ -94,6 +108,7 @@ static void add_operations(struct cs_buffer *out, const struct branches *branche
         add(out, op_row_of(branches->operations[i].number)->word);
         add(out, "=");
         audit_quote(out, branches->operations[i].key);
+        add_arguments(out, &branches->operations[i]);
     }
 }
 

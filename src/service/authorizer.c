@@ -182,7 +182,8 @@ static bool is_audited(const struct service_settings *settings,
     if (right == NEEDS_ADMIN || right == NEEDS_TOKENS) {
         return settings->security != SERVICE_OPEN || settings->audits_writes;
     }
-    return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES);
+    return settings->audits_writes && (right == NEEDS_WRITE || right == NEEDS_BRANCHES ||
+                                       op_changes_etcd(request->command.op.number));
 }
 
 static bool begin_audit(struct authorizer *authorizer,

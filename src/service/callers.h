@@ -22,11 +22,13 @@ struct identity {   // stays with a request or a watch until it ends
     uint64_t user;  // 0: root, or a caller without a credential
     uint32_t root;  // the serial number of root's token; 0: not root
     uint32_t sight; // enum sight
+    bool is_etcd;   // the request has that option
+    bool is_node;   // the service has made the request, so nobody gets the response
 };
 
 static inline bool identity_is_anonymous(const struct identity *identity)
 {
-    return identity->user == 0 && identity->root == 0;
+    return identity->user == 0 && identity->root == 0 && !identity->is_node;
 }
 
 enum denial_kind { // for /-/metrics

@@ -3,6 +3,7 @@
 #include "base/marks.h"
 #include "base/work.h"
 #include "kv/pace.h"
+#include "service/lease_reads.h"
 #include "wire/client_response.h"
 #include "wire/user.h"
 
@@ -107,7 +108,17 @@ void read_path_finish(struct read_path *reads, struct waiter *waiter)
     struct listing listing = waiter->listing;
     listing.after = view_of(waiter->key.data + waiter->key_bytes,
                             waiter->key.bytes - waiter->key_bytes);
-    struct response response = read_item(reads, waiter->operation, key, &listing);
+    struct response response;
+    if (op_takes(waiter->operation, TAKES_LEASE)) {
+        const struct operation operation = {.number = waiter->operation,
+                                            .lease = waiter->lease,
+                                            .listing = listing};
+        uint64_t work = lease_reads_serve(reads->replica, waiter->identity.user,
+                                          &operation, &reads->page, &response);
+        count_read(reads, &response, work);
+    } else {
+        response = read_item(reads, waiter->operation, key, &listing);
+    }
     responder_finish(reads->responder, waiter, &response);
 }
 
@@ -167,6 +178,7 @@ void read_path_add(struct read_path *reads,
     buffer_append(&waiter->key, key.data, key.bytes);
     buffer_append(&waiter->key, after.data, after.bytes);
     waiter->key_bytes = key.bytes;
+    waiter->lease = request->command.op.lease;
     waiter->listing = request->command.op.listing;
     if (is_ready) {
         waiter->wait_until_ms = 0; // a local read does not wait for its key

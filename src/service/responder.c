@@ -1,5 +1,6 @@
 #include "service/responder.h"
 
+#include "service/cluster.h"
 #include "service/errors.h"
 
 #include <stdlib.h>
@@ -9,6 +10,9 @@ static void deliver(struct responder *responder,
                     const struct identity *identity,
                     struct response *response)
 {
+    if (identity->is_node) {
+        return;
+    }
     // A replay repeats the revision of the first response, even if that is 0.
     if (response->revision == 0 && !response->is_replay) {
         response->revision = kv_revision(replica_state(responder->replica));
@@ -16,6 +20,7 @@ static void deliver(struct responder *responder,
     response->leader = view_of_text(replica_leader_name(responder->replica));
     response->lag_ms = replica_lag_ms(responder->replica);
     identity_redact(identity, response);
+    cluster_stamp(responder->replica, identity, response);
     responder->callbacks.respond(responder->callbacks.context, client, response);
 }
 
@@ -27,6 +32,19 @@ void responder_send(struct responder *responder,
     free(responder->audit_entry);
     responder->audit_entry = NULL;
     deliver(responder, client, &responder->identity, response);
+}
+
+void responder_send_public(struct responder *responder,
+                           uint64_t client,
+                           uint64_t ticket,
+                           struct cs_view value)
+{
+    struct response response = {.id = ticket, .result.value = value};
+    if (responder->identity.sight == SEES_NOTHING) {
+        responder->callbacks.respond(responder->callbacks.context, client, &response);
+    } else {
+        responder_send(responder, client, &response);
+    }
 }
 
 static bool is_anonymous(const struct waiter *waiter)
@@ -50,6 +68,9 @@ static void
 finish(struct responder *responder, struct waiter *waiter, struct response *response)
 {
     response->id = waiter->ticket;
+    // Only the state knows whose a lease is (E2).
+    responder->callers->denials[DENIAL_FORBIDDEN] +=
+        response->result.status == CS_FORBIDDEN;
     audit_finish(responder->audit, waiter->audit_entry, response->result.status);
     deliver(responder, waiter->client, &waiter->identity, response);
     responder_forget(responder, waiter);

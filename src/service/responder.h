@@ -44,6 +44,11 @@ static inline struct response response_of(enum cs_status status, struct cs_view 
 void responder_send(struct responder *responder,
                     uint64_t client,
                     struct response *response);
+/* Unlike responder_send(), it gives the value to a stranger, too. */
+void responder_send_public(struct responder *responder,
+                           uint64_t client,
+                           uint64_t ticket,
+                           struct cs_view value);
 void responder_refuse(struct responder *responder,
                       uint64_t client,
                       uint64_t ticket,

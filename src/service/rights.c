@@ -1,5 +1,7 @@
 #include "service/rights.h"
 
+#include "api/range.h"
+
 struct inquiry {
     const struct user *user;
     struct missing_right *missing;
@@ -32,6 +34,12 @@ static bool may_write(const struct inquiry *inquiry, struct cs_view key, const c
     return is_granted(inquiry->user, key, true);
 }
 
+/* A range must lie within one grant, so it counts as the prefix that all its keys have. */
+static struct cs_view extent_of(struct cs_view key, struct cs_view end)
+{
+    return range_common_prefix((struct key_range){key, end});
+}
+
 static const char *role_of(const struct operation *operation)
 {
     bool is_prefix = op_takes(operation->number, TAKES_PREFIX) ||
@@ -39,10 +47,20 @@ static const char *role_of(const struct operation *operation)
     return is_prefix ? "prefix" : "key";
 }
 
+/* The keys of an owner reveal that it exists. */
+static bool may_look(const struct inquiry *inquiry, const struct operation *operation)
+{
+    struct cs_view owner = operation->listing.owner;
+    return may_read(inquiry, extent_of(operation->key, operation->end),
+                    role_of(operation)) &&
+           (owner.bytes == 0 || may_read(inquiry, owner, "owner"));
+}
+
 /* Naming an owner reveals whether that key exists, and prevents it from getting an owner. */
 static bool may_apply(const struct inquiry *inquiry, const struct operation *operation)
 {
-    return may_write(inquiry, operation->key, role_of(operation)) &&
+    return may_write(inquiry, extent_of(operation->key, operation->end),
+                     role_of(operation)) &&
            (operation->owner.bytes == 0 || may_write(inquiry, operation->owner, "owner"));
 }
 
@@ -51,13 +69,16 @@ static bool may_branch(const struct inquiry *inquiry, const struct branches *bra
 {
     for (uint32_t i = 0; i < branches->total.condition_count; i++) {
         const struct condition *condition = &branches->conditions[i];
-        const char *role = condition->what == CONDITION_COUNT ? "prefix" : "key";
-        if (!may_read(inquiry, condition->key, role)) {
+        bool is_prefix = condition->what == CONDITION_COUNT || condition->end.bytes > 0;
+        if (!may_read(inquiry, extent_of(condition->key, condition->end),
+                      is_prefix ? "prefix" : "key")) {
             return false;
         }
     }
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
-        if (!may_apply(inquiry, &branches->operations[i])) {
+        const struct operation *step = &branches->operations[i];
+        bool is_read = op_row_of(step->number)->right == NEEDS_READ;
+        if (!(is_read ? may_look(inquiry, step) : may_apply(inquiry, step))) {
             return false;
         }
     }
@@ -73,7 +94,7 @@ static bool has_right_of_row(const struct inquiry *inquiry,
     case NEEDS_USER:
         return true;
     case NEEDS_READ:
-        return may_read(inquiry, command->op.key, role_of(&command->op));
+        return may_look(inquiry, &command->op);
     case NEEDS_WRITE:
         return may_apply(inquiry, &command->op);
     case NEEDS_BRANCHES:

@@ -3,6 +3,7 @@
 
 #include "base/check.h"
 #include "kv/pace.h"
+#include "service/cluster.h"
 #include "service/state.h"
 #include "service/status.h"
 
@@ -107,6 +108,11 @@ static void connect_parts(struct service *service)
     service->authorizer.responder = responder;
     service->authorizer.callers = &service->callers;
     service->authorizer.audit = &service->audit;
+    service->announcer = (struct announcer){.replica = replica,
+                                            .settings = &service->settings,
+                                            .responder = responder,
+                                            .writes = &service->writes};
+    TAILQ_INIT(&service->announcer.held);
     service->revocation =
         (struct revocation){.responder = responder, .watches = &service->watches};
 }
@@ -156,6 +162,7 @@ void service_destroy(struct service **service_slot)
     }
     waiters_fini(waiters);
     undecided_fini(&service->authorizer.undecided);
+    announcer_fini(&service->announcer);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
@@ -214,6 +221,17 @@ serve_local(struct service *service, uint64_t client, const struct request *requ
 }
 
 static void
+serve_cluster(struct service *service, uint64_t client, const struct request *request)
+{
+    struct responder *responder = &service->responder;
+    struct cs_buffer report = {0};
+    cluster_write_report(service->replica, &service->settings, responder->identity.sight,
+                         &report);
+    responder_send_public(responder, client, request->ticket, view_of_buffer(&report));
+    buffer_fini(&report);
+}
+
+static void
 dispatch(struct service *service, uint64_t client, const struct request *request)
 {
     switch (op_row_of(request->command.op.number)->kind) {
@@ -224,7 +242,11 @@ dispatch(struct service *service, uint64_t client, const struct request *request
         read_path_add(&service->reads, client, request);
         return;
     case OP_IS_LOCAL:
-        serve_local(service, client, request);
+        if (request->command.op.number == OP_CLUSTER) {
+            serve_cluster(service, client, request);
+        } else {
+            serve_local(service, client, request);
+        }
         return;
     case OP_IS_ORDER:
         handover_add(&service->handovers, client, request);
@@ -252,6 +274,7 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
         }
     }
     watches_cancel(&service->watches, client, ticket);
+    announcer_cancel(&service->announcer, client, ticket);
     authorizer_cancel(&service->authorizer, client, ticket);
 }
 
@@ -262,7 +285,12 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
     if (!authorizer_check(&service->authorizer, client, request)) {
         return;
     }
-    if (!can_serve(service->replica, request)) {
+    service->responder.identity.is_etcd = request->is_etcd;
+    if (request->command.op.number == OP_ANNOUNCE) {
+        responder_refuse_text(
+            &service->responder, client, request->ticket, CS_FORBIDDEN,
+            "only a node announces its URL: change its setting etcd instead");
+    } else if (!can_serve(service->replica, request)) {
         responder_refuse(&service->responder, client, request->ticket, CS_STARTING);
     } else {
         dispatch(service, client, request);
@@ -280,7 +308,7 @@ void service_on_request(struct service *service,
     }
     if (request->command.op.number == OP_CANCEL) {
         cancel(service, client, request->ticket);
-    } else {
+    } else if (announcer_check(&service->announcer, client, request)) {
         struct request own = *request;
         check_and_serve(service, client, &own);
     }
@@ -323,6 +351,16 @@ static void serve_undecided(struct service *service)
 }
 
 /* ---- a turn ---- */
+
+static void serve_announced(struct service *service)
+{
+    struct undecided_request *ready = NULL;
+    announcer_flush(&service->announcer);
+    while ((ready = announcer_take_ready(&service->announcer)) != NULL) {
+        check_and_serve(service, ready->client, &ready->request);
+        free(ready);
+    }
+}
 
 /* Ends the requests and holds whose deadline is `until_ms` or earlier. */
 static void expire(struct service *service, uint64_t until_ms)
@@ -394,6 +432,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     revocation_flush(&service->revocation);
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
+    serve_announced(service);
     serve_undecided(service);
     serve_passed(service);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
@@ -430,6 +469,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
     next_ms = earlier(next_ms, authorizer_next_ms(&service->authorizer));
+    next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
     next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));
     next_ms = earlier(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =
@@ -456,5 +496,6 @@ bool service_is_drained(const struct service *service)
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 &&
            service->authorizer.undecided.count == 0 &&
+           service->announcer.held_count == 0 &&
            (!replica_is_candidate(replica) || is_alone);
 }

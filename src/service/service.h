@@ -65,6 +65,8 @@ struct service_settings {
     const struct progress *progress; // NULL: the size of the log is unknown
     uint32_t security;               // enum service_security
     bool audits_writes;
+    const char
+        *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off
 };
 
 /* Registers as the observer of a replica that is not loaded yet. The replica must outlive it. */

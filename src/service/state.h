@@ -7,6 +7,7 @@
 #define CONSENS_SERVICE_STATE_H
 
 #include "service/admission.h"
+#include "service/announcer.h"
 #include "service/authorizer.h"
 #include "service/backups.h"
 #include "service/handover.h"
@@ -30,6 +31,7 @@ struct service {
     struct watches watches;
     struct admission admission;
     struct authorizer authorizer;
+    struct announcer announcer;
     struct revocation revocation;
 };
 

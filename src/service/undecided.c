@@ -11,8 +11,7 @@ void undecided_fini(struct undecided *undecided)
     }
 }
 
-struct undecided_request *undecided_add(struct undecided *undecided,
-                                        const struct request *request)
+struct undecided_request *undecided_copy(const struct request *request)
 {
     struct request copy = *request;
     struct cs_view *const views[] = {
@@ -32,10 +31,6 @@ struct undecided_request *undecided_add(struct undecided *undecided,
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
         bytes += views[i]->bytes;
     }
-    if (undecided->count == UNDECIDED_MAX ||
-        undecided->bytes + bytes > UNDECIDED_BYTES_MAX) {
-        return NULL;
-    }
     struct undecided_request *added = calloc(1, sizeof *added + bytes);
     CHECK(added != NULL);
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
@@ -46,8 +41,22 @@ struct undecided_request *undecided_add(struct undecided *undecided,
         added->bytes += views[i]->bytes;
     }
     added->request = copy;
+    return added;
+}
+
+struct undecided_request *undecided_add(struct undecided *undecided,
+                                        const struct request *request)
+{
+    if (undecided->count == UNDECIDED_MAX) {
+        return NULL;
+    }
+    struct undecided_request *added = undecided_copy(request);
+    if (undecided->bytes + added->bytes > UNDECIDED_BYTES_MAX) {
+        free(added);
+        return NULL;
+    }
     undecided->requests[undecided->count++] = added;
-    undecided->bytes += bytes;
+    undecided->bytes += added->bytes;
     return added;
 }
 

@@ -10,9 +10,12 @@
 #include "api/request.h"
 #include "base/limits.h"
 
+#include <bsd/sys/queue.h>
+
 enum { UNDECIDED_MAX = 32, UNDECIDED_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES };
 
 struct undecided_request {
+    TAILQ_ENTRY(undecided_request) links; // for a holder other than the table
     uint64_t client;
     uint64_t barrier; // callers_want_barrier()
     uint64_t arrival_ms;
@@ -22,11 +25,16 @@ struct undecided_request {
     uint8_t data[];
 };
 
+TAILQ_HEAD(undecided_list, undecided_request);
+
 struct undecided {
     struct undecided_request *requests[UNDECIDED_MAX]; // oldest first
     uint32_t count;
     size_t bytes;
 };
+
+/* A copy that is in no table. The caller sets the other fields, and frees it. */
+struct undecided_request *undecided_copy(const struct request *request);
 
 void undecided_fini(struct undecided *undecided);
 /* Copies the request; the caller sets the other fields. NULL: the table is full. */

@@ -81,6 +81,7 @@ struct waiter {
     struct cs_buffer key;
     size_t key_bytes;
     struct listing listing;   // LIST
+    uint64_t lease;           // LEASE, LEASES
     struct waiter *next;      // in its hash chain, or in the free list
     uint32_t target;          // HANDOVER: member index
     struct waiter_list *list; // NULL: in none

@@ -1,5 +1,6 @@
 /* watchers.c - the table of watchers, and the messages sent to them. */
 #include "base/check.h"
+#include "service/cluster.h"
 #include "service/errors.h"
 #include "service/watches.h"
 #include "wire/client_response.h"
@@ -128,6 +129,7 @@ void watches_end(struct watches *watches,
     };
     uint64_t client = watcher->client;
     identity_redact(&watcher->identity, &response);
+    cluster_stamp(watches->replica, &watcher->identity, &response);
     forget(watches, watcher);
     watches->responder->callbacks.respond(watches->responder->callbacks.context, client,
                                           &response);
@@ -186,7 +188,7 @@ bool watches_send(struct watches *watches,
                   enum watch_event event,
                   uint64_t revision)
 {
-    const struct response response = {
+    struct response response = {
         .id = watcher->ticket,
         .result.status = CS_OK,
         .revision = revision,
@@ -197,6 +199,7 @@ bool watches_send(struct watches *watches,
         .has_more = watches->is_message_full,
         .result.value = view_of_buffer(&watches->message),
     };
+    cluster_stamp(watches->replica, &watcher->identity, &response);
     watches->work -= WATCH_MESSAGE_WORK + (int64_t)(watches->message.bytes / WORK_BYTES);
     watches->message.bytes = 0;
     watches->message_items = 0;

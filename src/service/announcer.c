@@ -1,0 +1,223 @@
+#include "service/announcer.h"
+
+#include "kv/etcd.h"
+#include "paxos/member.h"
+
+#include <stdlib.h>
+
+static const char OLD_RELEASE[] =
+    "etcd's API needs cluster level 4, which begins once all nodes have run release "
+    "0.4.0 or later at the same time. Nothing was applied; upgrade or start the other "
+    "nodes";
+
+static bool is_announced(const struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
+    struct cs_view name = view_of_text(replica_own_name(replica));
+    return view_compare(kv_url_of(replica_state(replica), name),
+                        view_of_text(announcer->settings->etcd_url)) == 0;
+}
+
+static bool has_level(const struct replica *replica)
+{
+    return kv_level(replica_state(replica)) >= LEVEL_ETCD;
+}
+
+/* ---- announcements ---- */
+
+/* A learner may be a second process under a member's name, so it leaves the entry alone. */
+static bool wants_to_announce(const struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
+    return !is_announced(announcer) && has_level(replica) && replica_has_state(replica) &&
+           !replica_is_receiving(replica) && !replica_is_stopping(replica) &&
+           replica_view(replica)->leader_seat != NO_SEAT &&
+           paxos_config_of(replica_core(replica))->is_guest == 0;
+}
+
+/* The outcome is ignored: the state shows whether another attempt is needed. */
+static void announce(struct announcer *announcer)
+{
+    const struct request request = {
+        .command.op = {.number = OP_ANNOUNCE,
+                       .key = view_of_text(replica_own_name(announcer->replica)),
+                       .value = view_of_text(announcer->settings->etcd_url)},
+        .timeout_ms = ANNOUNCER_RETRY_MS,
+    };
+    announcer->retry_ms = replica_now_ms(announcer->replica) + ANNOUNCER_RETRY_MS;
+    announcer->responder->identity = (struct identity){.is_node = true};
+    write_path_add(announcer->writes, 0, &request);
+}
+
+/* ---- held requests ---- */
+
+static bool has_old_member(const struct replica *replica)
+{
+    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
+         seat++) {
+        struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+        if (member.is_known && member.level < LEVEL_ETCD) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* CS_OK while waiting makes sense. A new cluster raises its level only after it has formed. */
+static enum cs_status find_refusal(const struct replica *replica)
+{
+    if (replica_is_stopping(replica)) {
+        return CS_STOPPING;
+    }
+    if (!has_level(replica) && has_old_member(replica)) {
+        return CS_OLD_RELEASE;
+    }
+    return replica_lacks_quorum(replica) ? CS_NO_QUORUM : CS_OK;
+}
+
+static enum cs_status status_at_deadline(const struct replica *replica)
+{
+    const struct paxos_view *view = replica_view(replica);
+    if (view->role == PAXOS_FORMING || view->role == PAXOS_GATED ||
+        replica_is_receiving(replica) ||
+        paxos_config_of(replica_core(replica))->is_guest != 0) {
+        return CS_STARTING;
+    }
+    if (view->leader_seat == NO_SEAT) {
+        return view->quorum_heard ? CS_NO_LEADER : CS_NO_QUORUM;
+    }
+    bool is_up_to_date = replica_lag_ms(replica) <= ANNOUNCER_RETRY_MS;
+    return !has_level(replica) && is_up_to_date ? CS_OLD_RELEASE : CS_TIMED_OUT;
+}
+
+/* The caller has not been identified yet, so a secure node treats it as a stranger. */
+static void refuse(struct announcer *announcer,
+                   uint64_t client,
+                   uint64_t ticket,
+                   enum cs_status status)
+{
+    static const char LATE[] =
+        "this node has not yet been able to add its URL to the member list, which must "
+        "precede the requests of etcd's API. Nothing was applied; retry, or use another "
+        "node";
+    struct responder *responder = announcer->responder;
+    bool is_secure = announcer->settings->security == SERVICE_SECURE;
+    responder->identity = (struct identity){.sight = is_secure ? SEES_NOTHING : SEES_ALL};
+    if (status == CS_OLD_RELEASE || status == CS_TIMED_OUT) {
+        responder_refuse_text(responder, client, ticket, status,
+                              status == CS_OLD_RELEASE ? OLD_RELEASE : LATE);
+    } else {
+        responder_refuse(responder, client, ticket, status);
+    }
+}
+
+static struct undecided_request *take(struct announcer *announcer,
+                                      struct undecided_request *held)
+{
+    TAILQ_REMOVE(&announcer->held, held, links);
+    announcer->held_count--;
+    announcer->held_bytes -= held->bytes;
+    return held;
+}
+
+static void refuse_held(struct announcer *announcer,
+                        struct undecided_request *held,
+                        enum cs_status status)
+{
+    (void)take(announcer, held);
+    refuse(announcer, held->client, held->request.ticket, status);
+    free(held);
+}
+
+void announcer_fini(struct announcer *announcer)
+{
+    while (announcer->held_count > 0) {
+        free(take(announcer, TAILQ_FIRST(&announcer->held)));
+    }
+}
+
+bool announcer_check(struct announcer *announcer,
+                     uint64_t client,
+                     const struct request *request)
+{
+    // Held requests keep their order: `progress` must not overtake a watch.
+    if (!request->is_etcd || (announcer->held_count == 0 && is_announced(announcer))) {
+        return true;
+    }
+    enum cs_status refusal = find_refusal(announcer->replica);
+    if (refusal == CS_OK && (announcer->held_count == ANNOUNCER_HELD_MAX ||
+                             announcer->held_bytes >= ANNOUNCER_HELD_BYTES_MAX)) {
+        refusal = CS_TIMED_OUT;
+    }
+    if (refusal != CS_OK) {
+        refuse(announcer, client, request->ticket, refusal);
+        return false;
+    }
+    struct undecided_request *held = undecided_copy(request);
+    held->client = client;
+    held->deadline_ms = replica_now_ms(announcer->replica) + request->timeout_ms;
+    TAILQ_INSERT_TAIL(&announcer->held, held, links);
+    announcer->held_count++;
+    announcer->held_bytes += held->bytes;
+    return false;
+}
+
+void announcer_cancel(struct announcer *announcer, uint64_t client, uint64_t ticket)
+{
+    struct undecided_request *held = NULL;
+    TAILQ_FOREACH(held, &announcer->held, links)
+    {
+        if (held->client == client && held->request.ticket == ticket) {
+            refuse_held(announcer, held, CS_TIMED_OUT);
+            return;
+        }
+    }
+}
+
+/* ---- a turn ---- */
+
+void announcer_flush(struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
+    uint64_t now_ms = replica_now_ms(replica);
+    if (now_ms >= announcer->retry_ms && wants_to_announce(announcer)) {
+        announce(announcer);
+    }
+    struct undecided_request *next = TAILQ_FIRST(&announcer->held);
+    enum cs_status refusal = next != NULL ? find_refusal(replica) : CS_OK;
+    while (next != NULL) {
+        struct undecided_request *held = next;
+        next = TAILQ_NEXT(held, links);
+        if (refusal != CS_OK) {
+            refuse_held(announcer, held, refusal);
+        } else if (now_ms >= held->deadline_ms) {
+            refuse_held(announcer, held, status_at_deadline(replica));
+        }
+    }
+}
+
+struct undecided_request *announcer_take_ready(struct announcer *announcer)
+{
+    struct undecided_request *held = TAILQ_FIRST(&announcer->held);
+    if (held == NULL || !is_announced(announcer)) {
+        return NULL;
+    }
+    // announcer_flush() has refused those whose deadline has passed.
+    held->request.timeout_ms = held->deadline_ms - replica_now_ms(announcer->replica);
+    return take(announcer, held);
+}
+
+uint64_t announcer_next_ms(const struct announcer *announcer)
+{
+    uint64_t now_ms = replica_now_ms(announcer->replica);
+    uint64_t next_ms = wants_to_announce(announcer) ? announcer->retry_ms : UINT64_MAX;
+    const struct undecided_request *held = NULL;
+    if (announcer->held_count > 0 && is_announced(announcer)) {
+        return now_ms;
+    }
+    TAILQ_FOREACH(held, &announcer->held, links)
+    {
+        next_ms = held->deadline_ms < next_ms ? held->deadline_ms : next_ms;
+    }
+    return next_ms > now_ms ? next_ms : now_ms;
+}
