@@ -174,6 +174,7 @@ static bool is_utf8(struct cs_view bytes)
 static void append_base64(struct json *json, struct cs_view bytes)
 {
     append(json, "\"");
+    uint8_t *to = buffer_extend(json->out, (bytes.bytes + 2) / 3 * 4);
     for (size_t at = 0; at < bytes.bytes; at += 3) {
         size_t left = bytes.bytes - at;
         uint32_t bits = (uint32_t)bytes.data[at] << 16;
@@ -182,9 +183,15 @@ static void append_base64(struct json *json, struct cs_view bytes)
         const char digits[] = {BASE64[bits >> 18], BASE64[bits >> 12 & 63],
                                left > 1 ? BASE64[bits >> 6 & 63] : '=',
                                left > 2 ? BASE64[bits & 63] : '='};
-        buffer_append(json->out, digits, sizeof digits);
+        memcpy(to + at / 3 * 4, digits, sizeof digits);
     }
     append(json, "\"");
+}
+
+void json_put_base64(struct json *json, const char *name, struct cs_view bytes)
+{
+    begin_member(json, name, "\":");
+    append_base64(json, bytes);
 }
 
 void json_put_bytes(struct json *json, const char *name, struct cs_view bytes)
@@ -194,8 +201,7 @@ void json_put_bytes(struct json *json, const char *name, struct cs_view bytes)
         return;
     }
     json_open_object(json, name);
-    begin_member(json, "base64", "\":");
-    append_base64(json, bytes);
+    json_put_base64(json, "base64", bytes);
     json_close_object(json);
 }
 
@@ -229,4 +235,45 @@ bool json_decode_base64(struct cs_view digits, struct cs_buffer *out)
         }
     }
     return is_padded && count % 4 != 1;
+}
+
+/* ---- the shape of a text --------------------------------------------------------------- */
+
+/* Adds the first object or array to the shape, and returns the length up to its end. */
+static size_t measure_first(struct cs_view text, struct json_shape *shape)
+{
+    bool is_in_string = false;
+    size_t depth = 0;
+    for (size_t i = 0; i < text.bytes; i++) {
+        uint8_t byte = text.data[i];
+        if (byte == '"') {
+            is_in_string = !is_in_string;
+        } else if (is_in_string) {
+            i += byte == '\\' ? 1 : 0;
+        } else if (byte == '[' || byte == '{') {
+            shape->brackets++;
+            depth++;
+            shape->depth = depth > shape->depth ? depth : shape->depth;
+        } else if (byte == ',') {
+            shape->commas++;
+        } else if ((byte == ']' || byte == '}') && depth > 0 && --depth == 0) {
+            return i + 1;
+        }
+    }
+    return text.bytes;
+}
+
+struct json_shape json_measure(struct cs_view text)
+{
+    struct json_shape shape = {0};
+    for (size_t at = 0; at < text.bytes;) {
+        at += measure_first(view_of(text.data + at, text.bytes - at), &shape);
+    }
+    return shape;
+}
+
+size_t json_first_bytes(struct cs_view text)
+{
+    struct json_shape ignored = {0};
+    return measure_first(text, &ignored);
 }

@@ -53,10 +53,24 @@ void json_put_bytes(struct json *json, const char *name, struct cs_view bytes);
 /* The form of `--json`: bytes that are not UTF-8 become the member NAME_base64. */
 void json_put_bytes_flat(struct json *json, const char *name, struct cs_view bytes);
 
+/* Always a string, in base64 with padding. */
+void json_put_base64(struct json *json, const char *name, struct cs_view bytes);
+
 /* Closes the line, prints it to stdout and frees the buffer. False: the output failed. */
 bool json_print_line(struct json *json);
 
 /* Appends the decoded bytes (RFC 4648); padding is optional. False: the digits are malformed. */
 bool json_decode_base64(struct cs_view digits, struct cs_buffer *out);
+
+struct json_shape { // of a text, outside its strings
+    size_t depth;
+    size_t brackets; // opening ones
+    size_t commas;
+};
+
+/* Tells the stack and the memory that a parser would need. The text may be malformed. */
+struct json_shape json_measure(struct cs_view text);
+/* The length up to the end of the first object or array; the whole length if none ends. */
+size_t json_first_bytes(struct cs_view text);
 
 #endif

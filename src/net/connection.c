@@ -44,6 +44,9 @@ static bool ends_head(const uint8_t *head, size_t index)
 static void scan(struct connection *connection)
 {
     const struct cs_buffer *input = &connection->input;
+    if (input->bytes < connection->awaited_bytes) {
+        return;
+    }
     for (size_t i = connection->scanned_bytes; i < input->bytes; i++) {
         if (ends_head(input->data, i) || i + 1 == CONNECTION_HEAD_BYTES_MAX) {
             connection->head_bytes = i + 1;
@@ -93,6 +96,12 @@ bool connection_receive_head(struct connection *connection)
     return true;
 }
 
+void connection_await_body(struct connection *connection, size_t body_bytes)
+{
+    connection->awaited_bytes = connection->head_bytes + body_bytes;
+    connection->head_bytes = 0;
+}
+
 bool connection_has_input(const struct connection *connection)
 {
     return connection->input.bytes > 0 ||
@@ -118,6 +127,7 @@ void connection_end_request(struct connection *connection)
     connection->head_bytes = 0;
     connection->scanned_bytes = 0;
     connection->taken_bytes = 0;
+    connection->awaited_bytes = 0;
     scan(connection);
 }
 
@@ -155,6 +165,7 @@ static ssize_t receive_body(struct connection *connection, void *out, size_t byt
     }
     connection->input.bytes = connection->head_bytes;
     connection->taken_bytes = 0;
+    connection->awaited_bytes = 0;
     ssize_t got = receive_piece(connection);
     return got > 0 ? (ssize_t)take_buffered(connection, out, bytes) : got;
 }

@@ -33,6 +33,7 @@ struct connection {           // starts zeroed, except `descriptor`
     size_t head_bytes;      // 0: the head is incomplete
     size_t scanned_bytes;   // of `input`, for the end of the head
     size_t taken_bytes;     // of `input` after the head, by the body
+    size_t awaited_bytes;   // see connection_await_body(); or 0
     uint64_t replied_ms;    // 0: never
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
     char address[INET6_ADDRSTRLEN];
@@ -65,6 +66,8 @@ struct http_client {
  * start of a handshake, it only sets `wants_tls`.
  */
 bool connection_receive_head(struct connection *connection);
+/* Makes the current head count as incomplete, until `input` also holds its body. */
+void connection_await_body(struct connection *connection, size_t body_bytes);
 /* Whether a part of the next request has arrived. */
 bool connection_has_input(const struct connection *connection);
 /* The memory that this part and the state of TLS occupy. */

@@ -71,7 +71,8 @@ struct http_plan {
     enum http_pool pool;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
-    // As in the reply. The server then awaits no body. Requires HTTP_POOL_NONE and no `body_name`.
+    // As in the reply. Requires HTTP_POOL_NONE. No worker then waits for the body: it must be small
+    // and have a length, and the request begins again at plan() once it has arrived.
     bool is_stranger;
 };
 

@@ -27,6 +27,7 @@ struct call { // one request in progress
     struct pool *pool;       // has admitted the request; or NULL
     struct pool *full_pool;  // the request must wait for it
     bool is_overdue;         // it has waited for a pool in vain
+    bool awaits_body;        // of a stranger, at the listener
 };
 
 struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
@@ -171,6 +172,20 @@ static bool admit(struct call *call, enum http_pool wanted)
                             pool->size, is_long_poll ? "long polls" : "requests");
 }
 
+// The listener holds the connection under its limits for incomplete heads.
+static bool check_strangers_body(struct call *call, const struct http_plan *plan)
+{
+    const struct framing *framing = &call->body.framing;
+    if (call->request.has_whole_body || framing->content_bytes > plan->body_bytes_max) {
+        return true;
+    }
+    call->awaits_body = !framing->is_chunked && call->connection->awaited_bytes == 0;
+    return refuse_and_close(&call->refusal, CS_MALFORMED,
+                            "a %s without a token must have a Content-Length, and "
+                            "follow its head at once",
+                            plan->body_name);
+}
+
 static bool receive_body(struct call *call, const struct http_plan *plan)
 {
     struct http_worker *worker = call->worker;
@@ -180,6 +195,7 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
     }
     if (plan->body_name != NULL) {
         bool is_read =
+            (!plan->is_stranger || check_strangers_body(call, plan)) &&
             body_read(&call->body, plan, atomic_load(&worker->http->body_deadline_ms),
                       &worker->body, &call->refusal);
         call->request.body = view_of_buffer(&worker->body);
@@ -191,7 +207,7 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
                               "this request takes no body: send it without one");
 }
 
-// Returns NULL if the connection has become a stream, or the request must wait for a pool.
+// Returns NULL if the connection has become a stream, or the request must wait.
 static const struct http_reply *run_handler(struct call *call)
 {
     struct http *http = call->worker->http;
@@ -202,7 +218,7 @@ static const struct http_reply *run_handler(struct call *call)
         !(admit(call, plan.pool) && receive_body(call, &plan))) {
         call->request.refusal = &call->refusal;
     }
-    if (call->full_pool != NULL) {
+    if (call->full_pool != NULL || call->awaits_body) {
         return NULL;
     }
     const struct http_reply *reply = http->handler->respond(state);
@@ -333,6 +349,10 @@ static void serve(struct http_worker *worker,
     if (call.full_pool != NULL) {
         call_fini(&call);
         pool_await(call.full_pool, release(&call));
+    } else if (call.awaits_body) {
+        call_fini(&call);
+        connection_await_body(call.connection, (size_t)call.body.framing.content_bytes);
+        listener_keep(http->listener, release(&call));
     } else if (reply == NULL) {
         call_fini(&call);
         listener_drop(http->listener, release(&call));

@@ -20,12 +20,6 @@ enum {
     COMMAS_MAX = (5 + 10 + 1) * LIMIT_CASE_PARTS,
 };
 
-struct shape { // of a text, outside its strings
-    size_t depth;
-    size_t brackets; // opening ones
-    size_t commas;
-};
-
 static bool fail(char *out_reason, const char *reason)
 {
     (void)snprintf(out_reason, IN_JSON_REASON_BYTES, "%s", reason);
@@ -115,30 +109,6 @@ static bool put_value(struct cs_buffer *out, json_t *value, char *out_reason)
 
 // NOLINTEND(misc-no-recursion)
 
-static struct shape measure(struct cs_view text)
-{
-    struct shape shape = {0};
-    bool is_in_string = false;
-    size_t depth = 0;
-    for (size_t i = 0; i < text.bytes; i++) {
-        uint8_t byte = text.data[i];
-        if (byte == '"') {
-            is_in_string = !is_in_string;
-        } else if (is_in_string) {
-            i += byte == '\\' ? 1 : 0;
-        } else if (byte == '[' || byte == '{') {
-            shape.brackets++;
-            depth++;
-            shape.depth = depth > shape.depth ? depth : shape.depth;
-        } else if (byte == ']' || byte == '}') {
-            depth -= depth > 0 ? 1 : 0;
-        } else if (byte == ',') {
-            shape.commas++;
-        }
-    }
-    return shape;
-}
-
 /* On failure the cause is in *out_error if its line is not 0, otherwise in out_reason. */
 static bool parse(struct cs_view text,
                   size_t depth,
@@ -192,7 +162,7 @@ bool in_json_read(struct cs_view text,
                   char out_reason[IN_JSON_REASON_BYTES])
 {
     size_t mark_bytes = in_json_mark_bytes(text);
-    struct shape shape = measure(text);
+    struct json_shape shape = json_measure(text);
     json_error_t error;
     if (in_json_is_utf16(text)) {
         return fail(out_reason, IN_JSON_UTF16);
@@ -221,7 +191,7 @@ bool in_json_read_part(struct cs_view text,
                        char out_reason[IN_JSON_REASON_BYTES])
 {
     json_error_t error;
-    size_t depth = measure(text).depth;
+    size_t depth = json_measure(text).depth;
     bool is_valid = parse(text, depth, 0, out, &error, out_reason);
     if (error.line != 0 && json_error_code(&error) == json_error_numeric_overflow) {
         // Other stores export unsigned 64-bit integers, such as Consul's flags.

@@ -2,7 +2,6 @@
 
 #include "base/clock.h"
 #include "base/log.h"
-#include "front/rest/host.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
 
@@ -83,7 +82,7 @@ static bool find_credential(struct exchange *exchange, struct refusal *refusal)
     if (is_missing) {
         return refuse(refusal, CS_UNAUTHORIZED, "this cluster requires a token");
     }
-    return !credential->is_ambient || host_check_ambient(&exchange->head, refusal);
+    return !credential->is_ambient || host_check_ambient(&exchange->head.host, refusal);
 }
 
 // The service logs the refusals of the requests that reach it.

@@ -16,8 +16,6 @@ static const struct {
     [HEAD_IF_MATCH] = {NAME("If-Match")},
     [HEAD_IF_NONE_MATCH] = {NAME("If-None-Match")},
     [HEAD_LAST_EVENT_ID] = {NAME("Last-Event-ID")},
-    [HEAD_ORIGIN] = {NAME("Origin"), .may_repeat = true},
-    [HEAD_SEC_FETCH_SITE] = {NAME("Sec-Fetch-Site"), .may_repeat = true},
     [HEAD_CONSENS_CONSISTENCY] = {NAME("Consens-Consistency")},
     [HEAD_CONSENS_FENCE] = {NAME("Consens-Fence")},
     [HEAD_CONSENS_MIN_REVISION] = {NAME("Consens-Min-Revision")},
@@ -39,7 +37,7 @@ bool head_read(const struct http_request *request,
                struct refusal *refusal)
 {
     struct cs_view unknown = {0};
-    head->is_tls = request->is_tls;
+    head->host = host_head_of(request);
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         int rule = find_rule(field->name);

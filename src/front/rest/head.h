@@ -7,8 +7,7 @@
 #define CONSENS_FRONT_REST_HEAD_H
 
 #include "front/rest/accept.h"
-#include "net/http.h"
-#include "net/refusal.h"
+#include "net/host.h"
 
 enum head_field {
     HEAD_HOST,
@@ -18,8 +17,6 @@ enum head_field {
     HEAD_IF_MATCH,
     HEAD_IF_NONE_MATCH,
     HEAD_LAST_EVENT_ID,
-    HEAD_ORIGIN,
-    HEAD_SEC_FETCH_SITE,
     HEAD_CONSENS_CONSISTENCY,
     HEAD_CONSENS_FENCE,
     HEAD_CONSENS_MIN_REVISION,
@@ -29,7 +26,7 @@ enum head_field {
 struct head {
     struct cs_view fields[HEAD_FIELDS]; // data is NULL if the field is absent
     struct accept accept;
-    bool is_tls;
+    struct host_head host;
 };
 
 /* `head` starts zeroed. False: a field is repeated or unknown, or the server refused the head. */

@@ -4,7 +4,6 @@
 #include "base/clock.h"
 #include "front/rest/auth.h"
 #include "front/rest/endpoints.h"
-#include "front/rest/host.h"
 
 #include <stdlib.h>
 #include <zmq.h>
@@ -72,12 +71,12 @@ static bool check_request(struct exchange *exchange)
     struct head *head = &exchange->head;
     struct route *route = &exchange->route;
     return head_read(request, head, refusal) &&
-           host_check(head, request->host, exchange->worker->shared->settings->http_names,
+           host_check(&head->host, exchange->worker->shared->settings->http_names,
                       refusal) &&
            route_find(request->method, request->path, request->query, route, refusal) &&
            options_read(route, head, request->query, &exchange->options, refusal) &&
            (!view_is_text(request->method, "POST") ||
-            host_check_post(head, route->kind == ROUTE_LEADER, refusal));
+            host_check_post(&head->host, route->kind == ROUTE_LEADER, refusal));
 }
 
 static bool plan(void *state, const struct http_request *request, struct http_plan *out)

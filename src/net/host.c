@@ -1,8 +1,24 @@
-#include "front/rest/host.h"
+#include "net/host.h"
 
 #include "base/text.h"
 
 #include <strings.h>
+
+struct host_head host_head_of(const struct http_request *request)
+{
+    struct host_head head = {.target = request->host, .is_tls = request->is_tls};
+    for (size_t i = 0; i < request->field_count; i++) {
+        const struct http_field *field = &request->fields[i];
+        if (text_equals_any_case(field->name, "Host")) {
+            head.host = field->value;
+        } else if (text_equals_any_case(field->name, "Origin")) {
+            head.origin = field->value;
+        } else if (text_equals_any_case(field->name, "Sec-Fetch-Site")) {
+            head.site = field->value;
+        }
+    }
+    return head;
+}
 
 // Whether all bytes are valid in a host and port (RFC 3986, section 3.2.2).
 static bool is_well_formed(struct cs_view host)
@@ -19,10 +35,9 @@ static bool is_well_formed(struct cs_view host)
     return true;
 }
 
-static bool is_from_browser(const struct head *head)
+static bool is_from_browser(const struct host_head *head)
 {
-    return head->fields[HEAD_ORIGIN].data != NULL ||
-           head->fields[HEAD_SEC_FETCH_SITE].data != NULL;
+    return head->origin.data != NULL || head->site.data != NULL;
 }
 
 // Browsers treat a host as an IPv4 address exactly if its last label is a number.
@@ -79,14 +94,10 @@ static bool is_trusted(struct cs_view name, const char *names)
     return is_found;
 }
 
-bool host_check(const struct head *head,
-                struct cs_view target_host,
-                const char *names,
-                struct refusal *refusal)
+bool host_check(const struct host_head *head, const char *names, struct refusal *refusal)
 {
     // An absolute target overrides the field (RFC 9112, section 3.2.2).
-    struct cs_view host =
-        target_host.data != NULL ? target_host : head->fields[HEAD_HOST];
+    struct cs_view host = head->target.data != NULL ? head->target : head->host;
     if (!is_well_formed(host)) {
         return refuse(refusal, CS_MALFORMED, "the header Host is malformed");
     }
@@ -102,11 +113,11 @@ bool host_check(const struct head *head,
         shown);
 }
 
-static bool is_same_origin(const struct head *head)
+static bool is_same_origin(const struct host_head *head)
 {
-    struct cs_view site = head->fields[HEAD_SEC_FETCH_SITE];
-    struct cs_view origin = head->fields[HEAD_ORIGIN];
-    struct cs_view host = head->fields[HEAD_HOST];
+    struct cs_view site = head->site;
+    struct cs_view origin = head->origin;
+    struct cs_view host = head->host;
     if (site.data != NULL) {
         return view_is_text(site, "same-origin") || view_is_text(site, "none");
     }
@@ -118,7 +129,7 @@ static bool is_same_origin(const struct head *head)
            memcmp(origin.data + scheme_bytes, host.data, host.bytes) == 0;
 }
 
-bool host_check_post(const struct head *head, bool is_admin, struct refusal *refusal)
+bool host_check_post(const struct host_head *head, bool is_admin, struct refusal *refusal)
 {
     if (!is_from_browser(head) || (!is_admin && is_same_origin(head))) {
         return true;
@@ -130,7 +141,7 @@ bool host_check_post(const struct head *head, bool is_admin, struct refusal *ref
             : "cross-site POST requests from web pages are not allowed");
 }
 
-bool host_check_ambient(const struct head *head, struct refusal *refusal)
+bool host_check_ambient(const struct host_head *head, struct refusal *refusal)
 {
     return !is_from_browser(head) || is_same_origin(head) ||
            refuse(refusal, CS_FORBIDDEN,

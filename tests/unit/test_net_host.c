@@ -1,4 +1,4 @@
-#include "front/rest/host.h"
+#include "net/host.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -9,13 +9,16 @@
 
 static struct refusal refusal;
 
-static bool check(const char *host, const char *absolute, enum head_field browser_field)
+static bool check(const char *host, const char *absolute, const char *field)
 {
-    struct head head = {0};
+    const struct http_field fields[] = {{view_of_text("Host"), view_of_text(host)},
+                                        {view_of_text(field), view_of_text("x")}};
+    const struct http_request request = {.host = view_of_text(absolute),
+                                         .fields = fields,
+                                         .field_count = 2};
+    const struct host_head head = host_head_of(&request);
     memset(&refusal, 0, sizeof refusal);
-    head.fields[HEAD_HOST] = view_of_text(host);
-    head.fields[browser_field] = view_of_text("x");
-    return host_check(&head, view_of_text(absolute), "kv.example kv. Other:80", &refusal);
+    return host_check(&head, "kv.example kv. Other:80", &refusal);
 }
 
 static void web_pages_are_served_under_hosts_that_nobody_else_can_have(void **state)
@@ -42,22 +45,22 @@ static void web_pages_are_served_under_hosts_that_nobody_else_can_have(void **st
         "kv.example.evil",
     };
     for (size_t i = 0; i < sizeof good / sizeof good[0]; i++) {
-        assert_true(check(good[i], NULL, HEAD_ORIGIN));
-        assert_true(check(good[i], NULL, HEAD_SEC_FETCH_SITE));
+        assert_true(check(good[i], NULL, "Origin"));
+        assert_true(check(good[i], NULL, "Sec-Fetch-Site"));
     }
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        assert_false(check(bad[i], NULL, HEAD_ORIGIN));
+        assert_false(check(bad[i], NULL, "Origin"));
         assert_int_equal(refusal.status, CS_FORBIDDEN);
-        assert_false(check(bad[i], NULL, HEAD_SEC_FETCH_SITE));
-        assert_true(check(bad[i], NULL, HEAD_ACCEPT)); // no browser: a proxy, say
+        assert_false(check(bad[i], NULL, "Sec-Fetch-Site"));
+        assert_true(check(bad[i], NULL, "Accept")); // no browser: a proxy, say
     }
 }
 
 static void the_host_of_an_absolute_target_counts(void **state)
 {
     (void)state;
-    assert_false(check("localhost", "evil.example", HEAD_ORIGIN));
-    assert_true(check("evil.example", "localhost:3000", HEAD_ORIGIN));
+    assert_false(check("localhost", "evil.example", "Origin"));
+    assert_true(check("evil.example", "localhost:3000", "Origin"));
 }
 
 static void a_malformed_host_is_refused_to_all(void **state)
@@ -66,10 +69,10 @@ static void a_malformed_host_is_refused_to_all(void **state)
     static const char *const bad[] = {"a b", "a\tb", "http://x", "x/y",
                                       "u@x", "x?",   "\"x\"",    "\xc3\xa9"};
     for (size_t i = 0; i < sizeof bad / sizeof bad[0]; i++) {
-        assert_false(check(bad[i], NULL, HEAD_ACCEPT));
+        assert_false(check(bad[i], NULL, "Accept"));
         assert_int_equal(refusal.status, CS_MALFORMED);
     }
-    assert_true(check("my_service.default.svc:3000", NULL, HEAD_ACCEPT));
+    assert_true(check("my_service.default.svc:3000", NULL, "Accept"));
 }
 
 int main(void)

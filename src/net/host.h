@@ -1,0 +1,40 @@
+/*
+ * host.h - protects a front against hostile web pages.
+ *
+ * In DNS rebinding, a page points its own domain at this node, and the browser then treats the node
+ * as part of that site. So browsers are served only under host names that no third party can own.
+ * Over TLS any name is safe, because the browser has found it in the node's certificate.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_NET_HOST_H
+#define CONSENS_NET_HOST_H
+
+#include "net/http.h"
+#include "net/refusal.h"
+
+struct host_head {         // data is NULL if a field is absent
+    struct cs_view target; // the host of an absolute target
+    struct cs_view host;
+    struct cs_view origin;
+    struct cs_view site; // Sec-Fetch-Site
+    bool is_tls;
+};
+
+struct host_head host_head_of(const struct http_request *request);
+
+/* `names` is from server/http/names. False: 400 or 403. */
+bool host_check(const struct host_head *head, const char *names, struct refusal *refusal);
+
+/*
+ * Prevents cross-site request forgery: a browser sends a POST for any page without a preflight.
+ * `is_admin`: refuse all pages, even those of this node. False: 403.
+ */
+bool host_check_post(const struct host_head *head,
+                     bool is_admin,
+                     struct refusal *refusal);
+
+/* For a credential that the browser attaches by itself: refuses every cross-site request (403). */
+bool host_check_ambient(const struct host_head *head, struct refusal *refusal);
+
+#endif
