@@ -504,7 +504,8 @@ void listener_keep(struct listener *listener, struct connection *connection)
     if (connection->head_bytes > 0) {
         queue_put(listener->queue, connection);
     } else if (connection_has_input(connection)) {
-        take_back(listener, connection, LATER_HEAD);
+        take_back(listener, connection,
+                  connection->is_stranger ? FIRST_HEAD : LATER_HEAD);
     } else {
         buffer_fini(&connection->input);
         take_back(listener, connection, IDLE);

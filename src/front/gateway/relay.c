@@ -1,0 +1,148 @@
+#include "front/gateway/relay.h"
+
+#include "front/gateway/errors.h"
+#include "proto/json.h"
+
+void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
+{
+    if (relay->has_ended) {
+        return;
+    }
+    relay->has_ended = true;
+    relay->code = code;
+    if (relay->method->gives_stream) {
+        errors_put_in_stream(&relay->output, code, text);
+    } else {
+        relay->output.bytes = 0;
+        relay->has_response = false;
+        errors_put(&relay->output, code, text);
+    }
+}
+
+// A client cannot add a watch later, so the stream ends with its last one. etcd leaves it open,
+// and Patroni, which ignores `canceled`, then works with a stale copy of its keys.
+static void count_cancellation(struct relay *relay, const ProtobufCMessage *message)
+{
+    if (message->descriptor == &pb__watch_response__descriptor &&
+        ((const Pb__WatchResponse *)message)->canceled && relay->watch_count > 0) {
+        relay->watch_count--;
+        relay->has_ended = relay->watch_count == 0 && relay->request == NULL;
+    }
+}
+
+static void send_response(struct etcd_sink *sink, const ProtobufCMessage *message)
+{
+    struct relay *relay = (struct relay *)sink;
+    struct json json = json_over(&relay->output);
+    if (relay->has_ended) {
+        return;
+    }
+    relay->has_response = true;
+    if (relay->method->gives_stream) {
+        json_open_object(&json, NULL);
+        json_put_message(&json, "result", message);
+        json_close_line(&json);
+        count_cancellation(relay, message);
+    } else {
+        json_put_message(&json, NULL, message);
+    }
+}
+
+static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
+{
+    struct relay *relay = (struct relay *)sink;
+    if (code != ETCD_OK) {
+        relay_fail(relay, code, text);
+    }
+    relay->has_ended = true;
+}
+
+void relay_open(struct relay *relay,
+                struct etcd_link *link,
+                const struct etcd_method *method,
+                const struct etcd_caller *caller)
+{
+    *relay = (struct relay){.sink = {.send = send_response, .end = end},
+                            .method = method,
+                            .link = link};
+    relay->call = etcd_call_open(link, method, caller, &relay->sink);
+}
+
+static void decode_request(struct relay *relay, struct cs_view *text)
+{
+    struct error error;
+    relay->request =
+        json_take_message(relay->method->request, text, &relay->arena, &error);
+    if (relay->request == NULL) {
+        relay_fail(relay, ETCD_INVALID_ARGUMENT, error.text);
+    }
+}
+
+void relay_read_body(struct relay *relay, struct cs_view body)
+{
+    bool is_stream = relay->method->takes_stream;
+    if (is_stream && !json_has_message(body)) {
+        etcd_call_end_input(relay->call);
+        return;
+    }
+    decode_request(relay, &body);
+    if (is_stream && json_has_message(body)) {
+        buffer_append(&relay->later, body.data, body.bytes);
+        relay->unread = view_of_buffer(&relay->later);
+    }
+}
+
+static void pass_request(struct relay *relay)
+{
+    ProtobufCMessage *request = relay->request;
+    if (request->descriptor == &pb__watch_request__descriptor &&
+        ((Pb__WatchRequest *)request)->kind_case ==
+            PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
+        relay->watch_count++;
+    }
+    // The next one is decoded first, because a response may come at once and must know of it.
+    struct arena arena = relay->arena;
+    relay->arena = (struct arena){0};
+    relay->request = NULL;
+    if (json_has_message(relay->unread)) {
+        decode_request(relay, &relay->unread);
+    }
+    if (!relay->has_ended) {
+        etcd_call_receive(relay->call, request,
+                          protobuf_c_message_get_packed_size(request), &arena);
+    }
+    arena_fini(&arena);
+    if (relay->request == NULL && relay->method->takes_stream) {
+        etcd_call_end_input(relay->call);
+    }
+}
+
+bool relay_advance(struct relay *relay)
+{
+    if (relay->has_ended) {
+        return false;
+    }
+    if (relay->request != NULL && !etcd_call_is_busy(relay->call)) {
+        pass_request(relay);
+        return true;
+    }
+    return etcd_link_receive(relay->link);
+}
+
+struct http_reply relay_head(const struct relay *relay)
+{
+    return (struct http_reply){
+        .status = relay->has_response ? 200 : errors_http_status(relay->code),
+        .content_fields = GATEWAY_JSON_FIELDS};
+}
+
+void relay_close(struct relay *relay)
+{
+    if (relay->call != NULL) {
+        etcd_call_close(&relay->call);
+    }
+    arena_fini(&relay->arena);
+    buffer_fini(&relay->later);
+    buffer_fini(&relay->output);
+    *relay = (struct relay){0};
+}

@@ -1,0 +1,47 @@
+/*
+ * relay.h - one call of etcd's API, whose requests and responses are JSON text.
+ *
+ *   open -> [authenticate] -> read_body -> advance ... -> the output -> close
+ *
+ * Thread: that of its link.
+ */
+#ifndef CONSENS_FRONT_GATEWAY_RELAY_H
+#define CONSENS_FRONT_GATEWAY_RELAY_H
+
+#include "front/etcd/etcd.h"
+#include "net/http.h"
+
+struct relay {             // must not move while it is open
+    struct etcd_sink sink; // must come first
+    const struct etcd_method *method;
+    struct etcd_link *link;
+    struct etcd_call *call;
+    ProtobufCMessage *request; // decoded and not yet passed on; or NULL
+    struct arena arena;        // holds it
+    struct cs_buffer later;    // the requests behind the first one
+    struct cs_view unread;     // of `later`
+    uint32_t watch_count;      // requested and not yet cancelled
+    // A response, or one line for each response of a stream. An error comes last, without a newline.
+    struct cs_buffer output;
+    bool has_response;
+    bool has_ended;
+    enum etcd_code code; // once it has ended
+};
+
+/* The call may end at once. */
+void relay_open(struct relay *relay,
+                struct etcd_link *link,
+                const struct etcd_method *method,
+                const struct etcd_caller *caller);
+/* Decodes the first request, and keeps the later ones of a stream. Nothing is sent yet. */
+void relay_read_body(struct relay *relay, struct cs_view body);
+/* Passes on a request or a response. False: nothing happens until the link becomes readable. */
+bool relay_advance(struct relay *relay);
+/* Ends it with an error, unless it has ended. */
+void relay_fail(struct relay *relay, enum etcd_code code, const char *text);
+/* The head of the reply, once there is output or the call has ended. */
+struct http_reply relay_head(const struct relay *relay);
+/* Cancels the call if it has not ended. Accepts a zeroed relay, and leaves one. */
+void relay_close(struct relay *relay);
+
+#endif

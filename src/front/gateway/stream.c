@@ -1,0 +1,119 @@
+#include "front/gateway/stream.h"
+
+#include "base/check.h"
+#include "front/gateway/errors.h"
+#include "front/gateway/relay.h"
+
+#include <stdlib.h>
+
+enum { STEPS_MAX = 64 }; // in one read(), so that the other streams get their turn
+
+struct stream {
+    struct http_stream http; // must come first
+    struct etcd_link *link;
+    struct relay relay;
+    size_t taken_bytes; // of the relay's output
+    struct http_reply reply;
+    const atomic_bool *is_stopping;
+};
+
+static bool is_ready(const struct relay *relay)
+{
+    return relay->has_ended || (relay->method->gives_stream && relay->output.bytes > 0);
+}
+
+static const struct http_reply *begin(struct http_stream *http, uint64_t waited_ms)
+{
+    struct stream *stream = (struct stream *)http;
+    struct relay *relay = &stream->relay;
+    bool may_advance = true;
+    (void)waited_ms;
+    while (may_advance && !is_ready(relay)) {
+        may_advance = relay_advance(relay);
+    }
+    if (!is_ready(relay) && atomic_load(stream->is_stopping)) {
+        relay_fail(relay, ETCD_UNAVAILABLE, "etcdserver: server stopped");
+    }
+    if (!is_ready(relay)) {
+        return NULL;
+    }
+    stream->reply = relay_head(relay);
+    if (relay->method->gives_stream && relay->has_response) {
+        stream->reply.stream = http;
+    } else {
+        stream->reply.body = view_of_buffer(&relay->output);
+    }
+    return &stream->reply;
+}
+
+// Some clients parse each chunk by itself, and each read() becomes one chunk.
+static void take_object(struct stream *stream, struct cs_buffer *out)
+{
+    struct cs_buffer *output = &stream->relay.output;
+    const uint8_t *from = output->data + stream->taken_bytes;
+    size_t left_bytes = output->bytes - stream->taken_bytes;
+    const uint8_t *newline = memchr(from, '\n', left_bytes);
+    size_t bytes = newline != NULL ? (size_t)(newline - from) + 1 : left_bytes;
+    buffer_append(out, from, bytes);
+    stream->taken_bytes += bytes;
+    if (stream->taken_bytes == output->bytes) {
+        stream->taken_bytes = 0;
+        buffer_fini(output);
+    }
+}
+
+static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)
+{
+    struct stream *stream = (struct stream *)http;
+    struct relay *relay = &stream->relay;
+    for (int i = 0; i < STEPS_MAX && !is_ready(relay); i++) {
+        if (!relay_advance(relay)) {
+            return HTTP_FLOW_IDLE;
+        }
+    }
+    if (relay->output.bytes > 0) {
+        take_object(stream, out);
+    }
+    return relay->has_ended && relay->output.bytes == 0 ? HTTP_FLOW_END : HTTP_FLOW_MORE;
+}
+
+// The client has lost its right to the responses that it has not yet read.
+static void refuse_stream(struct http_stream *http, const struct refusal *refusal)
+{
+    struct stream *stream = (struct stream *)http;
+    stream->taken_bytes = 0;
+    stream->relay.output.bytes = 0;
+    stream->relay.has_ended = false;
+    relay_fail(&stream->relay, errors_code_of(refusal), refusal_detail(refusal));
+}
+
+static void destroy(struct http_stream *http)
+{
+    struct stream *stream = (struct stream *)http;
+    relay_close(&stream->relay);
+    etcd_link_close(&stream->link);
+    free(stream);
+}
+
+struct http_stream *stream_open(struct etcd *etcd,
+                                const struct etcd_method *method,
+                                const struct etcd_caller *caller,
+                                const struct http_request *request)
+{
+    struct etcd_link *link = etcd_link_open(etcd, true);
+    if (link == NULL) {
+        return NULL;
+    }
+    struct stream *stream = malloc(sizeof *stream);
+    CHECK(stream != NULL);
+    *stream = (struct stream){.http = {.begin = begin,
+                                       .read = read_part,
+                                       .refuse = refuse_stream,
+                                       .destroy = destroy,
+                                       .descriptor = etcd_link_descriptor(link)},
+                              .link = link,
+                              .is_stopping = request->is_stopping};
+    relay_open(&stream->relay, link, method, caller);
+    relay_read_body(&stream->relay, request->body);
+    return &stream->http;
+}

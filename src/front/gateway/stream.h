@@ -1,0 +1,19 @@
+/*
+ * stream.h - a call that occupies no worker: a watch, Observe, Lock, Campaign, or several renewals
+ * in one body. It has a link of its own, and is cancelled when the client disconnects.
+ *
+ * Thread: a worker opens it; it then runs on the server's stream thread.
+ */
+#ifndef CONSENS_FRONT_GATEWAY_STREAM_H
+#define CONSENS_FRONT_GATEWAY_STREAM_H
+
+#include "front/etcd/etcd.h"
+#include "net/http.h"
+
+/* Sends nothing until the server starts it. NULL: no link is left. */
+struct http_stream *stream_open(struct etcd *etcd,
+                                const struct etcd_method *method,
+                                const struct etcd_caller *caller,
+                                const struct http_request *request);
+
+#endif
