@@ -1,5 +1,5 @@
 /*
- * progress.h - startup progress and log size of a node. The log's owner writes them; the HTTP
+ * progress.h - startup progress, log size and cluster level of a node. The log's owner writes them; the HTTP
  * server, which listens from the beginning, reports them. The expiry of the HTTP server's
  * certificates and the gRPC thread's figures pass the other way.
  *
@@ -24,6 +24,7 @@ struct progress {
     atomic_bool is_over; // the engine serves requests
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
+    _Atomic uint32_t level;     // base/level.h
 
     struct validity_report expiries[VALIDITY_SUBJECTS];
     atomic_uint grpc_connections;

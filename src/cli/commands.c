@@ -114,7 +114,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Prints the keys that begin with PREFIX, or all keys, one per line in byte\n"
       "order. With --json, each line is an object with the value, revisions, TTL and\n"
-      "owner. Keys are read in pages of up to 1,000, each from a single revision.\n",
+      "owner. All keys are from one revision, unless a warning says otherwise.\n"
+      "--wait blocks until there is a key.\n",
      .is_client = true,
      .operation = OP_LIST,
      .run = cli_run_list},
@@ -142,7 +143,7 @@ static const struct cli_command COMMANDS[] = {
       "Reads a transaction from FILE or stdin, in the format of POST /-/txn:\n"
       "  {\"if\": [[\"absent\", \"a\"], [\"revision\", \"b\", \"=\", 41]],\n"
       "   \"then\": [[\"put\", \"a\", \"1\", {\"ttl_ms\": 5000}], [\"delete\", \"b\"]],\n"
-      "   \"else\": [[\"incr\", \"failures\", 1]]}\n"
+      "   \"else\": [[\"get\", \"b\"], [\"list\", \"jobs/\", {\"limit\": 1}]]}\n"
       "Applies it atomically and prints one line per operation. If \"else\" ran, that\n"
       "is reported on stderr, or as \"branch\" with --json. Exit codes: see put.\n",
      .is_client = true,
@@ -186,9 +187,10 @@ static const struct cli_command COMMANDS[] = {
      .notes =
       "\n"
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
-      "owners. Under concurrent writes, the lines may come from different revisions.\n"
-      "For a consistent backup, use \"consens snapshot save\".\n",
+      "owners. All keys are from one revision. If the node's history loses it, the\n"
+      "export continues with a warning; with --revision it fails.\n",
      .is_client = true,
+     .takes = TAKES_PAST | TAKES_END,
      .run = cli_run_export},
     {.name = "import",
      .about = "import keys from consens, etcd or Consul",

@@ -155,6 +155,9 @@ void fencing_wait(const char *innermost,
     answer->version = result->version;
     answer->value = result->value;
     answer->value_bytes = result->value_bytes;
+    answer->items = result->items;
+    answer->item_count = result->item_count;
+    answer->is_dropped = result->is_dropped;
     if (result->code == CONSENS_NOT_FOUND) {
         answer->applied = CONSENS_APPLIED_NO;
         answer->detail = "the key does not exist";

@@ -1,5 +1,6 @@
 /*
- * key_scan.h - lists the keys with a prefix, page by page. Each page is from one revision.
+ * key_scan.h - lists the keys with a prefix, page by page. The pages show one revision while the
+ * history has it.
  *
  * Thread: main only.
  */
@@ -7,7 +8,6 @@
 #define CONSENS_CLI_KEY_SCAN_H
 
 #include "cli/remote.h"
-#include "wire/client_response.h"
 
 /* Returns CLI_CONTINUE, or the exit code with which the scan ends. */
 typedef int key_scan_visitor(void *context, const struct consens_answer *page);
@@ -24,8 +24,5 @@ struct key_scan {
 int key_scan_run(const struct remote *remote,
                  consens_client_t *client,
                  const struct key_scan *scan);
-
-/* Converts an item of libconsens into the form that src/wire encodes. */
-struct response_item key_scan_convert_item(const struct consens_item *item);
 
 #endif

@@ -8,6 +8,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/input.h"
+#include "cli/items.h"
 #include "cli/remote.h"
 #include "client/request.h"
 #include "fs/files.h"
@@ -61,6 +62,16 @@ static void print(const struct remote *remote, const struct consens_answer *answ
     if (!is_stored) {
         (void)putchar('\n');
     }
+}
+
+static void print_items(const struct remote *remote, const struct consens_answer *answer)
+{
+    const struct consens_result details = items_details_of(answer);
+    struct cs_buffer lines = {0};
+    (void)remote;
+    items_put_lines(&lines, &details);
+    console_write(lines.data, lines.bytes);
+    buffer_fini(&lines);
 }
 
 /* Removes a negative number, which would be parsed as an option. Returns it, or NULL. */
@@ -126,5 +137,7 @@ int cli_run_operation(uint32_t operation, int argc, char **argv)
         request_of(operation, key, strlen(key), value.data, value.bytes);
     request->base.command.op.amount = amount;
     buffer_fini(&value);
-    return remote_run(&remote, request, print, remote_print_json);
+    return remote_run(&remote, request,
+                      remote.flags[OPTION_PREV_ITEM] ? print_items : print,
+                      remote_print_json);
 }

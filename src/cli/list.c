@@ -6,20 +6,23 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/items.h"
 #include "cli/key_scan.h"
 #include "config/value.h"
-#include "wire/response_json.h"
 
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
 struct list_output {
+    const char *command;
     struct cs_buffer out; // of one page
     bool is_json;
     bool is_terminal;
     bool shows_progress;
     uint64_t keys;
+    uint64_t revision; // of the first page
+    bool has_warned;
 };
 
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
@@ -32,18 +35,46 @@ static void put_name(struct list_output *listing, const struct consens_item *ite
     }
 }
 
+static void check_revision(struct list_output *listing, const struct consens_answer *page)
+{
+    if (listing->keys == 0) {
+        listing->revision = page->revision;
+    } else if (page->revision != listing->revision && !listing->has_warned) {
+        listing->has_warned = true;
+        console_clear_progress();
+        log_message("consens %s: warning: the first %llu keys are from revision %llu, "
+                    "the rest from others: the node's history does not have that "
+                    "revision. Raise server/limits/history, which needs release 0.4.0",
+                    listing->command, (unsigned long long)listing->keys,
+                    (unsigned long long)listing->revision);
+    }
+}
+
+static int print_count(void *context, const struct consens_answer *page)
+{
+    const struct list_output *listing = context;
+    if (listing->is_json) {
+        (void)printf("{\"count\":%llu,\"revision\":%llu}\n",
+                     (unsigned long long)page->count, (unsigned long long)page->revision);
+    } else {
+        (void)printf("%llu\n", (unsigned long long)page->count);
+    }
+    return console_flush(CLI_OK);
+}
+
 static int print_page(void *context, const struct consens_answer *page)
 {
     struct list_output *listing = context;
     listing->out.bytes = 0;
-    for (uint32_t i = 0; i < page->item_count; i++) {
-        if (listing->is_json) {
-            struct response_item item = key_scan_convert_item(page->items[i]);
-            response_json_put_item(&listing->out, &item);
-        } else {
+    check_revision(listing, page);
+    if (listing->is_json) {
+        const struct consens_result details = items_details_of(page);
+        items_put_lines(&listing->out, &details);
+    } else {
+        for (uint32_t i = 0; i < page->item_count; i++) {
             put_name(listing, page->items[i]);
+            buffer_append(&listing->out, "\n", 1);
         }
-        buffer_append(&listing->out, "\n", 1);
     }
     listing->keys += page->item_count;
     if (listing->shows_progress) {
@@ -63,7 +94,8 @@ static int print_keys(const struct remote *remote,
         return code;
     }
     scan->prefix = remote->arguments.count > 0 ? remote->arguments.values[0] : NULL;
-    scan->visit = print_page;
+    scan->visit = remote->flags[OPTION_COUNT_KEYS] ? print_count : print_page;
+    listing->command = remote->command;
     scan->context = listing;
     code = key_scan_run(remote, client, scan);
     console_clear_progress();
@@ -105,6 +137,9 @@ int cli_run_list(int argc, char **argv)
         return CLI_USAGE;
     }
     scan.is_keys_only = !remote.is_json || remote.flags[OPTION_KEYS];
+    if (remote.flags[OPTION_COUNT_KEYS]) {
+        scan = (struct key_scan){.is_keys_only = true, .limit = 1};
+    }
     struct list_output listing = {.is_json = remote.is_json,
                                   .is_terminal = isatty(STDOUT_FILENO) != 0};
     return print_keys(&remote, &scan, &listing);
@@ -114,7 +149,7 @@ int cli_run_export(int argc, char **argv)
 {
     struct remote remote;
     struct key_scan scan = {0};
-    int code = remote_parse_options(&remote, TAKES_NOTHING, argc, argv);
+    int code = remote_parse_options(&remote, TAKES_PAST | TAKES_END, argc, argv);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -5,6 +5,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/fencing.h"
+#include "cli/items.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -38,6 +39,8 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_NOT_FOUND:
         return CLI_NOT_FOUND;
     case CONSENS_PRECONDITION_FAILED:
+    case CONSENS_NO_KEY:
+    case CONSENS_NO_LEASE:
     case CONSENS_NO_OWNER:
     case CONSENS_NO_NUMBER:
     case CONSENS_TOO_MANY:
@@ -47,6 +50,7 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_KEY_TOO_LONG:
     case CONSENS_WRITTEN_TWICE:
     case CONSENS_OTHER_REQUEST:
+    case CONSENS_FUTURE_REVISION:
         return CLI_USAGE;
     case CONSENS_UNAUTHORIZED:
     case CONSENS_FORBIDDEN:
@@ -112,6 +116,9 @@ static void write_error(struct json *json, const struct consens_answer *answer)
         json_put_u64(json, "limit", answer->limit);
         json_put_u64(json, "actual", answer->actual);
     }
+    if (answer->oldest_revision != 0) {
+        json_put_u64(json, "oldest_revision", answer->oldest_revision);
+    }
     if (answer->leader != NULL) {
         json_put_text(json, "leader", answer->leader);
     }
@@ -131,6 +138,11 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     }
     if (answer->code <= CONSENS_PRECONDITION_FAILED) {
         write_revisions(&json, answer);
+    }
+    const struct consens_result details = items_details_of(answer);
+    items_put_details(&json, &details);
+    if (answer->current_revision != 0) {
+        json_put_u64(&json, "current_revision", answer->current_revision);
     }
     if (answer->applied != CONSENS_APPLIED_YES && answer->code != CONSENS_NOT_FOUND) {
         write_error(&json, answer);

@@ -15,8 +15,6 @@
 
 enum {
     HELP_COLUMN = 22,
-    // The commands set these themselves, because they send a request for each page or run.
-    TAKEN_BY_COMMAND = TAKES_PAGE | TAKES_KEYS | TAKES_SINCE,
 };
 
 struct row {
@@ -255,6 +253,10 @@ bool remote_parse(struct remote *remote,
                     argv[0]);
         return false;
     }
+    if (remote->flags[OPTION_PREV] && remote->flags[OPTION_PREV_ITEM]) {
+        log_message("consens %s: use either --prev or --prev-item", argv[0]);
+        return false;
+    }
     return true;
 }
 
@@ -318,16 +320,24 @@ set_option(const struct remote *remote, const struct row *row, consens_request_t
     return is_valid;
 }
 
+/* The commands set these themselves, because they send a request for each page or run. */
+static bool is_set_by_command(const struct row *row)
+{
+    return (takes_of(row) & (TAKES_PAGE | TAKES_KEYS | TAKES_SINCE)) != 0 &&
+           row->id != OPTION_OWNED_BY && row->id != OPTION_COUNT_KEYS;
+}
+
 bool remote_set_options(const struct remote *remote, consens_request_t *request)
 {
-    uint32_t takes = op_row_of(request_op(request))->takes & ~(uint32_t)TAKEN_BY_COMMAND;
+    uint32_t takes = op_row_of(request_op(request))->takes;
     if (remote->at_most_once) {
         consens_request_set_delivery(request, CONSENS_AT_MOST_ONCE);
     }
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         bool is_given = row->id < OPTION_COUNT &&
                         (remote->flags[row->id] || remote->values[row->id] != NULL);
-        if (is_given && is_offered(row, takes) && !set_option(remote, row, request)) {
+        if (is_given && is_offered(row, takes) && !is_set_by_command(row) &&
+            !set_option(remote, row, request)) {
             return false;
         }
     }

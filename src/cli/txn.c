@@ -11,6 +11,7 @@
 #include "cli/console.h"
 #include "cli/fencing.h"
 #include "cli/input.h"
+#include "cli/items.h"
 #include "client/request.h"
 #include "wire/in_json.h"
 
@@ -20,19 +21,6 @@
 enum { TEXT_BYTES_MAX = 8 * LIMIT_CASES_BYTES }; // JSON may escape each byte as \u0001
 
 /* ---- the request -------------------------------------------------------------------- */
-
-static void add_condition(consens_request_t *txn, const struct condition *condition)
-{
-    const struct cs_view *key = &condition->key;
-    enum consens_property property = (enum consens_property)condition->what;
-    enum consens_relation relation = (enum consens_relation)condition->relation;
-    if (condition_is_textual(condition)) {
-        consens_txn_if_bytes(txn, property, key->data, key->bytes, relation,
-                             condition->text.data, condition->text.bytes);
-    } else {
-        consens_txn_if(txn, property, key->data, key->bytes, relation, condition->number);
-    }
-}
 
 static void add_operation(consens_request_t *txn, const struct operation *operation)
 {
@@ -50,7 +38,7 @@ static consens_request_t *build(const struct remote *remote,
     for (uint32_t i = 0; i < branches->count; i++) {
         parts[i] = consens_request_txn();
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++) {
-            add_condition(parts[i], condition++);
+            request_add_condition(parts[i], condition++);
         }
         fencing_add_outer(remote->values[OPTION_FENCE], parts[i]);
         for (uint32_t k = 0; k < branches->sizes[i].operation_count; k++) {
@@ -97,6 +85,7 @@ static void put_result(struct json *json, const struct consens_result *result)
     if (result->value != NULL) {
         json_put_bytes_flat(json, "value", view_of(result->value, result->value_bytes));
     }
+    items_put_details(json, result);
     json_close_object(json);
 }
 
@@ -119,7 +108,19 @@ static void print_json(const struct remote *remote, const struct consens_answer 
     (void)json_print_line(&json);
 }
 
-/* Prints one line per operation: its outcome, then its value if it has one. */
+/* Appends a space and a JSON object, if the result has items or a count. */
+static void put_items(struct cs_buffer *out, const struct consens_result *result)
+{
+    if (result->item_count > 0 || result->is_dropped || result->has_count) {
+        struct json json = json_over(out);
+        buffer_append(out, " ", 1);
+        json_open_object(&json, NULL);
+        items_put_details(&json, result);
+        json_close_object(&json);
+    }
+}
+
+/* Prints one line per operation: its outcome, then its value and its items if it has them. */
 static void print_text(const struct remote *remote, const struct consens_answer *answer)
 {
     struct cs_buffer out = {0};
@@ -139,6 +140,7 @@ static void print_text(const struct remote *remote, const struct consens_answer 
         } else {
             escape_append(&out, value);
         }
+        put_items(&out, result);
         buffer_append(&out, "\n", 1);
     }
     console_write(out.data, out.bytes);

@@ -13,6 +13,7 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/items.h"
 #include "cli/job.h"
 #include "cli/key_scan.h"
 #include "cli/output.h"
@@ -67,10 +68,7 @@ static void forward_event(const struct consens_event *event, void *context)
 {
     const struct watch *watch = context;
     struct cs_buffer items = {0};
-    for (uint32_t i = 0; i < event->item_count; i++) {
-        struct response_item item = key_scan_convert_item(event->items[i]);
-        response_item_pack(&items, &item);
-    }
+    items_pack(&items, event->items, event->item_count);
     const struct event_head head = {.bytes = items.bytes,
                                     .revision = event->revision,
                                     .kind = (uint64_t)event->kind};
@@ -523,6 +521,10 @@ int cli_run_watch(int argc, char **argv)
     }
     if (watch.child_argv != NULL && watch.child_argv[0] == NULL) {
         log_message("consens watch: the command after -- is missing");
+        return CLI_USAGE;
+    }
+    if (remote.flags[OPTION_PREV_ITEM] && (!remote.is_json || watch.child_argv != NULL)) {
+        log_message("consens watch: --prev-item needs --json, and takes no command");
         return CLI_USAGE;
     }
     if (!read_since(&remote, &watch)) {

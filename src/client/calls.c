@@ -528,6 +528,13 @@ static void refuse(struct calls *calls,
         refusal.answer.applied = CONSENS_APPLIED_NO;
         is_again = true;
     }
+    if (response->result.status == CS_MALFORMED && !call->omits_preference &&
+        future->request->base.past.preferred != 0) {
+        call->omits_preference = true; // a node before release 0.4.0
+        outcome_fini(&refusal);
+        schedule_retry(calls, call, now_ms);
+        return;
+    }
     if (is_again) {
         outcome_move(&call->refusal, &refusal);
         links_avoid(&calls->links, call->link);

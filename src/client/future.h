@@ -62,6 +62,7 @@ struct call { // the I/O thread's state of one request
     uint64_t hold_until_ms;   // a node may hold a try until then; 0: never
     bool is_held;             // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;         // an earlier try may have been applied, or may still be
+    bool omits_preference;    // a node has rejected prefer_revision
     struct outcome refusal;   // of the last refused try
 };
 

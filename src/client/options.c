@@ -81,6 +81,21 @@ void consens_request_set_prev(consens_request_t *request)
     set_number(request, OPTION_PREV, 0);
 }
 
+void consens_request_set_prev_item(consens_request_t *request)
+{
+    set_number(request, OPTION_PREV_ITEM, 0);
+}
+
+void consens_request_set_keep_value(consens_request_t *request)
+{
+    set_number(request, OPTION_KEEP_VALUE, 0);
+}
+
+void consens_request_set_must_exist(consens_request_t *request)
+{
+    set_number(request, OPTION_MUST_EXIST, 0);
+}
+
 void consens_request_set_fence(consens_request_t *request,
                                const void *key,
                                size_t key_bytes,
@@ -140,6 +155,43 @@ void consens_request_set_delimiter(consens_request_t *request, char delimiter)
 void consens_request_set_keys_only(consens_request_t *request)
 {
     set_number(request, OPTION_KEYS, 0);
+}
+
+void consens_request_set_end(consens_request_t *request,
+                             const void *end,
+                             size_t end_bytes)
+{
+    set_text(request, OPTION_END, view_of(end, end_bytes));
+}
+
+void consens_request_set_count(consens_request_t *request)
+{
+    set_number(request, OPTION_COUNT_KEYS, 0);
+}
+
+void consens_request_set_owned_by(consens_request_t *request,
+                                  const void *key,
+                                  size_t key_bytes)
+{
+    set_text(request, OPTION_OWNED_BY, view_of(key, key_bytes));
+}
+
+void consens_request_set_revision(consens_request_t *request, uint64_t revision)
+{
+    set_number(request, OPTION_REVISION, revision);
+    request->base.past.preferred = 0;
+}
+
+bool consens_request_next_page(consens_request_t *list, const struct consens_answer *page)
+{
+    if (!page->has_more || page->item_count == 0) {
+        return false;
+    }
+    const struct consens_item *last = page->items[page->item_count - 1];
+    consens_request_set_after(list, last->key, last->key_bytes);
+    list->base.wait_ms = 0; // the rest may be empty by now
+    list->base.past.preferred = list->base.past.revision == 0 ? page->revision : 0;
+    return true;
 }
 
 void consens_request_set_since(consens_request_t *request, uint64_t revision)

@@ -1,5 +1,6 @@
 #include "client/outcome.h"
 
+#include "base/check.h"
 #include "base/error.h"
 
 #include <stdlib.h>
@@ -36,6 +37,9 @@ static const enum cs_status STATUSES[] = {
     [CONSENS_CHANGES_LOST] = CS_CHANGES_LOST,
     [CONSENS_UNAUTHORIZED] = CS_UNAUTHORIZED,
     [CONSENS_FORBIDDEN] = CS_FORBIDDEN,
+    [CONSENS_FUTURE_REVISION] = CS_FUTURE_REVISION,
+    [CONSENS_NO_KEY] = CS_NO_KEY,
+    [CONSENS_NO_LEASE] = CS_NO_LEASE,
 };
 
 enum { CODE_COUNT = sizeof STATUSES / sizeof *STATUSES };
@@ -89,7 +93,11 @@ static const char *keep_if_any(uint8_t **at, struct cs_view view)
 
 _Static_assert((int)CONSENS_WENT_WITH_OWNER == (int)REASON_OWNER_DELETED, "same numbers");
 
-enum { TEXTS_OF_ITEM = 3 }; // each is zero-terminated
+/* An outcome's buffer begins with the arrays, whose sizes keep them aligned. The texts follow. */
+struct space {
+    uint8_t *arrays;
+    uint8_t *texts;
+};
 
 /* An array of pointers, followed by the elements that they point to. */
 static size_t array_bytes(uint32_t count, size_t element_bytes)
@@ -97,132 +105,198 @@ static size_t array_bytes(uint32_t count, size_t element_bytes)
     return count * (sizeof(void *) + element_bytes);
 }
 
-static size_t arrays_bytes(const struct response *response)
+/* Returns the pointers, or NULL if there are none. */
+static void **take_array(struct space *space, uint32_t count, size_t element_bytes)
 {
-    return array_bytes(response->list_count,
-                       sizeof(struct consens_item) + TEXTS_OF_ITEM) +
-           array_bytes(response->result_count, sizeof(struct consens_result) + 1) +
-           response->results.bytes;
-}
-
-/* Allocates an array at *at. It is aligned, as the arrays come first and have aligned sizes. */
-static void *take_array(uint8_t **at, uint32_t count, size_t element_bytes)
-{
-    void **pointers = (void **)(void *)*at;
-    uint8_t *elements = *at + count * sizeof *pointers;
+    void **pointers = (void **)(void *)space->arrays;
+    uint8_t *elements = space->arrays + count * sizeof *pointers;
     for (uint32_t i = 0; i < count; i++) {
         pointers[i] = elements + i * element_bytes;
     }
-    *at += array_bytes(count, element_bytes);
-    return elements;
+    space->arrays += array_bytes(count, element_bytes);
+    return count > 0 ? pointers : NULL;
 }
 
-static void keep_items(uint8_t **at, struct cs_view rest, struct consens_item *out)
+/* Adds the size of their arrays to *bytes. False: there are not `count` valid items. */
+static bool measure_items(struct cs_view rest, uint32_t count, size_t *bytes)
 {
     struct response_item item;
-    for (; response_item_take(&rest, &item); out++) {
-        *out = (struct consens_item){
-            .key = keep(at, item.key),
-            .key_bytes = item.key.bytes,
-            .value = item.has_value ? keep(at, item.value) : NULL,
-            .value_bytes = item.value.bytes,
-            .is_folder = item.is_prefix,
-            .reason = (enum consens_reason)item.reason,
-            .item_revision = item.modified_revision,
-            .created_revision = item.created_revision,
-            .version = item.version,
-            .ttl_ms = item.ttl_ms,
-            .owner = keep_if_any(at, item.owner),
-            .owner_bytes = item.owner.bytes,
-        };
+    struct response_item previous;
+    for (uint32_t i = 0; i < count; i++) {
+        if (!response_item_take(&rest, &item)) {
+            return false;
+        }
+        bool has_previous = item.previous.bytes > 0;
+        if (has_previous && !response_item_take(&item.previous, &previous)) {
+            return false;
+        }
+        *bytes += array_bytes(has_previous ? 2 : 1, sizeof(struct consens_item));
     }
+    return true;
 }
 
-static void keep_results(uint8_t **at, struct cs_view rest, struct consens_result *out)
+/* The items of a list or an event, or the previous items of a write. */
+static struct key_result items_of(const struct response *response)
 {
-    struct key_result result;
-    for (; key_result_take(&rest, &result); out++) {
-        *out = (struct consens_result){
-            .code = code_of(result.status),
-            .item_revision = result.item_revision,
-            .created_revision = result.created_revision,
-            .version = result.version,
-            .value = result.has_value ? keep(at, result.value) : NULL,
-            .value_bytes = result.value.bytes,
-        };
+    return response->list_count == 0
+               ? response->result
+               : (struct key_result){.items = response->result.value,
+                                     .item_count = response->list_count};
+}
+
+static bool measure(const struct response *response, size_t *out_bytes)
+{
+    struct cs_view rest = response->results;
+    struct key_result result = items_of(response);
+    *out_bytes = 0;
+    bool is_valid = measure_items(result.items, result.item_count, out_bytes);
+    for (uint32_t i = 0; i < response->result_count && is_valid; i++) {
+        *out_bytes += array_bytes(1, sizeof(struct consens_result));
+        is_valid = key_result_take(&rest, &result) &&
+                   measure_items(result.items, result.item_count, out_bytes);
     }
+    return is_valid;
 }
 
 bool outcome_can_decode(const struct response *response)
 {
+    size_t bytes = 0;
+    return measure(response, &bytes);
+}
+
+static struct consens_item keep_item(uint8_t **at, const struct response_item *item)
+{
+    return (struct consens_item){
+        .key = keep(at, item->key),
+        .key_bytes = item->key.bytes,
+        .value = item->has_value ? keep(at, item->value) : NULL,
+        .value_bytes = item->value.bytes,
+        .is_folder = item->is_prefix,
+        .reason = (enum consens_reason)item->reason,
+        .item_revision = item->modified_revision,
+        .created_revision = item->created_revision,
+        .version = item->version,
+        .ttl_ms = item->ttl_ms,
+        .owner = keep_if_any(at, item->owner),
+        .owner_bytes = item->owner.bytes,
+    };
+}
+
+static const struct consens_item *const *
+keep_items(struct space *space, struct cs_view rest, uint32_t count)
+{
+    void **items = take_array(space, count, sizeof(struct consens_item));
     struct response_item item;
+    struct response_item previous;
+    for (uint32_t i = 0; i < count && response_item_take(&rest, &item); i++) {
+        struct consens_item *kept = items[i];
+        *kept = keep_item(&space->texts, &item);
+        if (item.previous.bytes > 0 && response_item_take(&item.previous, &previous)) {
+            struct consens_item *before = *take_array(space, 1, sizeof *before);
+            *before = keep_item(&space->texts, &previous);
+            kept->previous = before;
+        }
+    }
+    return (void *)items;
+}
+
+static const struct consens_result *const *
+keep_results(struct space *space, struct cs_view rest, uint32_t count)
+{
+    void **results = take_array(space, count, sizeof(struct consens_result));
     struct key_result result;
-    uint32_t item_count = 0;
-    uint32_t result_count = 0;
-    for (struct cs_view rest = response->result.value;
-         response->list_count > 0 && response_item_take(&rest, &item);) {
-        item_count++;
+    for (uint32_t i = 0; i < count && key_result_take(&rest, &result); i++) {
+        struct consens_result *kept = results[i];
+        *kept = (struct consens_result){
+            .code = code_of(result.status),
+            .item_revision = result.item_revision,
+            .created_revision = result.created_revision,
+            .version = result.version,
+            .value = result.has_value ? keep(&space->texts, result.value) : NULL,
+            .value_bytes = result.value.bytes,
+            .ttl_ms = result.ttl_ms,
+            .ttl_left_ms = result.ttl_left_ms,
+            .owner_bytes = result.owner.bytes,
+            .item_count = result.item_count,
+            .has_more = result.has_more_items && !key_result_is_dropped(&result),
+            .is_dropped = key_result_is_dropped(&result),
+            .has_count = result.has_count,
+            .count = result.count,
+        };
+        kept->owner = keep_if_any(&space->texts, result.owner);
+        kept->items = keep_items(space, result.items, result.item_count);
     }
-    for (struct cs_view rest = response->results; key_result_take(&rest, &result);) {
-        result_count++;
-    }
-    return item_count == response->list_count && result_count == response->result_count;
+    return (void *)results;
+}
+
+/* Without the fields that point to texts and arrays. */
+static struct consens_answer answer_of(const struct response *response)
+{
+    const struct key_result *result = &response->result;
+    // Earlier releases give a refused write the fencing token of the lock's holder.
+    bool is_refused = result->status == CS_PRECONDITION;
+    return (struct consens_answer){
+        .code = code_of(result->status),
+        .applied = applied_of(response->applied),
+        .is_retryable = response->is_retryable,
+        .is_replay = response->is_replay,
+        .revision = response->revision,
+        .item_revision = result->item_revision,
+        .created_revision = is_refused ? 0 : result->created_revision,
+        .version = result->version,
+        .value_bytes = response->list_count > 0 ? 0 : result->value.bytes,
+        .limit = response->limit,
+        .actual = response->actual,
+        .lag_ms = response->lag_ms,
+        .item_count = items_of(response).item_count,
+        .has_more = response->has_more,
+        .result_count = response->result_count,
+        .ttl_ms = result->ttl_ms,
+        .ttl_left_ms = result->ttl_left_ms,
+        .owner_bytes = result->owner.bytes,
+        .is_dropped = key_result_is_dropped(result),
+        .has_count = result->has_count,
+        .count = result->count,
+        .current_revision = response->current_revision,
+        .oldest_revision = response->oldest_revision,
+    };
 }
 
 struct outcome outcome_from_reply(const struct response *response, const char *endpoint)
 {
-    bool has_items = response->list_count > 0;
-    // Earlier releases give a refused write the fencing token of the lock's holder.
-    bool is_refused = response->result.status == CS_PRECONDITION;
-    struct outcome outcome = {
-        .answer = {.code = code_of(response->result.status),
-                   .applied = applied_of(response->applied),
-                   .is_retryable = response->is_retryable,
-                   .is_replay = response->is_replay,
-                   .revision = response->revision,
-                   .item_revision = response->result.item_revision,
-                   .created_revision = is_refused ? 0 : response->result.created_revision,
-                   .version = response->result.version,
-                   .value_bytes = has_items ? 0 : response->result.value.bytes,
-                   .limit = response->limit,
-                   .actual = response->actual,
-                   .lag_ms = response->lag_ms,
-                   .item_count = response->list_count,
-                   .has_more = response->has_more,
-                   .result_count = response->result_count},
-    };
+    // In packed items and results, each text has a header that makes up for its terminator.
+    enum { TERMINATORS = 8 };
+    const struct key_result *result = &response->result;
+    struct outcome outcome = {.answer = answer_of(response)};
     struct consens_answer *answer = &outcome.answer;
     struct cs_view detail = response->detail;
     if (detail.bytes == 0) {
-        detail = response->result.status < CS_STATUS_COUNT
-                     ? view_of_text(status_text(response->result.status))
+        detail = result->status < CS_STATUS_COUNT
+                     ? view_of_text(status_text(result->status))
                      : view_of_text("the node responded with a code that this release of "
                                     "libconsens does not know");
     }
     struct cs_view name = view_of_text(endpoint);
     size_t text_bytes = response->word.bytes + detail.bytes + response->leader.bytes +
                         response->durability.bytes + response->branch.bytes +
-                        response->result.value.bytes + name.bytes + 7;
-    uint8_t *at = buffer_extend(&outcome.bytes, text_bytes + arrays_bytes(response));
-    answer->items = has_items ? (void *)at : NULL;
-    struct consens_item *items =
-        take_array(&at, response->list_count, sizeof(struct consens_item));
-    answer->results = response->result_count > 0 ? (void *)at : NULL;
-    struct consens_result *results =
-        take_array(&at, response->result_count, sizeof(struct consens_result));
-    if (has_items) {
-        keep_items(&at, response->result.value, items);
-    }
-    keep_results(&at, response->results, results);
-    answer->word = keep(&at, response->word);
-    answer->detail = keep(&at, detail);
-    answer->leader = keep_if_any(&at, response->leader);
-    answer->durability = keep_if_any(&at, response->durability);
-    answer->branch = keep_if_any(&at, response->branch);
-    answer->value = response->result.has_value && !has_items
-                        ? keep(&at, response->result.value)
-                        : NULL;
-    answer->endpoint = keep_if_any(&at, name);
+                        result->value.bytes + result->owner.bytes + name.bytes +
+                        result->items.bytes + response->results.bytes + TERMINATORS;
+    size_t arrays_bytes = 0;
+    CHECK(measure(response, &arrays_bytes));
+    uint8_t *start = buffer_extend(&outcome.bytes, arrays_bytes + text_bytes);
+    struct space space = {.arrays = start, .texts = start + arrays_bytes};
+    uint8_t **at = &space.texts;
+    answer->items = keep_items(&space, items_of(response).items, answer->item_count);
+    answer->results = keep_results(&space, response->results, response->result_count);
+    answer->word = keep(at, response->word);
+    answer->detail = keep(at, detail);
+    answer->leader = keep_if_any(at, response->leader);
+    answer->durability = keep_if_any(at, response->durability);
+    answer->branch = keep_if_any(at, response->branch);
+    answer->value =
+        result->has_value && response->list_count == 0 ? keep(at, result->value) : NULL;
+    answer->owner = keep_if_any(at, result->owner);
+    answer->endpoint = keep_if_any(at, name);
     return outcome;
 }
 

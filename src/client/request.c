@@ -29,10 +29,9 @@ void request_refuse(struct consens_request *request,
 /* ---- creating ------------------------------------------------------------------------- */
 
 static const enum option_id TEXT_OPTIONS[REQUEST_CONDITIONS] = {
-    [REQUEST_OWNER] = OPTION_OWNER,
-    [REQUEST_FENCE] = OPTION_FENCE,
-    [REQUEST_ONCE] = OPTION_ONCE,
-    [REQUEST_AFTER] = OPTION_AFTER,
+    [REQUEST_OWNER] = OPTION_OWNER, [REQUEST_FENCE] = OPTION_FENCE,
+    [REQUEST_ONCE] = OPTION_ONCE,   [REQUEST_AFTER] = OPTION_AFTER,
+    [REQUEST_END] = OPTION_END,     [REQUEST_OWNED_BY] = OPTION_OWNED_BY,
 };
 
 /* Copies the key and the value into the request's empty buffer. */
@@ -179,6 +178,9 @@ void request_set_option(struct consens_request *request,
 
 bool request_is_write(const struct consens_request *request)
 {
+    if (request_op(request) == OP_TXN) {
+        return request->has_write || request->base.command.once.bytes > 0;
+    }
     return request_op(request) != OP_SESSION &&
            (op_is_write(request_op(request)) ||
             op_row_of(request_op(request))->kind == OP_IS_ORDER);
@@ -192,10 +194,10 @@ bool request_is_in_session(const struct consens_request *request)
            command_fits_session(&request->base.command);
 }
 
-/* A renewal is idempotent without one. */
+/* A renewal is idempotent without one. With one, a txn that only reads would enter the log. */
 bool request_needs_once(const struct consens_request *request)
 {
-    return op_takes(request_op(request), TAKES_GUARD) &&
+    return request_is_write(request) && op_takes(request_op(request), TAKES_GUARD) &&
            op_effect(request_op(request)) != EFFECT_RENEWS &&
            request->delivery == CONSENS_EXACTLY_ONCE && !request_is_in_session(request) &&
            request->base.command.once.bytes == 0;
@@ -279,7 +281,10 @@ static void format_options(struct cs_buffer *text, const struct consens_request 
         OPTION_ONCE,        OPTION_AFTER,        OPTION_KEEP,
         OPTION_PREV,        OPTION_LIMIT,        OPTION_DELIMITER,
         OPTION_KEYS,        OPTION_SINCE,        OPTION_EXACT,
-        OPTION_EVERY,       OPTION_WAIT,         OPTION_TIMEOUT,
+        OPTION_EVERY,       OPTION_END,          OPTION_COUNT_KEYS,
+        OPTION_OWNED_BY,    OPTION_REVISION,     OPTION_PREFER_REVISION,
+        OPTION_PREV_ITEM,   OPTION_KEEP_VALUE,   OPTION_MUST_EXIST,
+        OPTION_WAIT,        OPTION_TIMEOUT,
     };
     uint64_t created = request->base.command.fence_created;
     for (size_t i = 0; i < sizeof ORDER / sizeof ORDER[0]; i++) {
@@ -352,6 +357,7 @@ struct consens_request *request_copy(const struct consens_request *request)
     CHECK(copy != NULL);
     *copy = (struct consens_request){.base = request->base,
                                      .delivery = request->delivery,
+                                     .has_write = request->has_write,
                                      .limit = request->limit,
                                      .actual = request->actual};
     if (request->refusal != CONSENS_OK) {

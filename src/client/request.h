@@ -8,6 +8,7 @@
 #define CONSENS_CLIENT_REQUEST_H
 
 #include "api/options.h"
+#include "api/txn.h"
 #include "wire/client_request.h"
 
 #include <consens/client.h>
@@ -17,6 +18,8 @@ enum request_text { // buffers besides the key and the value
     REQUEST_FENCE,
     REQUEST_ONCE,
     REQUEST_AFTER,
+    REQUEST_END,
+    REQUEST_OWNED_BY,
     // The packed elements of a transaction:
     REQUEST_CONDITIONS,
     REQUEST_OPERATIONS,
@@ -37,6 +40,7 @@ struct consens_request {
     uint32_t condition_count; // this and the next two: of a transaction
     uint32_t operation_count;
     uint32_t other_count;
+    bool has_write; // in any branch
 };
 
 /* Creates a request for any operation (enum op). Ignores a key or value that it does not take. */
@@ -53,6 +57,9 @@ void request_refuse(struct consens_request *request,
 void request_set_option(struct consens_request *request,
                         enum option_id id,
                         struct option_value value);
+/* Adds a condition to a transaction, or refuses the transaction. */
+void request_add_condition(struct consens_request *txn,
+                           const struct condition *condition);
 /* A copy that is ready to be sent. */
 struct consens_request *request_copy(const struct consens_request *request);
 /* Appends a transaction in the form of the client protocol. */

@@ -124,6 +124,7 @@ bool tries_send(struct tries *tries,
     wire.timeout_ms = timeout_ms;
     wire.wait_ms = op_takes(wire.command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire.watching = call->position;
+    wire.past.preferred = call->omits_preference ? 0 : wire.past.preferred;
     if (request_needs_once(future->request)) {
         wire.command.once = view_of(once.bytes, sizeof once.bytes);
     }

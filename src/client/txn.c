@@ -9,6 +9,7 @@ _Static_assert((int)CONSENS_KEY_CREATED == (int)CONDITION_CREATED, "same numbers
 _Static_assert((int)CONSENS_KEY_COUNT == (int)CONDITION_COUNT, "same numbers");
 _Static_assert((int)CONSENS_KEY_VALUE == (int)CONDITION_VALUE, "same numbers");
 _Static_assert((int)CONSENS_KEY_OWNER == (int)CONDITION_OWNER, "same numbers");
+_Static_assert((int)CONSENS_KEY_NUMBER == (int)CONDITION_NUMBER, "same numbers");
 _Static_assert((int)CONSENS_GREATER == (int)RELATION_GREATER, "same numbers");
 _Static_assert((int)CONSENS_TXN_PARTS_MAX == (int)LIMIT_CASE_PARTS, "protocol.md");
 
@@ -43,15 +44,16 @@ static bool is_open(struct consens_request *txn)
 
 /* ---- conditions ------------------------------------------------------------------------ */
 
-static void add_condition(struct consens_request *txn, const struct condition *condition)
+void request_add_condition(struct consens_request *txn, const struct condition *condition)
 {
-    bool is_count = condition->what == CONDITION_COUNT;
+    bool is_many = condition->what == CONDITION_COUNT || condition->end.bytes > 0;
     if (!is_open(txn)) {
         return;
     }
     if (condition->what == 0 || condition->relation == 0 ||
-        condition->relation >= RELATIONS || (condition->key.bytes == 0 && !is_count) ||
-        condition->key.bytes > LIMIT_KEY_BYTES) {
+        condition->relation >= RELATIONS || (condition->key.bytes == 0 && !is_many) ||
+        condition->key.bytes > LIMIT_KEY_BYTES ||
+        condition->end.bytes > LIMIT_KEY_BYTES) {
         request_refuse(txn, CONSENS_MALFORMED,
                        "a condition has a property, a relation and a key of 1 to 1024 "
                        "bytes; only VALUE and OWNER are compared with bytes");
@@ -62,6 +64,29 @@ static void add_condition(struct consens_request *txn, const struct condition *c
     limit_size(txn);
 }
 
+static void add_numeric(struct consens_request *txn, struct condition condition)
+{
+    bool is_numeric =
+        condition.what <= CONDITION_COUNT || condition.what == CONDITION_NUMBER;
+    condition.what = is_numeric ? condition.what : 0;
+    request_add_condition(txn, &condition);
+}
+
+static void add_textual(struct consens_request *txn, struct condition condition)
+{
+    condition.what = condition_is_textual(&condition) ? condition.what : 0;
+    request_add_condition(txn, &condition);
+}
+
+static struct cs_view end_of(struct consens_request *txn,
+                             const struct consens_range *range)
+{
+    if (range->end_bytes == 0) {
+        request_refuse(txn, CONSENS_MALFORMED, "the end of a range must not be empty");
+    }
+    return view_of(range->end, range->end_bytes);
+}
+
 void consens_txn_if(consens_request_t *txn,
                     enum consens_property property,
                     const void *key,
@@ -69,14 +94,10 @@ void consens_txn_if(consens_request_t *txn,
                     enum consens_relation relation,
                     uint64_t number)
 {
-    bool is_number = property <= CONSENS_KEY_COUNT;
-    const struct condition condition = {
-        .what = is_number ? (uint32_t)property : 0,
-        .relation = (uint32_t)relation,
-        .key = view_of(key, key_bytes),
-        .number = number,
-    };
-    add_condition(txn, &condition);
+    add_numeric(txn, (struct condition){.what = (uint32_t)property,
+                                        .relation = (uint32_t)relation,
+                                        .key = view_of(key, key_bytes),
+                                        .number = number});
 }
 
 // Key and operand have a length each. NOLINTNEXTLINE(readability-function-size)
@@ -88,14 +109,37 @@ void consens_txn_if_bytes(consens_request_t *txn,
                           const void *bytes,
                           size_t bytes_count)
 {
-    bool is_text = property == CONSENS_KEY_VALUE || property == CONSENS_KEY_OWNER;
-    const struct condition condition = {
-        .what = is_text ? (uint32_t)property : 0,
-        .relation = (uint32_t)relation,
-        .key = view_of(key, key_bytes),
-        .text = view_of(bytes, bytes_count),
-    };
-    add_condition(txn, &condition);
+    add_textual(txn, (struct condition){.what = (uint32_t)property,
+                                        .relation = (uint32_t)relation,
+                                        .key = view_of(key, key_bytes),
+                                        .text = view_of(bytes, bytes_count)});
+}
+
+void consens_txn_if_range(consens_request_t *txn,
+                          enum consens_property property,
+                          const struct consens_range *range,
+                          enum consens_relation relation,
+                          uint64_t number)
+{
+    add_numeric(txn, (struct condition){.what = (uint32_t)property,
+                                        .relation = (uint32_t)relation,
+                                        .key = view_of(range->key, range->key_bytes),
+                                        .number = number,
+                                        .end = end_of(txn, range)});
+}
+
+void consens_txn_if_range_bytes(consens_request_t *txn,
+                                enum consens_property property,
+                                const struct consens_range *range,
+                                enum consens_relation relation,
+                                const void *bytes,
+                                size_t bytes_count)
+{
+    add_textual(txn, (struct condition){.what = (uint32_t)property,
+                                        .relation = (uint32_t)relation,
+                                        .key = view_of(range->key, range->key_bytes),
+                                        .text = view_of(bytes, bytes_count),
+                                        .end = end_of(txn, range)});
 }
 
 /* ---- operations ------------------------------------------------------------------------ */
@@ -105,13 +149,15 @@ static bool has_own_options(const struct consens_request *request)
 {
     return request->base.command.condition != CONSENS_ALWAYS ||
            request->base.wait_ms != 0 || request->base.command.fence.bytes > 0 ||
-           request->base.command.once.bytes > 0;
+           request->base.command.once.bytes > 0 || request->base.past.revision != 0 ||
+           request->base.min_revision != 0 || request->base.has_unless_revision;
 }
 
 /* Marks the transaction as invalid, and returns false, if it cannot take this part. */
 static bool may_join(struct consens_request *txn, const struct consens_request *part)
 {
     bool is_write = op_takes(request_op(part), TAKES_GUARD); // every write of a key does
+    bool is_read = request_op(part) == OP_GET || request_op(part) == OP_LIST;
     if (!is_open(txn)) {
         return false;
     }
@@ -119,15 +165,16 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
         request_refuse(txn, part->refusal, part->reason);
         txn->limit = part->limit;
         txn->actual = part->actual;
-    } else if (!is_write) {
+    } else if (!is_write && !is_read) {
         request_refuse(txn, CONSENS_MALFORMED,
-                       "an operation of a txn must be a write, such as put or delete");
+                       "an operation of a txn must be a write, a get or a list");
     } else if (has_own_options(part)) {
         request_refuse(
             txn, CONSENS_MALFORMED,
             "an operation of a txn has no condition, wait, fence or idempotency "
-            "key of its own: the txn has them");
+            "key of its own: the txn has them. A read has no revision of its own");
     }
+    txn->has_write = txn->has_write || request_is_write(part);
     return txn->refusal == CONSENS_OK;
 }
 

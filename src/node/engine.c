@@ -440,6 +440,9 @@ int engine_run(struct engine *engine)
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
             turn(engine);
+            atomic_store_explicit(&engine->progress->level,
+                                  kv_level(replica_state(engine->replica)),
+                                  memory_order_relaxed);
         }
     }
     return engine->exit_code;

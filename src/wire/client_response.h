@@ -28,4 +28,10 @@ bool key_result_take(struct cs_view *rest, struct key_result *out_result);
 /* "deleted", "expired" or "owner". */
 const char *change_reason_word(enum change_reason reason);
 
+/* True if the node has dropped the result's items, or the value of a get in a transaction. */
+static inline bool key_result_is_dropped(const struct key_result *result)
+{
+    return result->has_more_items && result->item_count == 0;
+}
+
 #endif

@@ -1,10 +1,9 @@
 #include "wire/response_json.h"
 
-#include "base/json.h"
+#include "base/text.h"
 
-static void put_item(struct json *json, const struct response_item *item)
+static void put_fields(struct json *json, const struct response_item *item)
 {
-    json_open_object(json, NULL);
     json_put_bytes(json, item->is_prefix ? "prefix" : "key", item->key);
     if (item->reason != REASON_WRITTEN) {
         json_put_text(json, "reason", change_reason_word(item->reason));
@@ -22,7 +21,30 @@ static void put_item(struct json *json, const struct response_item *item)
     if (item->owner.bytes > 0) {
         json_put_bytes(json, "owner", item->owner);
     }
+}
+
+static void put_item(struct json *json, const struct response_item *item)
+{
+    struct cs_view packed = item->previous;
+    struct response_item previous;
+    json_open_object(json, NULL);
+    put_fields(json, item);
+    if (packed.bytes > 0 && response_item_take(&packed, &previous)) {
+        json_open_object(json, "previous");
+        put_fields(json, &previous);
+        json_close_object(json);
+    }
     json_close_object(json);
+}
+
+static void put_items(struct json *json, const char *name, struct cs_view rest)
+{
+    struct response_item item;
+    json_open_array(json, name);
+    while (response_item_take(&rest, &item)) {
+        put_item(json, &item);
+    }
+    json_close_array(json);
 }
 
 void response_json_put_item(struct cs_buffer *out, const struct response_item *item)
@@ -31,16 +53,43 @@ void response_json_put_item(struct cs_buffer *out, const struct response_item *i
     put_item(&json, item);
 }
 
+void response_json_put_lines(struct cs_buffer *out, const struct key_result *result)
+{
+    struct cs_view rest = result->items;
+    struct response_item item;
+    while (response_item_take(&rest, &item)) {
+        response_json_put_item(out, &item);
+        text_append(out, "\n");
+    }
+    text_append(out, key_result_is_dropped(result) ? "{\"dropped\":true}\n" : "");
+}
+
+void response_json_put_details(struct json *json, const struct key_result *result)
+{
+    if (result->ttl_ms > 0) {
+        json_put_u64(json, "ttl_ms", result->ttl_ms);
+    }
+    if (result->ttl_left_ms > 0) {
+        json_put_u64(json, "ttl_left_ms", result->ttl_left_ms);
+    }
+    if (result->owner.bytes > 0) {
+        json_put_bytes(json, "owner", result->owner);
+    }
+    if (result->has_count) {
+        json_put_u64(json, "count", result->count);
+    }
+    if (result->item_count > 0) {
+        put_items(json, "items", result->items);
+    }
+    if (result->has_more_items) {
+        json_put_bool(json, key_result_is_dropped(result) ? "dropped" : "more", true);
+    }
+}
+
 static void put_changes(struct json *json, const struct response *response)
 {
-    struct cs_view rest = response->result.value;
-    struct response_item item;
     json_put_u64(json, "revision", response->revision);
-    json_open_array(json, "changes");
-    while (response_item_take(&rest, &item)) {
-        put_item(json, &item);
-    }
-    json_close_array(json);
+    put_items(json, "changes", response->result.value);
     if (response->has_more) {
         json_put_bool(json, "more", true);
     }

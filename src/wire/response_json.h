@@ -6,13 +6,24 @@
 #ifndef CONSENS_WIRE_RESPONSE_JSON_H
 #define CONSENS_WIRE_RESPONSE_JSON_H
 
+#include "base/json.h"
 #include "wire/client_response.h"
 
 /*
  * Appends a key as {"key": ..., "value": ..., "revision": ...}, a common prefix as {"prefix": ...},
- * and a deleted key as {"key": ..., "reason": ...}. A list of keys only has no "value".
+ * and a deleted key as {"key": ..., "reason": ...}. A list of keys only has no "value". A
+ * change may have the key's earlier item as "previous".
  */
 void response_json_put_item(struct cs_buffer *out, const struct response_item *item);
+
+/* Appends a line for each item of the result, or the line {"dropped":true}. */
+void response_json_put_lines(struct cs_buffer *out, const struct key_result *result);
+
+/*
+ * Adds these members to an open object, each only if the result has it: "ttl_ms", "ttl_left_ms",
+ * "owner", "count", "items", "more" and "dropped".
+ */
+void response_json_put_details(struct json *json, const struct key_result *result);
 
 /*
  * Appends a watch event: {"revision": 52, "changes": [...]}, {"skipped": true}, {"reset": true} or

@@ -26,7 +26,7 @@ static const struct parameter {
     [PARAMETER_IF_MATCH] = {"if-match", HEAD_IF_MATCH, TAKES_NOTHING},
     [PARAMETER_IF_NONE_MATCH] = {"if-none-match", HEAD_IF_NONE_MATCH, TAKES_NOTHING},
     [PARAMETER_TO] = {"to", NO_HEADER, TAKES_NOTHING},
-    [PARAMETER_PREFIX] = {"prefix", NO_HEADER, TAKES_KEYS},
+    [PARAMETER_PREFIX] = {"prefix", NO_HEADER, TAKES_END},
 #define COLUMN_HTTP(name, header, takes) name, header, takes
 #define COLUMN_NO_HTTP                   NULL, NO_HEADER, 0
 #define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
@@ -360,6 +360,11 @@ bool options_read(const struct route *route,
         if (parser.values[id].data != NULL && !read_option(&parser, id)) {
             return false;
         }
+    }
+    if (parser.values[OPTION_PREV].data != NULL &&
+        parser.values[OPTION_PREV_ITEM].data != NULL) {
+        return refuse(refusal, CS_MALFORMED,
+                      "use either prev or prev-item: each sets the body");
     }
     out_options->has_limit = parser.values[OPTION_LIMIT].data != NULL;
     return read_selector(&parser) && read_prefix(&parser) && read_to(&parser) &&

@@ -19,7 +19,7 @@
 enum {
     OPTIONS_SNAPSHOT_MS = 600 * 1000, // the default timeout for creating a snapshot
     OPTIONS_NAME_BYTES_MAX = 255,     // longer than any node name
-    OPTIONS_TEXT_BYTES = 4 * LIMIT_KEY_BYTES,
+    OPTIONS_TEXT_BYTES = 6 * LIMIT_KEY_BYTES,
 };
 
 struct options { // views point into the head or into `text`
@@ -28,7 +28,7 @@ struct options { // views point into the head or into `text`
     struct tags if_match;
     struct tags if_none_match;
     struct cs_view to;     // of ROUTE_LEADER
-    struct cs_view prefix; // of a list or a watch: appended to the path
+    struct cs_view prefix; // of a list, a watch or a clear: appended to the path
     bool has_limit;
     size_t text_bytes;
     uint8_t text[OPTIONS_TEXT_BYTES]; // decoded from the query; not cleared

@@ -1,5 +1,6 @@
 // read.c - GET and HEAD of a key, or of all keys with a prefix (a path that ends in '/').
 #include "base/clock.h"
+#include "base/level.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/paths.h"
@@ -57,8 +58,8 @@ static struct cs_view find_last_key(struct cs_view items)
     return last;
 }
 
-// Pages are limited in size, so counting many keys takes several calls.
-static bool count_keys(struct exchange *exchange, struct request *request)
+// Counts the items of a list, which may be groups of keys. That takes a call for each page.
+static bool count_items(struct exchange *exchange, struct request *request)
 {
     struct options *options = &exchange->options;
     uint64_t deadline_ms = clock_now_ms() + options->request.timeout_ms;
@@ -73,6 +74,8 @@ static bool count_keys(struct exchange *exchange, struct request *request)
         last->bytes = 0;
         buffer_append(last, key.data, key.bytes);
         request->command.op.listing.after = view_of_buffer(last);
+        request->past.preferred = request->past.revision == 0 ? response.revision : 0;
+        request->wait_ms = 0;
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
     } while (response.has_more && !options->has_limit);
@@ -81,9 +84,40 @@ static bool count_keys(struct exchange *exchange, struct request *request)
     return true;
 }
 
+static bool count_keys(struct exchange *exchange, struct request *request)
+{
+    struct cs_buffer *body = &exchange->worker->body;
+    struct response response;
+    request->command.op.listing.keys_only = true;
+    request->command.op.listing.limit = 1;
+    if (!fetch_page(exchange, request, &response)) {
+        return false;
+    }
+    exchange->labels.has_count = true;
+    exchange->labels.count = response.result.count;
+    body->bytes = 0;
+    text_append_u64(body, response.result.count);
+    text_append(body, "\n");
+    serve_put_body(exchange, CONTENT_TEXT, view_of_buffer(body));
+    return true;
+}
+
+static bool is_for_one_page(struct cs_view option)
+{
+    return text_has_option(option, "after") || text_has_option(option, "wait") ||
+           text_has_option(option, "prefer-revision");
+}
+
+// Behind a load balancer the next page may come from a node that rejects unknown options.
+static bool may_prefer_revision(const struct exchange *exchange)
+{
+    return exchange->options.request.past.revision == 0 &&
+           atomic_load(&exchange->worker->shared->progress->level) >= LEVEL_RANGES;
+}
+
 // Links to the same request, continued after the last key. The path is rebuilt: the client's own
 // could terminate the link, or begin with two slashes and so name another host.
-static void link_next_page(struct exchange *exchange, struct cs_view last)
+static void link_next_page(struct exchange *exchange, const struct response *page)
 {
     struct cs_buffer *next = &exchange->worker->notes;
     const struct route *route = &exchange->route;
@@ -96,14 +130,19 @@ static void link_next_page(struct exchange *exchange, struct cs_view last)
     paths_put_prefix(next, is_plain ? path : view_of(route->key, route->key_bytes));
     text_append(next, is_plain ? "?" : "&");
     while (text_take_part(&query, '&', &part)) {
-        if (part.bytes > 0 && !text_has_option(part, "after") &&
+        if (part.bytes > 0 && !is_for_one_page(part) &&
             (is_plain || !text_has_option(part, "prefix"))) {
             paths_put_option(next, part);
             text_append(next, "&");
         }
     }
+    if (may_prefer_revision(exchange)) {
+        text_append(next, "prefer-revision=");
+        text_append_u64(next, page->revision);
+        text_append(next, "&");
+    }
     text_append(next, "after=");
-    paths_put_value(next, last);
+    paths_put_value(next, find_last_key(page->result.value));
     exchange->labels.next = view_of_buffer(next);
 }
 
@@ -146,14 +185,17 @@ bool read_serve_list(struct exchange *exchange)
     struct request request = serve_request_of(exchange);
     request.command.op.listing.keys_only =
         type == ACCEPT_TEXT || exchange->request->is_head;
-    if (exchange->request->is_head) {
+    if (request.command.op.listing.counts) {
         return count_keys(exchange, &request);
+    }
+    if (exchange->request->is_head) {
+        return count_items(exchange, &request);
     }
     if (!fetch_page(exchange, &request, &response)) {
         return false;
     }
     if (response.has_more) {
-        link_next_page(exchange, find_last_key(response.result.value));
+        link_next_page(exchange, &response);
     }
     put_items(exchange, type, response.result.value);
     return true;

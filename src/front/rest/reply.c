@@ -2,6 +2,7 @@
 
 #include "base/json.h"
 #include "base/text.h"
+#include "front/rest/paths.h"
 
 #include <stdio.h>
 
@@ -129,6 +130,30 @@ put_number(struct cs_buffer *out, const char *before, uint64_t value, const char
     text_append(out, after);
 }
 
+static inline void
+put_unless_zero(struct cs_buffer *out, const char *name, uint64_t value)
+{
+    if (value != 0) {
+        put_number(out, name, value, "\r\n");
+    }
+}
+
+static void put_key_labels(struct cs_buffer *fields, const struct labels *labels)
+{
+    if (labels->etag_revision != 0) {
+        put_number(fields, "ETag: \"", labels->etag_revision, "\"\r\n");
+    }
+    put_unless_zero(fields, "Consens-Created: ", labels->created_revision);
+    put_unless_zero(fields, "Consens-Version: ", labels->version);
+    put_unless_zero(fields, "Consens-TTL-Ms: ", labels->ttl_ms);
+    put_unless_zero(fields, "Consens-TTL-Left-Ms: ", labels->ttl_left_ms);
+    if (labels->owner.bytes > 0) {
+        text_append(fields, "Consens-Owner: ");
+        paths_put_value(fields, labels->owner);
+        text_append(fields, "\r\n");
+    }
+}
+
 void reply_put_labels(struct http_reply *reply,
                       const struct labels *labels,
                       struct cs_buffer *fields)
@@ -136,15 +161,7 @@ void reply_put_labels(struct http_reply *reply,
     fields->bytes = 0;
     put_text(fields, "Content-Disposition: attachment; filename=\"",
              view_of_text(labels->file_name), "\"\r\n");
-    if (labels->etag_revision != 0) {
-        put_number(fields, "ETag: \"", labels->etag_revision, "\"\r\n");
-    }
-    if (labels->created_revision != 0) {
-        put_number(fields, "Consens-Created: ", labels->created_revision, "\r\n");
-    }
-    if (labels->version != 0) {
-        put_number(fields, "Consens-Version: ", labels->version, "\r\n");
-    }
+    put_key_labels(fields, labels);
     if (labels->is_replay) {
         text_append(fields, "Idempotent-Replay: true\r\n");
     }
@@ -156,6 +173,9 @@ void reply_put_labels(struct http_reply *reply,
     if (labels->has_revision) {
         put_number(fields, "Consens-Revision: ", labels->revision, "\r\n");
     }
+    put_unless_zero(fields, "Consens-Current-Revision: ", labels->current_revision);
+    put_unless_zero(fields, "Consens-Oldest-Revision: ", labels->oldest_revision);
+    put_unless_zero(fields, "Consens-Lost-Revision: ", labels->lost_revision);
     put_text(fields, "Consens-Node: ", view_of_text(labels->node), "\r\n");
     put_text(fields, "Consens-Leader: ", labels->leader, "\r\n");
     if (labels->consistency == LABEL_LOCAL) {

@@ -29,6 +29,9 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     uint64_t etag_revision;
     uint64_t created_revision;
     uint64_t version;
+    uint64_t ttl_ms;
+    uint64_t ttl_left_ms;
+    struct cs_view owner;
     bool is_replay; // repeats the first response to an idempotency key
     bool has_count;
     uint64_t count;          // of keys under a prefix
@@ -36,6 +39,9 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     struct cs_view next;     // the path of a list's next page
     bool has_revision;
     uint64_t revision;
+    uint64_t current_revision; // after a read of the past
+    uint64_t oldest_revision;  // that can be read
+    uint64_t lost_revision;    // of the earlier pages of a list, if this one has another
     const char *node;
     struct cs_view leader;
     enum { LABEL_NONE, LABEL_LINEARIZABLE, LABEL_LOCAL } consistency;

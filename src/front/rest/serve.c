@@ -202,7 +202,10 @@ bool serve_call(struct exchange *exchange,
 void serve_label(struct exchange *exchange, const struct response *response)
 {
     struct labels *labels = &exchange->labels;
+    uint64_t preferred = exchange->options.request.past.preferred;
     labels->leader = response->leader;
+    labels->current_revision = response->current_revision;
+    labels->oldest_revision = response->oldest_revision;
     if (!response_is_result(response->result.status)) {
         return;
     }
@@ -211,6 +214,10 @@ void serve_label(struct exchange *exchange, const struct response *response)
     labels->etag_revision = response->result.item_revision;
     labels->created_revision = response->result.created_revision;
     labels->version = response->result.version;
+    labels->ttl_ms = response->result.ttl_ms;
+    labels->ttl_left_ms = response->result.ttl_left_ms;
+    labels->owner = response->result.owner;
+    labels->lost_revision = preferred != response->revision ? preferred : 0;
     labels->is_replay = response->is_replay;
     labels->consistency = exchange->options.request.consistency == REQUEST_LOCAL
                               ? LABEL_LOCAL

@@ -4,10 +4,33 @@
 #include "base/json.h"
 #include "front/rest/endpoints.h"
 #include "wire/in_json.h"
+#include "wire/response_json.h"
 
+#include <stdio.h>
 #include <stdlib.h>
 
-static void put_results(struct exchange *exchange, const struct response *response)
+// The operations of the branch with this name. NULL: a stored response does not name it.
+static const struct operation *find_operations(const struct branches *branches,
+                                               struct cs_view name)
+{
+    const struct operation *operations = branches->operations;
+    for (uint32_t i = 0; i < branches->count; i++) {
+        if (view_compare(txn_branch_name(i + 1), name) == 0) {
+            return operations;
+        }
+        operations += branches->sizes[i].operation_count;
+    }
+    return NULL;
+}
+
+static bool returns_items(const struct operation *operation)
+{
+    return operation->number == OP_LIST || (operation->flags & OPERATION_PREV_ITEM) != 0;
+}
+
+static void put_results(struct exchange *exchange,
+                        const struct operation *operations,
+                        const struct response *response)
 {
     struct cs_buffer *body = &exchange->worker->body;
     struct cs_view rest = response->results;
@@ -20,7 +43,7 @@ static void put_results(struct exchange *exchange, const struct response *respon
         json_put_string(&json, "branch", response->branch);
     }
     json_open_array(&json, "results");
-    while (key_result_take(&rest, &result)) {
+    for (uint32_t i = 0; key_result_take(&rest, &result); i++) {
         json_open_object(&json, NULL);
         json_put_text(&json, "status", status_word(result.status));
         if (result.item_revision > 0) {
@@ -30,6 +53,11 @@ static void put_results(struct exchange *exchange, const struct response *respon
         }
         if (result.has_value) {
             json_put_bytes(&json, "value", result.value);
+        }
+        response_json_put_details(&json, &result);
+        if (operations != NULL && returns_items(&operations[i]) &&
+            result.item_count == 0 && !result.has_more_items) {
+            json_put_raw(&json, "items", view_of_text("[]"));
         }
         json_close_object(&json);
     }
@@ -41,8 +69,16 @@ static void put_results(struct exchange *exchange, const struct response *respon
 static bool is_presence(const struct condition *condition)
 {
     return condition->what == CONDITION_VERSION && condition->number == 0 &&
+           condition->end.bytes == 0 &&
            (condition->relation == RELATION_EQUAL ||
             condition->relation == RELATION_GREATER);
+}
+
+static void put_signed(struct json *json, const char *name, uint64_t number)
+{
+    char digits[sizeof "-9223372036854775808"];
+    (void)snprintf(digits, sizeof digits, "%lld", (long long)number);
+    json_put_raw(json, name, view_of_text(digits));
 }
 
 // In the syntax of a request.
@@ -59,9 +95,16 @@ static void put_condition(struct json *json, const struct condition *condition)
         json_put_text(json, NULL, txn_relation_word(condition->relation));
         if (condition_is_textual(condition)) {
             json_put_bytes(json, NULL, condition->text);
+        } else if (condition_is_signed(condition)) {
+            put_signed(json, NULL, condition->number);
         } else {
             json_put_u64(json, NULL, condition->number);
         }
+    }
+    if (condition->end.bytes > 0) {
+        json_open_object(json, NULL);
+        json_put_bytes(json, "end", condition->end);
+        json_close_object(json);
     }
     json_close_array(json);
 }
@@ -71,13 +114,15 @@ static void put_found(struct json *json,
                       const struct condition *condition,
                       const struct key_result *found)
 {
+    bool is_text = condition_is_textual(condition) || condition->what == CONDITION_NUMBER;
     if (condition->what == CONDITION_COUNT) {
         json_put_raw(json, "found", found->value);
-    } else if (found->version == 0 ||
-               (condition_is_textual(condition) && !found->has_value)) {
+    } else if (found->version == 0 || (is_text && !found->has_value)) {
         json_put_null(json, "found");
-    } else if (condition_is_textual(condition)) {
+    } else if (is_text) {
         json_put_bytes(json, "found", found->value);
+    } else if (condition->what == CONDITION_LEASE) {
+        put_signed(json, "found", found->lease);
     } else {
         json_put_u64(json, "found",
                      is_presence(condition)                 ? found->item_revision
@@ -156,7 +201,8 @@ static bool serve_in(struct exchange *exchange, struct branches_storage *storage
     if (response.result.status != CS_OK) {
         return serve_refuse(exchange, &response);
     }
-    put_results(exchange, &response);
+    put_results(exchange, is_valid ? find_operations(&branches, response.branch) : NULL,
+                &response);
     return true;
 }
 

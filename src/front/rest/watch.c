@@ -39,7 +39,7 @@ struct watch {
     struct http_reply reply;
     struct cs_buffer fields;
     struct cs_buffer error_body;
-    uint8_t key[];
+    uint8_t key[]; // followed by the end of a range
 };
 
 // Sends the request as soon as the engine has replayed its log. False: out of sockets.
@@ -193,7 +193,8 @@ bool watch_serve(struct exchange *exchange)
         return false;
     }
     size_t key_bytes = exchange->route.key_bytes;
-    struct watch *watch = calloc(1, sizeof *watch + key_bytes);
+    struct cs_view end = exchange->options.request.command.op.end;
+    struct watch *watch = calloc(1, sizeof *watch + key_bytes + end.bytes);
     CHECK(watch != NULL);
     watch->stream = (struct http_stream){.begin = begin,
                                          .read = read_events,
@@ -205,13 +206,18 @@ bool watch_serve(struct exchange *exchange)
     watch->is_stopping = exchange->request->is_stopping;
     watch->format.is_events = is_events;
     watch->format.is_json = accept_wants_problem(&exchange->head.accept);
-    // The key and the caller are the only views in the request of a watch.
+    // The key, the end and the caller are the only views in the request of a watch.
     memcpy(watch->key, exchange->route.key, key_bytes);
     watch->credential = exchange->credential;
     watch->request = serve_request_of(exchange);
     watch->request.caller = credential_caller(&watch->credential);
     watch->request.command.op.key = view_of(watch->key, key_bytes);
-    watch->request.watching.is_exact = exchange->route.kind == ROUTE_KEY;
+    if (end.bytes > 0) {
+        memcpy(watch->key + key_bytes, end.data, end.bytes);
+        watch->request.command.op.end.data = watch->key + key_bytes;
+    }
+    watch->request.watching.is_exact =
+        exchange->route.kind == ROUTE_KEY && end.bytes == 0;
     (void)atomic_fetch_add(&watch->rest->watch_count, 1);
     exchange->reply.stream = &watch->stream;
     return true;

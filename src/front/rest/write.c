@@ -3,6 +3,7 @@
 #include "base/text.h"
 #include "front/rest/endpoints.h"
 #include "front/rest/paths.h"
+#include "wire/response_json.h"
 
 // If-Match may list several revisions, but a command has one. A failed condition changes nothing
 // and reports the key's revision. If that is also in the list, the write is retried with it. The
@@ -52,6 +53,11 @@ static void put_result(struct exchange *exchange, const struct response *respons
         return;
     }
     body->bytes = 0;
+    if ((exchange->options.request.command.op.flags & OPERATION_PREV_ITEM) != 0) {
+        response_json_put_lines(body, &response->result);
+        serve_put_body(exchange, CONTENT_LINES, view_of_buffer(body));
+        return;
+    }
     if (returns == RETURNS_KEY) {
         paths_put_key(body, response->result.value);
     } else if (returns != RETURNS_STATUS) {
@@ -69,6 +75,9 @@ static void put_result(struct exchange *exchange, const struct response *respons
 
 bool write_serve(struct exchange *exchange)
 {
+    if (!serve_add_prefix(exchange)) {
+        return false;
+    }
     struct request request = serve_request_of(exchange);
     if (op_takes(exchange->route.operation, TAKES_VALUE)) {
         request.command.op.value = exchange->request->body;
@@ -82,7 +91,9 @@ bool write_serve(struct exchange *exchange)
     }
     serve_label(exchange, &response);
     if (response.applied != CS_APPLIED_YES) {
-        return response.result.status == CS_TOO_MANY
+        // With prev-item, the limit may also be that on the size of the items.
+        bool has_items = (request.command.op.flags & OPERATION_PREV_ITEM) != 0;
+        return response.result.status == CS_TOO_MANY && !has_items
                    ? refuse_with_limit(exchange, &response)
                    : serve_refuse(exchange, &response);
     }
