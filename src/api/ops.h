@@ -202,7 +202,7 @@ enum op_target { // of an HTTP request
     X(SESSION, session, 3, LEVEL_PLAIN, OP_IS_WRITE, NEEDS_USER, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(TXN, txn, 16, LEVEL_FIRST, OP_IS_WRITE, NEEDS_BRANCHES,                            \
-      TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT,                                         \
+      TAKES_BRANCHES | TAKES_GUARD | TAKES_WAIT | TAKES_REVISION,                        \
       RETURNS_STATUS, NO_STATE, HTTP("POST", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)      \
     X(LEADER, leader, 14, LEVEL_PLAIN, OP_IS_ORDER, NEEDS_ADMIN, TAKES_KEY,              \
       RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \

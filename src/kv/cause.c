@@ -4,7 +4,9 @@
 #include "base/limits.h"
 
 _Static_assert(LIMIT_OWNED_KEYS == 100000 && LIMIT_CLEARED_KEYS == 100000 &&
-                   LIMIT_USERS == 4096 && LIMIT_USERS_TEXT_BYTES == 512 * 1024,
+                   LIMIT_VISITED_KEYS == 100000 && LIMIT_READ_BYTES == 8 * 1024 * 1024 &&
+                   LIMIT_VALUE_BYTES == 1536 * 1024 && LIMIT_USERS == 4096 &&
+                   LIMIT_USERS_TEXT_BYTES == 512 * 1024,
                "in the texts");
 
 static const struct {
@@ -23,8 +25,9 @@ static const struct {
     [CAUSE_NO_NUMBER] = {CS_NO_NUMBER, "the value is not a 64-bit decimal integer"},
     [CAUSE_OVERFLOW] = {CS_NO_NUMBER, "the sum overflows a 64-bit integer"},
     [CAUSE_RESULTS_TOO_LARGE] =
-        {CS_TOO_MANY, "the prev values and the names of added keys would exceed 1 MiB "
-                      "in total: request fewer"},
+        {CS_TOO_MANY,
+         "the prev values and the names of added keys would exceed 1.5 MiB "
+         "in total (1 MiB until all nodes run release 0.4.0): request fewer"},
     [CAUSE_REMOVES_TOO_MANY] =
         {CS_TOO_MANY, "the request would delete more than 100000 keys, including "
                       "owned keys: split it into several requests"},
@@ -34,7 +37,7 @@ static const struct {
     [CAUSE_ADDED_TWICE] = {CS_WRITTEN_TWICE,
                            "several adds to one prefix need a prefix of at most 999 "
                            "bytes, and all nodes on release 0.2.0 or later"},
-    [CAUSE_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1 MiB"},
+    [CAUSE_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1.5 MiB"},
     [CAUSE_NAME_IN_USE] =
         {CS_PRECONDITION,
          "a token with this name exists: remove it first, or choose another name"},
@@ -63,6 +66,15 @@ static const struct {
     [CAUSE_COMPACTED] =
         {CS_CHANGES_LOST,
          "the compaction mark is at this revision or a later one already"},
+    [CAUSE_KEY_MISSING] = {CS_NO_KEY,
+                           "the key does not exist, but must_exist requires it"},
+    [CAUSE_VISITS_TOO_MANY] =
+        {CS_TOO_MANY,
+         "the reads and range conditions of the txn would visit more than 100000 "
+         "keys: use smaller ranges, or a list outside the txn"},
+    [CAUSE_READS_TOO_MUCH] =
+        {CS_TOO_MANY, "the reads and previous items of the request would exceed 8 MiB in "
+                      "total: request fewer keys"},
 };
 
 enum cs_status cause_status(enum kv_cause cause)

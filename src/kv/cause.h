@@ -34,6 +34,9 @@ enum kv_cause { // append only: stored responses contain these numbers
     CAUSE_KEY_IS_LEASED,
     CAUSE_LEASE_ON_OWNER,
     CAUSE_COMPACTED,
+    CAUSE_KEY_MISSING,
+    CAUSE_VISITS_TOO_MANY,
+    CAUSE_READS_TOO_MUCH,
     CAUSES,
 };
 

@@ -7,20 +7,21 @@
 #ifndef CONSENS_KV_CONDITIONS_H
 #define CONSENS_KV_CONDITIONS_H
 
+#include "api/range.h"
 #include "kv/state.h"
 
-/* Counts the keys with this prefix, up to `most`, and accounts for the work. */
-uint64_t conditions_count_keys(const struct kv *kv, struct cs_view prefix, uint64_t most);
+/* Counts the keys of the range, up to `most`, and accounts for the work. */
+uint64_t
+conditions_count_keys(const struct kv *kv, struct key_range range, uint64_t most);
 
-/* The index of the first condition that does not hold; `count` if all hold. */
-uint32_t conditions_find_failing(const struct kv *kv,
-                                 const struct condition *conditions,
-                                 uint32_t count);
-/* As kv_find_obstacle(), for a list of conditions. */
-bool conditions_find_obstacle(const struct kv *kv,
-                              const struct condition *conditions,
-                              uint32_t count,
-                              struct kv_obstacle *out_obstacle);
+/*
+ * CS_OK if all conditions hold, else CS_PRECONDITION. Adds the keys that their ranges visit to
+ * *visited, and stops with CS_TOO_MANY beyond LIMIT_VISITED_KEYS.
+ */
+enum cs_status conditions_test(const struct kv *kv,
+                               const struct condition *conditions,
+                               uint32_t count,
+                               uint64_t *visited);
 
 /*
  * Completes the response to a transaction whose conditions failed, so that a retry gets the same

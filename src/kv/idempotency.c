@@ -277,11 +277,15 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
     return IDEMPOTENCY_REPLAY;
 }
 
-/* A few large values would fill the table. */
+/* A few large values would fill the table. Together the rest fits into one record (N3). */
 static void leave_out_values(struct cs_view results, struct cs_buffer *out)
 {
     struct key_result result;
     while (key_result_take(&results, &result)) {
+        if (result.value.bytes + result.items.bytes + result.owner.bytes >
+            LIMIT_ONCE_VALUE_BYTES) {
+            key_result_drop_reads(&result);
+        }
         if (result.value.bytes > LIMIT_ONCE_VALUE_BYTES) {
             result.has_value = false;
             result.value = view_of(NULL, 0);

@@ -59,7 +59,7 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
                                           uint32_t level,
                                           const struct command *command,
                                           struct response *out_response);
-/* Stores the response, without previous values above LIMIT_ONCE_VALUE_BYTES. */
+/* Stores the response, without values and items above LIMIT_ONCE_VALUE_BYTES. */
 void idempotency_store(struct idempotency *table,
                        uint32_t level,
                        const struct command *command,

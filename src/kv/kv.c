@@ -44,6 +44,7 @@ void kv_destroy(struct kv **kv)
     CHECK(LIST_EMPTY(&(*kv)->scratch->scans));
     buffer_fini(&(*kv)->scratch->names);
     buffer_fini(&(*kv)->scratch->texts);
+    buffer_fini(&(*kv)->scratch->items);
     buffer_fini(&(*kv)->scratch->results);
     free((*kv)->scratch);
     buffer_fini(&(*kv)->marked);

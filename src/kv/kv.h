@@ -75,6 +75,15 @@ void kv_apply(struct kv *kv,
               struct response *out_response);
 
 /*
+ * Evaluates a transaction that only reads (txn_only_reads()), as kv_apply() would. It ignores the
+ * command's user and idempotency key. The response's views are valid until the next call of either.
+ */
+void kv_read_txn(const struct kv *kv,
+                 const struct command *command,
+                 uint64_t time_ms,
+                 struct response *out_response);
+
+/*
  * Deletes the keys and leases that have expired at this log time, all in one revision. Call it for
  * each entry before its commands are applied (K1).
  */
@@ -108,10 +117,14 @@ struct kv_obstacle { // the first condition that currently fails
     struct cs_view key;
     uint64_t digest; // equal for equal conditions
     bool is_prefix;  // it depends on all keys with the prefix `key`
+    bool is_range;   // it has an end; `key` is the common prefix of the range
     bool is_final;   // this condition, or a later one, will never hold
 };
 
-/* False: all conditions hold, and *out_obstacle is the first. Views point into the command. */
+/*
+ * False: all conditions hold, or they would visit too many keys; *out_obstacle is the first one.
+ * Views point into the command.
+ */
 bool kv_find_obstacle(const struct kv *kv,
                       const struct command *command,
                       struct kv_obstacle *out_obstacle);
@@ -121,7 +134,8 @@ bool kv_holds(const struct kv *kv, const struct condition *condition);
 
 /*
  * Appends a packed key_result for each condition of a transaction: CS_OK or CS_PRECONDITION, and
- * the current state of its key.
+ * the current state of its key, or of the first key of its range that fails. CS_TOO_MANY: a range
+ * was not evaluated, because the conditions have visited LIMIT_VISITED_KEYS.
  */
 void kv_explain(const struct kv *kv,
                 const struct command *command,
@@ -186,7 +200,7 @@ uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // of items, leases and users, with bookkeeping
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()
 uint64_t kv_deletion_bytes(const struct kv *kv);    // tombstones; not in kv_bytes()
-/* True if the write only deletes, and names a prefix, an existing key or lease, or a user. */
+/* True if the write only deletes or reads, and names a prefix, an existing key or lease, or a user. */
 bool kv_deletes(const struct kv *kv, const struct command *command);
 /* True if the write may store a new value, lease or user, and so needs free space. */
 bool kv_stores(const struct kv *kv, const struct command *command);

@@ -2,6 +2,8 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "kv/page.h"
+#include "wire/client_response.h"
 
 #include <inttypes.h>
 #include <stdio.h>
@@ -16,6 +18,8 @@ struct change { // the operation being applied
     struct cs_buffer *texts;
     bool has_value; // in the result
     struct cs_view value;
+    struct cs_buffer *items; // the previous ones
+    uint32_t item_count;
 };
 
 /* ---- numbers ------------------------------------------------------------------------- */
@@ -73,8 +77,10 @@ static enum kv_cause check_sum(const struct kv *kv, const struct operation *oper
 /* 0 if the operation takes no value. */
 static size_t size_given(const struct kv *kv, const struct operation *operation)
 {
-    (void)kv;
-    return operation->value.bytes;
+    const struct item *kept = (operation->flags & OPERATION_KEEPS_VALUE) != 0
+                                  ? items_find(&kv->items, operation->key)
+                                  : NULL;
+    return kept != NULL ? kept->value_bytes : operation->value.bytes;
 }
 
 static size_t size_of_number(const struct kv *kv, const struct operation *operation)
@@ -101,8 +107,20 @@ static void return_number(struct change *change, int64_t number)
     change->value = keep_text(change->texts, view_of(text, (size_t)bytes));
 }
 
+static void return_item(struct change *change, const struct item *item)
+{
+    if (item != NULL && (change->operation->flags & OPERATION_PREV_ITEM) != 0) {
+        const struct kv_item view = item_view(item);
+        struct response_item previous = response_item_of(&view, true);
+        previous.lease = view.lease;
+        response_item_pack(change->items, &previous);
+        change->item_count++;
+    }
+}
+
 static void return_previous(struct change *change)
 {
+    return_item(change, change->item);
     if (change->item != NULL && (change->operation->flags & OPERATION_PREV) != 0) {
         change->has_value = true;
         change->value = keep_text(change->texts, item_view(change->item).value);
@@ -132,6 +150,12 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
     const struct operation *operation = change->operation;
     struct kv_item to = {.key = operation->key, .value = operation->value};
     return_previous(change);
+    if (change->item != NULL && (operation->flags & OPERATION_KEEPS_VALUE) != 0) {
+        // A copy, because the write may move the item. `prev` has made one already.
+        to.value = change->has_value
+                       ? change->value
+                       : keep_text(change->texts, item_view(change->item).value);
+    }
     if (operation_keeps_owner(operation, change->item)) {
         struct kv_item old = item_view(change->item);
         to.owner = old.owner;
@@ -162,11 +186,15 @@ static enum cs_status apply_clear(struct kv *kv, struct change *change)
 {
     int64_t count = 0;
     struct item *item = items_find_from(&kv->items, change->operation->key);
-    while (item != NULL && item_begins_with(item, change->operation->key)) {
+    while (item != NULL &&
+           range_reaches(operation_range(change->operation), item_key(item))) {
         struct item *next = items_next(item);
-        kv->revision = change->revision;
-        state_remove(kv, item, REASON_DELETED);
-        count++;
+        if (!item_is_marked(item)) { // by an earlier deletion of this request
+            return_item(change, item);
+            kv->revision = change->revision;
+            state_remove(kv, item, REASON_DELETED);
+            count++;
+        }
         item = next;
     }
     return_number(change, count);
@@ -260,12 +288,17 @@ bool operation_keeps_owner(const struct operation *operation, const struct item 
                             (operation->flags & OPERATION_KEEPS) != 0);
 }
 
+size_t operation_value_bytes(const struct kv *kv, const struct operation *operation)
+{
+    return FUNCTIONS[operation->number].size(kv, operation);
+}
+
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation)
 {
     if (!operation_stores(operation)) {
         return 0;
     }
-    uint64_t value_bytes = FUNCTIONS[operation->number].size(kv, operation);
+    uint64_t value_bytes = operation_value_bytes(kv, operation);
     const struct item *item = op_effect(operation->number) == EFFECT_CREATES
                                   ? NULL
                                   : items_find(&kv->items, operation->key);
@@ -374,6 +407,10 @@ enum kv_cause operation_check(const struct kv *kv,
                                                               struct cs_view key),
                               const void *request)
 {
+    if ((operation->flags & OPERATION_MUST_EXIST) != 0 &&
+        items_find(&kv->items, operation->key) == NULL) {
+        return CAUSE_KEY_MISSING;
+    }
     if (operation->owner.bytes > 0 &&
         !operation_keeps_owner(operation, items_find(&kv->items, operation->key))) {
         enum kv_cause cause = check_owner(kv, operation, find(request, operation->owner));
@@ -385,7 +422,7 @@ enum kv_cause operation_check(const struct kv *kv,
     if (of_lease != CAUSE_NONE) {
         return of_lease;
     }
-    if (FUNCTIONS[operation->number].size(kv, operation) > LIMIT_VALUE_BYTES) {
+    if (operation_value_bytes(kv, operation) > LIMIT_VALUE_BYTES) {
         return CAUSE_VALUE_TOO_LARGE;
     }
     return FUNCTIONS[operation->number].check(kv, operation);
@@ -415,9 +452,13 @@ void operation_apply(struct kv *kv,
         .time_ms = time_ms,
         .item = items_find(&kv->items, operation->key),
         .texts = texts,
+        .items = &kv->scratch->items,
     };
+    change.items->bytes = 0;
     enum cs_status status = FUNCTIONS[operation->number].apply(kv, &change);
     *out_result = item_result(status, change.item);
     out_result->has_value = change.has_value;
     out_result->value = change.value;
+    out_result->items = view_of_buffer(change.items);
+    out_result->item_count = change.item_count;
 }

@@ -8,8 +8,15 @@
 #ifndef CONSENS_KV_OPERATIONS_H
 #define CONSENS_KV_OPERATIONS_H
 
+#include "api/range.h"
 #include "kv/state.h"
 #include "wire/branches.h"
+
+/* The keys of a list or a clear. */
+static inline struct key_range operation_range(const struct operation *operation)
+{
+    return (struct key_range){operation->key, operation->end};
+}
 
 /* Parses a decimal int64_t. Nothing may precede or follow it. */
 bool operation_read_number(struct cs_view text, int64_t *out_number);
@@ -22,6 +29,8 @@ bool operation_keeps_owner(const struct operation *operation, const struct item 
 bool operation_deletes(const struct kv *kv, const struct operation *operation);
 /* True if it may store a new value, and so needs free space. */
 bool operation_stores(const struct operation *operation);
+/* An upper bound of the size of the value that it stores. */
+size_t operation_value_bytes(const struct kv *kv, const struct operation *operation);
 /* The number of bytes that it would add to kv_bytes(). */
 uint64_t operation_growth(const struct kv *kv, const struct operation *operation);
 
@@ -39,8 +48,8 @@ enum kv_cause operation_check(const struct kv *kv,
 
 /*
  * The state advances to `revision` if the operation changes a key. The key of an ADD is the new
- * key's full name. The result's value is appended to `texts`, and is valid until the next
- * operation.
+ * key's full name. The result's value is appended to `texts`. It and the result's items
+ * are valid until the next operation.
  */
 void operation_apply(struct kv *kv,
                      const struct operation *operation,
@@ -49,7 +58,7 @@ void operation_apply(struct kv *kv,
                      struct cs_buffer *texts,
                      struct key_result *out_result);
 
-/* An upper bound of the size of its result. */
+/* An upper bound of the size of its result, without previous items. */
 size_t operation_result_bytes(const struct kv *kv, const struct operation *operation);
 
 #endif

@@ -14,7 +14,7 @@ struct gain { // of an owner that is near its limit
 struct tally {
     const struct kv *kv;
     const struct quota_request *request;
-    uint64_t visited;   // keys under the cleared prefixes
+    uint64_t visited;   // keys in the cleared ranges, once for each range
     uint64_t removed;   // those, and the keys of removed owners; each once
     bool removes_owner; // that has keys
     uint32_t gain_count;
@@ -133,16 +133,26 @@ static bool removes_too_many(const struct tally *tally)
            tally->removed > LIMIT_CLEARED_KEYS + (tally->removes_owner ? 1u : 0u);
 }
 
-static void count_cleared(struct tally *tally, struct cs_view prefix)
+/* Of overlapping deletions, only one accounts for a key. */
+static bool accounts_for(const struct quota_request *request,
+                         const struct operation *operation,
+                         struct cs_view key)
 {
-    struct item *item = items_find_from(&tally->kv->items, prefix);
-    while (item != NULL && item_begins_with(item, prefix) &&
+    return request->count == 1 || request->find(request->context, key) == operation;
+}
+
+static void count_cleared(struct tally *tally, const struct operation *clear)
+{
+    struct item *item = items_find_from(&tally->kv->items, clear->key);
+    while (item != NULL && range_reaches(operation_range(clear), item_key(item)) &&
            tally->visited <= LIMIT_CLEARED_KEYS + 1) {
-        const struct owner *owner = owner_of(item);
         tally->visited++;
-        tally->removed += is_removed(tally->request, owner) ? 0 : 1;
-        count_owned(tally, item_view(item).key);
-        count_gain(tally, owner, -1);
+        if (accounts_for(tally->request, clear, item_key(item))) {
+            const struct owner *owner = owner_of(item);
+            tally->removed += is_removed(tally->request, owner) ? 0 : 1;
+            count_owned(tally, item_view(item).key);
+            count_gain(tally, owner, -1);
+        }
         item = items_next(item);
     }
 }
@@ -161,8 +171,12 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     for (uint32_t i = 0; i < request->count; i++) {
         const struct operation *operation = &request->operations[i];
         enum op_effect effect = op_effect(operation->number);
+        if (effect == EFFECT_DELETES &&
+            !accounts_for(request, operation, operation->key)) {
+            continue;
+        }
         if (effect == EFFECT_CLEARS) {
-            count_cleared(&tally, operation->key);
+            count_cleared(&tally, operation);
         } else if (tally.gain_count > 0) {
             count_leaving(&tally, operation);
         }

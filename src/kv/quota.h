@@ -11,10 +11,10 @@
 #include "kv/state.h"
 #include "wire/branches.h"
 
-struct quota_request { // no key is written twice in it
+struct quota_request { // only its deletions may cover the same key
     const struct operation *operations;
     uint32_t count;
-    // The operation that names a key or clears it; NULL: none does.
+    // The operation that names a key or clears it, one of them if several do; NULL: none does.
     const struct operation *(*find)(const void *context, struct cs_view key);
     const void *context;
 };

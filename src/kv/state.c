@@ -196,7 +196,9 @@ bool kv_save_ahead(struct kv *kv, const struct command *command, uint64_t work)
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count && spent <= work; i++) {
-        struct item *item = items_find(&kv->items, branches.operations[i].key);
+        const struct operation *step = &branches.operations[i];
+        struct item *item =
+            op_is_write(step->number) ? items_find(&kv->items, step->key) : NULL;
         spent += item == NULL ? 0 : save_ahead(kv, item) / WORK_SAVED_BYTES;
     }
     kv->work += spent;

@@ -1,89 +1,14 @@
 #include "kv/txn.h"
 
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/work.h"
 #include "kv/added.h"
 #include "kv/conditions.h"
 #include "kv/operations.h"
 #include "kv/quota.h"
+#include "kv/reads.h"
 #include "wire/client_response.h"
-
-#include <stdlib.h>
-
-/* ---- written keys ---------------------------------------------------------------------- */
-
-struct written { // a branch's operations, in order of their keys
-    uint32_t count;
-    const struct operation *sorted[LIMIT_CASE_PARTS];
-};
-
-/* A total order, so the refused operation does not depend on a node's qsort(). */
-static int compare_written(const void *left_element, const void *right_element)
-{
-    const struct operation *left = *(const struct operation *const *)left_element;
-    const struct operation *right = *(const struct operation *const *)right_element;
-    int order = view_compare(left->key, right->key);
-    return order != 0 ? order : (int)(left - right);
-}
-
-static void
-sort_written(const struct operation *operations, uint32_t count, struct written *out)
-{
-    out->count = count;
-    for (uint32_t i = 0; i < count; i++) {
-        out->sorted[i] = &operations[i];
-    }
-    qsort((void *)out->sorted, count, sizeof(const struct operation *), compare_written);
-}
-
-static bool covers(const struct operation *operation, struct cs_view key)
-{
-    return op_effect(operation->number) == EFFECT_CLEARS
-               ? view_begins_with(key, operation->key)
-               : view_compare(operation->key, key) == 0;
-}
-
-static struct txn_trace refuse(enum kv_cause cause, ptrdiff_t index)
-{
-    return (struct txn_trace){.cause = (uint8_t)cause,
-                              .operation = (uint16_t)(index + 1)};
-}
-
-/*
- * Refuses the later of two operations that write one key. The keys under a prefix follow it, so
- * only neighbours need to be compared.
- */
-static struct txn_trace find_written_twice(const struct written *written,
-                                           const struct operation *operations)
-{
-    for (uint32_t i = 1; i < written->count; i++) {
-        const struct operation *one = written->sorted[i - 1];
-        const struct operation *other = written->sorted[i];
-        if (covers(one, other->key)) {
-            bool are_adds = op_effect(one->number) == EFFECT_CREATES &&
-                            op_effect(other->number) == EFFECT_CREATES;
-            return refuse(are_adds ? CAUSE_ADDED_TWICE : CAUSE_WRITTEN_TWICE,
-                          (one > other ? one : other) - operations);
-        }
-    }
-    return (struct txn_trace){0};
-}
-
-/* No key is written twice, so only the last operation up to the key can cover it. */
-static const struct operation *find_operation(const void *context, struct cs_view key)
-{
-    const struct written *written = context;
-    uint32_t low = 0;
-    uint32_t high = written->count;
-    while (low < high) {
-        uint32_t middle = low + (high - low) / 2;
-        bool is_reached = view_compare(written->sorted[middle]->key, key) <= 0;
-        low = is_reached ? middle + 1 : low;
-        high = is_reached ? high : middle;
-    }
-    return low > 0 && covers(written->sorted[low - 1], key) ? written->sorted[low - 1]
-                                                            : NULL;
-}
 
 /* ---- applying ---------------------------------------------------------------------- */
 
@@ -94,25 +19,25 @@ clears_too_many(const struct kv *kv, const struct operation *operations, uint32_
     uint64_t left = LIMIT_CLEARED_KEYS + 1;
     for (uint32_t i = 0; i < count && left > 0; i++) {
         if (op_effect(operations[i].number) == EFFECT_CLEARS) {
-            left -= conditions_count_keys(kv, operations[i].key, left);
+            left -= conditions_count_keys(kv, operation_range(&operations[i]), left);
         }
     }
     return left == 0;
 }
 
-/* The cause is CAUSE_NONE if all operations can be applied. */
+/* The cause is CAUSE_NONE if all operations can be applied. `visited`: keys, by conditions. */
 static struct txn_trace check_all(const struct kv *kv,
                                   uint64_t user,
                                   struct operation *operations,
-                                  uint32_t count)
+                                  uint32_t count,
+                                  uint64_t visited)
 {
     struct scratch *scratch = kv->scratch;
     bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
     struct written written;
     added_name_keys(kv, operations, count, &scratch->names);
-    sort_written(operations, count, &written);
-    struct txn_trace twice = find_written_twice(&written, operations);
+    struct txn_trace twice = written_init(&written, operations, count, kv->level);
     if (twice.cause != CAUSE_NONE) {
         return twice;
     }
@@ -128,41 +53,59 @@ static struct txn_trace check_all(const struct kv *kv,
     }
     for (uint32_t i = 0; i < count; i++) {
         enum kv_cause cause =
-            operation_check(kv, user, &operations[i], find_operation, &written);
+            op_is_write(operations[i].number)
+                ? operation_check(kv, user, &operations[i], written_find, &written)
+                : CAUSE_NONE;
         if (cause != CAUSE_NONE) {
-            return refuse(cause, i);
+            return (struct txn_trace){.cause = (uint8_t)cause,
+                                      .operation = (uint16_t)(i + 1)};
         }
     }
-    const struct quota_request request = {operations, count, find_operation, &written};
+    const struct quota_request request = {operations, count, written_find, &written};
     enum kv_cause limit =
         has_quota ? quota_check(kv, &request, &scratch->work) : CAUSE_NONE;
+    if (limit == CAUSE_NONE) {
+        limit = reads_check(kv, operations, count, &written, visited);
+    }
     return (struct txn_trace){.cause = (uint8_t)limit};
 }
 
-static void apply_branch(struct kv *kv,
-                         uint64_t user,
-                         struct operation *operations,
-                         uint32_t count,
-                         uint64_t time_ms,
-                         struct response *out_response)
+/*
+ * Selects the branch and checks it. Returns its operations, and none unless the status is CS_OK.
+ */
+static const struct operation *prepare(const struct kv *kv,
+                                       uint64_t user,
+                                       const struct branches *branches,
+                                       uint32_t *out_count,
+                                       struct response *out_response)
 {
     struct scratch *scratch = kv->scratch;
-    struct key_result result = {0};
-    out_response->trace = check_all(kv, user, operations, count);
-    out_response->result.status = cause_status(out_response->trace.cause);
-    if (out_response->result.status != CS_OK) {
-        return;
+    const struct condition *conditions = branches->conditions;
+    struct operation *operations = scratch->storage.operations;
+    uint64_t parts = branches->total.condition_count + branches->total.operation_count;
+    uint64_t visited = 0;
+    scratch->work += parts * WORK_OF_STEP;
+    scratch->results.bytes = 0;
+    *out_count = 0;
+    out_response->result.status = CS_PRECONDITION;
+    for (uint32_t i = 0; i < branches->count; i++) {
+        const struct branch_size *size = &branches->sizes[i];
+        enum cs_status status =
+            conditions_test(kv, conditions, size->condition_count, &visited);
+        if (status != CS_PRECONDITION) {
+            out_response->trace =
+                status == CS_OK
+                    ? check_all(kv, user, operations, size->operation_count, visited)
+                    : (struct txn_trace){.cause = CAUSE_VISITS_TOO_MANY};
+            out_response->trace.branch = (uint8_t)(i + 1);
+            out_response->result.status = cause_status(out_response->trace.cause);
+            *out_count = out_response->result.status == CS_OK ? size->operation_count : 0;
+            break;
+        }
+        conditions += size->condition_count;
+        operations += size->operation_count;
     }
-    uint64_t revision = kv->revision + 1;
-    for (uint32_t i = 0; i < count; i++) {
-        scratch->texts.bytes = 0;
-        operation_apply(kv, &operations[i], revision, time_ms, &scratch->texts, &result);
-        key_result_pack(&scratch->results, &result);
-    }
-    (void)state_remove_owned(kv);
-    if (count == 1) {
-        out_response->result = result;
-    }
+    return operations;
 }
 
 void txn_apply(struct kv *kv,
@@ -178,26 +121,50 @@ void txn_apply(struct kv *kv,
             branches.level > LEVEL_OWN ? CS_OLD_RELEASE : CS_MALFORMED;
         return;
     }
-    uint64_t parts = branches.total.condition_count + branches.total.operation_count;
-    scratch->work += parts * WORK_OF_STEP;
-    const struct condition *conditions = branches.conditions;
-    struct operation *operations = scratch->storage.operations;
-    scratch->results.bytes = 0;
-    out_response->result.status = CS_PRECONDITION;
-    for (uint32_t i = 0; i < branches.count; i++) {
-        const struct branch_size *size = &branches.sizes[i];
-        if (conditions_find_failing(kv, conditions, size->condition_count) ==
-            size->condition_count) {
-            apply_branch(kv, command->user, operations, size->operation_count, time_ms,
-                         out_response);
-            out_response->trace.branch = (uint8_t)(i + 1);
-            break;
+    uint32_t count = 0;
+    const struct operation *operations =
+        prepare(kv, command->user, &branches, &count, out_response);
+    uint64_t revision = kv->revision + 1;
+    struct key_result result = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        scratch->texts.bytes = 0;
+        if (op_is_write(operations[i].number)) {
+            operation_apply(kv, &operations[i], revision, time_ms, &scratch->texts,
+                            &result);
+        } else {
+            reads_run(kv, &operations[i], time_ms, &result);
         }
-        conditions += size->condition_count;
-        operations += size->operation_count;
+        key_result_pack(&scratch->results, &result);
+    }
+    (void)state_remove_owned(kv);
+    if (count == 1) {
+        out_response->result = result;
     }
     out_response->revision = kv->revision;
     out_response->results = view_of_buffer(&scratch->results);
+}
+
+void kv_read_txn(const struct kv *kv,
+                 const struct command *command,
+                 uint64_t time_ms,
+                 struct response *out_response)
+{
+    struct branches branches;
+    *out_response =
+        (struct response){.result.status = CS_MALFORMED, .revision = kv->revision};
+    if (!state_decode(kv, command, &branches)) {
+        return;
+    }
+    CHECK(txn_only_reads(&branches));
+    uint32_t count = 0;
+    const struct operation *operations =
+        prepare(kv, command->user, &branches, &count, out_response);
+    for (uint32_t i = 0; i < count; i++) {
+        struct key_result result;
+        reads_run(kv, &operations[i], time_ms, &result);
+        key_result_pack(&kv->scratch->results, &result);
+    }
+    out_response->results = view_of_buffer(&kv->scratch->results);
 }
 
 /* ---- estimates ------------------------------------------------------------------------- */
@@ -241,7 +208,8 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
         return false;
     }
     for (uint32_t i = 0; i < branches.total.operation_count; i++) {
-        if (!operation_is_removal(&branches.operations[i])) {
+        if (op_is_write(branches.operations[i].number) &&
+            !operation_is_removal(&branches.operations[i])) {
             return false;
         }
         deletes = deletes || operation_deletes(kv, &branches.operations[i]);

@@ -14,6 +14,7 @@ struct group { // never empty
     struct group_writes writes;
     uint64_t place; // of its first write, while it is ready
     bool is_ready;
+    bool is_range; // then `condition` is incomplete, and only its writes can be evaluated
     RB_ENTRY(group) by_operand;
     RB_ENTRY(group) by_place;
     uint8_t text[];
@@ -37,7 +38,13 @@ static int compare_places(const struct group *left, const struct group *right)
 /* A condition has either a number or a text; the other is 0 or empty. */
 static int compare_operands(const struct group *left, const struct group *right)
 {
-    int order = compare_numbers(left->condition.number, right->condition.number);
+    if (left->is_range) {
+        return compare_numbers(left->digest, right->digest);
+    }
+    // Flipping the sign bit maps the signed order to the unsigned one.
+    uint64_t sign = condition_is_signed(&left->condition) ? (uint64_t)1 << 63 : 0;
+    int order =
+        compare_numbers(left->condition.number ^ sign, right->condition.number ^ sign);
     return order != 0 ? order : view_compare(left->condition.text, right->condition.text);
 }
 
@@ -68,7 +75,9 @@ void queues_fini(struct queues *queues)
 
 static struct blocked_groups *blocked_of(const struct group *group)
 {
-    return &group->queue->blocked[group->condition.what][group->condition.relation];
+    return group->is_range
+               ? &group->queue->ranges
+               : &group->queue->blocked[group->condition.what][group->condition.relation];
 }
 
 static void attach(struct group *group)
@@ -137,6 +146,7 @@ static struct group *make_group(struct queues *queues, const struct kv_obstacle 
         .number = obstacle->number,
         .text = view_of(group->text, obstacle->text.bytes),
     };
+    group->is_range = obstacle->is_range;
     group->queue = queue;
     queue->group_count++;
     group->digest = obstacle->digest;
@@ -240,6 +250,11 @@ static struct group *find_satisfied(const struct blocked_groups *blocked,
 
 bool queue_unblock(struct queue *queue, const struct kv *kv)
 {
+    if (queue->is_changed &&
+        !RB_EMPTY(&queue->ranges)) { // no order tells which ones hold
+        set_ready(RB_ROOT(&queue->ranges), true);
+        return true;
+    }
     for (uint32_t what = 0; queue->is_changed && what < CONDITION_WHATS; what++) {
         for (uint32_t relation = 0; relation < RELATIONS; relation++) {
             struct group *group = find_satisfied(&queue->blocked[what][relation], kv);

@@ -23,7 +23,8 @@ TAILQ_HEAD(queue_list, queue);
 struct queue {
     struct subscription subscription; // to its key
     struct blocked_groups blocked[CONDITION_WHATS][RELATIONS];
-    struct ready_groups ready; // by the place of their first write
+    struct blocked_groups ranges; // blocked by a condition with an end
+    struct ready_groups ready;    // by the place of their first write
     uint32_t group_count;
     bool is_changed;         // blocked groups may be satisfied
     uint64_t yield_until_ms; // other nodes try first until then; 0: not yielding

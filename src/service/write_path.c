@@ -252,13 +252,16 @@ static void complete_txn(struct response *response)
     }
 }
 
-/* A replay has the value of a single operation only among the stored results. */
+/* A replay has the value and items of a single operation only among the stored results. */
 static void complete_single(struct response *response)
 {
     struct key_result only;
     if (response->results.bytes > 0 && key_result_take(&response->results, &only)) {
         response->result.has_value = only.has_value;
         response->result.value = only.value;
+        response->result.items = only.items;
+        response->result.item_count = only.item_count;
+        response->result.has_more_items = only.has_more_items;
     }
     response->results = view_of(NULL, 0);
 }

@@ -221,6 +221,21 @@ bool key_result_take(struct cs_view *rest, struct key_result *out_result)
     return advance(rest, &reader);
 }
 
+void key_result_drop_reads(struct key_result *result)
+{
+    // The only other step that yields CS_OK with a value is a touch.
+    enum { TOUCH_BYTES_MAX = 20 };
+    if (result->status == CS_OK &&
+        result->value.bytes + result->owner.bytes > TOUCH_BYTES_MAX) {
+        result->has_value = false;
+        result->value = result->owner = view_of(NULL, 0);
+        result->has_more_items = true;
+    }
+    result->has_more_items = result->has_more_items || result->item_count > 0;
+    result->items = view_of(NULL, 0);
+    result->item_count = 0;
+}
+
 /* ---- items ----------------------------------------------------------------------------- */
 
 void response_item_pack(struct cs_buffer *out, const struct response_item *item)

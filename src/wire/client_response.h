@@ -25,6 +25,12 @@ void key_result_pack(struct cs_buffer *out, const struct key_result *result);
 /* Takes the first stored or received result off `rest`. False: none is left, or it is malformed. */
 bool key_result_take(struct cs_view *rest, struct key_result *out_result);
 
+/*
+ * Drops the items of a step's result, or the value and the owner that a get has read, and sets
+ * has_more_items instead (N3).
+ */
+void key_result_drop_reads(struct key_result *result);
+
 /* "deleted", "expired" or "owner". */
 const char *change_reason_word(enum change_reason reason);
 

@@ -93,6 +93,16 @@ static struct refusal convert_txn(struct router *router, struct request *request
     if (!txn_unpack(command->branches, router->storage, &branches, router->error)) {
         return (struct refusal){.status = CS_MALFORMED, .reason = reason};
     }
+    bool is_read = txn_only_reads(&branches) && command->once.bytes == 0 &&
+                   command->fence.bytes == 0 && request->wait_ms == 0;
+    if (!is_read &&
+        (request->consistency == REQUEST_LOCAL || request->min_revision > 0)) {
+        return (struct refusal){
+            .status = CS_MALFORMED,
+            .reason =
+                "consistency and min_revision are only for a txn that has no writes, "
+                "and neither once, fence nor wait_ms"};
+    }
     request->is_lock_txn = txn_takes_lock(&branches);
     size_t value_bytes = find_largest(&branches);
     if (value_bytes > router->settings.value_bytes_max) {
