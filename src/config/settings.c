@@ -289,7 +289,10 @@ uint32_t settings_http_workers(const struct settings *settings)
 
 uint64_t settings_count_files(const struct settings *settings)
 {
-    return (uint64_t)SETTINGS_FILES_PER_THREAD * settings_http_workers(settings) +
+    // With the etcd port, a worker has a second ZeroMQ socket.
+    bool has_etcd = settings->nodes[settings->node_index].etcd[0] != '\0';
+    uint64_t per_worker = SETTINGS_FILES_PER_THREAD + (has_etcd ? 1 : 0);
+    return per_worker * settings_http_workers(settings) +
            (uint64_t)FILES_PER_NODE * settings->node_count + FILES_BESIDES;
 }
 

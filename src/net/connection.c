@@ -22,7 +22,9 @@ void connection_destroy(struct connection *connection)
         connection->wait->destroy(connection->wait);
     }
     tls_destroy(connection->tls);
-    (void)close(connection->descriptor);
+    if (connection->descriptor >= 0) { // unless a channel has taken it
+        (void)close(connection->descriptor);
+    }
     buffer_fini(&connection->input);
     buffer_fini(&connection->body);
     free(connection);

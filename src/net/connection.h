@@ -26,6 +26,7 @@ struct connection {           // starts zeroed, except `descriptor`
     struct stranger stranger; // must come first
     TAILQ_ENTRY(connection) links;
     int descriptor;         // non-blocking
+    bool is_etcd;           // it came to the etcd port
     bool is_new;            // nothing has been read, so it may begin with a handshake
     bool wants_tls;         // it does; the first byte is still unread
     struct tls *tls;        // or NULL

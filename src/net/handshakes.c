@@ -98,6 +98,9 @@ enum tls_step handshakes_step(struct handshakes *all, struct connection *connect
         connection->is_new = false;
         connection->wants_tls = false;
         connection->tls = tls_new(all->certificates, connection->descriptor);
+        if (connection->is_etcd) {
+            tls_offer_http2(connection->tls);
+        }
         operation = EPOLL_CTL_ADD;
     }
     enum tls_step step = tls_shake_hands(connection->tls);

@@ -14,7 +14,6 @@
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 
@@ -37,12 +36,28 @@ static const struct listener_limits LIMITS = {
     .partial_bytes = LIMIT_HTTP_PARTIAL_BYTES,
 };
 
-static int
-open_port(const struct settings *settings, int *out_exit_code, struct error *out_error)
+struct sockets {
+    int http;
+    int etcd; // -1: the node does not have this port
+};
+
+static bool open_ports(const struct settings *settings,
+                       struct sockets *out,
+                       int *out_exit_code,
+                       struct error *out_error)
 {
     CHECK(settings->node_index < settings->node_count);
     *out_exit_code = HTTP_EXIT_UNAVAILABLE;
-    return listen_open(settings->nodes[settings->node_index].http, out_error);
+    const struct settings_node *own = &settings->nodes[settings->node_index];
+    *out = (struct sockets){.http = listen_open(own->http, out_error), .etcd = -1};
+    if (out->http < 0 || own->etcd[0] == '\0') {
+        return out->http >= 0;
+    }
+    out->etcd = listen_open_etcd(own->etcd, out_error);
+    if (out->etcd < 0) {
+        (void)close(out->http);
+    }
+    return out->etcd >= 0;
 }
 
 // *out stays NULL if the node has no secret.
@@ -59,14 +74,17 @@ static bool open_certificates(const struct settings *settings,
     return *out != NULL;
 }
 
-static bool start_threads(struct http *http, int socket)
+static bool start_threads(struct http *http, struct sockets sockets)
 {
-    struct rlimit files = {0};
-    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
-    struct listen_shares shares = listen_share_files(http->settings, files.rlim_cur);
+    const struct listener_etcd etcd = {.socket = sockets.etcd,
+                                       .requires_tls = http->requires_tls,
+                                       .take_channel = http->fronts.take_channel,
+                                       .context = http->fronts.channel_context};
+    struct listen_shares shares = listen_count_shares(http->settings);
     struct listener_limits limits = LIMITS;
     limits.connections = shares.connections;
-    http->listener = listener_start(socket, &limits, http->certificates, &http->queue);
+    http->listener =
+        listener_start(sockets.http, &etcd, &limits, http->certificates, &http->queue);
     http->streams = http->listener == NULL ? NULL : streams_start(shares.streams);
     http->waits = http->streams == NULL ? NULL : waits_start(http);
     return http->waits != NULL &&
@@ -111,11 +129,15 @@ bool http_try_port(const struct settings *settings,
     if (!http_try_certificates(settings, out_exit_code, out_error)) {
         return false;
     }
-    int socket = open_port(settings, out_exit_code, out_error);
-    if (socket >= 0) {
-        (void)close(socket);
+    struct sockets sockets;
+    if (!open_ports(settings, &sockets, out_exit_code, out_error)) {
+        return false;
     }
-    return socket >= 0;
+    (void)close(sockets.http);
+    if (sockets.etcd >= 0) {
+        (void)close(sockets.etcd);
+    }
+    return true;
 }
 
 struct http *http_start(const struct settings *settings,
@@ -124,29 +146,37 @@ struct http *http_start(const struct settings *settings,
                         int *out_exit_code,
                         struct error *out_error)
 {
+    const struct http_fronts fronts = {.handler = handler, .context = context};
+    return http_start_fronts(settings, &fronts, out_exit_code, out_error);
+}
+
+struct http *http_start_fronts(const struct settings *settings,
+                               const struct http_fronts *fronts,
+                               int *out_exit_code,
+                               struct error *out_error)
+{
     struct certificates *certificates = NULL;
     if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
         return NULL;
     }
-    int socket = open_port(settings, out_exit_code, out_error);
-    if (socket < 0) {
+    struct sockets sockets;
+    if (!open_ports(settings, &sockets, out_exit_code, out_error)) {
         certificates_close(&certificates);
         return NULL;
     }
     struct http *http = malloc(sizeof(*http));
     CHECK(http != NULL);
     *http = (struct http){.settings = settings,
-                          .handler = handler,
-                          .handler_context = context,
+                          .fronts = *fronts,
                           .certificates = certificates,
                           .requires_tls = settings_security(settings) == SETTINGS_SECURE,
                           .body_deadline_ms = BODY_DEADLINE_MS,
-                          .port = listen_port(socket)};
+                          .port = listen_port(sockets.http)};
     queue_init(&http->queue);
     pool_init(&http->regular, settings->http_threads, &http->queue);
     pool_init(&http->long_polls, settings->http_threads, &http->queue);
     (void)mg_init_library(0);
-    if (!start_threads(http, socket)) {
+    if (!start_threads(http, sockets)) {
         char what[TEXT_BYTES];
         (void)snprintf(what, sizeof(what), "its %u HTTP threads",
                        settings_http_workers(settings));

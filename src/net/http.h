@@ -121,7 +121,7 @@ struct http_stream {
 };
 
 struct http_handler {
-    /* The state of one worker thread, which the other functions receive. */
+    /* The state of one worker thread, which the other functions receive. Not NULL for etcd. */
     void *(*open)(void *context);
     void (*close)(void *worker);
     /* Examines the head. False: skip admission and body; respond() will return an error. */
@@ -133,7 +133,20 @@ struct http_handler {
     void (*finish)(void *worker);
 };
 
-/* Checks the port and the certificates for http_start(), before the node changes its disk. */
+struct channel; // channel.h
+
+struct http_fronts {
+    const struct http_handler *handler; // of the HTTP port
+    void *context;
+    // These are needed only if the node has the etcd port.
+    const struct http_handler *etcd_handler;
+    void *etcd_context;
+    /* Takes a connection of that port that has begun HTTP/2. Any thread; it must not block. */
+    void (*take_channel)(void *context, struct channel *channel);
+    void *channel_context;
+};
+
+/* Checks the ports and the certificates for http_start(), before the node changes its disk. */
 bool http_try_port(const struct settings *settings,
                    int *out_exit_code,
                    struct error *out_error);
@@ -147,6 +160,11 @@ struct http *http_start(const struct settings *settings,
                         void *context,
                         int *out_exit_code,
                         struct error *out_error);
+/* The same with a front for the etcd port. All channels must be closed before http_stop(). */
+struct http *http_start_fronts(const struct settings *settings,
+                               const struct http_fronts *fronts,
+                               int *out_exit_code,
+                               struct error *out_error);
 /* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
 void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS]);
 /* The connections that have not yet sent a whole request head. */

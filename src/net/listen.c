@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -77,32 +78,33 @@ static bool explain(int error,
                     const char *address,
                     const char *host,
                     uint32_t port,
+                    bool is_etcd,
                     struct error *out_error)
 {
     char reason[REASON_BYTES] = "";
+    const char *setting = is_etcd ? "--etcd / etcd" : "PORT / http";
     switch (error) {
     case EADDRINUSE:
-        return error_set(out_error,
-                         "port %u is in use by another process: stop it or set PORT / "
-                         "http to a free one",
-                         port);
+        return error_set(
+            out_error,
+            "port %u is in use by another process: stop it or set %s to a free one", port,
+            setting);
     case EACCES:
-        return error_set(out_error,
-                         "this user may not listen on port %u: set PORT / http to a port "
-                         "above 1023",
-                         port);
+        return error_set(
+            out_error, "this user may not listen on port %u: set %s to a port above 1023",
+            port, setting);
     case EADDRNOTAVAIL:
     case EAFNOSUPPORT:
         return error_set(out_error,
-                         "%s is not an address of this machine: set http to one that is",
-                         host);
+                         "%s is not an address of this machine: set %s to one that is",
+                         host, is_etcd ? "etcd" : "http");
     default:
         (void)strerror_r(error, reason, sizeof(reason));
         return error_set(out_error, "cannot serve HTTP at %s: %s", address, reason);
     }
 }
 
-int listen_open(const char *address, struct error *out_error)
+static int open_socket(const char *address, bool is_etcd, struct error *out_error)
 {
     char host[HOST_BYTES];
     union endpoint endpoint;
@@ -118,11 +120,21 @@ int listen_open(const char *address, struct error *out_error)
     if (descriptor >= 0 && bind_and_listen(descriptor, &endpoint)) {
         return descriptor;
     }
-    (void)explain(errno, address, host, port_of(&endpoint), out_error);
+    (void)explain(errno, address, host, port_of(&endpoint), is_etcd, out_error);
     if (descriptor >= 0) {
         (void)close(descriptor);
     }
     return -1;
+}
+
+int listen_open(const char *address, struct error *out_error)
+{
+    return open_socket(address, false, out_error);
+}
+
+int listen_open_etcd(const char *address, struct error *out_error)
+{
+    return open_socket(address, true, out_error);
 }
 
 uint32_t listen_port(int socket)
@@ -138,19 +150,34 @@ static uint64_t at_most(uint64_t value, uint64_t limit)
     return value < limit ? value : limit;
 }
 
-// Streams get up to half of the spare files. Of the rest, a third stays for ZeroMQ's clients. The
+// With the etcd port, gRPC gets up to half of the spare files, for channels and lasting calls.
+// Streams get up to half of what is left. Of the rest, a third stays for ZeroMQ's clients. The
 // node's own files include one connection for each worker.
 struct listen_shares listen_share_files(const struct settings *settings,
                                         uint64_t open_files)
 {
     uint64_t spare = open_files - at_most(settings_count_files(settings), open_files);
+    uint64_t quarter =
+        settings->nodes[settings->node_index].etcd[0] != '\0' ? spare / 4 : 0;
+    uint64_t channels = at_most(quarter, LIMIT_GRPC_CONNECTIONS);
+    uint64_t lasting_calls = at_most(quarter, LIMIT_ETCD_LINKS);
+    spare -= channels + lasting_calls;
     uint64_t streams = at_most(spare / 2 / FILES_PER_STREAM, LIMIT_HTTP_STREAMS);
     spare -= streams * FILES_PER_STREAM;
     spare -= at_most(spare / 3, LIMIT_CLIENT_CONNECTIONS);
     return (struct listen_shares){.connections =
                                       settings_http_workers(settings) +
                                       (uint32_t)at_most(spare, LIMIT_HTTP_CONNECTIONS),
-                                  .streams = (uint32_t)streams};
+                                  .streams = (uint32_t)streams,
+                                  .channels = (uint32_t)channels,
+                                  .lasting_calls = (uint32_t)lasting_calls};
+}
+
+struct listen_shares listen_count_shares(const struct settings *settings)
+{
+    struct rlimit files = {0};
+    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
+    return listen_share_files(settings, files.rlim_cur);
 }
 
 void listen_format_host(const struct sockaddr_storage *address,

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/channel.h"
 #include "net/handshakes.h"
 #include "net/listen.h"
 #include "net/seam.h"
@@ -38,10 +39,18 @@ enum state { // the order matters for find_oldest()
     STATES
 };
 
+enum { PORT_HTTP, PORT_ETCD, PORTS };
+
+struct port {
+    int socket;       // -1: the node does not have this port
+    bool must_accept; // the socket is not armed
+};
+
 struct listener {
     struct listener_limits limits;
     struct queue *queue;
-    int socket;
+    struct port ports[PORTS];
+    struct listener_etcd etcd;
     int poll;
     pthread_t thread;
     atomic_bool is_ending;
@@ -124,6 +133,13 @@ static void hand_over(struct listener *listener, struct connection *connection)
 {
     unlist(listener, connection);
     strangers_remove(&listener->strangers, &connection->stranger);
+    if (channel_is_wanted(connection) &&
+        (connection->tls != NULL || !listener->etcd.requires_tls)) {
+        (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
+        listener->etcd.take_channel(listener->etcd.context, channel_new(connection));
+        listener_drop(listener, connection);
+        return;
+    }
     if (connection->head_bytes == 0) {
         connection->head_bytes = connection->input.bytes;
     }
@@ -340,12 +356,15 @@ static bool make_room(struct listener *listener)
 
 /* ---- the thread -------------------------------------------------------------------- */
 
-static void
-adopt(struct listener *listener, int descriptor, const struct sockaddr_storage *address)
+static void adopt(struct listener *listener,
+                  const struct port *port,
+                  int descriptor,
+                  const struct sockaddr_storage *address)
 {
     struct connection *connection = calloc(1, sizeof *connection);
     CHECK(connection != NULL);
     connection->descriptor = descriptor;
+    connection->is_etcd = port == &listener->ports[PORT_ETCD];
     connection->is_stranger = true;
     connection->is_new = listener->handshakes.certificates != NULL;
     listen_format_host(address, connection->address);
@@ -356,52 +375,71 @@ adopt(struct listener *listener, int descriptor, const struct sockaddr_storage *
 }
 
 // False: further connections must wait in the kernel's backlog for now.
-static bool accept_some(struct listener *listener)
+static bool accept_some(struct listener *listener, const struct port *port)
 {
     for (int i = 0; i < ACCEPTS_MAX; i++) {
         struct sockaddr_storage address = {0};
         if (!make_room(listener)) {
             return false;
         }
-        int descriptor = seam_accept_client(listener->socket, &address);
+        int descriptor = seam_accept_client(port->socket, &address);
         if (descriptor < 0) {
             return errno == EAGAIN || errno == ECONNABORTED;
         }
-        adopt(listener, descriptor, &address);
+        adopt(listener, port, descriptor, &address);
     }
     return make_room(listener);
+}
+
+// Returns whether connections are still waiting. The ports take turns at going first, since at the
+// limit of connections the first one gets all the room.
+static bool accept_all(struct listener *listener, uint32_t turn)
+{
+    bool must_accept = false;
+    for (uint32_t i = 0; i < PORTS; i++) {
+        struct port *port = &listener->ports[(turn + i) % PORTS];
+        port->must_accept =
+            port->must_accept && !(accept_some(listener, port) &&
+                                   arm(listener, EPOLL_CTL_MOD, port->socket, port));
+        must_accept = must_accept || port->must_accept;
+    }
+    return must_accept;
+}
+
+static void take_event(struct listener *listener, void *source)
+{
+    if (source == &listener->ports[PORT_HTTP] || source == &listener->ports[PORT_ETCD]) {
+        struct port *port = source;
+        port->must_accept = true;
+    } else if (source != &listener->handshakes) { // which only ends the wait
+        struct connection *connection = source;
+        if (connection->state == CLOSING) {
+            discard_input(listener, connection);
+        } else {
+            receive(listener, connection);
+        }
+    }
 }
 
 static void *run(void *context)
 {
     struct listener *listener = context;
     struct epoll_event events[EVENTS_MAX];
-    bool must_accept = false; // the listening socket is not armed
+    bool must_accept = false;
     bool has_handshake = false;
     uint32_t busy_turns = 0;
-    while (!atomic_load(&listener->is_ending)) {
+    for (uint32_t turn = 0; !atomic_load(&listener->is_ending); turn++) {
         int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
         int count =
             epoll_wait(listener->poll, events, EVENTS_MAX, has_handshake ? 0 : wait_ms);
         CHECK(pthread_mutex_lock(&listener->lock) == 0);
         for (int i = 0; i < count; i++) {
-            struct connection *connection = events[i].data.ptr;
-            if (connection == NULL) {
-                must_accept = true;
-            } else if (events[i].data.ptr == &listener->handshakes) {
-                continue; // it only ends the wait
-            } else if (connection->state == CLOSING) {
-                discard_input(listener, connection);
-            } else {
-                receive(listener, connection);
-            }
+            take_event(listener, events[i].data.ptr);
         }
         // These close other connections, so they must follow the events.
         enforce_limits(listener);
-        must_accept =
-            must_accept && !(accept_some(listener) &&
-                             arm(listener, EPOLL_CTL_MOD, listener->socket, NULL));
+        must_accept = accept_all(listener, turn);
         CHECK(pthread_mutex_unlock(&listener->lock) == 0);
         // Requests may be among the events that are still pending, so those come first.
         busy_turns = count == EVENTS_MAX ? (busy_turns + 1) % BUSY_TURNS_MAX : 0;
@@ -421,7 +459,27 @@ static bool poll_handshakes(struct listener *listener)
             epoll_ctl(listener->poll, EPOLL_CTL_ADD, handshakes->poll, &event) == 0);
 }
 
+static bool poll_ports(struct listener *listener)
+{
+    bool is_polled = true;
+    for (struct port *port = listener->ports; port < listener->ports + PORTS; port++) {
+        is_polled = is_polled && (port->socket < 0 ||
+                                  arm(listener, EPOLL_CTL_ADD, port->socket, port));
+    }
+    return is_polled;
+}
+
+static void close_ports(const struct listener *listener)
+{
+    for (size_t i = 0; i < PORTS; i++) {
+        if (listener->ports[i].socket >= 0) {
+            (void)close(listener->ports[i].socket);
+        }
+    }
+}
+
 struct listener *listener_start(int socket,
+                                const struct listener_etcd *etcd,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
                                 struct queue *queue)
@@ -430,22 +488,25 @@ struct listener *listener_start(int socket,
     CHECK(listener != NULL);
     *listener = (struct listener){.limits = *limits,
                                   .queue = queue,
-                                  .socket = socket,
+                                  .ports = {{.socket = socket}, {.socket = -1}},
                                   .poll = epoll_create1(EPOLL_CLOEXEC),
                                   .handshakes = {.certificates = certificates,
                                                  .count_max = limits->handshakes,
                                                  .grace_ms = limits->stalled_ms},
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .strangers.share = limits->address_share};
+    if (etcd != NULL) {
+        listener->etcd = *etcd;
+        listener->ports[PORT_ETCD].socket = etcd->socket;
+    }
     for (int state = 0; state < STATES; state++) {
         TAILQ_INIT(&listener->held[state]);
     }
-    if (!poll_handshakes(listener) || listener->poll < 0 ||
-        !arm(listener, EPOLL_CTL_ADD, socket, NULL) ||
+    if (!poll_handshakes(listener) || listener->poll < 0 || !poll_ports(listener) ||
         pthread_create(&listener->thread, NULL, run, listener) != 0) {
         handshakes_fini(&listener->handshakes);
         (void)close(listener->poll);
-        (void)close(socket);
+        close_ports(listener);
         free(listener);
         return NULL;
     }
@@ -455,9 +516,9 @@ struct listener *listener_start(int socket,
 void listener_stop(struct listener *listener)
 {
     atomic_store(&listener->is_ending, true);
-    (void)shutdown(listener->socket, SHUT_RD); // wakes the thread
+    (void)shutdown(listener->ports[PORT_HTTP].socket, SHUT_RD); // wakes the thread
     CHECK(pthread_join(listener->thread, NULL) == 0);
-    (void)close(listener->socket);
+    close_ports(listener);
 }
 
 void listener_destroy(struct listener **listener)

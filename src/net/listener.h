@@ -1,6 +1,7 @@
 /*
  * listener.h - one thread accepts all connections, and holds each while none of its requests is
- * being served. Once a whole head has arrived, it puts the connection into the workers' queue.
+ * being served. Once a whole head has arrived, it puts the connection into the workers' queue. A
+ * connection of the etcd port that begins HTTP/2 becomes a channel instead, and no longer counts.
  *
  * At the limit of connections, each new one replaces one that the listener holds:
  * 1. the oldest stranger of an address above its share (strangers.h);
@@ -31,15 +32,23 @@ struct listener_limits {
     size_t partial_bytes;
 };
 
+struct listener_etcd { // the second port
+    int socket;
+    bool requires_tls; // a plain connection goes to a worker, which refuses it
+    void (*take_channel)(void *context, struct channel *channel);
+    void *context;
+};
+
 /*
- * Takes the listening socket, even on failure. With `certificates`, clients may use TLS. NULL: no
+ * `etcd` may be NULL. Takes the listening sockets, even on failure. With `certificates`, clients may use TLS. NULL: no
  * thread or descriptor is available.
  */
 struct listener *listener_start(int socket,
+                                const struct listener_etcd *etcd,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
                                 struct queue *queue);
-/* Ends the thread and closes the port. Workers may still return their connections. */
+/* Ends the thread and closes the ports. Workers may still return their connections. */
 void listener_stop(struct listener *listener);
 /* After listener_stop(), once no worker is left. Also closes the connections in the queue. */
 void listener_destroy(struct listener **listener);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "net/tls_context.h"
 
 #include <errno.h>
 #include <openssl/err.h>
@@ -105,6 +106,11 @@ void tls_destroy(struct tls *tls)
         OPENSSL_free(tls->name);
         free(tls);
     }
+}
+
+void tls_offer_http2(struct tls *tls)
+{
+    tls_context_offer_http2(tls->ssl);
 }
 
 void tls_move(struct tls *tls, int descriptor)

@@ -35,6 +35,8 @@ struct tls;
 struct tls *tls_new(struct certificates *certificates, int descriptor);
 /* Calls tls_end() first. Accepts NULL. */
 void tls_destroy(struct tls *tls);
+/* Before the handshake: lets a client choose HTTP/2 if it does not offer HTTP/1.1. */
+void tls_offer_http2(struct tls *tls);
 /* Continues on a duplicate of the descriptor. */
 void tls_move(struct tls *tls, int descriptor);
 

@@ -6,8 +6,10 @@
 
 enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024, CLIENT_CHAIN_DEPTH_MAX = 6 };
 
-// In the order of preference, each after its length.
-static const unsigned char PROTOCOLS[] = "\x08http/1.1\x08http/1.0";
+// In the order of preference, each after its length. HTTP/2 carries only gRPC, whose clients offer
+// nothing else.
+static const unsigned char PROTOCOLS[] = "\x08http/1.1\x08http/1.0\x02h2";
+enum { HTTP2_BYTES = 3 };
 
 // Without the finite-field groups and P-521, with which a client could demand far more work.
 #define GROUPS "X25519:P-256:P-384"
@@ -19,15 +21,21 @@ static int select_protocol(SSL *ssl,
                            unsigned int offered_bytes,
                            void *context)
 {
-    (void)ssl;
     (void)context;
+    unsigned int bytes =
+        sizeof PROTOCOLS - 1 - (SSL_get_app_data(ssl) != NULL ? 0 : HTTP2_BYTES);
     unsigned char *selected = NULL;
-    if (SSL_select_next_proto(&selected, out_bytes, PROTOCOLS, sizeof PROTOCOLS - 1,
-                              offered, offered_bytes) != OPENSSL_NPN_NEGOTIATED) {
+    if (SSL_select_next_proto(&selected, out_bytes, PROTOCOLS, bytes, offered,
+                              offered_bytes) != OPENSSL_NPN_NEGOTIATED) {
         return SSL_TLSEXT_ERR_ALERT_FATAL;
     }
     *out = selected;
     return SSL_TLSEXT_ERR_OK;
+}
+
+void tls_context_offer_http2(SSL *ssl)
+{
+    CHECK(SSL_set_app_data(ssl, ssl) == 1); // any pointer marks it
 }
 
 static void set_policy(SSL_CTX *context)

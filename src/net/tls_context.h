@@ -27,4 +27,7 @@ int tls_context_verify(const SSL_CTX *context,
                        int64_t now_s,
                        int64_t *out_until_s);
 
+/* Adds h2 to the protocols of one connection. */
+void tls_context_offer_http2(SSL *ssl);
+
 #endif

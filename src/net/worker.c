@@ -19,6 +19,8 @@ struct call { // one request in progress
     struct http_worker *worker;
     struct mg_connection *conn;
     struct connection *connection;
+    const struct http_handler *handler; // of the connection's port
+    void *state;                        // the handler's
     struct http_request request;
     struct http_client client;
     struct body body;
@@ -35,7 +37,7 @@ struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
     struct http_worker *worker = calloc(1, sizeof(*worker));
     CHECK(worker != NULL);
     worker->http = http;
-    worker->state = http->handler->open(http->handler_context);
+    worker->state = http->fronts.handler->open(http->fronts.context);
     worker->feed = (struct feed){.listener = http->listener,
                                  .queue = &http->queue,
                                  .idle_list = idle_list,
@@ -46,7 +48,11 @@ struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
 
 void worker_destroy(struct http_worker *worker)
 {
-    worker->http->handler->close(worker->state);
+    const struct http_fronts *fronts = &worker->http->fronts;
+    fronts->handler->close(worker->state);
+    if (worker->etcd_state != NULL) {
+        fronts->etcd_handler->close(worker->etcd_state);
+    }
     buffer_fini(&worker->body);
     buffer_fini(&worker->out);
     free(worker);
@@ -56,10 +62,16 @@ static void
 call_init(struct call *call, struct http_worker *worker, struct mg_connection *conn)
 {
     struct connection *connection = worker->feed.serving;
+    const struct http_fronts *fronts = &worker->http->fronts;
+    if (connection->is_etcd && worker->etcd_state == NULL) {
+        worker->etcd_state = fronts->etcd_handler->open(fronts->etcd_context);
+    }
     *call = (struct call){
         .worker = worker,
         .conn = conn,
         .connection = connection,
+        .handler = connection->is_etcd ? fronts->etcd_handler : fronts->handler,
+        .state = connection->is_etcd ? worker->etcd_state : worker->state,
         .request = {.client = &call->client,
                     .address = connection->address,
                     .is_stranger = connection->is_stranger,
@@ -84,7 +96,7 @@ call_init(struct call *call, struct http_worker *worker, struct mg_connection *c
 static void call_fini(const struct call *call)
 {
     struct http_worker *worker = call->worker;
-    worker->http->handler->finish(worker->state);
+    call->handler->finish(call->state);
     if (worker->body.capacity_bytes > HTTP_KEPT_BYTES_MAX) {
         buffer_fini(&worker->body);
     }
@@ -211,9 +223,9 @@ static bool receive_body(struct call *call, const struct http_plan *plan)
 static const struct http_reply *run_handler(struct call *call)
 {
     struct http *http = call->worker->http;
-    void *state = call->worker->state;
+    void *state = call->state;
     struct http_plan plan = {0};
-    if (http->handler->plan(state, &call->request, &plan) &&
+    if (call->handler->plan(state, &call->request, &plan) &&
         call->request.refusal == NULL &&
         !(admit(call, plan.pool) && receive_body(call, &plan))) {
         call->request.refusal = &call->refusal;
@@ -221,7 +233,7 @@ static const struct http_reply *run_handler(struct call *call)
     if (call->full_pool != NULL || call->awaits_body) {
         return NULL;
     }
-    const struct http_reply *reply = http->handler->respond(state);
+    const struct http_reply *reply = call->handler->respond(state);
     call->connection->is_stranger = reply->is_stranger;
     if (reply->stream == NULL) {
         return reply;
@@ -233,7 +245,7 @@ static const struct http_reply *run_handler(struct call *call)
     }
     reply->stream->destroy(reply->stream);
     call->request.refusal = &call->refusal;
-    return http->handler->respond(state);
+    return call->handler->respond(state);
 }
 
 /* ---- the reply --------------------------------------------------------------------- */
@@ -245,7 +257,7 @@ static bool write_more(const struct call *call, uint64_t left_bytes)
     struct refusal ignored;
     for (; left_bytes > 0; left_bytes -= part.bytes) {
         if (!tls_check_client(call->connection->tls, &ignored) ||
-            !worker->http->handler->read_more(worker->state, &part) || part.bytes == 0 ||
+            !call->handler->read_more(call->state, &part) || part.bytes == 0 ||
             part.bytes > left_bytes || !feed_write(&worker->feed, part)) {
             return false;
         }

@@ -13,8 +13,7 @@
 
 struct http { // shared by all workers; mutable members are atomic or have a lock
     const struct settings *settings;
-    const struct http_handler *handler;
-    void *handler_context;
+    struct http_fronts fronts;
     struct certificates *certificates; // NULL: the node has no secret
     bool requires_tls;
     atomic_bool is_stopping; // each reply closes its connection
@@ -33,7 +32,8 @@ struct http { // shared by all workers; mutable members are atomic or have a loc
 
 struct http_worker {
     struct http *http;
-    void *state; // the handler's
+    void *state;      // the handler's
+    void *etcd_state; // likewise; NULL until the worker first serves that port
     struct feed feed;
     struct parser parser;
     struct cs_buffer body;

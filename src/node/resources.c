@@ -54,6 +54,10 @@ struct resource_needs resources_count_needs(const struct settings *settings)
         .threads =
             OTHER_THREADS + peer_threads + (has_ample_threads(workers) ? 0 : workers),
     };
+    if (settings->nodes[settings->node_index].etcd[0] != '\0') {
+        needs.sockets += (uint64_t)workers + LIMIT_ETCD_LINKS;
+        needs.threads++; // gRPC
+    }
     if (needs.sockets < DEFAULT_SOCKETS) {
         needs.sockets = DEFAULT_SOCKETS;
     }
@@ -61,13 +65,13 @@ struct resource_needs resources_count_needs(const struct settings *settings)
 }
 
 /*
- * Adds files for ZeroMQ clients, HTTP connections and streams, up to the hard limit
+ * Adds files for ZeroMQ clients, HTTP and gRPC connections and streams, up to the hard limit
  * (front/zmq/conn_monitor.h, net/listen.h).
  */
 static rlim_t add_client_files(uint64_t open_files, rlim_t hard)
 {
     rlim_t wanted = (rlim_t)open_files + LIMIT_CLIENT_CONNECTIONS - CLIENT_FILES_MIN +
-                    LIMIT_HTTP_CONNECTIONS +
+                    LIMIT_HTTP_CONNECTIONS + LIMIT_GRPC_CONNECTIONS + LIMIT_ETCD_LINKS +
                     (rlim_t)FILES_PER_STREAM * LIMIT_HTTP_STREAMS;
     return wanted < hard ? wanted : hard;
 }

@@ -427,8 +427,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
                         .version = "1-fuzz",
                         .progress = &progress};
     struct http http = {
-        .handler = &rest_handler,
-        .handler_context = &rest,
+        .fronts = {.handler = &rest_handler, .context = &rest},
         .body_deadline_ms = BODY_DEADLINE_MS,
         .regular = {.size = 4, .lock = PTHREAD_MUTEX_INITIALIZER},
         .long_polls = {.lock = PTHREAD_MUTEX_INITIALIZER},

@@ -58,7 +58,7 @@ static void start(void)
     port = listen_port(listening);
     queue_init(&queue);
     queue_activate(&queue, &workers);
-    listener = listener_start(listening, &limits, certificates, &queue);
+    listener = listener_start(listening, NULL, &limits, certificates, &queue);
     assert_non_null(listener);
 }
 

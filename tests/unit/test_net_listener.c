@@ -46,7 +46,7 @@ static void start(void)
     port = (uint16_t)listen_port(listening);
     queue_init(&queue);
     queue_activate(&queue, &idle_list);
-    listener = listener_start(listening, &limits, NULL, &queue);
+    listener = listener_start(listening, NULL, &limits, NULL, &queue);
     assert_non_null(listener);
 }
 

@@ -1,0 +1,45 @@
+/*
+ * channel.h - a connection of the etcd port that has begun HTTP/2, and has left the listener. It is
+ * a non-blocking stream of bytes, with or without TLS.
+ *
+ * Thread: its one owner.
+ */
+#ifndef CONSENS_NET_CHANNEL_H
+#define CONSENS_NET_CHANNEL_H
+
+#include "net/tls.h"
+
+#include <netinet/in.h>
+
+#include <bsd/sys/queue.h>
+
+struct connection;
+
+struct channel {
+    STAILQ_ENTRY(channel) links; // for its owner
+    int descriptor;
+    struct tls *tls;        // or NULL
+    struct cs_buffer input; // has been read already, and begins with the preface
+    char address[INET6_ADDRSTRLEN];
+    struct cs_view client_name; // as in struct http_request
+    uint8_t name_bytes[TLS_NAME_BYTES];
+};
+
+/* Whether the connection's first request head is the start of HTTP/2's preface. */
+bool channel_is_wanted(const struct connection *connection);
+/* Takes the socket, TLS and input out of the connection, and starts TCP keepalive. */
+struct channel *channel_new(struct connection *connection);
+/* Closes the socket. */
+void channel_destroy(struct channel **channel);
+
+/* Reads the socket at most once, and appends to `out`. False: the client has disconnected. */
+bool channel_receive(struct channel *channel, struct cs_buffer *out);
+/*
+ * Sends what the socket takes, and removes that from *bytes. The next call must begin with the
+ * rest. False: the client has disconnected.
+ */
+bool channel_send(struct channel *channel, struct cs_view *bytes);
+/* Ends the output. The client can still send. */
+void channel_end(struct channel *channel);
+
+#endif
