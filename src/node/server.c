@@ -15,10 +15,12 @@
 #include "front/rest/rest.h"
 #include "handshake/guard.h"
 #include "node/engine.h"
+#include "node/etcd_port.h"
 #include "node/notify.h"
 #include "node/resources.h"
 #include "node/trim.h"
 
+#include <errno.h>
 #include <pthread.h>
 #include <semaphore.h>
 #include <signal.h>
@@ -34,6 +36,7 @@ struct run {
     const char *version;
     struct engine *engine;
     struct http *http;
+    struct etcd_port etcd_port;
     struct progress progress; // of engine_load()
     struct trim trim;
     sigset_t signals;
@@ -83,6 +86,10 @@ static void announce_ready(const struct settings *settings, const char *version)
                 own->name, settings->node_count,
                 settings->keyring != NULL ? "https" : "http", own->http,
                 settings->data_directory);
+    if (own->etcd[0] != '\0') {
+        log_message("etcd's API on %s://%s", settings->keyring != NULL ? "https" : "http",
+                    own->etcd);
+    }
     (void)notify_send(NOTIFY_READY);
 }
 
@@ -201,6 +208,7 @@ static int wait_for_engine(struct run *run)
             exit_now(ENGINE_EXIT_OK);
         }
         is_stopping = true;
+        etcd_port_drain(&run->etcd_port);
         engine_ask_stop(run->engine);
     }
     CHECK(pthread_join(run->engine_thread, NULL) == 0);
@@ -208,6 +216,24 @@ static int wait_for_engine(struct run *run)
         exit_now(run->exit_code);
     }
     return run->exit_code;
+}
+
+// Ends the process on failure.
+static void start_http(struct run *run, struct rest *rest)
+{
+    struct error error = {0};
+    int code = 0;
+    struct http_fronts fronts = {.handler = &rest_handler, .context = rest};
+    if (!etcd_port_start(&run->etcd_port, run->zmq_context, run->settings, &run->progress,
+                         &fronts)) {
+        thread_error_format("the gRPC thread", EAGAIN, error.text, sizeof error.text);
+        exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
+    }
+    run->http = http_start_fronts(run->settings, &fronts, &code, &error);
+    if (run->http == NULL) {
+        exit_now(fail(&error, code));
+    }
+    http_refresh(run->http, run->progress.expiries);
 }
 
 static int serve_once(void *context, const struct settings *settings, const char *version)
@@ -235,15 +261,13 @@ static int serve_once(void *context, const struct settings *settings, const char
     if (rest == NULL) {
         exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
     }
-    run.http = http_start(settings, &rest_handler, rest, &code, &error);
-    if (run.http == NULL) {
-        exit_now(fail(&error, code));
-    }
-    http_refresh(run.http, run.progress.expiries);
+    start_http(&run, rest);
     CHECK(sem_post(&run.http_started) == 0);
     code = wait_for_engine(&run);
     unblock_stop_signals();
+    etcd_port_stop(&run.etcd_port);
     http_stop(&run.http);
+    etcd_port_fini(&run.etcd_port);
     rest_destroy(&rest);
     int closed = engine_close(&run.engine);
     // Do not restart if boot_mark_stale() failed: the directory must not be used again.

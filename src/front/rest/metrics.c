@@ -146,6 +146,10 @@ bool metrics_serve(struct exchange *exchange)
     write_refusals(out, shared);
     metric_write_gauge(out, "consens_http_streams", "Watches over HTTP.",
                        atomic_load(&shared->watch_count));
+    metric_write_gauge(out, "consens_grpc_connections", "Connections of gRPC clients.",
+                       atomic_load(&shared->progress->grpc_connections));
+    metric_write_gauge(out, "consens_grpc_streams", "gRPC calls and streams in progress.",
+                       atomic_load(&shared->progress->grpc_streams));
     write_memory(out);
     write_files(out);
     write_times(out, shared);

@@ -1,0 +1,462 @@
+/*
+ * grpc.c - the thread: moves bytes between sockets and sessions, and enforces the limits of all
+ * connections together. In one turn a connection is read once and written once.
+ */
+#include "front/grpc/grpc.h"
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "front/grpc/hub.h"
+#include "front/grpc/session.h"
+#include "net/channel.h"
+
+#include <pthread.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+enum {
+    EVENTS_MAX = 256,
+    WRITE_BYTES = 256 * 1024, // to one connection in one turn
+    ARRIVALS_MAX = 64,     // beyond the limit of connections, until others have made room
+    REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
+    CLOSING_MS = 1000,     // for the client to close after the last frame
+    STOP_MS = 500,
+    LOG_EVERY_MS = 10 * 1000,
+};
+
+enum phase { SERVING, DRAINING, STOPPING };
+
+struct client {
+    struct session session; // must come first
+    TAILQ_ENTRY(client) links;
+    struct channel *channel;
+    struct polled polled;
+    uint32_t events;         // that are polled
+    struct cs_buffer unsent; // frames that the socket has not taken
+    uint64_t closing_ms;     // since when its output has ended; 0: it has not
+};
+
+TAILQ_HEAD(client_list, client);
+STAILQ_HEAD(channel_list, channel);
+
+struct grpc {
+    struct grpc_setup setup;
+    pthread_t thread;
+    int waker;         // eventfd
+    atomic_uint count; // of channels, with those in `arrived`
+    pthread_mutex_t lock;
+    // Under the lock:
+    struct channel_list arrived;
+    enum phase wanted_phase;
+    // Private to the thread:
+    struct hub hub;
+    struct polled polled;
+    enum phase phase;
+    struct client_list clients; // oldest first
+    uint32_t client_count;
+    struct cs_buffer scratch; // one read, or one write
+    uint64_t ticked_ms;
+    uint64_t stop_ms;
+    uint64_t next_log_ms;
+};
+
+/* ---- one connection ---- */
+
+static void drop(struct grpc *grpc, struct channel *channel)
+{
+    channel_destroy(&channel);
+    (void)atomic_fetch_sub(&grpc->count, 1);
+}
+
+static void close_client(struct grpc *grpc, struct client *client)
+{
+    session_fini(&client->session);
+    TAILQ_REMOVE(&grpc->clients, client, links);
+    grpc->client_count--;
+    drop(grpc, client->channel);
+    buffer_fini(&client->unsent);
+    free(client);
+}
+
+static void check_certificate(struct client *client)
+{
+    struct refusal refusal;
+    if (!tls_check_client(client->channel->tls, &refusal)) {
+        session_distrust(&client->session, refusal_detail(&refusal));
+    }
+}
+
+static void take_event(struct grpc *grpc, struct client *client, uint32_t events)
+{
+    state_mark_dirty(&client->session);
+    if (events == EPOLLOUT) {
+        return;
+    }
+    grpc->scratch.bytes = 0;
+    if (!channel_receive(client->channel, &grpc->scratch)) {
+        close_client(grpc, client);
+    } else if (client->closing_ms == 0) {
+        check_certificate(client);
+        session_receive(&client->session, view_of_buffer(&grpc->scratch));
+    }
+}
+
+static bool update_poll(const struct grpc *grpc, struct client *client)
+{
+    bool wants_input = client->closing_ms != 0 || session_wants_input(&client->session);
+    struct epoll_event event = {.events = (wants_input ? EPOLLIN : 0) |
+                                          (client->unsent.bytes > 0 ? EPOLLOUT : 0),
+                                .data.ptr = &client->polled};
+    bool is_same = event.events == client->events;
+    client->events = event.events;
+    return is_same || epoll_ctl(grpc->hub.poll, EPOLL_CTL_MOD,
+                                client->channel->descriptor, &event) == 0;
+}
+
+// Sends the rest of the last write, or else new frames. False: the client has disconnected.
+static bool send_frames(struct grpc *grpc, struct client *client)
+{
+    struct cs_buffer *frames = &client->unsent;
+    if (frames->bytes == 0) {
+        frames = &grpc->scratch;
+        frames->bytes = 0;
+        session_send(&client->session, frames, WRITE_BYTES);
+    }
+    bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
+    struct cs_view rest = view_of_buffer(frames);
+    bool is_connected = channel_send(client->channel, &rest);
+    if (rest.bytes == 0) {
+        buffer_fini(&client->unsent);
+    } else if (frames == &client->unsent) {
+        memmove(frames->data, rest.data, rest.bytes);
+        frames->bytes = rest.bytes;
+    } else {
+        buffer_append(&client->unsent, rest.data, rest.bytes);
+    }
+    if (has_more && rest.bytes == 0) {
+        state_mark_dirty(&client->session);
+    }
+    return is_connected;
+}
+
+static void flush(struct grpc *grpc, struct client *client)
+{
+    struct session *session = &client->session;
+    bool is_open =
+        (client->closing_ms != 0 || send_frames(grpc, client)) && !session->is_broken;
+    // The socket stays open for a while, because a reset could destroy the last responses.
+    if (is_open && client->closing_ms == 0 && client->unsent.bytes == 0 &&
+        session_is_over(session)) {
+        client->closing_ms = grpc->hub.now_ms;
+        channel_end(client->channel);
+    }
+    if (is_open && update_poll(grpc, client)) {
+        session_count(session, client->unsent.bytes);
+    } else {
+        close_client(grpc, client);
+    }
+}
+
+// A session that becomes dirty again gets the next turn.
+static void flush_all(struct grpc *grpc)
+{
+    struct session_queue *dirty = &grpc->hub.dirty;
+    const struct session *last = TAILQ_LAST(dirty, session_queue);
+    bool is_done = last == NULL;
+    while (!is_done) {
+        struct session *session = TAILQ_FIRST(dirty);
+        is_done = session == last;
+        state_mark_clean(session);
+        flush(grpc, (struct client *)session);
+    }
+}
+
+/* ---- limits ---- */
+
+static void log_closing(struct grpc *grpc, const char *address, const char *meaning)
+{
+    if (grpc->hub.now_ms >= grpc->next_log_ms) {
+        grpc->next_log_ms = grpc->hub.now_ms + LOG_EVERY_MS;
+        log_line(LOG_LEVEL_WARN, "event=grpc_connection_closed address=%s meaning=\"%s\"",
+                 address, meaning);
+    }
+}
+
+// The oldest of the largest.
+static struct client *find_largest(const struct grpc *grpc, bool must_be_stranger)
+{
+    struct client *largest = NULL;
+    struct client *client = NULL;
+    TAILQ_FOREACH(client, &grpc->clients, links)
+    {
+        if (!(must_be_stranger && client->session.is_trusted) &&
+            (largest == NULL ||
+             client->session.memory_bytes > largest->session.memory_bytes)) {
+            largest = client;
+        }
+    }
+    CHECK(largest != NULL);
+    return largest;
+}
+
+static void limit_memory(struct grpc *grpc)
+{
+    while (grpc->hub.strangers_bytes > LIMIT_GRPC_STRANGERS_BYTES) {
+        struct client *client = find_largest(grpc, true);
+        log_closing(grpc, client->channel->address,
+                    "connections without a credential use too much memory");
+        close_client(grpc, client);
+    }
+    while (grpc->hub.memory_bytes > LIMIT_GRPC_MEMORY_BYTES) {
+        struct client *client = find_largest(grpc, false);
+        log_closing(
+            grpc, client->channel->address,
+            "requests and unread responses use too much memory, and this client has the most");
+        close_client(grpc, client);
+    }
+}
+
+// The oldest stranger, or else the connection that has had no call for the longest time; or NULL.
+static struct client *find_replaceable(const struct grpc *grpc)
+{
+    struct client *idlest = NULL;
+    struct client *client = NULL;
+    TAILQ_FOREACH(client, &grpc->clients, links)
+    {
+        const struct session *session = &client->session;
+        if (!session->is_trusted) {
+            return client;
+        }
+        if (TAILQ_EMPTY(&session->streams) && client->unsent.bytes == 0 &&
+            grpc->hub.now_ms - session->active_ms >= REPLACEABLE_MS &&
+            (idlest == NULL || session->active_ms < idlest->session.active_ms)) {
+            idlest = client;
+        }
+    }
+    return idlest;
+}
+
+static bool make_room(struct grpc *grpc, const struct channel *channel)
+{
+    if (grpc->client_count < grpc->setup.connections_max) {
+        return true;
+    }
+    struct client *victim = find_replaceable(grpc);
+    log_closing(
+        grpc, (victim != NULL ? victim->channel : channel)->address,
+        "the limit of gRPC connections is reached; it depends on the limit of open files");
+    if (victim != NULL) {
+        session_drain(&victim->session);
+        (void)send_frames(grpc, victim);
+        close_client(grpc, victim);
+    }
+    return victim != NULL;
+}
+
+/* ---- the thread ---- */
+
+static void adopt(struct grpc *grpc, struct channel *channel)
+{
+    struct client *client = malloc(sizeof *client);
+    CHECK(client != NULL);
+    *client = (struct client){.session = {.hub = &grpc->hub,
+                                          .address = channel->address,
+                                          .client_name = channel->client_name,
+                                          .is_tls = channel->tls != NULL,
+                                          .is_trusted = !grpc->setup.has_strangers},
+                              .channel = channel,
+                              .polled = {SOURCE_SOCKET, client},
+                              .events = EPOLLIN};
+    TAILQ_INSERT_TAIL(&grpc->clients, client, links);
+    grpc->client_count++;
+    session_init(&client->session);
+    check_certificate(client);
+    session_receive(&client->session, view_of_buffer(&channel->input));
+    buffer_fini(&channel->input);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &client->polled};
+    if (epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, channel->descriptor, &event) != 0) {
+        close_client(grpc, client);
+    }
+}
+
+static void enter_phase(struct grpc *grpc, enum phase phase)
+{
+    struct client *client = NULL;
+    grpc->phase = phase;
+    grpc->stop_ms = grpc->hub.now_ms + STOP_MS;
+    // Calls that the engine has answered keep their response.
+    while (phase == STOPPING && etcd_link_receive(grpc->hub.link)) {
+    }
+    TAILQ_FOREACH(client, &grpc->clients, links)
+    {
+        (phase == STOPPING ? session_stop : session_drain)(&client->session);
+    }
+}
+
+static void take_arrivals(struct grpc *grpc)
+{
+    eventfd_t ignored = 0;
+    struct channel_list arrived = STAILQ_HEAD_INITIALIZER(arrived);
+    (void)eventfd_read(grpc->waker, &ignored);
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    STAILQ_CONCAT(&arrived, &grpc->arrived);
+    enum phase phase = grpc->wanted_phase;
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
+    struct channel *channel = NULL;
+    struct channel *next = NULL;
+    STAILQ_FOREACH_SAFE(channel, &arrived, links, next)
+    {
+        if (phase == SERVING && make_room(grpc, channel)) {
+            adopt(grpc, channel);
+        } else {
+            drop(grpc, channel);
+        }
+    }
+    if (phase != grpc->phase) {
+        enter_phase(grpc, phase);
+    }
+}
+
+static void tick(struct grpc *grpc)
+{
+    struct client *client = NULL;
+    struct client *next = NULL;
+    grpc->ticked_ms = grpc->hub.now_ms;
+    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
+    {
+        if (client->closing_ms == 0) {
+            check_certificate(client);
+            session_tick(&client->session);
+        } else if (grpc->hub.now_ms - client->closing_ms >= CLOSING_MS) {
+            close_client(grpc, client);
+        }
+    }
+}
+
+// The order keeps every event valid: input can destroy streams, and an arrival other connections.
+static void take_events(struct grpc *grpc, const struct epoll_event *events, int count)
+{
+    struct polled sources[EVENTS_MAX];
+    bool is_woken = false;
+    for (int i = 0; i < count; i++) {
+        sources[i] = *(const struct polled *)events[i].data.ptr;
+        is_woken = is_woken || sources[i].source == SOURCE_WAKER;
+        hub_notice(&grpc->hub, &sources[i]);
+    }
+    for (int i = 0; i < count; i++) {
+        if (sources[i].source == SOURCE_SOCKET) {
+            take_event(grpc, sources[i].owner, events[i].events);
+        }
+    }
+    if (is_woken) {
+        take_arrivals(grpc);
+    }
+}
+
+static void *run(void *context)
+{
+    struct grpc *grpc = context;
+    struct hub *hub = &grpc->hub;
+    struct progress *progress = grpc->setup.progress;
+    struct epoll_event events[EVENTS_MAX];
+    while (grpc->phase != STOPPING ||
+           (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
+        int wait_ms = grpc->client_count > 0 ? SESSION_TICK_MS : -1;
+        int count =
+            epoll_wait(hub->poll, events, EVENTS_MAX, hub_has_work(hub) ? 0 : wait_ms);
+        hub->now_ms = clock_now_ms();
+        take_events(grpc, events, count);
+        if (hub->now_ms - grpc->ticked_ms >= SESSION_TICK_MS) {
+            tick(grpc);
+        }
+        hub_advance(hub);
+        flush_all(grpc);
+        limit_memory(grpc);
+        atomic_store_explicit(&progress->grpc_connections, grpc->client_count,
+                              memory_order_relaxed);
+        atomic_store_explicit(&progress->grpc_streams, hub->stream_count,
+                              memory_order_relaxed);
+    }
+    struct client *client = NULL;
+    struct client *next = NULL;
+    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
+    {
+        close_client(grpc, client);
+    }
+    return NULL;
+}
+
+/* ---- other threads ---- */
+
+struct grpc *grpc_start(const struct grpc_setup *setup)
+{
+    struct grpc *grpc = malloc(sizeof *grpc);
+    CHECK(grpc != NULL);
+    *grpc = (struct grpc){.setup = *setup,
+                          .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+                          .lock = PTHREAD_MUTEX_INITIALIZER,
+                          .polled = {SOURCE_WAKER, grpc}};
+    STAILQ_INIT(&grpc->arrived);
+    TAILQ_INIT(&grpc->clients);
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = &grpc->polled};
+    if (!hub_init(&grpc->hub, setup->etcd, setup->lasting_calls_max) || grpc->waker < 0 ||
+        epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, grpc->waker, &event) != 0 ||
+        pthread_create(&grpc->thread, NULL, run, grpc) != 0) {
+        grpc_destroy(&grpc);
+    }
+    return grpc;
+}
+
+void grpc_take(void *grpc_pointer, struct channel *channel)
+{
+    struct grpc *grpc = grpc_pointer;
+    bool has_room =
+        atomic_fetch_add(&grpc->count, 1) < grpc->setup.connections_max + ARRIVALS_MAX;
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    bool is_taken = has_room && grpc->wanted_phase == SERVING;
+    if (is_taken) {
+        STAILQ_INSERT_TAIL(&grpc->arrived, channel, links);
+    }
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
+    if (is_taken) {
+        CHECK(eventfd_write(grpc->waker, 1) == 0);
+    } else {
+        drop(grpc, channel);
+    }
+}
+
+static void ask_phase(struct grpc *grpc, enum phase phase)
+{
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    grpc->wanted_phase = phase;
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
+    CHECK(eventfd_write(grpc->waker, 1) == 0);
+}
+
+void grpc_drain(struct grpc *grpc)
+{
+    ask_phase(grpc, DRAINING);
+}
+
+void grpc_stop(struct grpc *grpc)
+{
+    ask_phase(grpc, STOPPING);
+    CHECK(pthread_join(grpc->thread, NULL) == 0);
+}
+
+void grpc_destroy(struct grpc **grpc)
+{
+    struct grpc *ending = *grpc;
+    *grpc = NULL;
+    CHECK(atomic_load(&ending->count) == 0);
+    hub_fini(&ending->hub);
+    if (ending->waker >= 0) {
+        (void)close(ending->waker);
+    }
+    buffer_fini(&ending->scratch);
+    free(ending);
+}

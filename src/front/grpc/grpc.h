@@ -1,0 +1,32 @@
+/*
+ * grpc.h - serves etcd's API as gRPC, on the connections that the listener hands over.
+ *
+ * Thread: main, except grpc_take(). One thread of its own serves all connections.
+ */
+#ifndef CONSENS_FRONT_GRPC_GRPC_H
+#define CONSENS_FRONT_GRPC_GRPC_H
+
+#include "front/etcd/etcd.h"
+
+struct channel; // net/channel.h
+
+struct grpc_setup {
+    struct etcd *etcd;
+    struct progress *progress; // receives the numbers of connections and streams
+    bool has_strangers;        // the node demands a credential
+    uint32_t connections_max;
+    uint32_t lasting_calls_max;
+};
+
+/* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */
+struct grpc *grpc_start(const struct grpc_setup *setup);
+/* For struct http_fronts. Once the server drains, it closes the channel. Any thread. */
+void grpc_take(void *grpc, struct channel *channel);
+/* Tells the clients to send further calls elsewhere (GOAWAY). Running calls go on. */
+void grpc_drain(struct grpc *grpc);
+/* Ends the remaining calls, and closes all channels. Takes up to half a second. */
+void grpc_stop(struct grpc *grpc);
+/* After grpc_stop(), once no thread can call grpc_take(). */
+void grpc_destroy(struct grpc **grpc);
+
+#endif

@@ -1,0 +1,92 @@
+#include "front/grpc/hub.h"
+
+#include "front/grpc/stream.h"
+
+#include <sys/epoll.h>
+#include <unistd.h>
+
+enum { // of the shared link, in one turn
+    RESPONSES_MAX = 4096,
+    RESPONSE_BYTES_MAX = 1024 * 1024,
+};
+
+bool hub_init(struct hub *hub, struct etcd *etcd, uint32_t lasting_calls_max)
+{
+    *hub = (struct hub){.etcd = etcd,
+                        .poll = epoll_create1(EPOLL_CLOEXEC),
+                        .link = etcd_link_open(etcd, false),
+                        .polled = {SOURCE_SHARED_LINK, hub},
+                        .lasting_calls_max = lasting_calls_max};
+    TAILQ_INIT(&hub->ready);
+    TAILQ_INIT(&hub->due);
+    TAILQ_INIT(&hub->waiting);
+    TAILQ_INIT(&hub->dirty);
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = &hub->polled};
+    return hub->poll >= 0 && hub->link != NULL &&
+           epoll_ctl(hub->poll, EPOLL_CTL_ADD, etcd_link_descriptor(hub->link), &event) ==
+               0;
+}
+
+void hub_fini(struct hub *hub)
+{
+    if (hub->link != NULL) {
+        etcd_link_close(&hub->link);
+    }
+    if (hub->poll >= 0) {
+        (void)close(hub->poll);
+    }
+}
+
+void hub_notice(struct hub *hub, const struct polled *polled)
+{
+    if (polled->source == SOURCE_SHARED_LINK) {
+        hub->may_have_responses = true;
+    } else if (polled->source == SOURCE_OWN_LINK) {
+        state_wake(polled->owner);
+    }
+}
+
+// Returns whether there was a response.
+static bool read_link(struct hub *hub)
+{
+    size_t memory_bytes_max = hub->memory_bytes + RESPONSE_BYTES_MAX;
+    uint32_t count = 0;
+    hub->may_have_responses = true;
+    while (hub->may_have_responses && count < RESPONSES_MAX &&
+           hub->memory_bytes < memory_bytes_max) {
+        hub->may_have_responses = etcd_link_receive(hub->link);
+        count += hub->may_have_responses ? 1 : 0;
+    }
+    return count > 0;
+}
+
+static void move_streams(struct stream_queue *from, struct stream_queue *to)
+{
+    while (!TAILQ_EMPTY(from)) {
+        state_queue(TAILQ_FIRST(from), to);
+    }
+}
+
+void hub_advance(struct hub *hub)
+{
+    if (hub->may_have_responses) {
+        (void)read_link(hub);
+    }
+    hub->has_released = false;
+    // The waiting streams are older, so they go first. One that is queued again gets the next turn.
+    move_streams(&hub->waiting, &hub->due);
+    move_streams(&hub->ready, &hub->due);
+    while (!TAILQ_EMPTY(&hub->due)) {
+        struct stream *stream = TAILQ_FIRST(&hub->due);
+        state_queue(stream, NULL);
+        stream_advance(stream);
+    }
+}
+
+// Any use of a call may have consumed the link's edge, so the link is read last.
+bool hub_has_work(struct hub *hub)
+{
+    return hub->may_have_responses || read_link(hub) || !TAILQ_EMPTY(&hub->ready) ||
+           !TAILQ_EMPTY(&hub->dirty) ||
+           (hub->has_released && !TAILQ_EMPTY(&hub->waiting));
+}

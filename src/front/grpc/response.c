@@ -1,0 +1,199 @@
+#include "front/grpc/response.h"
+
+#include "base/limits.h"
+
+#include <stdarg.h>
+#include <stdio.h>
+
+enum {
+    FULL_BYTES = 64 * 1024,
+    KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
+    STREAM_BYTES = 1536,   // its own state, nghttp2's and the call's
+    TEXT_BYTES = 512,
+    FIELDS_MAX = 4,
+};
+
+static size_t count_unsent(const struct stream *stream)
+{
+    return stream->output.bytes - stream->sent_bytes;
+}
+
+bool response_is_full(const struct stream *stream)
+{
+    return count_unsent(stream) >= FULL_BYTES;
+}
+
+// Streams of responses hold back only themselves: a client may leave one unread, and still call.
+void response_count(struct stream *stream)
+{
+    struct session *session = stream->session;
+    const struct etcd_method *method = stream->fields.method;
+    size_t unsent_bytes =
+        method != NULL && !method->gives_stream ? count_unsent(stream) : 0;
+    if (session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES &&
+        unsent_bytes < stream->counted_unsent_bytes) {
+        session->hub->has_released = true;
+    }
+    session->unsent_bytes =
+        session->unsent_bytes - stream->counted_unsent_bytes + unsent_bytes;
+    stream->counted_unsent_bytes = unsent_bytes;
+    state_count(session, &stream->counted_bytes,
+                STREAM_BYTES + stream->fields.token.bytes + stream->input.bytes +
+                    stream->request_bytes + stream->output.bytes);
+}
+
+/* ---- from the call ---- */
+
+static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
+{
+    struct stream *stream = (struct stream *)sink;
+    struct cs_buffer *output = &stream->output;
+    if (stream->has_ended) {
+        return;
+    }
+    if (stream->sent_bytes > count_unsent(stream)) {
+        output->bytes = count_unsent(stream);
+        memmove(output->data, output->data + stream->sent_bytes, output->bytes);
+        stream->sent_bytes = 0;
+    }
+    size_t start = output->bytes;
+    (void)buffer_extend(output, PREFIX_BYTES);
+    message_pack(output, message);
+    uint64_t bytes =
+        output->bytes - start - PREFIX_BYTES; // the flag is its highest byte, 0
+    for (size_t i = 0; i < PREFIX_BYTES; i++) {
+        output->data[start + i] = (uint8_t)(bytes >> 8 * (PREFIX_BYTES - 1 - i));
+    }
+    response_count(stream);
+    state_wake(stream);
+}
+
+static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *text)
+{
+    struct stream *stream = (struct stream *)sink;
+    if (!stream->has_ended) {
+        stream->has_ended = true;
+        stream->code = code;
+        fields_append_message(&stream->message, text);
+        state_wake(stream);
+    }
+}
+
+const struct etcd_sink response_sink = {.send = take_message, .end = take_end};
+
+bool response_fail(struct stream *stream, enum etcd_code code, const char *format, ...)
+{
+    char text[TEXT_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    take_end(&stream->sink, code, text);
+    return false;
+}
+
+/* ---- to nghttp2 ---- */
+
+// The name must be a literal. nghttp2 copies the value.
+static nghttp2_nv field_of(const char *name, struct cs_view value)
+{
+    return (nghttp2_nv){.name = message_bytes(view_of_text(name)).data,
+                        .namelen = strlen(name),
+                        .value = message_bytes(value).data,
+                        .valuelen = value.bytes,
+                        .flags = NGHTTP2_NV_FLAG_NO_COPY_NAME};
+}
+
+static size_t put_header(const struct stream *stream, nghttp2_nv *out)
+{
+    const char *status = !stream->fields.is_post   ? "405"
+                         : !stream->fields.is_grpc ? "415"
+                                                   : "200";
+    if (stream->fields.bytes > LIMIT_GRPC_HEADER_BYTES) {
+        status = "200"; // its method and type may have been ignored
+    }
+    out[0] = field_of(":status", view_of_text(status));
+    out[1] = field_of("content-type", view_of_text("application/grpc"));
+    return 2;
+}
+
+static size_t put_trailers(const struct stream *stream, nghttp2_nv *out)
+{
+    static const char *const CODES[ETCD_UNAUTHENTICATED + 1] = {
+        "0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
+        "9", "10", "11", "12", "13", "14", "15", "16"};
+    out[0] = field_of("grpc-status", view_of_text(CODES[stream->code]));
+    out[1] = field_of("grpc-message", view_of_buffer(&stream->message));
+    return stream->message.bytes > 0 ? 2 : 1;
+}
+
+static size_t take_output(struct stream *stream, uint8_t *out, size_t capacity_bytes)
+{
+    size_t bytes =
+        count_unsent(stream) < capacity_bytes ? count_unsent(stream) : capacity_bytes;
+    bool was_full = response_is_full(stream);
+    if (bytes == 0) {
+        return 0;
+    }
+    memcpy(out, stream->output.data + stream->sent_bytes, bytes);
+    stream->sent_bytes += bytes;
+    if (count_unsent(stream) == 0) {
+        stream->sent_bytes = 0;
+        stream->output.bytes = 0;
+        if (stream->output.capacity_bytes > KEPT_BYTES_MAX) {
+            buffer_fini(&stream->output);
+        }
+    }
+    if (was_full && !response_is_full(stream)) {
+        state_wake(stream);
+    }
+    response_count(stream);
+    return bytes;
+}
+
+// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
+static ssize_t read_data(nghttp2_session *http2,
+                         int32_t id,
+                         uint8_t *out,
+                         size_t capacity_bytes,
+                         uint32_t *flags,
+                         nghttp2_data_source *source,
+                         void *context)
+{
+    (void)context;
+    struct stream *stream = source->ptr;
+    size_t bytes = take_output(stream, out, capacity_bytes);
+    if (count_unsent(stream) > 0 || !stream->has_ended) {
+        return bytes > 0 ? (ssize_t)bytes : NGHTTP2_ERR_DEFERRED;
+    }
+    nghttp2_nv fields[FIELDS_MAX];
+    size_t count = put_trailers(stream, fields);
+    *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
+    return nghttp2_submit_trailer(http2, id, fields, count) == 0
+               ? (ssize_t)bytes
+               : NGHTTP2_ERR_CALLBACK_FAILURE;
+}
+
+void response_submit(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (count_unsent(stream) == 0 && !stream->has_ended) {
+        return;
+    }
+    state_mark_dirty(session);
+    if (stream->has_response) {
+        (void)nghttp2_session_resume_data(session->http2,
+                                          stream->id); // if it was deferred
+        return;
+    }
+    const nghttp2_data_provider data = {.source.ptr = stream, .read_callback = read_data};
+    bool has_data = count_unsent(stream) > 0;
+    nghttp2_nv fields[FIELDS_MAX];
+    size_t count = put_header(stream, fields);
+    count += has_data ? 0 : put_trailers(stream, fields + count);
+    stream->has_response = true;
+    if (nghttp2_submit_response(session->http2, stream->id, fields, count,
+                                has_data ? &data : NULL) != 0) {
+        session->is_broken = true;
+    }
+}

@@ -1,0 +1,163 @@
+/*
+ * state.h - the state of the gRPC thread, which the files of this folder share. The hub has
+ * sessions (HTTP/2 connections), and a session has streams (calls).
+ *
+ * Callbacks of nghttp2 and of etcd's calls only store their data and queue the stream. The work is
+ * done later in the turn, so neither library is entered from its own callback.
+ *
+ * Thread: gRPC.
+ */
+#ifndef CONSENS_FRONT_GRPC_STATE_H
+#define CONSENS_FRONT_GRPC_STATE_H
+
+#include "front/grpc/fields.h"
+
+#include <nghttp2/nghttp2.h>
+
+#include <bsd/sys/queue.h>
+
+enum {
+    PREFIX_BYTES =
+        5, // of a message: a flag for compression, and the length in big-endian
+    // A stream may always have this much input buffered. It is HTTP/2's initial window.
+    STREAM_WINDOW_BYTES = 65535,
+};
+
+enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_OWN_LINK };
+
+struct polled { // the data of an epoll event
+    enum source source;
+    void *owner;
+};
+
+TAILQ_HEAD(stream_queue, stream);
+TAILQ_HEAD(session_queue, session);
+
+struct hub {
+    struct etcd *etcd;
+    int poll;
+    uint64_t now_ms;        // at the start of the turn
+    struct etcd_link *link; // shared by the calls that do not last
+    struct polled polled;
+    bool may_have_responses; // on that link
+    uint32_t lasting_calls_max;
+    uint32_t lasting_calls;
+    uint32_t stream_count;
+    struct stream_queue ready; // these have work to do
+    struct stream_queue
+        waiting;                // for a state without an event; tried again in every turn
+    struct stream_queue due;    // in this turn
+    bool has_released;          // something that a waiting stream may need
+    struct session_queue dirty; // these may have output
+    size_t reserved_bytes;      // for large requests
+    size_t memory_bytes;
+    size_t strangers_bytes; // the part of that in sessions that are not trusted
+};
+
+struct session {
+    struct hub *hub;
+    nghttp2_session *http2;
+    const char *address;
+    struct cs_view client_name;
+    bool is_tls;
+    struct stream_queue streams;
+    TAILQ_ENTRY(session) dirty_links;
+    bool is_dirty;
+    bool is_trusted;
+    bool is_draining; // GOAWAY has been submitted
+    bool is_broken;   // it closes after one more attempt to send
+    char *distrust;   // why its certificate is no longer valid; or NULL
+    int32_t credit;   // for frames without data
+    uint64_t opened_ms;
+    uint64_t active_ms; // the last stream closed
+    size_t reserved_bytes;
+    size_t unsent_bytes;  // of the calls that have one response
+    size_t memory_bytes;  // with its streams
+    size_t counted_bytes; // without them
+};
+
+struct stream {
+    struct etcd_sink sink; // must come first
+    struct session *session;
+    int32_t id;
+    TAILQ_ENTRY(stream) siblings;
+    TAILQ_ENTRY(stream) links;
+    struct stream_queue *queue; // of the hub; or NULL
+    // The request:
+    struct fields fields;
+    bool has_fields; // all of them
+    struct cs_buffer input;
+    bool has_input_ended;  // on the wire
+    bool is_input_closed;  // the call takes no more
+    size_t reserved_bytes; // for the large message that is arriving
+    size_t request_bytes;  // that the call holds
+    uint64_t awaited_ms;   // since when the client owes input; 0: it does not
+    uint64_t deadline_ms;  // 0: none
+    // The call:
+    struct etcd_call *call;
+    bool is_probe; // it only checks the credential
+    bool is_authenticating;
+    struct etcd_link *link; // of a lasting call
+    struct polled polled;
+    // The response:
+    struct cs_buffer output;
+    size_t sent_bytes; // of `output`
+    bool has_response; // its header has been submitted
+    bool has_ended;    // only `output` and the status are left to send
+    enum etcd_code code;
+    struct cs_buffer message; // encoded
+    // Its part of the session's sums:
+    size_t counted_bytes;
+    size_t counted_unsent_bytes;
+};
+
+/* Changes a part of the session's memory from *counted_bytes to `bytes`. */
+static inline void
+state_count(struct session *session, size_t *counted_bytes, size_t bytes)
+{
+    struct hub *hub = session->hub;
+    session->memory_bytes = session->memory_bytes - *counted_bytes + bytes;
+    hub->memory_bytes = hub->memory_bytes - *counted_bytes + bytes;
+    if (!session->is_trusted) {
+        hub->strangers_bytes = hub->strangers_bytes - *counted_bytes + bytes;
+    }
+    *counted_bytes = bytes;
+}
+
+static inline void state_mark_dirty(struct session *session)
+{
+    if (!session->is_dirty) {
+        session->is_dirty = true;
+        TAILQ_INSERT_TAIL(&session->hub->dirty, session, dirty_links);
+    }
+}
+
+static inline void state_mark_clean(struct session *session)
+{
+    if (session->is_dirty) {
+        session->is_dirty = false;
+        TAILQ_REMOVE(&session->hub->dirty, session, dirty_links);
+    }
+}
+
+/* Moves the stream into a queue of the hub, or with NULL out of its queue. */
+static inline void state_queue(struct stream *stream, struct stream_queue *queue)
+{
+    if (stream->queue == queue) {
+        return;
+    }
+    if (stream->queue != NULL) {
+        TAILQ_REMOVE(stream->queue, stream, links);
+    }
+    if (queue != NULL) {
+        TAILQ_INSERT_TAIL(queue, stream, links);
+    }
+    stream->queue = queue;
+}
+
+static inline void state_wake(struct stream *stream)
+{
+    state_queue(stream, &stream->session->hub->ready);
+}
+
+#endif

@@ -1,0 +1,392 @@
+#include "front/grpc/stream.h"
+
+#include "base/check.h"
+#include "base/limits.h"
+#include "front/grpc/response.h"
+
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+enum { RESPONSES_MAX = 256 }; // of a lasting call's link, in one turn
+
+// Any method that is neither lasting nor public can check a credential. It gets no request.
+#define PROBE_PATH "/etcdserverpb.KV/Put"
+
+struct stream *stream_new(struct session *session, int32_t id)
+{
+    struct stream *stream = malloc(sizeof *stream);
+    CHECK(stream != NULL);
+    *stream = (struct stream){.sink = response_sink,
+                              .session = session,
+                              .id = id,
+                              .awaited_ms = session->hub->now_ms,
+                              .polled = {SOURCE_OWN_LINK, stream}};
+    TAILQ_INSERT_TAIL(&session->streams, stream, siblings);
+    session->hub->stream_count++;
+    response_count(stream);
+    return stream;
+}
+
+// Always returns false.
+static bool wait_a_turn(struct stream *stream)
+{
+    stream->awaited_ms = 0;
+    state_queue(stream, &stream->session->hub->waiting);
+    return false;
+}
+
+/* ---- the call ---- */
+
+static bool is_trusted(const struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (!session->is_trusted && stream->call != NULL &&
+        etcd_call_is_trusted(stream->call)) {
+        session->is_trusted = true;
+        session->hub->strangers_bytes -= session->memory_bytes;
+        session->hub->has_released = true;
+    }
+    return session->is_trusted;
+}
+
+// A stranger gets neither a link nor the memory for a large request.
+static bool await_trust(struct stream *stream)
+{
+    if (!is_trusted(stream) && !stream->is_authenticating) {
+        stream->is_authenticating = true;
+        etcd_call_authenticate(stream->call);
+    }
+    return !stream->has_ended && (is_trusted(stream) || wait_a_turn(stream));
+}
+
+static void open_call(struct stream *stream, const struct etcd_method *method)
+{
+    const struct session *session = stream->session;
+    const struct etcd_caller caller = {.token = view_of_buffer(&stream->fields.token),
+                                       .client_name = session->client_name,
+                                       .address = session->address,
+                                       .is_tls = session->is_tls,
+                                       .timeout_ms = stream->fields.timeout_ms,
+                                       .needs_leader = stream->fields.needs_leader};
+    stream->call =
+        etcd_call_open(stream->link != NULL ? stream->link : session->hub->link, method,
+                       &caller, &stream->sink);
+}
+
+static bool open_link(struct stream *stream)
+{
+    struct hub *hub = stream->session->hub;
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = &stream->polled};
+    if (hub->lasting_calls < hub->lasting_calls_max) {
+        stream->link = etcd_link_open(hub->etcd, true);
+    }
+    if (stream->link != NULL) {
+        hub->lasting_calls++;
+        if (epoll_ctl(hub->poll, EPOLL_CTL_ADD, etcd_link_descriptor(stream->link),
+                      &event) == 0) {
+            return true;
+        }
+    }
+    return response_fail(
+        stream, ETCD_RESOURCE_EXHAUSTED,
+        "this node cannot serve another watch stream or waiting lock (%u are open "
+        "over gRPC): try again, or use another node",
+        hub->lasting_calls);
+}
+
+// False: the call cannot take requests yet, or has ended.
+static bool start_call(struct stream *stream)
+{
+    const struct etcd_method *method = stream->fields.method;
+    if (stream->call == NULL && method->is_lasting && !is_trusted(stream)) {
+        stream->is_probe = true;
+        open_call(stream, etcd_method_of_grpc(view_of_text(PROBE_PATH)));
+    }
+    if (stream->is_probe) {
+        if (!await_trust(stream)) {
+            return false;
+        }
+        stream->is_probe = false;
+        etcd_call_close(&stream->call);
+    }
+    if (stream->call == NULL && (!method->is_lasting || open_link(stream))) {
+        open_call(stream, method);
+    }
+    return !stream->has_ended;
+}
+
+static void release_memory(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (stream->reserved_bytes > 0) {
+        session->reserved_bytes -= stream->reserved_bytes;
+        session->hub->reserved_bytes -= stream->reserved_bytes;
+        session->hub->has_released = true;
+        stream->reserved_bytes = 0;
+    }
+}
+
+static void close_call(struct stream *stream)
+{
+    struct hub *hub = stream->session->hub;
+    (void)is_trusted(stream);
+    if (stream->call != NULL) {
+        etcd_call_close(&stream->call);
+    }
+    if (stream->link != NULL) { // libzmq closes its descriptor later
+        (void)epoll_ctl(hub->poll, EPOLL_CTL_DEL, etcd_link_descriptor(stream->link),
+                        NULL);
+        etcd_link_close(&stream->link);
+        hub->lasting_calls--;
+    }
+    release_memory(stream);
+    buffer_fini(&stream->input);
+    stream->is_input_closed = true;
+    stream->request_bytes = 0;
+}
+
+void stream_destroy(struct stream *stream)
+{
+    struct session *session = stream->session;
+    close_call(stream);
+    state_queue(stream, NULL);
+    stream->sent_bytes = 0;
+    buffer_fini(&stream->output);
+    response_count(stream);
+    state_count(session, &stream->counted_bytes, 0);
+    TAILQ_REMOVE(&session->streams, stream, siblings);
+    session->hub->stream_count--;
+    session->active_ms = session->hub->now_ms;
+    fields_fini(&stream->fields);
+    buffer_fini(&stream->message);
+    free(stream);
+}
+
+/* ---- input ---- */
+
+void stream_begin(struct stream *stream)
+{
+    const struct fields *fields = &stream->fields;
+    const struct session *session = stream->session;
+    stream->has_fields = true;
+    if (session->distrust != NULL) {
+        (void)response_fail(stream, ETCD_UNAUTHENTICATED, "%s", session->distrust);
+    } else if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
+        (void)response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
+                            "the request's metadata is larger than %d bytes",
+                            LIMIT_GRPC_HEADER_BYTES);
+    } else if (!fields->is_post || !fields->is_grpc) {
+        (void)response_fail(
+            stream, ETCD_INVALID_ARGUMENT,
+            "this port serves only gRPC over HTTP/2: use HTTP/1.1 for JSON");
+    } else if (fields->method == NULL) {
+        (void)response_fail(stream, ETCD_UNIMPLEMENTED, "unknown method %s",
+                            fields->unknown_path);
+    } else if (fields->has_bad_timeout) {
+        (void)response_fail(stream, ETCD_INTERNAL, "grpc-timeout is malformed");
+    } else if (fields->timeout_ms > 0) {
+        stream->deadline_ms = session->hub->now_ms + fields->timeout_ms;
+    }
+    response_count(stream);
+}
+
+void stream_receive(struct stream *stream, struct cs_view data)
+{
+    if (!stream->is_input_closed) {
+        buffer_append(&stream->input, data.data, data.bytes);
+        response_count(stream);
+    }
+}
+
+// The size of the next message with its prefix, or of the prefix while that is incomplete.
+static bool measure(struct stream *stream, struct cs_view input, size_t *out_bytes)
+{
+    *out_bytes = PREFIX_BYTES;
+    if (input.bytes < PREFIX_BYTES) {
+        return true;
+    }
+    const uint8_t *prefix = input.data;
+    uint32_t bytes = (uint32_t)prefix[1] << 24 | (uint32_t)prefix[2] << 16 |
+                     (uint32_t)prefix[3] << 8 | prefix[4];
+    if (prefix[0] != 0) {
+        return response_fail(
+            stream, ETCD_UNIMPLEMENTED,
+            "compressed messages are not supported: turn off the client's compression");
+    }
+    if (bytes > LIMIT_GRPC_MESSAGE_BYTES) {
+        return response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
+                             "grpc: received message larger than max (%u vs. %d)", bytes,
+                             LIMIT_GRPC_MESSAGE_BYTES);
+    }
+    *out_bytes += bytes;
+    return true;
+}
+
+// Memory is reserved for a whole message. With shares of it, each stream could wait for the others.
+static bool reserve_memory(struct stream *stream, size_t bytes)
+{
+    struct session *session = stream->session;
+    if (bytes <= STREAM_WINDOW_BYTES || stream->reserved_bytes > 0) {
+        return true;
+    }
+    if (stream->fields.method->is_public && !is_trusted(stream)) {
+        return response_fail(stream, ETCD_INVALID_ARGUMENT,
+                             "etcdserver: request is too large");
+    }
+    if (!await_trust(stream)) {
+        return false;
+    }
+    if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
+        session->hub->reserved_bytes + bytes > LIMIT_GRPC_INPUT_BYTES) {
+        return wait_a_turn(stream);
+    }
+    stream->reserved_bytes = bytes;
+    session->reserved_bytes += bytes;
+    session->hub->reserved_bytes += bytes;
+    return true;
+}
+
+// Lets the client send the rest of a message of `bytes`, and as much more as the window holds.
+static void grant_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
+{
+    nghttp2_session *http2 = stream->session->http2;
+    int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
+    size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
+    size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
+    if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
+        (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
+                                           (int32_t)(allowed_bytes - granted_bytes));
+        state_mark_dirty(stream->session);
+    }
+}
+
+static void await_input(struct stream *stream, size_t buffered_bytes, size_t bytes)
+{
+    bool is_owed = buffered_bytes > 0 || !stream->fields.method->takes_stream;
+    if (stream->has_input_ended && is_owed) {
+        (void)response_fail(stream, ETCD_INTERNAL,
+                            "the request ends before its message is complete");
+    } else if (stream->has_input_ended) {
+        stream->is_input_closed = true;
+        etcd_call_end_input(stream->call);
+    } else if (reserve_memory(stream, bytes)) {
+        grant_window(stream, buffered_bytes, bytes);
+        if (!is_owed || stream->awaited_ms == 0) {
+            stream->awaited_ms = is_owed ? stream->session->hub->now_ms : 0;
+        }
+    }
+}
+
+// Back-pressure: a request waits while its call is busy, or the client does not read.
+static bool may_deliver(struct stream *stream)
+{
+    const struct etcd_method *method = stream->fields.method;
+    bool is_held = method->takes_stream
+                       ? etcd_call_is_busy(stream->call)
+                       : stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES;
+    stream->awaited_ms = 0;
+    return !response_is_full(stream) && (!is_held || wait_a_turn(stream));
+}
+
+static void deliver(struct stream *stream, struct cs_view bytes)
+{
+    const struct etcd_method *method = stream->fields.method;
+    struct arena arena = {0};
+    struct error error;
+    ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
+    release_memory(stream);
+    if (request == NULL) {
+        (void)response_fail(stream, ETCD_INTERNAL,
+                            "grpc: error unmarshalling request: %s", error.text);
+        arena_fini(&arena);
+        return;
+    }
+    stream->is_input_closed = !method->takes_stream;
+    stream->request_bytes = method->takes_stream ? 0 : arena.bytes;
+    etcd_call_receive(stream->call, request, bytes.bytes, &arena);
+}
+
+static void take_messages(struct stream *stream)
+{
+    struct cs_view rest = view_of_buffer(&stream->input);
+    size_t bytes = 0;
+    while (!stream->has_ended && !stream->is_input_closed &&
+           measure(stream, rest, &bytes)) {
+        if (rest.bytes < bytes) {
+            await_input(stream, rest.bytes, bytes);
+            break;
+        }
+        if (!may_deliver(stream)) {
+            break;
+        }
+        deliver(stream, view_of(rest.data + PREFIX_BYTES, bytes - PREFIX_BYTES));
+        rest = view_of(rest.data + bytes, rest.bytes - bytes);
+    }
+    if (rest.bytes == 0 || stream->is_input_closed) {
+        buffer_fini(&stream->input);
+    } else if (rest.bytes < stream->input.bytes) {
+        memmove(stream->input.data, rest.data, rest.bytes);
+        stream->input.bytes = rest.bytes;
+    }
+}
+
+/* ---- turns ---- */
+
+static void read_link(struct stream *stream)
+{
+    uint32_t count = 0;
+    while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream) &&
+           etcd_link_receive(stream->link)) {
+        count++;
+    }
+    // More may follow, or a response may have ended a pause of the input.
+    if (count == RESPONSES_MAX || (count > 0 && stream->input.bytes > 0)) {
+        state_wake(stream);
+    }
+}
+
+void stream_advance(struct stream *stream)
+{
+    if (!stream->has_fields) {
+        return;
+    }
+    if (!stream->has_ended && start_call(stream)) {
+        take_messages(stream);
+        (void)is_trusted(stream);
+    }
+    if (stream->link != NULL) {
+        read_link(stream);
+    }
+    if (stream->has_ended) {
+        close_call(stream);
+        state_queue(stream, NULL);
+    }
+    response_count(stream);
+    response_submit(stream);
+}
+
+void stream_tick(struct stream *stream)
+{
+    struct session *session = stream->session;
+    uint64_t now_ms = session->hub->now_ms;
+    bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
+                   now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
+    (void)is_trusted(stream);
+    if (is_late && !stream->has_fields) {
+        session->is_broken = true; // no other frame may come between those of a header
+        state_mark_dirty(session);
+    } else if (is_late) {
+        (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED,
+                            "the request has not arrived within %d s",
+                            LIMIT_GRPC_REQUEST_MS / 1000);
+    } else if (stream->deadline_ms != 0 && now_ms >= stream->deadline_ms) {
+        (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED, "context deadline exceeded");
+    }
+}
+
+bool stream_is_undecided(const struct stream *stream)
+{
+    const struct etcd_method *method = stream->fields.method;
+    return stream->call != NULL && stream->is_input_closed && !method->is_lasting &&
+           !method->takes_stream;
+}

@@ -1,0 +1,53 @@
+#include "node/etcd_port.h"
+
+#include "front/gateway/gateway.h"
+#include "front/grpc/grpc.h"
+#include "net/listen.h"
+
+bool etcd_port_start(struct etcd_port *port,
+                     void *zmq_context,
+                     const struct settings *settings,
+                     struct progress *progress,
+                     struct http_fronts *fronts)
+{
+    if (settings->nodes[settings->node_index].etcd[0] == '\0') {
+        return true;
+    }
+    struct listen_shares shares = listen_count_shares(settings);
+    port->etcd = etcd_new(zmq_context, settings, progress);
+    port->gateway = gateway_new(port->etcd, settings);
+    port->grpc = grpc_start(&(struct grpc_setup){
+        .etcd = port->etcd,
+        .progress = progress,
+        .has_strangers = settings_security(settings) == SETTINGS_SECURE,
+        .connections_max = shares.channels,
+        .lasting_calls_max = shares.lasting_calls});
+    fronts->etcd_handler = &gateway_handler;
+    fronts->etcd_context = port->gateway;
+    fronts->take_channel = grpc_take;
+    fronts->channel_context = port->grpc;
+    return port->grpc != NULL;
+}
+
+void etcd_port_drain(const struct etcd_port *port)
+{
+    if (port->grpc != NULL) {
+        grpc_drain(port->grpc);
+    }
+}
+
+void etcd_port_stop(const struct etcd_port *port)
+{
+    if (port->grpc != NULL) {
+        grpc_stop(port->grpc);
+    }
+}
+
+void etcd_port_fini(struct etcd_port *port)
+{
+    if (port->grpc != NULL) {
+        grpc_destroy(&port->grpc);
+        gateway_destroy(&port->gateway);
+        etcd_destroy(&port->etcd);
+    }
+}
