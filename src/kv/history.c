@@ -2,11 +2,12 @@
  * A record is contiguous and aligned; one that does not fit before the ring's end begins at its
  * start:
  *
- *   struct header, key, new value, [extras of the new item], [extras of the old item]
+ *   struct header, key, new value, [extras of the new item]
  *   extras: struct extras, the owner's key
  *
  * The new item's revisions and version follow from the header, so they are not stored. An old
- * value is contiguous, too, and is lost when a ring's length has been written since its start.
+ * value is contiguous, too, and is followed by the extras of its item. It is lost when a ring's
+ * length has been written since its start.
  */
 #include "kv/history.h"
 
@@ -31,10 +32,10 @@ struct header {
     uint32_t value_bytes;
     uint32_t old_value_bytes;
     uint16_t key_bytes;
+    uint16_t old_extras_bytes;
     uint8_t reason;
     uint8_t deleted_reason;
     bool has_extras;
-    bool old_has_extras;
 };
 
 struct extras { // most items have none
@@ -142,13 +143,12 @@ static uint8_t *put_view(uint8_t *to, struct cs_view view)
     return to + view.bytes;
 }
 
-static uint8_t *put_extras(uint8_t *to, const struct kv_item *item)
+static void put_extras(uint8_t *to, const struct kv_item *item)
 {
-    if (extras_bytes(item) == 0) {
-        return to;
+    if (extras_bytes(item) > 0) {
+        const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
+        (void)put_view(put_view(to, view_of(&extras, sizeof extras)), item->owner);
     }
-    const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
-    return put_view(put_view(to, view_of(&extras, sizeof extras)), item->owner);
 }
 
 /* The offset of an old value that was appended at `at`. */
@@ -159,32 +159,33 @@ static size_t value_offset(const struct history *history, uint64_t at, size_t by
 }
 
 /* Returns the bytes copied. A revision that has lost an old value copies no more of them. */
-static size_t append_old_value(struct history *history, struct cs_view value)
+static size_t append_old_value(struct history *history, const struct kv_item *old)
 {
+    const size_t bytes = old->value.bytes + extras_bytes(old);
     const uint64_t at = history->values_end;
-    if (value.bytes == 0) {
+    if (bytes == 0) {
         return 0;
     }
-    if (value.bytes > history->values_bytes ||
+    if (bytes > history->values_bytes ||
         at - history->revision_values > history->values_bytes) {
         history->values_end += history->values_bytes + 1;
         return 0;
     }
-    size_t offset = value_offset(history, at, value.bytes);
+    size_t offset = value_offset(history, at, bytes);
     size_t gap_bytes = offset == at % history->values_bytes
                            ? 0
                            : history->values_bytes - at % history->values_bytes;
-    memcpy(history->values + offset, value.data, value.bytes);
-    history->values_end += gap_bytes + value.bytes;
-    return value.bytes;
+    put_extras(put_view(history->values + offset, old->value), old);
+    history->values_end += gap_bytes + bytes;
+    return bytes;
 }
 
 size_t history_append(struct history *history, const struct history_record *record)
 {
     const struct kv_item *item = &record->item;
     const struct kv_item *old = &record->old;
-    size_t bytes = sizeof(struct header) + item->key.bytes + item->value.bytes +
-                   extras_bytes(item) + extras_bytes(old);
+    size_t bytes =
+        sizeof(struct header) + item->key.bytes + item->value.bytes + extras_bytes(item);
     bytes = (bytes + ALIGN_BYTES - 1) / ALIGN_BYTES * ALIGN_BYTES;
     // A revision that has lost a record is of no use, so it copies at most one ring.
     if (bytes > history->ring_bytes || record->revision <= history->floor) {
@@ -210,11 +211,11 @@ size_t history_append(struct history *history, const struct history_record *reco
         .reason = (uint8_t)record->reason,
         .deleted_reason = (uint8_t)record->deleted_reason,
         .has_extras = extras_bytes(item) > 0,
-        .old_has_extras = extras_bytes(old) > 0,
+        .old_extras_bytes = (uint16_t)extras_bytes(old),
     };
     to = put_view(put_view(to + sizeof(struct header), item->key), item->value);
-    (void)put_extras(put_extras(to, item), old);
-    return bytes + append_old_value(history, old->value);
+    put_extras(to, item);
+    return bytes + append_old_value(history, old);
 }
 
 /* ---- reading ------------------------------------------------------------------------- */
@@ -315,17 +316,18 @@ struct history_record history_read(const struct history *history, uint64_t posit
         record.deleted_revision = header->old_modified;
         record.deleted_reason = (enum change_reason)header->deleted_reason;
     }
-    if (header->old_value_bytes > 0 && has_old_value(header, values_start(history))) {
-        size_t offset =
-            value_offset(history, header->old_value_at, header->old_value_bytes);
-        record.old.value = view_of(history->values + offset, header->old_value_bytes);
-    }
-    record.is_old_value_lost = record.old.value.bytes < header->old_value_bytes;
     if (header->has_extras) {
         take_extras(&at, &record.item);
     }
-    if (header->old_has_extras) {
-        take_extras(&at, &record.old);
+    size_t old_bytes = (size_t)header->old_value_bytes + header->old_extras_bytes;
+    record.is_old_value_lost =
+        old_bytes > 0 && !has_old_value(header, values_start(history));
+    if (old_bytes > 0 && !record.is_old_value_lost) {
+        at = history->values + value_offset(history, header->old_value_at, old_bytes);
+        record.old.value = take_view(&at, header->old_value_bytes);
+        if (header->old_extras_bytes > 0) {
+            take_extras(&at, &record.old);
+        }
     }
     return record;
 }

@@ -39,7 +39,7 @@ struct history_record {
     enum change_reason reason;
     struct kv_item item;    // the new item; of a deleted one, only the key
     struct kv_item old;     // the item before the change; all 0 if the key was created
-    bool is_old_value_lost; // old.value is empty; the other fields of `old` are valid
+    bool is_old_value_lost; // `old` has only its key, its revisions and its version
     // Of a creation: the key's tombstone, which it has replaced (deletions.h). 0: none.
     uint64_t deleted_revision;
     enum change_reason deleted_reason;

@@ -274,10 +274,11 @@ static bool read_history(struct scan *scan, uint64_t work)
         scan->page.work += WORK_OF_VISIT;
         if (is_ahead(scan, history_key(history, scan->position))) {
             const struct history_record record = history_read(history, scan->position);
+            if (record.is_old_value_lost &&
+                record.old.modified_revision <= scan->revision) {
+                return false;
+            }
             if (is_wanted(scan, &record.old)) {
-                if (record.is_old_value_lost) {
-                    return false;
-                }
                 add_old(scan, &record.old);
             }
         }

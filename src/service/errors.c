@@ -148,7 +148,7 @@ static void add_timed_out(const struct replica *replica,
                   (unsigned long long)waiter->min_revision);
     } else if (state == WAITER_READY) {
         error_add(out,
-                  "%s was busy with other large reads until the timeout. Request fewer "
+                  "%s was busy with large reads until the timeout. Request fewer "
                   "pages at once, increase the timeout, or use another node",
                   own);
     } else if (state == WAITER_BACKUP) {
@@ -156,7 +156,7 @@ static void add_timed_out(const struct replica *replica,
                   "the snapshot of %s was not ready in time and is still being created. "
                   "Retry the request",
                   own);
-    } else if (waiter != NULL && !op_is_write(waiter->operation)) {
+    } else if (waiter != NULL && waiter->item == NULL) {
         error_add(out,
                   "the leader did not confirm this read to %s in time. Retry, or read "
                   "with consistency=local",

@@ -41,11 +41,12 @@ static void leave(struct long_polls *polls, struct waiter *waiter)
 
 void long_polls_hold_read(struct long_polls *polls,
                           struct waiter *waiter,
-                          struct cs_view key)
+                          struct cs_view key,
+                          bool is_prefix)
 {
-    waiter_list_remove(waiter);
+    leave(polls, waiter);
     waiter->subscription.owner = waiter;
-    subscriptions_add(&polls->reads, &waiter->subscription, key, false);
+    subscriptions_add(&polls->reads, &waiter->subscription, key, is_prefix);
     hold(polls, waiter);
 }
 
@@ -101,9 +102,13 @@ void long_polls_note_change(struct long_polls *polls, struct cs_view key)
         queue_note_change(queue);
         long_polls_wake_queue(polls, queue);
     }
+    length = SUBSCRIPTION_KEY;
     while (polls->reads.count > 0 &&
-           (list = subscriptions_of(&polls->reads, key, false)) != NULL) {
-        wake_first(polls, list);
+           (list = subscriptions_find(&polls->reads, key, &length)) != NULL) {
+        for (bool is_last = false; !is_last;) {
+            is_last = TAILQ_NEXT(TAILQ_FIRST(list), links) == NULL;
+            wake_first(polls, list);
+        }
     }
 }
 

@@ -1,6 +1,6 @@
 /*
  * long_polls.h - requests that are held until a key changes: a read until its key exists or has
- * changed, a write until its conditions are true. This table finds and wakes them. read_path.c and
+ * changed, a list until it has a key, a write until its conditions are true. This table finds and wakes them. read_path.c and
  * write_path.c decide which requests to hold, and serve the woken ones.
  *
  * Thread: engine only.
@@ -18,7 +18,7 @@ struct long_polls {
     const struct replica *replica;
     struct waiters *waiters;
     struct queues queues;                  // of held writes
-    struct subscriptions reads;            // held reads, by key
+    struct subscriptions reads;            // held reads, by key or prefix
     struct subscriptions names;            // cancellable requests, by client and ticket
     struct subscriptions idempotency_keys; // held writes
     struct waiter_list woken;              // reads, and retries whose response is stored
@@ -42,7 +42,8 @@ void long_polls_end(struct long_polls *polls, struct waiter *waiter);
 
 void long_polls_hold_read(struct long_polls *polls,
                           struct waiter *waiter,
-                          struct cs_view key);
+                          struct cs_view key,
+                          bool is_prefix);
 /* Adds the write to the queue of the obstacle's key. */
 void long_polls_hold_write(struct long_polls *polls,
                            struct waiter *waiter,

@@ -2,184 +2,234 @@
 
 #include "base/marks.h"
 #include "base/work.h"
-#include "kv/pace.h"
-#include "service/lease_reads.h"
-#include "wire/client_response.h"
-#include "wire/user.h"
+#include "wire/branches.h"
 
-enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
+enum { SLICES_PER_TURN = 4 }; // of the budget; a full page usually fits into one
 
-/* ---- lists ---- */
-
-static void read_page(const struct kv *kv,
-                      struct cs_view prefix,
-                      const struct listing *listing,
-                      struct cs_buffer *items,
-                      struct response *response)
+static uint64_t slice_work(const struct read_path *reads)
 {
-    const struct page_query query = {.range.key = prefix,
-                                     .listing = *listing,
-                                     .bytes_max = LIMIT_LIST_BYTES};
-    struct page page;
-    items->bytes = 0;
-    (void)page_read(kv, &query, UINT64_MAX, items, &page);
-    response->result.status = CS_OK;
-    response->is_list = true;
-    response->list_count = page.item_count;
-    response->has_more = page.has_more;
-    response->result.value = view_of_buffer(items);
+    return (uint64_t)replica_turn_work(reads->replica) / SLICES_PER_TURN + 1;
 }
 
-/* ---- tokens ---- */
-
-/* The limits of the users' number and size bound it. */
-static void list_users(const struct kv *kv, struct cs_buffer *text)
+static struct read read_of(const struct request *request)
 {
-    struct json json = json_over(text);
-    text->bytes = 0;
-    json_open_object(&json, NULL);
-    json_open_array(&json, "tokens");
-    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
-         user = kv_user_after(kv, user->name)) {
-        user_put_json(&json, user);
-    }
-    json_close_array(&json);
-    json_close_line(&json);
+    return (struct read){.op = request->command.op,
+                         .branches = request->command.branches,
+                         .past = request->past,
+                         .user = request->command.user,
+                         .is_etcd = request->is_etcd};
 }
 
-/* ---- reads ---- */
-
-static void
-count_read(struct read_path *reads, const struct response *response, uint64_t scan_work)
-{
-    reads->answered_count++;
-    reads->work -= (int64_t)(WORK_OF_STEP + scan_work +
-                             response->result.value.bytes / WORK_COPIED_BYTES);
-}
-
-static struct response read_item(struct read_path *reads,
-                                 uint32_t operation,
-                                 struct cs_view key,
-                                 const struct listing *listing)
-{
-    struct kv_item item = {0};
-    struct response response = {.revision = kv_revision(replica_state(reads->replica))};
-    if (operation == OP_TOKENS) {
-        list_users(replica_state(reads->replica), &reads->page);
-        response.result.value = view_of_buffer(&reads->page);
-        count_read(reads, &response,
-                   reads->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES);
-        return response;
-    }
-    if (operation == OP_LIST) {
-        read_page(replica_state(reads->replica), key, listing, &reads->page, &response);
-        // A page also steps over marked keys, and seeks again after each common prefix.
-        uint64_t each = listing->delimiter != 0 ? WORK_OF_STEP : WORK_OF_VISIT;
-        count_read(reads, &response,
-                   response.list_count * each +
-                       kv_marked_count(replica_state(reads->replica)) * WORK_OF_VISIT);
-        return response;
-    }
-    response.result.status = kv_get(replica_state(reads->replica), key, &item);
-    if (response.result.status == CS_OK) {
-        response.result.item_revision = item.modified_revision;
-        response.result.created_revision = item.created_revision;
-        response.result.version = item.version;
-        response.result.value =
-            op_row_of(operation)->has_value ? item.value : view_of(NULL, 0);
-    }
-    count_read(reads, &response, 0);
-    return response;
-}
-
-static void
-respond_now(struct read_path *reads, uint64_t client, const struct request *request)
+/* Stored responses and waits are the log's business, so these transactions go there. */
+bool read_path_takes_txn(struct read_path *reads, const struct request *request)
 {
     const struct command *command = &request->command;
-    struct response response = read_item(reads, command->op.number, command->op.key,
-                                         &request->command.op.listing);
-    response.id = request->ticket;
-    responder_send(reads->responder, client, &response);
+    struct branches branches;
+    const char *reason = NULL;
+    return command->op.number == OP_TXN && command->once.bytes == 0 &&
+           command->session == 0 && command->fence.bytes == 0 && request->wait_ms == 0 &&
+           branches_unpack(command->branches, &reads->storage, &branches, &reason) &&
+           txn_only_reads(&branches);
 }
 
-void read_path_finish(struct read_path *reads, struct waiter *waiter)
+/* ---- responses ---- */
+
+static bool
+try_read(struct read_path *reads, const struct read *read, struct response *out_response)
 {
-    struct cs_view key = view_of(waiter->key.data, waiter->key_bytes);
-    struct listing listing = waiter->listing;
-    listing.after = view_of(waiter->key.data + waiter->key_bytes,
-                            waiter->key.bytes - waiter->key_bytes);
-    struct response response;
-    if (op_takes(waiter->operation, TAKES_LEASE)) {
-        const struct operation operation = {.number = waiter->operation,
-                                            .lease = waiter->lease,
-                                            .listing = listing};
-        uint64_t work = lease_reads_serve(reads->replica, waiter->identity.user,
-                                          &operation, &reads->page, &response);
-        count_read(reads, &response, work);
-    } else {
-        response = read_item(reads, waiter->operation, key, &listing);
-    }
-    responder_finish(reads->responder, waiter, &response);
+    uint64_t work = 0;
+    bool is_done = read_try(reads->replica, read, &reads->memory, &work, out_response);
+    reads->work -= (int64_t)work;
+    return is_done;
 }
 
-/* Returns false if the read must respond now. */
-static bool maybe_hold(struct read_path *reads, struct waiter *waiter)
+static void
+complete(struct read_path *reads, const struct read *read, struct response *response)
 {
-    struct kv_item item = {0};
-    struct cs_view key = view_of(waiter->key.data, waiter->key_bytes);
-    bool exists = kv_get(replica_state(reads->replica), key, &item) == CS_OK;
-    bool is_same = waiter->has_unless_revision && exists &&
-                   item.modified_revision == waiter->unless_revision;
-    bool is_awaited = waiter->has_unless_revision ? is_same : !exists;
-    if (waiter->operation == OP_LIST || !is_awaited ||
-        replica_now_ms(reads->replica) >= waiter->wait_until_ms ||
-        replica_is_stopping(reads->replica)) {
-        return false;
+    if (read->op.number == OP_TXN) {
+        write_path_explain_txn(reads->writes, read->branches, response);
     }
-    long_polls_hold_read(reads->polls, waiter, key);
-    return true;
+    reads->answered_count++;
+    reads->work -= (int64_t)(response->result.value.bytes / WORK_COPIED_BYTES);
 }
 
-void read_path_serve(struct read_path *reads, struct waiter *waiter)
+/* Puts the read into a list that read_path_resume() serves. */
+static void
+defer(struct read_path *reads, struct waiter *waiter, struct waiter_list *list)
 {
-    if (reads->work > 0) {
-        if (!maybe_hold(reads, waiter)) {
-            read_path_finish(reads, waiter);
-        }
-        return;
-    }
     if (waiter->state == WAITER_HELD) { // its wait may be nearly over
+        long_polls_resume(reads->polls, waiter, WAITER_READY);
         waiters_set_deadline(&reads->responder->waiters, waiter,
                              replica_now_ms(reads->replica) + waiter->timeout_ms);
     }
     waiter->state = WAITER_READY;
     waiter_list_remove(waiter);
-    waiter_list_push(&reads->ready[waiter->connection % READ_LANES], waiter);
+    waiter_list_push(list, waiter);
+}
+
+static void defer_to_lane(struct read_path *reads, struct waiter *waiter)
+{
+    defer(reads, waiter, &reads->ready[waiter->connection % READ_LANES]);
     reads->has_ready = true;
+}
+
+/* True if the read waits for another result than this one. */
+static bool is_waiting(const struct read_path *reads,
+                       const struct waiter *waiter,
+                       const struct response *response)
+{
+    const struct key_result *result = &response->result;
+    bool is_past = waiter->read.past.revision != 0 || waiter->read.past.preferred != 0;
+    if (replica_now_ms(reads->replica) >= waiter->wait_until_ms ||
+        replica_is_stopping(reads->replica) || is_past ||
+        response_is_error(result->status)) {
+        return false;
+    }
+    if (waiter->operation == OP_LIST) {
+        return response->list_count == 0;
+    }
+    return waiter->has_unless_revision
+               ? result->status == CS_OK &&
+                     result->item_revision == waiter->unless_revision
+               : result->status == CS_NOT_FOUND;
+}
+
+static void
+respond_or_hold(struct read_path *reads, struct waiter *waiter, struct response *response)
+{
+    const struct operation *op = &waiter->read.op;
+    if (!is_waiting(reads, waiter, response)) {
+        complete(reads, &waiter->read, response);
+        responder_finish(reads->responder, waiter, response);
+    } else if (response->revision != kv_revision(replica_state(reads->replica))) {
+        defer_to_lane(reads, waiter); // the awaited change may have come during its scan
+    } else if (op->number == OP_LIST) {
+        const struct key_range range = {op->key, op->end};
+        long_polls_hold_read(reads->polls, waiter, range_common_prefix(range), true);
+    } else {
+        long_polls_hold_read(reads->polls, waiter, op->key, false);
+    }
+}
+
+/* ---- scans ---- */
+
+static bool has_scan_place(const struct read_path *reads)
+{
+    uint32_t count = 0;
+    for (const struct waiter *at = reads->scanning.first; at != NULL;
+         at = at->list_next) {
+        count++;
+    }
+    return count < READ_SCANS_MAX;
+}
+
+/* Frees the scan. Its items become the current page. */
+static void end_scan(struct read_path *reads, struct waiter *waiter)
+{
+    scan_destroy(&waiter->scan);
+    buffer_fini(&reads->memory.page);
+    reads->memory.page = waiter->page;
+    waiter->page = (struct cs_buffer){0};
+}
+
+/* Runs one slice. True: the scan needs another, and the waiter is unchanged. */
+static bool run_slice(struct read_path *reads, struct waiter *waiter)
+{
+    struct page page;
+    enum scan_state state = scan_continue(waiter->scan, slice_work(reads), &page);
+    reads->work -= (int64_t)page.work;
+    if (state == SCAN_RUNNING) {
+        return true;
+    }
+    end_scan(reads, waiter);
+    if (state == SCAN_LOST) {
+        // The next attempt fails, or scans the current revision, which cannot be lost (H2).
+        defer_to_lane(reads, waiter);
+        return false;
+    }
+    struct response response = read_conclude(
+        reads->replica, &waiter->read, waiter->scan_revision, &page, &reads->memory);
+    respond_or_hold(reads, waiter, &response);
+    return false;
+}
+
+/* Every scan gets a first slice, so a short one never waits for the place of a long one. */
+static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_place)
+{
+    struct response response;
+    if (try_read(reads, &waiter->read, &response)) {
+        respond_or_hold(reads, waiter, &response);
+        return;
+    }
+    const struct page_query query = read_query(&waiter->read);
+    waiter->page = reads->memory.page;
+    reads->memory.page = (struct cs_buffer){0};
+    waiter->scan_revision = response.revision;
+    waiter->scan =
+        scan_new(replica_state(reads->replica), &query, response.revision, &waiter->page);
+    if (!run_slice(reads, waiter)) {
+        return;
+    }
+    if (!has_place) {
+        end_scan(reads, waiter);
+    }
+    defer(reads, waiter, has_place ? &reads->scanning : &reads->unplaced);
+}
+
+/* Gives the scans half of a turn's budget, round-robin. Other reads keep the other half. */
+static void continue_scans(struct read_path *reads)
+{
+    const int64_t spared_work = reads->work / 2;
+    while (reads->work > spared_work) {
+        struct waiter *waiter = reads->scanning.first;
+        if (reads->unplaced.first != NULL && has_scan_place(reads)) {
+            begin_read(reads, reads->unplaced.first, true);
+        } else if (waiter == NULL) {
+            return;
+        } else if (run_slice(reads, waiter)) {
+            defer(reads, waiter, &reads->scanning);
+        }
+    }
+    reads->work = spared_work < reads->work ? reads->work : spared_work + 1;
+}
+
+/* ---- the way of a read ---- */
+
+void read_path_finish(struct read_path *reads, struct waiter *waiter)
+{
+    begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
+}
+
+void read_path_serve(struct read_path *reads, struct waiter *waiter)
+{
+    if (reads->work > 0) {
+        read_path_finish(reads, waiter);
+    } else {
+        defer_to_lane(reads, waiter);
+    }
 }
 
 void read_path_add(struct read_path *reads,
                    uint64_t client,
                    const struct request *request)
 {
+    const struct read read = read_of(request);
+    struct response response;
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =
         is_local && kv_revision(replica_state(reads->replica)) >= request->min_revision;
-    if (is_ready && reads->work > 0) {
-        respond_now(reads, client, request);
+    if (is_ready && reads->work > 0 && try_read(reads, &read, &response)) {
+        complete(reads, &read, &response);
+        response.id = request->ticket;
+        responder_send(reads->responder, client, &response);
         return;
     }
     struct waiter *waiter = responder_await(reads->responder, client, request);
     if (waiter == NULL) {
         return;
     }
-    struct cs_view key = request->command.op.key;
-    struct cs_view after = request->command.op.listing.after;
-    buffer_append(&waiter->key, key.data, key.bytes);
-    buffer_append(&waiter->key, after.data, after.bytes);
-    waiter->key_bytes = key.bytes;
-    waiter->lease = request->command.op.lease;
-    waiter->listing = request->command.op.listing;
+    waiter->read = read;
+    read_keep(&waiter->read, &waiter->key);
     if (is_ready) {
         waiter->wait_until_ms = 0; // a local read does not wait for its key
         read_path_serve(reads, waiter);
@@ -211,9 +261,16 @@ void read_path_serve_reached(struct read_path *reads)
     }
 }
 
+bool read_path_has_work(const struct read_path *reads)
+{
+    return reads->has_ready || reads->scanning.first != NULL ||
+           reads->unplaced.first != NULL;
+}
+
 void read_path_resume(struct read_path *reads)
 {
     reads->work = replica_turn_work(reads->replica);
+    continue_scans(reads);
     uint32_t empty_count = 0; // consecutive empty lanes
     while (reads->has_ready && reads->work > 0) {
         struct waiter *waiter = reads->ready[reads->next_lane++ % READ_LANES].first;

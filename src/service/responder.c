@@ -160,9 +160,7 @@ struct waiter *responder_await(struct responder *responder,
                                const struct request *request)
 {
     struct replica *replica = responder->replica;
-    enum cs_status refusal = replica_is_stopping(replica)
-                                 ? CS_STOPPING
-                                 : replica_check_space(replica, &request->command);
+    enum cs_status refusal = replica_is_stopping(replica) ? CS_STOPPING : CS_OK;
     if (refusal == CS_OK && waiters_is_full(&responder->waiters, request)) {
         refusal = CS_OVERLOADED;
     }

@@ -88,6 +88,7 @@ static void connect_parts(struct service *service)
                                         .responder = responder,
                                         .polls = polls,
                                         .barrier = barrier,
+                                        .writes = &service->writes,
                                         .work = replica_turn_work(replica)};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
@@ -169,7 +170,7 @@ void service_destroy(struct service **service_slot)
     places_fini(&service->writes.places);
     buffer_fini(&service->writes.failure.found);
     buffer_fini(&service->writes.failure.results);
-    buffer_fini(&service->reads.page);
+    buffer_fini(&service->reads.memory.page);
     free(service);
     *service_slot = NULL;
 }
@@ -183,7 +184,8 @@ void service_destroy(struct service **service_slot)
 static bool can_serve(const struct replica *replica, const struct request *request)
 {
     uint32_t kind = op_row_of(request->command.op.number)->kind;
-    bool is_local = kind == OP_IS_READ && request->consistency == REQUEST_LOCAL;
+    bool is_local = (kind == OP_IS_READ || request->command.op.number == OP_TXN) &&
+                    request->consistency == REQUEST_LOCAL;
     return kind == OP_IS_LOCAL ||
            (kind == OP_IS_WATCH && !replica_awaits_cluster(replica)) ||
            (kind != OP_IS_WATCH && replica_has_state(replica) &&
@@ -236,7 +238,11 @@ dispatch(struct service *service, uint64_t client, const struct request *request
 {
     switch (op_row_of(request->command.op.number)->kind) {
     case OP_IS_WRITE:
-        write_path_add(&service->writes, client, request);
+        if (read_path_takes_txn(&service->reads, request)) {
+            read_path_add(&service->reads, client, request);
+        } else {
+            write_path_add(&service->writes, client, request);
+        }
         return;
     case OP_IS_READ:
         read_path_add(&service->reads, client, request);
@@ -462,7 +468,8 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (service->reads.has_ready || revocation_has_work(&service->revocation)) {
+    if (read_path_has_work(&service->reads) ||
+        revocation_has_work(&service->revocation)) {
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, waiters->count > 0);

@@ -126,6 +126,8 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
     }
     *at = waiter->next;
     buffer_fini(&waiter->key);
+    scan_destroy(&waiter->scan);
+    buffer_fini(&waiter->page);
     free(waiter->audit_entry);
     waiters->held_bytes -= waiter->held_bytes;
     waiters->count--;

@@ -2,7 +2,7 @@
  * waiters.h - pending requests: a fixed table, indexed by request id, with deadlines.
  *
  *   write:     SUBMITTED to the replica, until it is applied
- *   read:      NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION] -> [READY: no budget left]
+ *   read:      NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION] -> [READY: for budget]
  *   long poll: HELD until its key changes; after a timeout it passes a barrier like a read
  *   transfer:  HANDOVER, until the target is the leader
  *   backup:    BACKUP, until a part of a snapshot has been read
@@ -17,6 +17,7 @@
 #include "api/request.h"
 #include "service/callers.h"
 #include "service/heap.h"
+#include "service/reads.h"
 #include "service/subscriptions.h"
 
 #include <bsd/sys/tree.h>
@@ -77,11 +78,12 @@ struct waiter {
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
-    // Reads: the key, followed by listing.after. Writes: the key of their queue.
+    // Reads: the bytes of the views in `read`. Writes: the key of their queue.
     struct cs_buffer key;
-    size_t key_bytes;
-    struct listing listing;   // LIST
-    uint64_t lease;           // LEASE, LEASES
+    struct read read;
+    struct scan *scan; // READY reads; NULL: none is in progress
+    uint64_t scan_revision;
+    struct cs_buffer page;    // the scan's items
     struct waiter *next;      // in its hash chain, or in the free list
     uint32_t target;          // HANDOVER: member index
     struct waiter_list *list; // NULL: in none
@@ -123,7 +125,7 @@ void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64
 /* Returns NULL if the request has ended or belongs to an earlier run. */
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id);
 uint32_t waiters_index_of(const struct waiters *waiters, const struct waiter *waiter);
-/* The waiter must be in no list and hold no item. Frees its key and its audit entry. */
+/* The waiter must be in no list and hold no item. Frees its key, scan and audit entry. */
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
 
 /* UINT64_MAX: none. */

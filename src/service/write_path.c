@@ -178,6 +178,14 @@ void write_path_add(struct write_path *writes,
         responder_refuse(writes->responder, client, request->ticket, CS_OLD_RELEASE);
         return;
     }
+    enum cs_status refusal =
+        replica_is_stopping(writes->replica)
+            ? CS_STOPPING
+            : replica_check_space(writes->replica, &request->command);
+    if (refusal != CS_OK) {
+        responder_refuse(writes->responder, client, request->ticket, refusal);
+        return;
+    }
     struct waiter *waiter = responder_await(writes->responder, client, request);
     if (waiter == NULL) {
         return;
@@ -230,11 +238,10 @@ static const char IDEMPOTENCY_FULL[] =
     "response is stored for 5 minutes: retry later, and use idempotency keys for fewer "
     "writes";
 
-static void
-explain_cause(const struct waiter *waiter, struct txn_trace trace, struct error *out)
+static void explain_cause(uint32_t operation, struct txn_trace trace, struct error *out)
 {
     (void)error_set(out, "%s", cause_text(trace.cause));
-    if (waiter->operation == OP_TXN && trace.operation > 0) {
+    if (operation == OP_TXN && trace.operation > 0) {
         struct cs_view branch = txn_branch_name(trace.branch);
         error_add(out, " (operation %u of branch %.*s)", (unsigned)trace.operation,
                   (int)branch.bytes, (const char *)branch.data);
@@ -266,6 +273,23 @@ static void complete_single(struct response *response)
     response->results = view_of(NULL, 0);
 }
 
+void write_path_explain_txn(struct write_path *writes,
+                            struct cs_view branches,
+                            struct response *response)
+{
+    struct failure *failure = &writes->failure;
+    const struct command command = {.op.number = OP_TXN, .branches = branches};
+    complete_txn(response);
+    if (response->trace.cause != CAUSE_NONE) {
+        explain_cause(OP_TXN, response->trace, &failure->message);
+    } else if (response->result.status == CS_PRECONDITION) {
+        explain_txn(failure, replica_state(writes->replica), &command, response);
+    } else {
+        return;
+    }
+    response->detail = view_of_text(failure->message.text);
+}
+
 void write_path_finish(struct write_path *writes,
                        struct waiter *waiter,
                        struct response *response)
@@ -285,7 +309,7 @@ void write_path_finish(struct write_path *writes,
     }
     struct error message;
     if (response->trace.cause != CAUSE_NONE) {
-        explain_cause(waiter, response->trace, &message);
+        explain_cause(waiter->operation, response->trace, &message);
         response->detail = view_of_text(message.text);
     } else if (status == CS_PRECONDITION) {
         explain_failure(writes, waiter, response);

@@ -35,6 +35,10 @@ void write_path_add(struct write_path *writes,
 void write_path_finish(struct write_path *writes,
                        struct waiter *waiter,
                        struct response *response);
+/* Completes the response of kv_read_txn() as that of a logged transaction. */
+void write_path_explain_txn(struct write_path *writes,
+                            struct cs_view branches,
+                            struct response *response);
 /* Submits a held write again, unless its client has disconnected. */
 void write_path_retry(struct write_path *writes, struct waiter *waiter);
 /* A held write's wait has timed out: it passes a barrier, or is submitted one last time. */
