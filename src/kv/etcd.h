@@ -18,7 +18,7 @@ struct kv_lease {
 
 /*
  * Finds a lease for this user (command.user). Returns CAUSE_NONE, CAUSE_LEASE_MISSING, or
- * CAUSE_LEASE_FOREIGN if it is another's and the user is no admin (E2).
+ * CAUSE_LEASE_FOREIGN if it is another's and the user is no admin (N2).
  */
 enum kv_cause kv_find_lease(const struct kv *kv,
                             uint64_t user,

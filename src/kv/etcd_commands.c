@@ -5,7 +5,7 @@
 
 enum { EXPIRED_LEASES_MAX = 4096 }; // per entry: about 2 ms, which cannot be paced
 
-/* Deletes the keys in key order, as etcd does. Without keys it takes no revision (E1). */
+/* Deletes the keys in key order, as etcd does. Without keys it takes no revision (N1). */
 static uint64_t end_lease(struct kv *kv, struct lease *lease, uint64_t revision)
 {
     uint64_t count = lease->key_count;
@@ -113,7 +113,7 @@ static void compact(struct kv *kv, int64_t mark, struct response *out_response)
     }
 }
 
-/* An empty etcd has revision 1, and Kubernetes refuses a store at revision 0 (E3). */
+/* An empty etcd has revision 1, and Kubernetes refuses a store at revision 0 (N3). */
 static void
 announce(struct kv *kv, const struct operation *operation, struct response *out_response)
 {

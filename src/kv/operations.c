@@ -378,7 +378,7 @@ static enum kv_cause check_owner(const struct kv *kv,
     return is_full ? CAUSE_OWNER_FULL : CAUSE_NONE;
 }
 
-/* A key with a lease has no TTL and owns no keys, so it ends with its lease alone (E1). */
+/* A key with a lease has no TTL and owns no keys, so it ends with its lease alone (N1). */
 static enum kv_cause
 check_lease(const struct kv *kv, uint64_t user, const struct operation *operation)
 {

@@ -1,6 +1,6 @@
 /*
  * announcer.h - keeps this node's URL in the cluster's state, and holds the requests of etcd's API
- * until it is there (E3). So a client finds the node in the member list, and never sees revision 0.
+ * until it is there (N3). So a client finds the node in the member list, and never sees revision 0.
  *
  * Thread: engine only.
  */

@@ -68,7 +68,7 @@ static void
 finish(struct responder *responder, struct waiter *waiter, struct response *response)
 {
     response->id = waiter->ticket;
-    // Only the state knows whose a lease is (E2).
+    // Only the state knows whose a lease is (N2).
     responder->callers->denials[DENIAL_FORBIDDEN] +=
         response->result.status == CS_FORBIDDEN;
     audit_finish(responder->audit, waiter->audit_entry, response->result.status);
