@@ -95,6 +95,9 @@ static void add_operations(struct cs_buffer *out, const struct branches *branche
     size_t line_start = 0;
     uint32_t line_count = 1;
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {
+        if (!op_is_write(branches->operations[i].number)) {
+            continue;
+        }
         size_t end_bytes =
             branches->operations[i].end.bytes > 0 ? 4 * AUDIT_KEY_BYTES : 0;
         if (out->bytes - line_start + end_bytes >= LINE_FULL_BYTES) {

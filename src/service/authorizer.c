@@ -222,6 +222,7 @@ static bool check_rights(struct authorizer *authorizer,
             return false;
         }
         subject.branches = &branches;
+        is_logged = is_logged && !txn_only_reads(&branches);
     }
     if (user != NULL && !rights_suffice(user, command, &branches, &missing)) {
         forbid(authorizer, client, &subject, &missing);

@@ -349,6 +349,11 @@ static void clients_reach_a_port_on_all_addresses_at_the_advertised_host(void **
                                  .peer_advertise = "tcp://a.invalid:13000"};
     members_client_endpoint(&node, text);
     assert_string_equal(text, "tcp://a.invalid:23000");
+    members_etcd_url(&node, "http://", text);
+    assert_string_equal(text, "");
+    (void)snprintf(node.etcd, sizeof node.etcd, "[::]:2379");
+    members_etcd_url(&node, "https://", text);
+    assert_string_equal(text, "https://a.invalid:2379");
     (void)snprintf(node.peer_advertise, sizeof node.peer_advertise,
                    "tcp://0.0.0.0:13000");
     members_client_endpoint(&node, text);

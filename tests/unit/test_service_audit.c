@@ -62,6 +62,26 @@ static void writes_are_logged_on_request_without_their_values(void **state)
                   "result=ok\n");
 }
 
+static void leases_and_ranges_are_logged_but_no_reads(void **state)
+{
+    (void)state;
+    struct request grant = secure_request("web", OP_LEASE_GRANT, "");
+    grant.command.op.lease = 7;
+    grant.command.op.amount = 5000;
+    secure_set_mode(SERVICE_SECURE, true);
+    secure_expect(grant, CS_CREATED, "");
+    secure_expect(secure_txn("web", "{'then':[['get','web/a']]}"), CS_OK, "");
+    secure_expect(
+        secure_txn(
+            "web",
+            "{'then':[['get','web/a'],['put','web/a','',{'lease':7}],['clear','web/b',{'end':'web/c'}]]}"),
+        CS_OK, "");
+    assert_string_equal(
+        logged(),
+        "event=audit user=web address=::1 operation=lease_grant lease=7 result=created\n"
+        "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 clear=\"web/b\" end=\"web/c\" result=ok\n");
+}
+
 static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)
 {
     (void)state;
@@ -167,6 +187,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         SECURE_TEST(administration_is_logged_with_its_result),
         SECURE_TEST(writes_are_logged_on_request_without_their_values),
+        SECURE_TEST(leases_and_ranges_are_logged_but_no_reads),
         SECURE_TEST(long_keys_are_cut_so_that_the_result_fits_the_line),
         SECURE_TEST(each_reader_of_a_backup_is_logged_once),
         SECURE_TEST(a_log_that_is_behind_refuses_only_writes),

@@ -7,6 +7,7 @@
 #include <cmocka.h>
 
 enum { NOBODY = 1, PLAIN = 2, READER = 4, WRITER = 8, MONITOR = 16, ADMIN = 32 };
+enum { USERS = PLAIN | READER | WRITER | MONITOR | ADMIN, NODES = 64 };
 
 /* Written down independently of api/ops.h: a new operation fails here until it has a line. */
 static const uint32_t ADMITTED[OP_NUMBERS] = {
@@ -29,9 +30,18 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_TOKEN_ADD] = ADMIN,
     [OP_TOKEN_RM] = ADMIN,
     [OP_TOKENS] = ADMIN,
-    [OP_SESSION] = PLAIN | READER | WRITER | MONITOR | ADMIN,
-    [OP_WHOAMI] = PLAIN | READER | WRITER | MONITOR | ADMIN,
-    [OP_READY] = NOBODY | PLAIN | READER | WRITER | MONITOR | ADMIN,
+    [OP_COMPACT] = ADMIN,
+    [OP_ANNOUNCE] = NODES,
+    [OP_SESSION] = USERS,
+    [OP_WHOAMI] = USERS,
+    [OP_LEASE_GRANT] = USERS,
+    [OP_LEASE_RENEW] = USERS,
+    [OP_LEASE_REVOKE] = USERS,
+    [OP_LEASE] = USERS,
+    [OP_LEASES] = USERS,
+    [OP_PROGRESS] = USERS,
+    [OP_READY] = NOBODY | USERS,
+    [OP_CLUSTER] = NOBODY | USERS,
 };
 
 /* A refusal of a known user, or of a caller without a credential, comes at once. */
@@ -246,6 +256,64 @@ static void a_prefix_must_lie_within_one_grant(void **state)
     secure_expect(secure_request("web", OP_CLEAR, "web/"), CS_DELETED, "1");
 }
 
+static struct request ranged(uint32_t number, const char *key, struct cs_view end)
+{
+    struct request request = secure_request("web", number, key);
+    request.command.op.end = end;
+    return request;
+}
+
+static void a_range_must_lie_within_one_grant(void **state)
+{
+    (void)state;
+    static const uint32_t NUMBERS[] = {OP_LIST, OP_WATCH, OP_CLEAR};
+    for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {
+        forbid(ranged(NUMBERS[i], "web/", view_of_text("web1")), "on the prefix \"web\"");
+        forbid(ranged(NUMBERS[i], "web/", view_of("", 1)), "on the prefix \"\"");
+        forbid(ranged(NUMBERS[i], "pub/", view_of_text("web0")), "on the prefix \"\"");
+    }
+    secure_expect(ranged(OP_LIST, "pub/a", view_of_text("pub0")), CS_OK, "");
+    secure_expect(ranged(OP_CLEAR, "web/", view_of_text("web0")), CS_DELETED, "");
+    forbid(secure_txn("web", "{'if':[['version','pub/','=',0,{'end':'x'}]],'then':[]}"),
+           "read on the prefix \"\"");
+    forbid(secure_txn("web", "{'then':[['list','web/',{'end':'x'}]]}"),
+           "read on the prefix \"\"");
+    forbid(secure_txn("web", "{'then':[['clear','web/',{'end':'x'}]]}"),
+           "write on the prefix \"\"");
+}
+
+static void
+a_read_in_a_transaction_and_an_owner_filter_need_the_right_to_read(void **state)
+{
+    (void)state;
+    secure_expect(
+        secure_txn("web",
+                   "{'then':[['get','pub/k'],['list','pub/'],['put','web/k','v']]}"),
+        CS_OK, "");
+    forbid(secure_txn("web", "{'then':[],'else':[['get','db/password']]}"),
+           "read on the key \"db/password\"");
+    struct request list = secure_request("web", OP_LIST, "web/");
+    list.command.op.listing.owner = view_of_text("db/password");
+    forbid(list, "read on the owner \"db/password\"");
+    forbid(secure_txn("web", "{'then':[['list','web/',{'owned_by':'db/password'}]]}"),
+           "read on the owner");
+}
+
+static void an_owner_filter_does_not_lead_a_list_out_of_its_prefix(void **state)
+{
+    (void)state;
+    struct request list = secure_request("web", OP_LIST, "pub/");
+    list.command.op.listing.owner = view_of_text("web/o");
+    list.command.op.listing.counts = true;
+    secure_expect(
+        secure_txn(
+            "root",
+            "{'then':[['put','web/o',''],['put','db/k','',{'owner':'web/o'}],['put','secret','',{'owner':'web/o'}]]}"),
+        CS_OK, "");
+    const struct response *reply = &secure_expect(list, CS_OK, "")->reply;
+    assert_int_equal(reply->list_count + reply->result.count + reply->has_more, 0);
+}
+
 static void after_does_not_lead_a_list_out_of_its_prefix(void **state)
 {
     (void)state;
@@ -334,6 +402,9 @@ int main(void)
         SECURE_TEST(the_idempotency_key_of_another_user_wakes_no_blocked_write),
         SECURE_TEST(no_user_takes_the_place_of_another_in_a_queue),
         SECURE_TEST(a_prefix_must_lie_within_one_grant),
+        SECURE_TEST(a_range_must_lie_within_one_grant),
+        SECURE_TEST(a_read_in_a_transaction_and_an_owner_filter_need_the_right_to_read),
+        SECURE_TEST(an_owner_filter_does_not_lead_a_list_out_of_its_prefix),
         SECURE_TEST(after_does_not_lead_a_list_out_of_its_prefix),
         SECURE_TEST(an_exact_watch_needs_only_its_key),
         SECURE_TEST(ready_tells_a_stranger_only_its_status),

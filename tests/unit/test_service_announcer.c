@@ -1,0 +1,281 @@
+/* Requests of etcd's API: the wait for the node's URL (N3), their header, the cluster and leases. */
+#include "kv/etcd.h"
+#include "kv/state.h"
+#include "paxos/core.h"
+#include "replica/internal.h"
+#include "service/cluster.h"
+#include "service/state.h"
+#include "unit/support/secure_rig.h"
+#include "wire/client_response.h"
+#include "wire/cluster.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+
+#include <cmocka.h>
+
+static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
+static const char *const PEERS[] = {"tcp://a:2", "tcp://b:2", "tcp://c:2"};
+
+static struct replica *replica_of(uint32_t seat)
+{
+    return secure.nodes->node[seat].replica;
+}
+
+static void set_url(uint32_t seat, const char *url)
+{
+    secure.nodes->node[seat].service->settings.etcd_url = url;
+    secure.nodes->node[seat].service->settings.seat_addresses = PEERS;
+}
+
+static struct request etcd(const char *name, uint32_t number, const char *key)
+{
+    struct request request = secure_request(name, number, key);
+    request.is_etcd = true;
+    return request;
+}
+
+/* Three open nodes with the port, which have not met yet. */
+static int start_fresh(void **state)
+{
+    (void)state;
+    secure = (struct secure_rig){.nodes = nodes_new(3)};
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        set_url(seat, URLS[seat]);
+        replica_of(seat)->kv->level = LEVEL_PLAIN;
+    }
+    return 0;
+}
+
+static struct cluster_report report_for(const char *name)
+{
+    struct cluster_report report;
+    struct cs_view bytes =
+        secure_expect(etcd(name, OP_CLUSTER, ""), CS_OK, "")->reply.result.value;
+    assert_false(cluster_report_unpack(view_of(bytes.data, bytes.bytes - 1), &report));
+    assert_true(cluster_report_unpack(bytes, &report));
+    assert_int_equal(report.member_count, 3);
+    return report;
+}
+
+static void a_new_cluster_serves_from_revision_1_and_then_stays_idle(void **state)
+{
+    (void)state;
+    struct request get = etcd(NULL, OP_GET, "k");
+    get.consistency = REQUEST_LOCAL;
+    uint64_t waiting = secure_send(0, get);
+    uint64_t cancelled = secure_send(0, etcd(NULL, OP_WATCH, "k"));
+    nodes_request(secure.nodes, 0,
+                  &(struct request){.ticket = cancelled, .command.op.number = OP_CANCEL});
+    assert_int_equal(nodes_status_of(secure.nodes, cancelled), CS_TIMED_OUT);
+    get.timeout_ms = 1;
+    secure_await(secure_send(0, get), CS_STARTING, "");
+    assert_int_equal(secure_await(waiting, CS_NOT_FOUND, "")->reply.revision, 1);
+    nodes_run(secure.nodes, 3000);
+    assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 3);
+    assert_int_equal(kv_revision(replica_of(0)->kv), 1);
+    assert_true(view_is_text(report_for(NULL).members[2].url, URLS[2]));
+
+    set_url(0, "http://moved:1");
+    set_url(2, NULL);
+    assert_true(view_is_text(report_for(NULL).members[0].url, "http://moved:1"));
+    nodes_run(secure.nodes, 3000);
+    assert_int_equal(report_for(NULL).members[2].url.bytes, 0);
+    assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 5);
+}
+
+static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
+{
+    (void)state;
+    struct request get = etcd(NULL, OP_GET, "k");
+    get.consistency = REQUEST_LOCAL;
+    secure_expect(get, CS_NOT_FOUND, "");
+    nodes_kill(secure.nodes, 1);
+    nodes_kill(secure.nodes, 2);
+    nodes_run(secure.nodes, 100);
+    secure_expect(get, CS_NOT_FOUND, "");
+    set_url(0, "http://moved:1");
+    uint64_t first = secure_send(0, get);
+    for (uint32_t i = 0; i < 3; i++) { // the last one exceeds the limit
+        static uint8_t value[LIMIT_VALUE_DEFAULT_BYTES];
+        struct request put = etcd(NULL, OP_PUT, "k");
+        put.command.op.value = view_of(value, sizeof value);
+        uint64_t ticket = 0;
+        for (uint32_t k = 0; k < ANNOUNCER_HELD_BYTES_MAX / sizeof value / 2; k++) {
+            ticket = secure_send(0, put);
+        }
+        assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL, i == 2);
+    }
+    secure_await(first, CS_NO_QUORUM, "cannot be reached");
+}
+
+static void an_earlier_release_keeps_the_port_closed(void **state)
+{
+    (void)state;
+    replica_of(2)->core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_USERS);
+    secure_expect(etcd(NULL, OP_GET, "k"), CS_OLD_RELEASE, "0.4.0");
+    nodes_run(secure.nodes, 2000);
+    assert_int_equal(replica_stats_of(replica_of(0))->writes_applied, 0);
+    replica_of(2)->core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN);
+    nodes_run(secure.nodes, 500);
+    secure_expect(etcd(NULL, OP_GET, "k"), CS_NOT_FOUND, "");
+}
+
+static struct response last_event;
+
+static bool note_event(void *context, uint32_t seat, const struct response *event)
+{
+    (void)context;
+    (void)seat;
+    last_event = *event;
+    return true;
+}
+
+static struct response header_at(uint32_t seat)
+{
+    return secure_await(secure_send(seat, etcd("web", OP_GET, "web/none")), CS_NOT_FOUND,
+                        "")
+        ->reply;
+}
+
+static void all_nodes_name_one_cluster_and_a_term_that_rises(void **state)
+{
+    (void)state;
+    const struct response first = header_at(secure.leader);
+    assert_int_not_equal(first.cluster_id, 0);
+    assert_int_equal(header_at(secure.follower).cluster_id, first.cluster_id);
+    assert_int_equal(header_at(secure.follower).term, first.term);
+    const struct response native =
+        secure_expect(secure_request("web", OP_PUT, "web/k"), CS_CREATED, "")->reply;
+    assert_int_equal(native.cluster_id + native.term, 0);
+    secure.nodes->tell = note_event;
+    (void)secure_send(secure.leader, etcd("web", OP_WATCH, "web/"));
+    secure_expect(etcd("web", OP_PUT, "web/k"), CS_UPDATED, "");
+    nodes_run(secure.nodes, 50);
+    assert_true(last_event.cluster_id == first.cluster_id &&
+                last_event.term == first.term);
+    nodes_kill(secure.nodes, secure.leader);
+    uint32_t next = nodes_run_until_led(secure.nodes);
+    assert_true(header_at(next).term > first.term);
+
+    static const struct paxos_ballot RISING[] = {{0, 0, 0},
+                                                 {1, 1, 1},
+                                                 {1, 1, PAXOS_MEMBERS_MAX},
+                                                 {1, 1, PAXOS_MEMBERS_MAX + 1},
+                                                 {1, 1, UINT32_MAX},
+                                                 {1, 2, 1},
+                                                 {1, UINT32_MAX, UINT32_MAX}};
+    uint64_t term = 0;
+    for (size_t i = 0; i < sizeof RISING / sizeof RISING[0]; i++) {
+        assert_in_range(cluster_term_of(RISING[i]), term + 1, ((uint64_t)1 << 53) - 1);
+        term = cluster_term_of(RISING[i]);
+    }
+}
+
+static void a_stranger_learns_only_names_and_urls(void **state)
+{
+    (void)state;
+    static const char *const CALLERS[] = {NULL, "unknown", "web", "root"};
+    set_url(secure.leader, URLS[0]);
+    for (size_t i = 0; i < 4; i++) {
+        const struct cluster_report report = report_for(CALLERS[i]);
+        const struct cluster_member *own = &report.members[secure.leader];
+        const struct response *reply =
+            &nodes_answer_to(secure.nodes, secure.nodes->last_ticket)->reply;
+        assert_true(view_is_text(own->name, replica_own_name(replica_of(secure.leader))));
+        assert_true(view_is_text(own->url, URLS[0]));
+        assert_int_equal(view_compare(report.leader, own->name) == 0, i >= 2);
+        assert_int_equal(reply->revision + reply->term + reply->leader.bytes > 0, i >= 2);
+        assert_int_equal(
+            own->peer.bytes + report.state_bytes + report.applied + report.decided > 0,
+            i == 3);
+        assert_false(report.is_full);
+    }
+    replica_on_space(replica_of(secure.leader), "the disk is full");
+    assert_true(report_for("web").is_full);
+    secure_assert_bare(secure_expect(etcd(NULL, OP_GET, "k"), CS_UNAUTHORIZED, ""));
+}
+
+static struct request
+of_lease(const char *name, uint32_t number, const char *key, uint64_t lease)
+{
+    struct request request = etcd(name, number, key);
+    request.command.op.lease = lease;
+    request.command.op.amount = number == OP_LEASE_GRANT ? 2000 : 0;
+    return request;
+}
+
+static void a_lease_is_read_in_pages_and_expires_in_an_idle_cluster(void **state)
+{
+    (void)state;
+    struct request read = of_lease("web", OP_LEASE, "", 7);
+    secure_expect(of_lease("web", OP_LEASE_GRANT, "", 7), CS_CREATED, "");
+    secure_expect(of_lease("web", OP_LEASE_GRANT, "", 7), CS_PRECONDITION, "this id");
+    secure_expect(of_lease("root", OP_LEASE_GRANT, "", 8), CS_CREATED, "");
+    secure_expect(of_lease("web", OP_PUT, "web/b", 7), CS_CREATED, "");
+    secure_expect(of_lease("web", OP_PUT, "web/a", 7), CS_CREATED, "");
+    secure_expect(of_lease("web", OP_LEASE, "", 8), CS_FORBIDDEN, "another user");
+    struct cs_view ids =
+        secure_expect(etcd("web", OP_LEASES, ""), CS_OK, "")->reply.result.value;
+    assert_true(ids.bytes == 8 && load_u64(ids.data) == 7);
+    ids =
+        secure_expect(of_lease("root", OP_LEASES, "", 7), CS_OK, "")->reply.result.value;
+    assert_true(ids.bytes == 8 && load_u64(ids.data) == 8);
+    replica_on_space(replica_of(secure.leader), "the disk is full");
+    secure_expect(of_lease("web", OP_LEASE_GRANT, "", 9), CS_DISK_FULL, "");
+    secure_expect(of_lease("root", OP_LEASE_REVOKE, "", 8), CS_DELETED, "");
+    secure_expect(of_lease("web", OP_LEASE_RENEW, "", 7), CS_OK, "");
+    nodes_run(secure.nodes, 800);
+    read.command.op.listing.limit = 1;
+    for (uint32_t i = 0; i < 2; i++) {
+        const struct response *reply =
+            &secure_await(secure_send(i == 0 ? secure.leader : secure.follower, read),
+                          CS_OK, "")
+                 ->reply;
+        struct cs_view items = reply->result.value;
+        struct response_item item;
+        assert_int_equal(reply->result.ttl_ms, 2000);
+        assert_in_range(reply->result.ttl_left_ms, 1150, 1250);
+        assert_true(reply->list_count == 1 && reply->has_more == (i == 0));
+        assert_true(response_item_take(&items, &item) && !item.has_value);
+        assert_true(view_is_text(item.key, i == 0 ? "web/a" : "web/b"));
+        read.command.op.listing.after = item.key;
+    }
+    nodes_run(secure.nodes, 1300);
+    secure_expect(etcd("web", OP_GET, "web/a"), CS_NOT_FOUND, "");
+    secure_expect(read, CS_NO_LEASE, "");
+}
+
+static void the_ids_of_many_leases_come_in_pages(void **state)
+{
+    (void)state;
+    struct response response;
+    for (uint64_t id = 1; id <= CLIENT_LIST_DEFAULT_KEYS + 1; id++) {
+        const struct request grant = of_lease(NULL, OP_LEASE_GRANT, "", id);
+        for (uint32_t seat = 0; seat < 3; seat++) {
+            kv_apply(replica_of(seat)->kv, &grant.command, 10000, &response);
+        }
+    }
+    response = secure_expect(of_lease("root", OP_LEASES, "", 0), CS_OK, "")->reply;
+    assert_true(response.has_more);
+    assert_int_equal(response.result.value.bytes, 8 * CLIENT_LIST_DEFAULT_KEYS);
+    assert_false(
+        secure_expect(of_lease("root", OP_LEASES, "", 1), CS_OK, "")->reply.has_more);
+}
+
+#define FRESH_TEST(name)                                                                 \
+    cmocka_unit_test_setup_teardown(name, start_fresh, secure_teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        FRESH_TEST(a_new_cluster_serves_from_revision_1_and_then_stays_idle),
+        FRESH_TEST(without_a_quorum_only_a_node_that_is_listed_serves),
+        FRESH_TEST(an_earlier_release_keeps_the_port_closed),
+        SECURE_TEST(all_nodes_name_one_cluster_and_a_term_that_rises),
+        SECURE_TEST(a_stranger_learns_only_names_and_urls),
+        SECURE_TEST(a_lease_is_read_in_pages_and_expires_in_an_idle_cluster),
+        SECURE_TEST(the_ids_of_many_leases_come_in_pages),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
