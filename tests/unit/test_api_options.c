@@ -55,8 +55,11 @@ static void a_step_takes_only_the_options_of_its_operation(void **state)
     for (enum option_id id = 0; id <= OPTION_COUNT; id++) {
         assert_int_equal(option_applies_to_step(id, OP_PUT),
                          id == OPTION_TTL || id == OPTION_OWNER || id == OPTION_KEEP ||
-                             id == OPTION_PREV);
-        assert_false(option_applies_to_step(id, OP_CLEAR));
+                             id == OPTION_PREV || id == OPTION_PREV_ITEM ||
+                             id == OPTION_KEEP_VALUE || id == OPTION_MUST_EXIST ||
+                             id == OPTION_LEASE);
+        assert_int_equal(option_applies_to_step(id, OP_CLEAR),
+                         id == OPTION_END || id == OPTION_PREV_ITEM);
     }
 }
 

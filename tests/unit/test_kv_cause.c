@@ -102,7 +102,7 @@ static void large_previous_values_are_named_as_the_cause(void **state)
     static char json[LIMIT_VALUE_BYTES];
     struct kv *kv = txn_rig_new(LEVEL_OWN);
     for (int key = 1; key <= 2; key++) {
-        (void)snprintf(json, sizeof json, "{'then':[['put','%d','%0600000d']]}", key, 0);
+        (void)snprintf(json, sizeof json, "{'then':[['put','%d','%0900000d']]}", key, 0);
         (void)txn_rig_apply(kv, json, "");
     }
     struct response response = txn_rig_apply(

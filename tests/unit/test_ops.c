@@ -16,6 +16,11 @@ static void writes_have_the_numbers_that_stand_in_logs(void **state)
     assert_int_equal(OP_SESSION, 3);
     assert_int_equal(OP_TOKEN_ADD, 20);
     assert_int_equal(OP_TOKEN_RM, 21);
+    assert_int_equal(OP_LEASE_GRANT, 24);
+    assert_int_equal(OP_LEASE_RENEW, 25);
+    assert_int_equal(OP_LEASE_REVOKE, 26);
+    assert_int_equal(OP_COMPACT, 29);
+    assert_int_equal(OP_ANNOUNCE, 30);
 }
 
 static void each_operation_is_found_by_its_word(void **state)
@@ -29,7 +34,7 @@ static void each_operation_is_found_by_its_word(void **state)
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
     }
-    assert_int_equal(count, 23);
+    assert_int_equal(count, 32);
     assert_int_equal(op_find(view_of("put", 3)), OP_PUT);
     assert_int_equal(op_find(view_of("puts", 4)), 0);
     assert_int_equal(op_find(view_of("pu", 2)), 0);

@@ -276,9 +276,9 @@ static void a_range_must_lie_within_one_grant(void **state)
     secure_expect(ranged(OP_CLEAR, "web/", view_of_text("web0")), CS_DELETED, "");
     forbid(secure_txn("web", "{'if':[['version','pub/','=',0,{'end':'x'}]],'then':[]}"),
            "read on the prefix \"\"");
-    forbid(secure_txn("web", "{'then':[['list','web/',{'end':'x'}]]}"),
+    forbid(secure_txn("web", "{'then':[['list','web/',{'end':'z'}]]}"),
            "read on the prefix \"\"");
-    forbid(secure_txn("web", "{'then':[['clear','web/',{'end':'x'}]]}"),
+    forbid(secure_txn("web", "{'then':[['clear','web/',{'end':'z'}]]}"),
            "write on the prefix \"\"");
 }
 
