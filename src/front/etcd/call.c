@@ -100,6 +100,26 @@ bool call_check(struct etcd_call *call, const struct response *response)
     return !call->has_ended;
 }
 
+bool call_pass(struct etcd_call *call, struct failure failure)
+{
+    if (failure.code != ETCD_OK) {
+        call_end(call, failure);
+    }
+    return !call->has_ended;
+}
+
+void call_reply_header(struct etcd_call *call,
+                       void *context,
+                       const struct response *response)
+{
+    (void)context;
+    Pb__HeaderResponse reply = PB__HEADER_RESPONSE__INIT;
+    reply.header = &call->header;
+    if (call_check(call, response)) {
+        call_reply(call, &reply.base);
+    }
+}
+
 static uint64_t set_held(struct etcd_call *call, uint64_t bytes)
 {
     uint64_t change = bytes - call->held_bytes; // wraps around if it is negative

@@ -40,6 +40,7 @@ struct etcd_handler {
 struct etcd_call {
     // For the handler:
     struct etcd *etcd;
+    const struct etcd_method *method;
     void *state;        // starts zeroed
     struct arena arena; // freed after `close`
     // Follows the engine's responses: it has the node's revision of the one being handled.
@@ -53,7 +54,6 @@ struct etcd_call {
 
     // For call.c and link.c:
     struct etcd_link *link;
-    const struct etcd_method *method;
     struct etcd_sink *sink;
     uint64_t deadline_ms; // 0: none
     uint64_t held_bytes;
@@ -99,6 +99,13 @@ void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, 
 void call_refuse(struct etcd_call *call, const struct response *response);
 /* True unless response_is_error(); otherwise it calls call_refuse(). not_found is no error. */
 bool call_check(struct etcd_call *call, const struct response *response);
+
+/* True if the failure is FAILURE_NONE; otherwise it ends the call. */
+bool call_pass(struct etcd_call *call, struct failure failure);
+/* A callback that replies with only the header, or refuses. */
+void call_reply_header(struct etcd_call *call,
+                       void *context,
+                       const struct response *response);
 
 /* The id of the member with that name: positive, and the same on every node. */
 uint64_t call_member_id(struct cs_view name);

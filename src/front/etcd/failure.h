@@ -16,6 +16,8 @@ struct failure {
 };
 
 #define FAILURE(code, text) ((struct failure){ETCD_##code, "etcdserver: " text})
+// For an error that etcd does not have.
+#define OWN_FAILURE(code, text) ((struct failure){ETCD_##code, "consens: " text})
 
 // clang-format off
 #define FAILURE_NONE           ((struct failure){ETCD_OK, ""})
@@ -46,11 +48,10 @@ struct failure {
 #define FAILURE_BAD_TOKEN      FAILURE(UNAUTHENTICATED, "invalid auth token")
 // clang-format on
 
-// etcd has no such error.
 #define FAILURE_PLAIN_TOKEN                                                              \
-    ((struct failure){ETCD_UNAUTHENTICATED,                                              \
-                      "consens: the token was sent without TLS, where others may have "  \
-                      "read it: replace it, and use an https:// endpoint"})
+    OWN_FAILURE(UNAUTHENTICATED,                                                         \
+                "the token was sent without TLS, where others may have "                 \
+                "read it: replace it, and use an https:// endpoint")
 
 /*
  * The error for a refused request, whose caller had that kind of credential. If etcd has no such

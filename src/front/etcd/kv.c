@@ -1,4 +1,63 @@
+/*
+ * kv.c - Range, Put, DeleteRange and Compact.
+ */
+#include "front/etcd/checks.h"
 #include "front/etcd/handlers.h"
+#include "front/etcd/scan.h"
+#include "front/etcd/writes.h"
+
+/* ---- Range ---- */
+
+struct range_state {
+    struct selection selection;
+    struct scan scan;
+};
+
+static void finish_range(struct etcd_call *call)
+{
+    struct range_state *state = call->state;
+    Pb__RangeResponse reply = PB__RANGE_RESPONSE__INIT;
+    reply.header = &call->header;
+    // Clients watch from this revision, so it must not be that of a later page.
+    call->header.revision = state->scan.header_revision;
+    selection_finish(&state->selection, &call->arena, &reply);
+    call_reply(call, &reply.base);
+}
+
+static void begin_range(struct etcd_call *call)
+{
+    struct range_state *state = call->state;
+    const Pb__RangeRequest *range = state->selection.request;
+    selection_fini(&state->selection);
+    selection_init(&state->selection, range, &call->arena);
+    state->scan.revision = range->revision > 0 ? (uint64_t)range->revision : 0;
+    state->scan.is_local = range->serializable != 0;
+    scan_begin(call, &state->scan);
+}
+
+static void receive_range(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    struct range_state *state = call->state;
+    state->selection.request = (const Pb__RangeRequest *)message;
+    state->scan = (struct scan){.selection = &state->selection,
+                                .finish = finish_range,
+                                .restart = begin_range};
+    if (call_pass(call, checks_range(state->selection.request))) {
+        begin_range(call);
+    }
+}
+
+static void close_range(struct etcd_call *call)
+{
+    struct range_state *state = call->state;
+    selection_fini(&state->selection);
+}
+
+const struct etcd_handler etcd_range_handler = {.state_bytes = sizeof(struct range_state),
+                                                .receive = receive_range,
+                                                .close = close_range};
+
+/* ---- Put ---- */
 
 static void
 finish_put(struct etcd_call *call, void *context, const struct response *response)
@@ -7,6 +66,7 @@ finish_put(struct etcd_call *call, void *context, const struct response *respons
     Pb__PutResponse reply = PB__PUT_RESPONSE__INIT;
     reply.header = &call->header;
     if (call_check(call, response)) {
+        writes_finish_put(&response->result, &call->arena, &reply);
         call_reply(call, &reply.base);
     }
 }
@@ -14,10 +74,49 @@ finish_put(struct etcd_call *call, void *context, const struct response *respons
 static void receive_put(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__PutRequest *put = (const Pb__PutRequest *)message;
-    struct request request = {.command.op = {.number = OP_PUT,
-                                             .key = message_view(put->key),
-                                             .value = message_view(put->value)}};
-    (void)call_ask(call, &request, finish_put, NULL);
+    if (call_pass(call, checks_put(put))) {
+        struct request request = {.command.op = writes_put_operation(put)};
+        (void)call_ask(call, &request, finish_put, NULL);
+    }
 }
 
 const struct etcd_handler etcd_put_handler = {.receive = receive_put};
+
+/* ---- DeleteRange ---- */
+
+static void
+finish_delete(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    Pb__DeleteResponse reply = PB__DELETE_RESPONSE__INIT;
+    reply.header = &call->header;
+    if (call_check(call, response)) {
+        writes_finish_delete(&response->result, &call->arena, &reply);
+        call_reply(call, &reply.base);
+    }
+}
+
+static void receive_delete(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Pb__DeleteRequest *deletion = (const Pb__DeleteRequest *)message;
+    if (call_pass(call, checks_delete(deletion))) {
+        struct request request = {.command.op =
+                                      writes_delete_operation(deletion, &call->arena)};
+        (void)call_ask(call, &request, finish_delete, NULL);
+    }
+}
+
+const struct etcd_handler etcd_delete_handler = {.receive = receive_delete};
+
+/* ---- Compact ---- */
+
+static void receive_compact(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    int64_t revision = ((const Pb__CompactRequest *)message)->revision;
+    struct request request = {.command.op = {.number = OP_COMPACT, .amount = revision}};
+    if (call_pass(call, revision < 0 ? FAILURE_COMPACTED : FAILURE_NONE)) {
+        (void)call_ask(call, &request, call_reply_header, NULL);
+    }
+}
+
+const struct etcd_handler etcd_compact_handler = {.receive = receive_compact};

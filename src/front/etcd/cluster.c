@@ -1,0 +1,238 @@
+/*
+ * cluster.c - the member list, the Maintenance service, and gRPC's health check.
+ */
+#include "wire/cluster.h"
+
+#include "base/check.h"
+#include "front/etcd/handlers.h"
+
+struct query { // the state of a call that needs the node's report
+    const ProtobufCMessage *request;
+    void (*finish)(struct etcd_call *call, const struct cluster_report *report);
+};
+
+static void
+take_report(struct etcd_call *call, void *context, const struct response *response)
+{
+    const struct query *query = context;
+    struct cluster_report report;
+    if (call_check(call, response)) {
+        bool is_unpacked = cluster_report_unpack(response->result.value, &report);
+        CHECK(is_unpacked);
+        query->finish(call, &report);
+    }
+}
+
+static void ask_report(struct etcd_call *call)
+{
+    struct request request = {.command.op.number = OP_CLUSTER};
+    (void)call_ask(call, &request, take_report, call->state);
+}
+
+static void
+take_caller(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    if (call_check(call, response)) {
+        ask_report(call);
+    }
+}
+
+/* The report itself needs no credential, so `whoami` checks that first. */
+static void begin(struct etcd_call *call, struct query query)
+{
+    *(struct query *)call->state = query;
+    if (call->method->is_public || call->credential.kind == CREDENTIAL_NONE) {
+        ask_report(call); // without a credential, a secure node has ended any other call
+        return;
+    }
+    struct request request = {.command.op.number = OP_WHOAMI};
+    (void)call_ask(call, &request, take_caller, NULL);
+}
+
+static char *copy_text(struct etcd_call *call, struct cs_view text)
+{
+    return (char *)arena_copy(&call->arena, text);
+}
+
+/* Returns the number of texts in the list: 0 for an empty text, otherwise 1. */
+static size_t make_list(struct etcd_call *call, struct cs_view text, char ***out_list)
+{
+    *out_list = (char **)arena_reserve(&call->arena, sizeof(char *));
+    **out_list = copy_text(call, text);
+    return text.bytes > 0 ? 1 : 0;
+}
+
+/* ---- MemberList ---- */
+
+static void finish_members(struct etcd_call *call, const struct cluster_report *report)
+{
+    Pb__Member *members[PAXOS_MEMBERS_MAX];
+    Pb__MembersResponse reply = PB__MEMBERS_RESPONSE__INIT;
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct cluster_member *known = &report->members[i];
+        Pb__Member *member = message_new(&pb__member__descriptor, &call->arena);
+        member->id = call_member_id(known->name);
+        member->name = copy_text(call, known->name);
+        member->n_peerurls = make_list(call, known->peer, &member->peerurls);
+        member->n_clienturls = make_list(call, known->url, &member->clienturls);
+        member->islearner = known->is_learner;
+        members[i] = member;
+    }
+    call->header.revision = 0; // as in etcd
+    reply.header = &call->header;
+    reply.members = members;
+    reply.n_members = report->member_count;
+    call_reply(call, &reply.base);
+}
+
+static void receive_members(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){message, finish_members});
+}
+
+const struct etcd_handler etcd_members_handler = {.state_bytes = sizeof(struct query),
+                                                  .receive = receive_members};
+
+/* ---- Status ---- */
+
+static void finish_status(struct etcd_call *call, const struct cluster_report *report)
+{
+    char *errors[2];
+    Pb__StatusResponse reply;
+    pb__status_response__init(&reply);
+    reply.header = &call->header;
+    reply.version = copy_text(call, view_of_text(ETCD_VERSION));
+    reply.dbsize = (int64_t)report->state_bytes;
+    reply.dbsizeinuse = reply.dbsize;
+    reply.leader = report->leader.bytes > 0 ? call_member_id(report->leader) : 0;
+    reply.raftindex = report->decided;
+    reply.raftappliedindex = report->applied;
+    reply.raftterm = call->header.raft_term;
+    reply.errors = errors;
+    if (reply.leader == 0) {
+        errors[reply.n_errors++] = copy_text(call, view_of_text(FAILURE_NO_LEADER.text));
+    }
+    if (report->is_full) {
+        struct error alarm;
+        (void)error_set(&alarm, "memberID:%llu alarm:NOSPACE ",
+                        (unsigned long long)call->header.member_id);
+        errors[reply.n_errors++] = copy_text(call, view_of_text(alarm.text));
+    }
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        if (call_member_id(report->members[i].name) == call->header.member_id) {
+            reply.islearner = report->members[i].is_learner;
+        }
+    }
+    call_reply(call, &reply.base);
+}
+
+static void receive_status(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){message, finish_status});
+}
+
+const struct etcd_handler etcd_status_handler = {.state_bytes = sizeof(struct query),
+                                                 .receive = receive_status};
+
+/* ---- Alarm: NOSPACE shows that the node is full, and ends by itself ---- */
+
+static void finish_alarm(struct etcd_call *call, const struct cluster_report *report)
+{
+    const struct query *query = call->state;
+    const Pb__AlarmRequest *request = (const Pb__AlarmRequest *)query->request;
+    Pb__Alarm alarm = PB__ALARM__INIT;
+    Pb__Alarm *alarms[] = {&alarm};
+    Pb__AlarmResponse reply = PB__ALARM_RESPONSE__INIT;
+    alarm.memberid = call->header.member_id;
+    alarm.alarm = PB__ALARM__TYPE__NOSPACE;
+    bool is_wanted =
+        request->action == PB__ALARM_REQUEST__ACTION__GET &&
+        (request->alarm == PB__ALARM__TYPE__NONE || request->alarm == alarm.alarm);
+    reply.header = &call->header;
+    reply.alarms = alarms;
+    reply.n_alarms = is_wanted && report->is_full ? 1 : 0;
+    call_reply(call, &reply.base);
+}
+
+static void receive_alarm(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    if (((const Pb__AlarmRequest *)message)->action ==
+        PB__ALARM_REQUEST__ACTION__ACTIVATE) {
+        call_end(call,
+                 OWN_FAILURE(UNIMPLEMENTED,
+                             "an alarm cannot be activated: alarms follow the state "
+                             "of the node, which `consens status` shows"));
+        return;
+    }
+    begin(call, (struct query){message, finish_alarm});
+}
+
+const struct etcd_handler etcd_alarm_handler = {.state_bytes = sizeof(struct query),
+                                                .receive = receive_alarm};
+
+/* ---- Defragment: there is nothing to do ---- */
+
+static void finish_defragment(struct etcd_call *call, const struct cluster_report *report)
+{
+    (void)report;
+    Pb__HeaderResponse reply = PB__HEADER_RESPONSE__INIT;
+    reply.header = &call->header;
+    call_reply(call, &reply.base);
+}
+
+static void receive_defragment(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){message, finish_defragment});
+}
+
+const struct etcd_handler etcd_defragment_handler = {.state_bytes = sizeof(struct query),
+                                                     .receive = receive_defragment};
+
+/* ---- MoveLeader ---- */
+
+static void move_leader(struct etcd_call *call, const struct cluster_report *report)
+{
+    const struct query *query = call->state;
+    uint64_t target = ((const Pb__MoveLeaderRequest *)query->request)->targetid;
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct cluster_member *member = &report->members[i];
+        if (call_member_id(member->name) == target && !member->is_learner) {
+            struct request request = {
+                .command.op = {.number = OP_LEADER, .key = member->name}};
+            (void)call_ask(call, &request, call_reply_header, NULL);
+            return;
+        }
+    }
+    call_end(call, FAILURE_BAD_TRANSFEREE);
+}
+
+static void receive_move_leader(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){message, move_leader});
+}
+
+const struct etcd_handler etcd_move_leader_handler = {.state_bytes = sizeof(struct query),
+                                                      .receive = receive_move_leader};
+
+/* ---- Health ---- */
+
+static void
+finish_health(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    Pb__HealthResponse reply = PB__HEALTH_RESPONSE__INIT;
+    reply.status = response->result.status == CS_OK
+                       ? PB__HEALTH_RESPONSE__STATUS__SERVING
+                       : PB__HEALTH_RESPONSE__STATUS__NOT_SERVING;
+    call_reply(call, &reply.base);
+}
+
+static void receive_health(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    (void)message;
+    struct request request = {.command.op.number = OP_READY};
+    (void)call_ask(call, &request, finish_health, NULL);
+}
+
+const struct etcd_handler etcd_health_handler = {.receive = receive_health};

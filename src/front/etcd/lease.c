@@ -1,0 +1,252 @@
+/*
+ * lease.c - the Lease service. etcd counts TTLs in seconds, the native operations in milliseconds.
+ */
+#include "base/entropy.h"
+#include "front/etcd/handlers.h"
+#include "wire/client_response.h"
+
+enum {
+    TTL_MIN_S = 2,      // etcd's default; a shorter TTL is raised
+    RENEWALS_MAX = 128, // in flight on one stream
+};
+
+/* No lease has the id 0, which a native request cannot name. An empty list gives the header. */
+static struct request request_of(uint32_t operation, int64_t id)
+{
+    return id != 0 ? (struct request){.command.op = {.number = operation,
+                                                     .lease = (uint64_t)id}}
+                   : (struct request){
+                         .command.op = {.number = OP_LEASES, .lease = UINT64_MAX}};
+}
+
+/* ---- Grant and Revoke ---- */
+
+static void
+finish_grant(struct etcd_call *call, void *context, const struct response *response)
+{
+    const Pb__LeaseResponse *reply = context;
+    if (response->result.status == CS_PRECONDITION) {
+        call_end(call, FAILURE_LEASE_EXISTS);
+    } else if (call_check(call, response)) {
+        call_reply(call, &reply->base);
+    }
+}
+
+static void receive_grant(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Pb__GrantRequest *grant = (const Pb__GrantRequest *)message;
+    if (grant->ttl > (int64_t)(LIMIT_LEASE_MS / 1000)) {
+        call_end(call, FAILURE_TTL_TOO_LARGE);
+        return;
+    }
+    Pb__LeaseResponse *reply = message_new(&pb__lease_response__descriptor, &call->arena);
+    reply->header = &call->header;
+    reply->id = grant->id != 0 ? grant->id : (int64_t)(entropy_draw_u64() >> 1 | 1);
+    reply->ttl = grant->ttl > TTL_MIN_S ? grant->ttl : TTL_MIN_S;
+    struct request request = request_of(OP_LEASE_GRANT, reply->id);
+    request.command.op.amount = reply->ttl * 1000;
+    (void)call_ask(call, &request, finish_grant, reply);
+}
+
+const struct etcd_handler etcd_grant_handler = {.receive = receive_grant};
+
+static void receive_revoke(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    int64_t id = ((const Pb__Lease *)message)->id;
+    struct request request = request_of(OP_LEASE_REVOKE, id);
+    if (call_pass(call, id == 0 ? FAILURE_NO_LEASE : FAILURE_NONE)) {
+        (void)call_ask(call, &request, call_reply_header, NULL);
+    }
+}
+
+const struct etcd_handler etcd_revoke_handler = {.receive = receive_revoke};
+
+/* ---- KeepAlive: renewals overlap, and their responses keep the order of the requests ---- */
+
+struct renewal {
+    int64_t id;
+    int64_t ttl_s; // 0: the lease does not exist
+    bool is_done;
+};
+
+struct renewals {
+    struct renewal ring[RENEWALS_MAX];
+    uint32_t first;
+    uint32_t count;
+    bool has_all_requests;
+};
+
+static void send_renewals(struct etcd_call *call)
+{
+    struct renewals *renewals = call->state;
+    while (renewals->count > 0 && renewals->ring[renewals->first].is_done) {
+        Pb__LeaseResponse reply = PB__LEASE_RESPONSE__INIT;
+        reply.header = &call->header;
+        reply.id = renewals->ring[renewals->first].id;
+        reply.ttl = renewals->ring[renewals->first].ttl_s;
+        call_send(call, &reply.base);
+        renewals->first = (renewals->first + 1) % RENEWALS_MAX;
+        renewals->count--;
+        call->is_busy = false;
+    }
+    if (renewals->count == 0 && renewals->has_all_requests) {
+        call_end(call, FAILURE_NONE);
+    }
+}
+
+static void
+finish_renewal(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct renewal *renewal = context;
+    bool is_missing = response->result.status == CS_NO_LEASE;
+    if (is_missing || call_check(call, response)) {
+        renewal->ttl_s = is_missing ? 0 : (int64_t)(response->result.ttl_ms / 1000);
+        renewal->is_done = true;
+        send_renewals(call);
+    }
+}
+
+static void receive_renewal(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    struct renewals *renewals = call->state;
+    if (!call_pass(call, call->is_busy ? FAILURE_OVERLOADED : FAILURE_NONE)) {
+        return;
+    }
+    struct renewal *renewal =
+        &renewals->ring[(renewals->first + renewals->count++) % RENEWALS_MAX];
+    *renewal = (struct renewal){.id = ((const Pb__Lease *)message)->id};
+    call->is_busy = renewals->count == RENEWALS_MAX;
+    struct request request = request_of(OP_LEASE_RENEW, renewal->id);
+    (void)call_ask(call, &request, finish_renewal, renewal);
+}
+
+static void end_renewals(struct etcd_call *call)
+{
+    struct renewals *renewals = call->state;
+    renewals->has_all_requests = true;
+    send_renewals(call);
+}
+
+const struct etcd_handler etcd_keep_alive_handler = {.state_bytes =
+                                                         sizeof(struct renewals),
+                                                     .receive = receive_renewal,
+                                                     .end_input = end_renewals};
+
+/* ---- TimeToLive and Leases: both collect pages ---- */
+
+struct pages {
+    const Pb__TimeToLiveRequest *request; // of TimeToLive
+    struct cs_buffer elements;            // the array of the response's repeated field
+};
+
+static void close_pages(struct etcd_call *call)
+{
+    struct pages *pages = call->state;
+    buffer_fini(&pages->elements);
+}
+
+static bool hold_pages(struct etcd_call *call)
+{
+    const struct pages *pages = call->state;
+    return call_hold(call, call->arena.bytes + pages->elements.bytes);
+}
+
+static void ask_lease(struct etcd_call *call, struct cs_view after);
+
+static void
+take_lease(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct pages *pages = context;
+    Pb__TimeToLiveResponse reply = PB__TIME_TO_LIVE_RESPONSE__INIT;
+    reply.header = &call->header;
+    reply.id = pages->request->id;
+    reply.ttl = -1;
+    if (response->result.status != CS_NO_LEASE && !call_check(call, response)) {
+        return;
+    }
+    if (response->result.status == CS_NO_LEASE || reply.id == 0) {
+        call_reply(call, &reply.base);
+        return;
+    }
+    struct response_item item;
+    ProtobufCBinaryData key = {0};
+    struct cs_view rest = response->result.value;
+    while (pages->request->keys && response_item_take(&rest, &item)) {
+        key = (ProtobufCBinaryData){item.key.bytes, arena_copy(&call->arena, item.key)};
+        buffer_append(&pages->elements, &key, sizeof key);
+    }
+    if (pages->request->keys && response->has_more) {
+        if (hold_pages(call)) {
+            ask_lease(call, message_view(key));
+        }
+        return;
+    }
+    // etcd rounds down, and some time has always passed since the grant.
+    uint64_t left_ms = response->result.ttl_left_ms;
+    reply.ttl = (int64_t)(left_ms > 0 ? (left_ms - 1) / 1000 : 0);
+    reply.grantedttl = (int64_t)(response->result.ttl_ms / 1000);
+    reply.keys = (void *)pages->elements.data;
+    reply.n_keys = pages->elements.bytes / sizeof key;
+    call_reply(call, &reply.base);
+}
+
+static void ask_lease(struct etcd_call *call, struct cs_view after)
+{
+    struct pages *pages = call->state;
+    struct request request = request_of(OP_LEASE, pages->request->id);
+    if (request.command.op.number == OP_LEASE) {
+        request.command.op.listing =
+            (struct listing){.after = after,
+                             .limit = pages->request->keys ? LIMIT_LIST_KEYS : 1};
+    }
+    (void)call_ask(call, &request, take_lease, pages);
+}
+
+static void receive_time_to_live(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    struct pages *pages = call->state;
+    pages->request = (const Pb__TimeToLiveRequest *)message;
+    ask_lease(call, view_of(NULL, 0));
+}
+
+const struct etcd_handler etcd_time_to_live_handler = {.state_bytes =
+                                                           sizeof(struct pages),
+                                                       .receive = receive_time_to_live,
+                                                       .close = close_pages};
+
+static void
+take_leases(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct pages *pages = context;
+    struct cs_view ids = response->result.value;
+    struct request next = {.command.op.number = OP_LEASES};
+    if (!call_check(call, response)) {
+        return;
+    }
+    for (size_t at = 0; at + sizeof(uint64_t) <= ids.bytes; at += sizeof(uint64_t)) {
+        Pb__Lease *lease = message_new(&pb__lease__descriptor, &call->arena);
+        next.command.op.lease = load_u64(ids.data + at);
+        lease->id = (int64_t)next.command.op.lease;
+        buffer_append(&pages->elements, (const void *)&lease, sizeof(Pb__Lease *));
+    }
+    if (!response->has_more) {
+        Pb__LeasesResponse reply = PB__LEASES_RESPONSE__INIT;
+        reply.header = &call->header;
+        reply.leases = (Pb__Lease **)(void *)pages->elements.data;
+        reply.n_leases = pages->elements.bytes / sizeof(Pb__Lease *);
+        call_reply(call, &reply.base);
+    } else if (hold_pages(call)) {
+        (void)call_ask(call, &next, take_leases, pages);
+    }
+}
+
+static void receive_leases(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    (void)message;
+    struct request request = {.command.op.number = OP_LEASES};
+    (void)call_ask(call, &request, take_leases, call->state);
+}
+
+const struct etcd_handler etcd_leases_handler = {.state_bytes = sizeof(struct pages),
+                                                 .receive = receive_leases,
+                                                 .close = close_pages};

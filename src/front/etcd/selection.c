@@ -1,0 +1,224 @@
+#include "front/etcd/selection.h"
+
+#include "wire/client_response.h"
+
+#include <stdlib.h>
+
+#define ALL_KEYS UINT64_MAX
+
+struct row {
+    Pb__KeyValue pair;
+    const Pb__RangeRequest *request; // qsort() passes no context
+};
+
+static struct row *rows_of(const struct selection *selection)
+{
+    return (void *)selection->rows.data;
+}
+
+static size_t row_count_of(const struct selection *selection)
+{
+    return selection->rows.bytes / sizeof(struct row);
+}
+
+static bool is_in_key_order(const Pb__RangeRequest *request)
+{
+    return request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
+           request->sort_order != PB__RANGE_REQUEST__ORDER__DESCEND;
+}
+
+static uint64_t limit_of(const Pb__RangeRequest *request)
+{
+    return request->limit > 0 ? (uint64_t)request->limit : ALL_KEYS;
+}
+
+static uint64_t count_wanted(const Pb__RangeRequest *request)
+{
+    bool has_filter = request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
+                      request->min_create_revision != 0 ||
+                      request->max_create_revision != 0;
+    if (request->count_only) {
+        return 0;
+    }
+    if (has_filter || request->limit <= 0) {
+        return ALL_KEYS;
+    }
+    if (is_in_key_order(request)) {
+        return limit_of(request);
+    }
+    // Given a target but no order, etcd sorts only the first keys.
+    return request->sort_order == PB__RANGE_REQUEST__ORDER__NONE ? limit_of(request) + 1
+                                                                 : ALL_KEYS;
+}
+
+void selection_init(struct selection *selection,
+                    const Pb__RangeRequest *request,
+                    struct arena *arena)
+{
+    *selection = (struct selection){
+        .request = request,
+        .keys = keys_range_of(request->key, request->range_end, arena),
+        .wanted_count = count_wanted(request),
+    };
+}
+
+void selection_fini(struct selection *selection)
+{
+    buffer_fini(&selection->rows);
+    arena_fini(&selection->owned);
+}
+
+struct operation selection_operation(const struct selection *selection)
+{
+    const Pb__RangeRequest *request = selection->request;
+    if (selection->keys.end.bytes == 0) {
+        return (struct operation){.number = OP_GET, .key = selection->keys.key};
+    }
+    uint64_t left = selection->wanted_count - selection->visited_count;
+    bool sorts_values = request->sort_target == PB__RANGE_REQUEST__TARGET__VALUE;
+    return (struct operation){
+        .number = OP_LIST,
+        .key = selection->keys.key,
+        .end = selection->keys.end,
+        .listing = {
+            .limit = left == 0                 ? 1
+                     : left <= LIMIT_LIST_KEYS ? left
+                                               : 0,
+            .keys_only = request->count_only || (request->keys_only && !sorts_values),
+            .counts =
+                selection->wanted_count != ALL_KEYS && selection->visited_count == 0,
+        }};
+}
+
+static bool is_within(int64_t revision, int64_t min, int64_t max)
+{
+    return (min == 0 || revision >= min) && (max == 0 || revision <= max);
+}
+
+static void visit(struct selection *selection, Pb__KeyValue pair)
+{
+    const Pb__RangeRequest *request = selection->request;
+    if (selection->visited_count++ < selection->wanted_count &&
+        is_within(pair.mod_revision, request->min_mod_revision,
+                  request->max_mod_revision) &&
+        is_within(pair.create_revision, request->min_create_revision,
+                  request->max_create_revision)) {
+        const struct row row = {pair, request};
+        selection->matched_count++;
+        buffer_append(&selection->rows, &row, sizeof row);
+    }
+}
+
+void selection_add(struct selection *selection,
+                   const struct key_result *result,
+                   struct cs_view *out_last_key)
+{
+    struct response_item item;
+    *out_last_key = view_of(NULL, 0);
+    if (selection->keys.end.bytes == 0) {
+        if (result->status == CS_OK) {
+            visit(selection, keys_pair_of_result(selection->keys.key, result));
+        }
+        return;
+    }
+    selection->count = result->has_count ? result->count : selection->count;
+    for (struct cs_view rest = result->items; response_item_take(&rest, &item);) {
+        visit(selection, keys_pair_of_item(&item));
+        *out_last_key = item.key;
+    }
+}
+
+bool selection_is_complete(const struct selection *selection)
+{
+    return selection->visited_count >= selection->wanted_count;
+}
+
+static int compare_numbers(int64_t left, int64_t right)
+{
+    return (left > right) - (left < right);
+}
+
+static int
+compare_targets(const Pb__KeyValue *left, const Pb__KeyValue *right, int target)
+{
+    switch (target) {
+    case PB__RANGE_REQUEST__TARGET__VERSION:
+        return compare_numbers(left->version, right->version);
+    case PB__RANGE_REQUEST__TARGET__CREATE:
+        return compare_numbers(left->create_revision, right->create_revision);
+    case PB__RANGE_REQUEST__TARGET__MOD:
+        return compare_numbers(left->mod_revision, right->mod_revision);
+    case PB__RANGE_REQUEST__TARGET__VALUE:
+        return view_compare(message_view(left->value), message_view(right->value));
+    default:
+        return view_compare(message_view(left->key), message_view(right->key));
+    }
+}
+
+/* Ties stay in key order, in either direction. */
+static int compare_rows(const void *left_row, const void *right_row)
+{
+    const struct row *left = left_row;
+    const struct row *right = right_row;
+    int target = (int)left->request->sort_target;
+    int order = left->request->sort_order == PB__RANGE_REQUEST__ORDER__DESCEND
+                    ? compare_targets(&right->pair, &left->pair, target)
+                    : compare_targets(&left->pair, &right->pair, target);
+    return order != 0 ? order
+                      : view_compare(message_view(left->pair.key),
+                                     message_view(right->pair.key));
+}
+
+static void sort_and_cut(struct selection *selection)
+{
+    size_t count = row_count_of(selection);
+    if (count > 1 && !is_in_key_order(selection->request)) {
+        qsort(selection->rows.data, count, sizeof(struct row), compare_rows);
+    }
+    if (count > limit_of(selection->request)) {
+        selection->rows.bytes = (size_t)limit_of(selection->request) * sizeof(struct row);
+    }
+}
+
+void selection_keep(struct selection *selection)
+{
+    struct arena outdated = {0};
+    if (row_count_of(selection) / 2 >= limit_of(selection->request)) {
+        sort_and_cut(selection);
+        outdated = selection->owned;
+        selection->owned = (struct arena){0};
+        selection->owned_count = 0;
+    }
+    for (; selection->owned_count < row_count_of(selection); selection->owned_count++) {
+        Pb__KeyValue *pair = &rows_of(selection)[selection->owned_count].pair;
+        pair->key.data = arena_copy(&selection->owned, message_view(pair->key));
+        pair->value.data = arena_copy(&selection->owned, message_view(pair->value));
+    }
+    arena_fini(&outdated);
+}
+
+uint64_t selection_bytes(const struct selection *selection)
+{
+    return selection->rows.bytes + selection->owned.bytes;
+}
+
+void selection_finish(struct selection *selection,
+                      struct arena *arena,
+                      Pb__RangeResponse *out)
+{
+    const Pb__RangeRequest *request = selection->request;
+    uint64_t count = selection->count > selection->visited_count
+                         ? selection->count
+                         : selection->visited_count;
+    uint64_t matched_count =
+        selection->wanted_count == ALL_KEYS ? selection->matched_count : count;
+    sort_and_cut(selection);
+    out->count = (int64_t)count;
+    out->more = !request->count_only && matched_count > limit_of(request);
+    out->n_kvs = row_count_of(selection);
+    out->kvs = arena_reserve(arena, out->n_kvs * sizeof(Pb__KeyValue *));
+    for (size_t i = 0; i < out->n_kvs; i++) {
+        out->kvs[i] = &rows_of(selection)[i].pair;
+        out->kvs[i]->value.len = request->keys_only ? 0 : out->kvs[i]->value.len;
+    }
+}
