@@ -17,8 +17,8 @@ void cluster_stamp(const struct replica *replica,
 uint64_t cluster_term_of(struct paxos_ballot ballot);
 
 /*
- * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also the
- * leader, the learners and is_full; the right monitor adds peer addresses, slots and bytes.
+ * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
+ * the leader, the learners and is_full; the right monitor adds peer addresses, slots and bytes.
  */
 void cluster_write_report(const struct replica *replica,
                           const struct service_settings *settings,

@@ -1,4 +1,4 @@
-/* Requests of etcd's API: the wait for the node's URL (N3), their header, the cluster and leases. */
+/* Requests of etcd's API: the wait for the node's URL (N3), headers, the cluster and leases. */
 #include "kv/etcd.h"
 #include "kv/state.h"
 #include "paxos/core.h"

@@ -71,15 +71,15 @@ static void leases_and_ranges_are_logged_but_no_reads(void **state)
     secure_set_mode(SERVICE_SECURE, true);
     secure_expect(grant, CS_CREATED, "");
     secure_expect(secure_txn("web", "{'then':[['get','web/a']]}"), CS_OK, "");
-    secure_expect(
-        secure_txn(
-            "web",
-            "{'then':[['get','web/a'],['put','web/a','',{'lease':7}],['clear','web/b',{'end':'web/c'}]]}"),
-        CS_OK, "");
+    secure_expect(secure_txn("web",
+                             "{'then':[['get','web/a'],['put','web/a','',{'lease':7}],"
+                             "['clear','web/b',{'end':'web/c'}]]}"),
+                  CS_OK, "");
     assert_string_equal(
         logged(),
         "event=audit user=web address=::1 operation=lease_grant lease=7 result=created\n"
-        "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 clear=\"web/b\" end=\"web/c\" result=ok\n");
+        "event=audit user=web address=::1 operation=txn put=\"web/a\" lease=7 "
+        "clear=\"web/b\" end=\"web/c\" result=ok\n");
 }
 
 static void long_keys_are_cut_so_that_the_result_fits_the_line(void **state)

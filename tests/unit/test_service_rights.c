@@ -306,9 +306,9 @@ static void an_owner_filter_does_not_lead_a_list_out_of_its_prefix(void **state)
     list.command.op.listing.owner = view_of_text("web/o");
     list.command.op.listing.counts = true;
     secure_expect(
-        secure_txn(
-            "root",
-            "{'then':[['put','web/o',''],['put','db/k','',{'owner':'web/o'}],['put','secret','',{'owner':'web/o'}]]}"),
+        secure_txn("root",
+                   "{'then':[['put','web/o',''],['put','db/k','',{'owner':'web/o'}],"
+                   "['put','secret','',{'owner':'web/o'}]]}"),
         CS_OK, "");
     const struct response *reply = &secure_expect(list, CS_OK, "")->reply;
     assert_int_equal(reply->list_count + reply->result.count + reply->has_more, 0);
