@@ -114,8 +114,6 @@ enum {
     // Buffered output for slow clients. Beyond it such a client loses its stream.
     LIMIT_HTTP_STREAM_BYTES = 64 * 1024 * 1024,
     LIMIT_HTTP_STREAM_UNREAD_MS = 60 * 1000, // then the client is disconnected
-    // Recent changes, for watchers that keep up. A watcher that lags further resyncs from its keys.
-    LIMIT_EVENT_BUFFER_BYTES = 8 * 1024 * 1024,
 
     /* ---- etcd's API ---- */
     LIMIT_ETCD_REQUEST_BYTES = 1536 * 1024, // etcd's default
@@ -123,6 +121,7 @@ enum {
     // The memory of one response that is being collected, and of all of them.
     LIMIT_ETCD_RESPONSE_BYTES = 256 * 1024 * 1024,
     LIMIT_ETCD_RESPONSES_BYTES = 512 * 1024 * 1024,
+    LIMIT_ETCD_STREAM_WATCHES = 10000, // half of LIMIT_WATCHES
     LIMIT_ETCD_LINKS = 4096,       // watch streams and waiting locks; each has a socket
     LIMIT_GRPC_CONNECTIONS = 8192, // fewer if the limit of open files is low
     LIMIT_GRPC_STREAMS = 2048,     // per connection; clients wait at this limit

@@ -23,9 +23,11 @@ static bool is_up_to_date(const struct admission *admission)
            replica_lag_ms(admission->replica) <= ADMISSION_LAG_MS;
 }
 
+/* A watch of etcd's API may start in the future. */
 static bool is_ahead(const struct admission *admission, const struct watcher *watcher)
 {
-    return watcher->sent_revision > kv_revision(replica_state(admission->replica));
+    return !watcher->is_etcd &&
+           watcher->sent_revision > kv_revision(replica_state(admission->replica));
 }
 
 /* ---- ending watches ---- */
@@ -91,6 +93,10 @@ static enum cs_status find_refusal(const struct admission *admission,
         error_add(out_why, "exact requires a key, because an empty key matches all keys");
         return CS_MALFORMED;
     }
+    if (request->watching.is_exact && request->command.op.end.bytes > 0) {
+        error_add(out_why, "exact watches one key, so it cannot be combined with end");
+        return CS_MALFORMED;
+    }
     if (admission->watches->count >= LIMIT_WATCHES) {
         error_add(out_why, "%s has reached its limit of %u watches. Use another node",
                   replica_own_name(admission->replica), admission->watches->count);
@@ -112,7 +118,7 @@ void admission_add(struct admission *admission,
     } else if (is_ahead(admission, watcher)) {
         admission->wants_read = true;
     } else if (is_up_to_date(admission)) {
-        watches_move(admission->watches, watcher, &admission->watches->due);
+        watches_admit(admission->watches, watcher);
     }
 }
 
@@ -138,7 +144,7 @@ static bool check_pending(struct admission *admission, struct watcher *watcher)
         watcher->watching.since = 0;
         watcher->sent_revision = 0;
     }
-    watches_move(admission->watches, watcher, &admission->watches->due);
+    watches_admit(admission->watches, watcher);
     return false;
 }
 

@@ -15,10 +15,10 @@ enum {
     SLICE_KEYS = 2000,     // takes 0.1 to 0.2 ms
     SLICE_KEYS_BUSY = 500, // while requests are pending
     SLICE_BYTES = 64 * 1024,
-    MANY_KEYS = 1000, // from this size on, reading the event buffer is cheaper
+    MANY_KEYS = 1000, // from this size on, reading the history is cheaper
 };
 
-/* ---- resuming from the event buffer ---- */
+/* ---- the choice between a scan and the history ---- */
 
 struct count {
     const struct watcher *watcher;
@@ -32,45 +32,13 @@ static bool count_key(void *context, const struct kv_item *item)
     return count->keys < MANY_KEYS && watcher_has_key(count->watcher, item->key);
 }
 
-static bool has_many_keys(struct watches *watches, const struct watcher *watcher)
+bool resync_is_cheaper(struct watches *watches, const struct watcher *watcher)
 {
     struct count count = {.watcher = watcher};
     kv_walk_from(replica_state(watches->replica),
                  view_of(watcher->key, watcher->key_bytes), count_key, &count);
     watches->work -= count.keys;
-    return count.keys == MANY_KEYS;
-}
-
-/* The first event after revision `since` in the chain of all events; 0: some are missing. */
-static uint64_t find_since(struct watches *watches, uint64_t since)
-{
-    struct buffered_event entry;
-    uint64_t first = 0;
-    uint64_t number = watches->last_event;
-    while (event_buffer_get(&watches->events, number, &entry) && entry.revision > since) {
-        first = number;
-        number = entry.previous;
-        watches->work--;
-    }
-    // The search must end at an event that the client has, or at a chain start that is early
-    // enough.
-    bool is_complete = number == 0 ? since >= watches->buffered_since
-                                   : event_buffer_get(&watches->events, number, &entry);
-    return is_complete ? first : 0;
-}
-
-bool resync_from_buffer(struct watches *watches, struct watcher *watcher)
-{
-    if (!watcher->watching.is_every && !has_many_keys(watches, watcher)) {
-        return false;
-    }
-    watcher->next_event = find_since(watches, watcher->sent_revision);
-    if (watcher->next_event == 0) {
-        return false;
-    }
-    watcher->reads_all = true;
-    subscriptions_remove(&watches->subscriptions, &watcher->subscription);
-    return true;
+    return count.keys < MANY_KEYS;
 }
 
 /* ---- scans ---- */
@@ -78,6 +46,7 @@ bool resync_from_buffer(struct watches *watches, struct watcher *watcher)
 struct slice {
     struct watches *watches;
     struct watcher *watcher;
+    resync_visit *visit;
     uint32_t keys_left;
     bool is_full;
     struct cs_view stop;         // the next slice begins with this key
@@ -86,7 +55,7 @@ struct slice {
     struct cs_buffer successor; // scratch: the key after `deletion`
 };
 
-static void set_cursor(struct watcher *watcher, struct cs_view key)
+void resync_set_cursor(struct watcher *watcher, struct cs_view key)
 {
     watcher->cursor.bytes = 0;
     buffer_append(&watcher->cursor, key.data, key.bytes);
@@ -98,7 +67,7 @@ void resync_begin(struct watcher *watcher, uint64_t since, enum watch_event even
     watcher->opening = since == 0 ? WATCH_EVENT_RESET : event;
     watcher->since = since;
     watcher->missed = UINT64_MAX;
-    set_cursor(watcher, view_of(watcher->key, watcher->key_bytes));
+    resync_set_cursor(watcher, view_of(watcher->key, watcher->key_bytes));
 }
 
 static void finish(struct watches *watches, struct watcher *watcher)
@@ -129,7 +98,8 @@ static bool take_key(struct slice *slice, struct cs_view key)
 
 static void find_deletion(struct slice *slice, struct cs_view from)
 {
-    slice->has_deletion = slice->watcher->since != 0 &&
+    bool has_no_keys = slice->watcher->since == 0 && !slice->watcher->is_etcd; // a reset
+    slice->has_deletion = !has_no_keys &&
                           kv_next_deletion(replica_state(slice->watches->replica), from,
                                            &slice->deletion) &&
                           watcher_has_key(slice->watcher, slice->deletion.key);
@@ -146,7 +116,7 @@ static bool add_deletions(struct slice *slice, struct cs_view until)
             return false;
         }
         if (slice->deletion.revision > slice->watcher->since) {
-            watches_add_item(slice->watches, slice->watcher, &item);
+            slice->visit(slice->watches, slice->watcher, &item, slice->deletion.revision);
         }
         slice->successor.bytes = 0;
         buffer_append(&slice->successor, item.key.data, item.key.bytes);
@@ -158,7 +128,7 @@ static bool add_deletions(struct slice *slice, struct cs_view until)
 
 /* ---- items ---- */
 
-static bool visit(void *context, const struct kv_item *item)
+static bool visit_item(void *context, const struct kv_item *item)
 {
     struct slice *slice = context;
     if (!watcher_has_key(slice->watcher, item->key) || !add_deletions(slice, item->key) ||
@@ -166,10 +136,38 @@ static bool visit(void *context, const struct kv_item *item)
         return false;
     }
     if (item->modified_revision > slice->watcher->since) {
-        struct response_item entry = response_item_of(item, true);
-        watches_add_item(slice->watches, slice->watcher, &entry);
+        struct response_item entry = watch_item_of(item);
+        slice->visit(slice->watches, slice->watcher, &entry, item->modified_revision);
     }
     return true;
+}
+
+struct cs_view
+resync_scan(struct watches *watches, struct watcher *watcher, resync_visit *visit)
+{
+    uint32_t keys = watches->responder->waiters.count > 0 ? SLICE_KEYS_BUSY : SLICE_KEYS;
+    struct slice slice = {.watches = watches,
+                          .watcher = watcher,
+                          .visit = visit,
+                          .keys_left = keys};
+    struct cs_view from = view_of_buffer(&watcher->cursor);
+    find_deletion(&slice, from);
+    kv_walk_from(replica_state(watches->replica), from, visit_item, &slice);
+    if (!slice.is_full) {
+        (void)add_deletions(&slice, view_of(NULL, 0));
+    }
+    buffer_fini(&slice.successor);
+    watches->work -= keys - slice.keys_left;
+    return slice.stop;
+}
+
+static void add_to_message(struct watches *watches,
+                           struct watcher *watcher,
+                           struct response_item *item,
+                           uint64_t revision)
+{
+    (void)revision;
+    watches_add_item(watches, watcher, item);
 }
 
 bool resync_continue(struct watches *watches, struct watcher *watcher)
@@ -179,22 +177,13 @@ bool resync_continue(struct watches *watches, struct watcher *watcher)
         resync_begin(watcher, 0, WATCH_EVENT_NONE);
         return true;
     }
-    uint32_t keys = watches->responder->waiters.count > 0 ? SLICE_KEYS_BUSY : SLICE_KEYS;
-    struct slice slice = {.watches = watches, .watcher = watcher, .keys_left = keys};
-    struct cs_view from = view_of_buffer(&watcher->cursor);
-    find_deletion(&slice, from);
-    kv_walk_from(replica_state(watches->replica), from, visit, &slice);
-    if (!slice.is_full) {
-        (void)add_deletions(&slice, view_of(NULL, 0));
-    }
-    buffer_fini(&slice.successor);
-    watches->work -= keys - slice.keys_left;
+    struct cs_view stop = resync_scan(watches, watcher, add_to_message);
     if (watches->message_items > 0 &&
         !watches_send(watches, watcher, WATCH_EVENT_CHANGES, watcher->since)) {
         return false;
     }
-    if (slice.is_full) {
-        set_cursor(watcher, slice.stop);
+    if (stop.bytes > 0) {
+        resync_set_cursor(watcher, stop);
     } else {
         finish(watches, watcher);
     }

@@ -7,25 +7,19 @@
 
 #include <stdlib.h>
 
-enum {
-    WORK_BYTES = 128, // message bytes per unit of work
-    // Besides the guaranteed history, the ring holds the event before it, and the gap left when an
-    // event does not fit before the ring's end.
-    EVENTS_RING_BYTES = LIMIT_EVENT_BUFFER_BYTES + 2 * LIMIT_COMMAND_BYTES,
-    LINKS_RING_BYTES = LIMIT_EVENT_BUFFER_BYTES / 2, // about 100,000 links
-};
+enum { WORK_BYTES = 128 }; // message bytes per unit of work
 
 void watches_init(struct watches *watches, const struct responder *responder)
 {
     *watches = (struct watches){.replica = responder->replica, .responder = responder};
-    watches->events.ring_bytes = EVENTS_RING_BYTES;
-    watches->links.ring_bytes = LINKS_RING_BYTES;
     TAILQ_INIT(&watches->all);
     TAILQ_INIT(&watches->pending);
     TAILQ_INIT(&watches->due);
     TAILQ_INIT(&watches->resyncing);
     TAILQ_INIT(&watches->slow);
     TAILQ_INIT(&watches->idle);
+    TAILQ_INIT(&watches->asking);
+    subscriptions_init(&watches->connections);
     subscriptions_init(&watches->subscriptions);
     subscriptions_init(&watches->names);
 }
@@ -42,6 +36,45 @@ void watches_move(const struct watches *watches,
     TAILQ_INSERT_TAIL(queue, watcher, links);
 }
 
+void watches_admit(struct watches *watches, struct watcher *watcher)
+{
+    watches_move(watches, watcher,
+                 watcher->is_progress ? &watches->asking : &watches->due);
+    // Such a client sends its next request only after the response, so that is not batched.
+    if (watcher->is_progress || watcher->is_etcd) {
+        watches->serve_ms = 0;
+    }
+}
+
+/* Each list begins with the watchers that have no unsent changes. */
+void watches_subscribe(struct watches *watches, struct watcher *watcher)
+{
+    watcher->position = 0;
+    watcher->link = 0;
+    if (watcher->subscription.topic == NULL) {
+        subscriptions_add(&watches->subscriptions, &watcher->subscription,
+                          range_common_prefix(watcher_range(watcher)),
+                          !watcher->watching.is_exact);
+        return;
+    }
+    struct subscription_list *list = subscription_list_of(&watcher->subscription);
+    TAILQ_REMOVE(list, &watcher->subscription, links);
+    TAILQ_INSERT_HEAD(list, &watcher->subscription, links);
+}
+
+void watches_read_from(struct watches *watches,
+                       struct watcher *watcher,
+                       uint64_t position)
+{
+    if (position == kv_history(replica_state(watches->replica))->end) {
+        watches_subscribe(watches, watcher);
+        return;
+    }
+    subscriptions_remove(&watches->subscriptions, &watcher->subscription);
+    watcher->position = position;
+    watcher->link = 0;
+}
+
 static void forget(struct watches *watches, struct watcher *watcher)
 {
     TAILQ_REMOVE(watcher->queue, watcher, links);
@@ -49,6 +82,8 @@ static void forget(struct watches *watches, struct watcher *watcher)
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
     watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
+    subscriptions_remove(&watches->connections, &watcher->membership);
+    recovery_end(watches, watcher);
     buffer_fini(&watcher->cursor);
     free(watcher);
     watches->count--;
@@ -57,9 +92,10 @@ static void forget(struct watches *watches, struct watcher *watcher)
 struct watcher *watches_find_served(const struct watches *watches)
 {
     const struct watcher_queue *const queues[] = {&watches->due, &watches->resyncing,
-                                                  &watches->slow, &watches->idle};
+                                                  &watches->slow, &watches->idle,
+                                                  &watches->asking};
     struct watcher *watcher = NULL;
-    for (int i = 0; i < 4 && watcher == NULL; i++) {
+    for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == NULL; i++) {
         watcher = TAILQ_FIRST(queues[i]);
     }
     return watcher;
@@ -79,8 +115,8 @@ void watches_fini(struct watches *watches)
     }
     subscriptions_fini(&watches->subscriptions);
     subscriptions_fini(&watches->names);
-    event_buffer_fini(&watches->events);
-    event_buffer_fini(&watches->links);
+    subscriptions_fini(&watches->connections);
+    chains_fini(&watches->chains);
     buffer_fini(&watches->item);
     buffer_fini(&watches->message);
 }
@@ -89,20 +125,36 @@ struct watcher *
 watches_add(struct watches *watches, uint64_t client, const struct request *request)
 {
     struct cs_view key = request->command.op.key;
+    struct cs_view end = request->command.op.end;
     const struct request_name name = {client, request->ticket};
-    struct watcher *watcher = calloc(1, sizeof *watcher + key.bytes);
+    struct watcher *watcher = calloc(1, sizeof *watcher + key.bytes + end.bytes);
     CHECK(watcher != NULL);
     watcher->identity = watches->responder->identity;
     watcher->client = client;
     watcher->ticket = request->ticket;
     watcher->watching = request->watching;
     watcher->keys_only = request->command.op.listing.keys_only;
+    watcher->wants_previous = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;
+    watcher->is_etcd = request->is_etcd;
+    watcher->watching.is_every |= request->is_etcd;
+    watcher->is_progress = request->command.op.number == OP_PROGRESS;
+    watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
     watcher->deadline_ms = replica_now_ms(watches->replica) + request->timeout_ms;
     watcher->read_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     if (key.bytes > 0) {
         memcpy(watcher->key, key.data, key.bytes);
+    }
+    watcher->end_bytes = (uint32_t)end.bytes;
+    if (end.bytes > 0) {
+        memcpy(watcher->key + key.bytes, end.data, end.bytes);
+    }
+    if (!watcher->is_progress) {
+        watcher->membership.owner = watcher;
+        subscriptions_add(&watches->connections, &watcher->membership,
+                          view_of(&watcher->connection, sizeof watcher->connection),
+                          false);
     }
     watcher->name.owner = watcher;
     watcher->subscription.owner = watcher;
@@ -115,24 +167,52 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     return watcher;
 }
 
+static void describe_node(const struct watches *watches,
+                          const struct watcher *watcher,
+                          struct response *response)
+{
+    response->leader = view_of_text(replica_leader_name(watches->replica));
+    cluster_stamp(watches->replica, &watcher->identity, response);
+    if (watcher->is_etcd) {
+        response->current_revision = kv_revision(replica_state(watches->replica));
+    }
+}
+
+static void
+finish(struct watches *watches, struct watcher *watcher, struct response *response)
+{
+    uint64_t client = watcher->client;
+    response->id = watcher->ticket;
+    response->revision = watcher->is_resyncing ? watcher->since : watcher->sent_revision;
+    describe_node(watches, watcher, response);
+    identity_redact(&watcher->identity, response);
+    forget(watches, watcher);
+    watches->responder->callbacks.respond(watches->responder->callbacks.context, client,
+                                          response);
+}
+
 void watches_end(struct watches *watches,
                  struct watcher *watcher,
                  enum cs_status status,
                  const char *message)
 {
-    struct response response = {
-        .id = watcher->ticket,
-        .result.status = status,
-        .revision = watcher->is_resyncing ? watcher->since : watcher->sent_revision,
-        .leader = view_of_text(replica_leader_name(watches->replica)),
-        .detail = view_of_text(message),
-    };
-    uint64_t client = watcher->client;
-    identity_redact(&watcher->identity, &response);
-    cluster_stamp(watches->replica, &watcher->identity, &response);
-    forget(watches, watcher);
-    watches->responder->callbacks.respond(watches->responder->callbacks.context, client,
-                                          &response);
+    struct response response = {.result.status = status, .detail = view_of_text(message)};
+    finish(watches, watcher, &response);
+}
+
+void watches_end_lost(struct watches *watches, struct watcher *watcher)
+{
+    const struct kv *kv = replica_state(watches->replica);
+    struct response response = {.result.status = CS_CHANGES_LOST,
+                                .detail = view_of_text(status_text(CS_CHANGES_LOST))};
+    if (watcher->is_etcd) {
+        uint64_t oldest =
+            1 + (watcher->wants_previous ? history_oldest_readable(kv_history(kv))
+                                         : kv_history(kv)->floor);
+        uint64_t mark = kv_compaction_mark(kv);
+        response.oldest_revision = mark > oldest ? mark : oldest;
+    }
+    finish(watches, watcher, &response);
 }
 
 bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher)
@@ -170,17 +250,37 @@ void watches_stop(struct watches *watches)
 
 bool watcher_has_key(const struct watcher *watcher, struct cs_view key)
 {
-    return view_begins_with(key, view_of(watcher->key, watcher->key_bytes)) &&
+    return range_has(watcher_range(watcher), key) &&
            (!watcher->watching.is_exact || key.bytes == watcher->key_bytes);
+}
+
+bool watcher_needs_previous(const struct watcher *watcher, uint64_t revision)
+{
+    return watcher->wants_previous && revision != watcher->bare_revision;
+}
+
+void watcher_pack_item(const struct watcher *watcher,
+                       struct response_item *item,
+                       struct cs_buffer *out)
+{
+    item->has_value = item->has_value && !watcher->keys_only;
+    item->lease = watcher->is_etcd ? item->lease : 0;
+    response_item_pack(out, item);
 }
 
 void watches_add_item(struct watches *watches,
                       const struct watcher *watcher,
                       struct response_item *item)
 {
-    item->has_value = item->has_value && !watcher->keys_only;
-    response_item_pack(&watches->message, item);
+    watcher_pack_item(watcher, item, &watches->message);
     watches->message_items++;
+}
+
+struct response_item watch_item_of(const struct kv_item *item)
+{
+    struct response_item result = response_item_of(item, true);
+    result.lease = item->lease;
+    return result;
 }
 
 bool watches_send(struct watches *watches,
@@ -192,14 +292,13 @@ bool watches_send(struct watches *watches,
         .id = watcher->ticket,
         .result.status = CS_OK,
         .revision = revision,
-        .leader = view_of_text(replica_leader_name(watches->replica)),
         .event = event,
         .is_list = event == WATCH_EVENT_CHANGES,
         .list_count = watches->message_items,
         .has_more = watches->is_message_full,
         .result.value = view_of_buffer(&watches->message),
     };
-    cluster_stamp(watches->replica, &watcher->identity, &response);
+    describe_node(watches, watcher, &response);
     watches->work -= WATCH_MESSAGE_WORK + (int64_t)(watches->message.bytes / WORK_BYTES);
     watches->message.bytes = 0;
     watches->message_items = 0;

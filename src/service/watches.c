@@ -1,17 +1,16 @@
 /*
- * watches.c - records changes, and schedules and sends them to watchers.
+ * watches.c - schedules changes, and sends them to watchers.
  *
- * A change is packed once into the event buffer and linked for each watched key or prefix that it
- * matches. At the end of a turn, watchers with events are served in order, within a work budget, so
- * that thousands of them do not delay requests. A watcher whose next event has been overwritten is
- * resynchronized (resync.c).
+ * A change is in the history (kv/history.h), and is linked for each watched key or prefix that it
+ * matches. At the end of a turn, watchers with changes are served in order, within a work budget, so
+ * that thousands of them do not delay requests. A watcher whose next change has been overwritten is
+ * resynchronized (resync.c, recovery.c).
  *
  * The client has all changes up to the revision of each message, and can resume from that revision
  * on any node (K7).
  */
 #include "service/watches.h"
 
-#include "base/check.h"
 #include "wire/client_response.h"
 
 enum {
@@ -23,29 +22,25 @@ enum {
     QUIET_SYNC_MS = 15000,                 // ... and while it does not
     SLOW_MS = 10,      // between checks of clients with too many unread messages
     SLOW_CHECKS = 256, // watchers per check
-    // libconsens accepts no larger message.
-    MESSAGE_BYTES_MAX = LIMIT_CLIENT_ANSWER_BYTES - 4096,
 };
 
 /* ---- changes ---- */
 
-static void pack(struct watches *watches, const struct kv_change *change)
+static const struct history *history_of(const struct watches *watches)
 {
-    struct response_item item = response_item_of(&change->item, true);
-    item.reason = change->reason;
-    watches->item.bytes = 0;
-    response_item_pack(&watches->item, &item);
+    return kv_history(replica_state(watches->replica));
 }
 
-/* Each list begins with the watchers that have no unsent events, so the others cost nothing. */
+/* Each list begins with the watchers that have no unsent changes, so the others cost nothing. */
 static void wake(struct watches *watches,
                  struct subscription_list *list,
-                 uint64_t next_event,
+                 uint64_t position,
                  uint64_t sent_revision)
 {
     struct watcher *watcher = TAILQ_FIRST(list)->owner;
-    while (watcher->next_event == 0) {
-        watcher->next_event = next_event;
+    while (watcher->position == 0) {
+        watcher->position = position;
+        watcher->link = *subscription_list_number(list);
         if (sent_revision > watcher->sent_revision) {
             watcher->sent_revision = sent_revision;
         }
@@ -62,19 +57,11 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
 {
     struct subscription_list *list = NULL;
     uint32_t length = SUBSCRIPTION_KEY;
-    if (watches->last_event == 0) {
-        watches->buffered_since = change->revision - 1;
-    }
-    pack(watches, change);
-    watches->last_event =
-        event_buffer_add(&watches->events, watches->last_event, change->revision,
-                         view_of_buffer(&watches->item));
-    struct cs_view link = view_of(&watches->last_event, sizeof watches->last_event);
     while ((list = subscriptions_find(&watches->subscriptions, change->item.key,
                                       &length)) != NULL) {
         uint64_t *last = subscription_list_number(list);
-        *last = event_buffer_add(&watches->links, *last, change->revision, link);
-        wake(watches, list, *last, change->revision - 1);
+        *last = chains_add(&watches->chains, *last, change->position);
+        wake(watches, list, change->position, change->revision - 1);
     }
 }
 
@@ -83,101 +70,148 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
 /* False if the key is outside the watch, or if the resync has yet to reach it. */
 static bool is_for(const struct watcher *watcher, struct cs_view key)
 {
-    return (!watcher->reads_all || watcher_has_key(watcher, key)) &&
+    return watcher_has_key(watcher, key) &&
            (!watcher->is_resyncing ||
             view_compare(key, view_of_buffer(&watcher->cursor)) < 0);
 }
 
-/* Moves the unsent events of one revision into the message. Returns false if some are missing. */
-static bool take_revision(struct watches *watches, struct watcher *watcher)
+/* Adds the watcher's next change to the message, unless that is full. False: it is incomplete. */
+static bool add_change(struct watches *watches, const struct watcher *watcher)
 {
-    struct buffered_event entry;
-    uint64_t known = watcher->sent_revision;
-    uint64_t revision = 0;
-    while (watcher->next_event != 0) {
-        if (watcher->reads_all
-                ? !event_buffer_get(&watches->events, watcher->next_event, &entry)
-                : !event_buffer_get_linked(&watches->events, &watches->links,
-                                           watcher->next_event, &entry)) {
+    const struct history_record record =
+        history_read(history_of(watches), watcher->position);
+    struct response_item item = watch_item_of(&record.item);
+    item.reason = record.reason;
+    if (record.old.modified_revision != 0 &&
+        watcher_needs_previous(watcher, record.revision)) {
+        if (record.is_old_value_lost) {
             return false;
         }
-        if (revision != 0 && entry.revision != revision) {
-            break;
-        }
-        if (watches->message.bytes >= LIMIT_LIST_BYTES && !watcher->watching.is_every) {
-            return false; // a resync sends them in smaller messages
-        }
-        revision = entry.revision;
-        watches->work--;
-        struct cs_view rest = entry.item;
-        struct response_item item;
-        CHECK(response_item_take(&rest, &item));
-        if (revision > known && is_for(watcher, item.key)) {
-            if (watches->message.bytes + entry.item.bytes > MESSAGE_BYTES_MAX) {
-                watches->is_message_full = true;
-                return true; // sent_revision stays below this revision
-            }
-            watches_add_item(watches, watcher, &item);
-        }
-        watcher->next_event = entry.next;
+        struct response_item old = watch_item_of(&record.old);
+        watches->item.bytes = 0;
+        watcher_pack_item(watcher, &old, &watches->item);
+        item.previous = view_of_buffer(&watches->item);
     }
-    watcher->sent_revision = revision > known ? revision : known;
+    size_t bytes = watches->message.bytes;
+    watches_add_item(watches, watcher, &item);
+    if (watches->message.bytes > WATCH_MESSAGE_BYTES) {
+        watches->message.bytes = bytes;
+        watches->message_items--;
+        watches->is_message_full = true;
+    }
     return true;
 }
 
-/* The watcher has no unsent events, so it moves to the front of its list. */
-static void mark_caught_up(struct watches *watches, struct watcher *watcher)
+static void advance(const struct watches *watches, struct watcher *watcher)
 {
-    watcher->next_event = 0;
-    if (watcher->reads_all) { // from now on it reads only its own events
-        struct cs_view key = view_of(watcher->key, watcher->key_bytes);
-        watcher->reads_all = false;
-        subscriptions_add(&watches->subscriptions, &watcher->subscription, key,
-                          !watcher->watching.is_exact);
+    if (watcher->link == 0) {
+        watcher->position =
+            watcher->position + 1 < history_of(watches)->end ? watcher->position + 1 : 0;
         return;
     }
-    struct subscription_list *list = subscription_list_of(&watcher->subscription);
-    TAILQ_REMOVE(list, &watcher->subscription, links);
-    TAILQ_INSERT_HEAD(list, &watcher->subscription, links);
+    watcher->link = chains_get(&watches->chains, watcher->link).next;
+    watcher->position =
+        watcher->link == 0 ? 0 : chains_get(&watches->chains, watcher->link).position;
+}
+
+/* Moves the unsent changes of one revision into the message. Returns false if some are missing. */
+static bool take_revision(struct watches *watches, struct watcher *watcher)
+{
+    const struct history *history = history_of(watches);
+    if (watcher->position < history->first) {
+        return false;
+    }
+    uint64_t known = watcher->sent_revision;
+    uint64_t revision = history_revision(history, watcher->position);
+    do {
+        if (watches->message.bytes >= LIMIT_LIST_BYTES && !watcher->watching.is_every) {
+            return false; // a resync sends them in smaller messages
+        }
+        watches->work--;
+        if (revision > known &&
+            is_for(watcher, history_key(history, watcher->position)) &&
+            !add_change(watches, watcher)) {
+            return false;
+        }
+        if (watches->is_message_full) {
+            return true; // sent_revision stays below this revision
+        }
+        advance(watches, watcher);
+    } while (watcher->position != 0 &&
+             history_revision(history, watcher->position) == revision);
+    watcher->sent_revision = revision > known ? revision : known;
+    return true;
 }
 
 /* The watcher has missed changes after sent_revision. */
 static void fall_behind(struct watches *watches, struct watcher *watcher)
 {
-    watcher->is_lost = watcher->watching.is_every;
+    if (watcher->is_etcd && !watcher->is_split &&
+        watcher->sent_revision < history_of(watches)->floor) {
+        subscriptions_remove(&watches->subscriptions, &watcher->subscription);
+        watcher->position = 0;
+        recovery_begin(watches, watcher);
+        return;
+    }
+    if (watcher->watching.is_every) {
+        watcher->is_lost = true;
+        return;
+    }
     if (!watcher->is_resyncing) {
         resync_begin(watcher, watcher->sent_revision, WATCH_EVENT_SKIPPED);
     } else if (watcher->sent_revision < watcher->missed) {
         watcher->missed = watcher->sent_revision;
     }
     watcher->sent_revision = kv_revision(replica_state(watches->replica));
-    mark_caught_up(watches, watcher);
+    watches_subscribe(watches, watcher);
+}
+
+/* The watcher has no link to its next change, which may still be in the history. */
+static void catch_up(struct watches *watches, struct watcher *watcher, uint64_t position)
+{
+    if (watcher->watching.is_every || !resync_is_cheaper(watches, watcher)) {
+        watches_read_from(watches, watcher, position);
+    } else {
+        fall_behind(watches, watcher);
+    }
 }
 
 /* False: the client reads too slowly. */
 static bool send_events(struct watches *watches, struct watcher *watcher)
 {
-    while (watcher->next_event != 0 && watches->work > 0) {
-        uint64_t next_event = watcher->next_event;
+    const struct history *history = history_of(watches);
+    if (watcher->position != 0 && watcher->position < history->first &&
+        watcher->sent_revision >= history->floor) { // it starts after the lost changes
+        watches_read_from(watches, watcher,
+                          history_find_after(history, watcher->sent_revision));
+    }
+    if (watcher->position != 0 && watcher->link != 0 &&
+        !chains_has(&watches->chains, watcher->link)) {
+        catch_up(watches, watcher, watcher->position);
+        return true;
+    }
+    while (watcher->position != 0 && watches->work > 0) {
+        uint64_t position = watcher->position;
+        uint64_t link = watcher->link;
         uint64_t sent_revision = watcher->sent_revision;
         if (!take_revision(watches, watcher)) {
             watches->message.bytes = 0;
             watches->message_items = 0;
-            // The chain of all events may reach further back than the watcher's links.
-            if (watcher->reads_all || !resync_from_buffer(watches, watcher)) {
-                fall_behind(watches, watcher);
-            }
+            fall_behind(watches, watcher);
             return true;
         }
+        bool is_split = watches->is_message_full;
         uint64_t known = watcher->is_resyncing ? watcher->since : watcher->sent_revision;
         if (watches->message_items > 0 &&
             !watches_send(watches, watcher, WATCH_EVENT_CHANGES, known)) {
-            watcher->next_event = next_event;
+            watcher->position = position;
+            watcher->link = link;
             watcher->sent_revision = sent_revision;
             return false;
         }
-        if (watcher->next_event == 0) {
-            mark_caught_up(watches, watcher);
+        watcher->is_split = is_split;
+        if (watcher->position == 0) {
+            watches_subscribe(watches, watcher);
         }
     }
     return true;
@@ -207,33 +241,42 @@ static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
 
 /* ---- serving ---- */
 
-static bool has_unsent(const struct watcher *watcher)
+/* Its first event is a sync with the revision after which it starts, at most the current one. */
+static void begin_etcd(const struct watches *watches, struct watcher *watcher)
 {
-    return watcher->next_event != 0 || watcher->opening != WATCH_EVENT_NONE;
+    const struct kv *kv = replica_state(watches->replica);
+    uint64_t mark = kv_compaction_mark(kv);
+    watcher->opening = WATCH_EVENT_SYNC;
+    watcher->since = watcher->sent_revision < kv_revision(kv) ? watcher->sent_revision
+                                                              : kv_revision(kv);
+    watcher->synced = watcher->since;
+    watcher->synced_ms = replica_now_ms(watches->replica);
+    watcher->bare_revision = mark; // etcd has discarded the items before it
+    watcher->is_lost = mark > 0 && watcher->sent_revision < mark - 1;
 }
 
 static void begin(struct watches *watches, struct watcher *watcher)
 {
-    const struct watching *watching = &watcher->watching;
+    const struct history *history = history_of(watches);
     uint64_t revision = kv_revision(replica_state(watches->replica));
     watcher->has_begun = true;
-    watcher->owes_sync = true;
-    if (!watching->has_since) {
+    watcher->owes_sync = !watcher->is_etcd;
+    if (!watcher->watching.has_since) {
         watcher->sent_revision = revision;
     }
-    bool has_missed =
-        watching->has_since && (watching->since == 0 || watching->since < revision);
-    if (has_missed && watching->since != 0) {
-        watcher->is_lost = !resync_from_buffer(watches, watcher) && watching->is_every;
-        if (watcher->reads_all || watcher->is_lost) {
-            return;
-        }
+    if (watcher->is_etcd) {
+        begin_etcd(watches, watcher);
     }
-    subscriptions_add(&watches->subscriptions, &watcher->subscription,
-                      view_of(watcher->key, watcher->key_bytes), !watching->is_exact);
-    if (has_missed) {
-        resync_begin(watcher, watching->since, WATCH_EVENT_SKIPPED);
+    if (watcher->watching.has_since && watcher->sent_revision == 0 && !watcher->is_etcd) {
+        resync_begin(watcher, 0, WATCH_EVENT_RESET);
         watcher->sent_revision = revision;
+        watches_subscribe(watches, watcher);
+    } else if (watcher->sent_revision >= revision) {
+        watches_subscribe(watches, watcher);
+    } else if (watcher->sent_revision < history->floor) {
+        fall_behind(watches, watcher);
+    } else {
+        catch_up(watches, watcher, history_find_after(history, watcher->sent_revision));
     }
 }
 
@@ -249,14 +292,20 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
     if (!send_events(watches, watcher)) {
         return false;
     }
-    if (watcher->is_lost || has_unsent(watcher)) {
+    if (watcher->is_lost || watcher_has_unsent(watcher)) {
         return true;
     }
-    bool may_resync = watcher->queue == &watches->resyncing;
-    if (watcher->is_resyncing && may_resync && !resync_continue(watches, watcher)) {
-        return false;
+    if (!watcher->is_resyncing) {
+        return maybe_send_sync(watches, watcher);
     }
-    return watcher->is_resyncing || maybe_send_sync(watches, watcher);
+    if (watcher->queue != &watches->resyncing) {
+        return true;
+    }
+    if (watcher->recovery != NULL) {
+        return recovery_continue(watches, watcher);
+    }
+    return resync_continue(watches, watcher) &&
+           (watcher->is_resyncing || maybe_send_sync(watches, watcher));
 }
 
 static void serve(struct watches *watches, struct watcher *watcher)
@@ -269,10 +318,10 @@ static void serve(struct watches *watches, struct watcher *watcher)
     }
     bool can_read = watcher->is_lost || send_due(watches, watcher);
     if (watcher->is_lost) {
-        watches_end(watches, watcher, CS_CHANGES_LOST, status_text(CS_CHANGES_LOST));
+        watches_end_lost(watches, watcher);
     } else if (!can_read) {
         watches_move(watches, watcher, &watches->slow);
-    } else if (has_unsent(watcher)) {
+    } else if (watcher_has_unsent(watcher)) {
         watches_move(watches, watcher, &watches->due);
     } else if (watcher->is_resyncing) {
         watches_move(watches, watcher, &watches->resyncing);
@@ -371,6 +420,8 @@ void watches_flush(struct watches *watches)
     watches->work = count_resync_work(watches);
     serve_all(watches, &watches->resyncing);
     watches->resync_work = watches->work;
+    watches->work = TURN_WORK;
+    watch_progress_flush(watches);
 }
 
 uint64_t watches_next_ms(const struct watches *watches)
@@ -390,7 +441,8 @@ uint64_t watches_next_ms(const struct watches *watches)
     if (replica_now_ms(watches->replica) < watches->serve_ms) {
         return watches->serve_ms;
     }
-    uint64_t slow_ms = TAILQ_EMPTY(&watches->slow) ? UINT64_MAX : watches->check_ms;
+    bool has_checks = !TAILQ_EMPTY(&watches->slow) || !TAILQ_EMPTY(&watches->asking);
+    uint64_t slow_ms = !has_checks ? UINT64_MAX : watches->check_ms;
     uint64_t idle_ms = idle == NULL ? UINT64_MAX : idle->at_ms + SYNC_MS;
     return slow_ms < idle_ms ? slow_ms : idle_ms;
 }

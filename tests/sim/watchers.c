@@ -18,7 +18,7 @@ enum {
     STAY_MAX_MS = 12000, // with one node
     TIMEOUT_MS = 1000,
     VOID_PERMILLE = 30,   // of the watches
-    KEPT_REVISIONS = 500, // so many of the simulator's fit in LIMIT_EVENT_BUFFER_BYTES
+    KEPT_REVISIONS = 500, // so many of the simulator's fit in the history
     SLOW_PERMILLE_MAX = 500,
 };
 

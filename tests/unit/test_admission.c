@@ -3,6 +3,7 @@
 
 #include "kv/state.h"
 #include "replica/internal.h"
+#include "service/chains.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>
@@ -241,9 +242,9 @@ static void assert_has_all(const struct heard *heard, uint32_t items)
 static void the_promised_bytes_are_kept_however_many_watch_them(void **state)
 {
     (void)state;
-    enum { COUNT = LIMIT_EVENT_BUFFER_BYTES / LIMIT_VALUE_BYTES };
+    enum { COUNT = 8, VALUE_BYTES = 1024 * 1024 };
     for (int i = 0; i < COUNT + 1; i++) { // before the first watch
-        store("b/1", LIMIT_VALUE_BYTES);
+        store("b/1", VALUE_BYTES);
     }
     struct heard *slow = watch(leader, "b/", every_since(2));
     assert_has_all(slow, COUNT);
@@ -251,7 +252,7 @@ static void the_promised_bytes_are_kept_however_many_watch_them(void **state)
     (void)watch(leader, "b", (struct watching){0});
     slow->is_slow = true;
     for (int i = 0; i < COUNT; i++) {
-        store("b/1", LIMIT_VALUE_BYTES);
+        store("b/1", VALUE_BYTES);
     }
     nodes_run(nodes, 50);
     slow->is_slow = false;
@@ -266,6 +267,7 @@ static void changes_from_before_the_loaded_state_are_lost(void **state)
     nodes = nodes_new(1);
     nodes->tell = take_line;
     nodes->node[0].replica->kv->revision = 5; // as from a snapshot
+    history_forget(&nodes->node[0].replica->kv->history, 5);
     leader = nodes_run_until_led(nodes);
     nodes_run(nodes, 300);
     assert_int_equal(put("a"), 6);
@@ -276,7 +278,7 @@ static void changes_from_before_the_loaded_state_are_lost(void **state)
 static void changes_whose_links_are_overwritten_still_come(void **state)
 {
     (void)state;
-    enum { COUNT = 30000 };
+    enum { COUNT = CHAIN_LINKS / 4 + 1000 };
     const struct heard *heard = watch(leader, "b/1", every_since(1));
     (void)watch(leader, "b/", since(1));
     (void)watch(leader, "b", since(1));

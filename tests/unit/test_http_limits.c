@@ -22,7 +22,6 @@ static const char *const inner[] = {
     "message_bytes",
     "frame_bytes",
     "deletions_bytes",
-    "event_buffer_bytes",
     "window_entries",
     "window_bytes",
     "ring_entries",

@@ -1,8 +1,9 @@
 /*
- * The last changes: chains of them in memory of a fixed size, and clients of many keys that were
+ * Chains of positions in memory of a fixed size, and clients of many keys that were
  * away for a moment or walk through all of them.
  */
 #include "base/limits.h"
+#include "kv/state.h"
 #include "replica/internal.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
@@ -13,55 +14,26 @@
 
 #include <cmocka.h>
 
-static void a_chain_is_read_from_any_of_its_changes_on(void **state)
+static void a_chain_is_read_from_any_link_that_is_not_overwritten(void **state)
 {
     (void)state;
-    struct event_buffer news = {.ring_bytes = LIMIT_EVENT_BUFFER_BYTES};
-    struct buffered_event entry;
-    uint64_t first = event_buffer_add(&news, 0, 7, view_of_text("one"));
-    uint64_t other = event_buffer_add(&news, 0, 8, view_of_text("of another chain"));
-    uint64_t second = event_buffer_add(&news, first, 9, view_of_text("two"));
-    assert_true(event_buffer_get(&news, first, &entry));
-    assert_int_equal(entry.revision, 7);
-    assert_int_equal(entry.previous, 0);
-    assert_int_equal(entry.next, second);
-    assert_true(view_is_text(entry.item, "one"));
-    assert_true(event_buffer_get(&news, second, &entry));
-    assert_int_equal(entry.previous, first);
-    assert_int_equal(entry.next, 0);
-    assert_true(view_is_text(entry.item, "two"));
-    assert_true(event_buffer_get(&news, other, &entry));
-    assert_int_equal(entry.next, 0);
-    assert_false(event_buffer_get(&news, 0, &entry));
-    event_buffer_fini(&news);
-}
-
-static void new_changes_take_the_place_of_the_oldest(void **state)
-{
-    (void)state;
-    enum { BYTES = 100 * 1000 + 1, COUNT = 200 };
-    static uint8_t item[BYTES];
-    uint64_t numbers[COUNT + 1] = {0};
-    struct event_buffer news = {.ring_bytes = LIMIT_EVENT_BUFFER_BYTES};
-    struct buffered_event entry;
-    for (uint64_t i = 1; i <= COUNT; i++) {
-        item[0] = (uint8_t)i;
-        item[BYTES - 1] = (uint8_t)i;
-        numbers[i] = event_buffer_add(&news, numbers[i - 1], i, view_of(item, BYTES));
+    struct chains chains = {0};
+    uint64_t first = chains_add(&chains, 0, 7);
+    uint64_t other = chains_add(&chains, 0, 8);
+    uint64_t second = chains_add(&chains, first, 9);
+    assert_int_equal(chains_get(&chains, first).position, 7);
+    assert_int_equal(chains_get(&chains, first).next, second);
+    assert_int_equal(chains_get(&chains, other).next, 0);
+    assert_false(chains_has(&chains, 0));
+    uint64_t last = 0;
+    while (chains_has(&chains, first)) {
+        last = chains_add(&chains, 0, 10);
     }
-    uint64_t kept = 0;
-    for (uint64_t i = COUNT; i > 0 && event_buffer_get(&news, numbers[i], &entry); i--) {
-        kept++;
-        assert_int_equal(entry.revision, i);
-        assert_int_equal(entry.item.data[0], (uint8_t)i);
-        assert_int_equal(entry.item.data[BYTES - 1], (uint8_t)i);
-    }
-    assert_true(kept <= LIMIT_EVENT_BUFFER_BYTES / BYTES);
-    assert_true(kept >= LIMIT_EVENT_BUFFER_BYTES / BYTES - 2);
-    for (uint64_t i = 1; i <= COUNT - kept; i++) {
-        assert_false(event_buffer_get(&news, numbers[i], &entry));
-    }
-    event_buffer_fini(&news);
+    assert_int_equal(last - first, CHAIN_LINKS);
+    (void)chains_add(&chains, first, 11); // `last` has taken the place of `first`
+    assert_int_equal(chains_get(&chains, last).next, 0);
+    assert_int_equal(chains_get(&chains, second).position, 9);
+    chains_fini(&chains);
 }
 
 /* ---- with a node ------------------------------------------------------------------- */
@@ -120,11 +92,8 @@ static void among_many_keys_a_short_break_goes_unnoticed(void **state)
     (void)watch(nodes, KEYS);
     assert_int_equal(events[WATCH_EVENT_SKIPPED], 0);
     assert_int_equal(events[WATCH_EVENT_CHANGES], 2);
-    static uint8_t junk[LIMIT_VALUE_BYTES];
-    struct event_buffer *news = &nodes->node[0].service->watches.events;
-    for (size_t i = 0; i <= news->ring_bytes / sizeof junk; i++) {
-        (void)event_buffer_add(news, 0, 0, view_of(junk, sizeof junk));
-    }
+    struct kv *kv = nodes->node[0].replica->kv;
+    history_forget(&kv->history, kv_revision(kv));
     (void)watch(nodes, KEYS); // the break was too long
     assert_int_equal(events[WATCH_EVENT_SKIPPED], 1);
     nodes_free(&nodes);
@@ -148,8 +117,7 @@ static void walks_take_their_time_while_clients_wait(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(a_chain_is_read_from_any_of_its_changes_on),
-        cmocka_unit_test(new_changes_take_the_place_of_the_oldest),
+        cmocka_unit_test(a_chain_is_read_from_any_link_that_is_not_overwritten),
         cmocka_unit_test(among_many_keys_a_short_break_goes_unnoticed),
         cmocka_unit_test(walks_take_their_time_while_clients_wait),
     };

@@ -166,11 +166,8 @@ static void write_command(const struct command *command)
 /* As if many other changes had come. */
 static void overwrite_news(uint32_t seat)
 {
-    static uint8_t junk[LIMIT_VALUE_BYTES];
-    struct event_buffer *news = &nodes->node[seat].service->watches.events;
-    for (size_t i = 0; i <= news->ring_bytes / sizeof junk + 1; i++) {
-        (void)event_buffer_add(news, 0, 0, view_of(junk, sizeof junk));
-    }
+    struct kv *kv = nodes->node[seat].replica->kv;
+    history_forget(&kv->history, kv_revision(kv));
 }
 
 /* ---- up to date -------------------------------------------------------------------- */

@@ -151,6 +151,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"etcd_txn_operations", LIMIT_ETCD_TXN_OPERATIONS},
         {"etcd_response_bytes", LIMIT_ETCD_RESPONSE_BYTES},
         {"etcd_responses_bytes", LIMIT_ETCD_RESPONSES_BYTES},
+        {"etcd_stream_watches", LIMIT_ETCD_STREAM_WATCHES},
         {"etcd_links", LIMIT_ETCD_LINKS},
         {"etcd_lease_ms", LIMIT_LEASE_MS},
         {"grpc_connections", LIMIT_GRPC_CONNECTIONS},

@@ -164,7 +164,7 @@ static void submit(struct router *router,
                    const struct router_handler *handler)
 {
     const struct command *command = &request->command;
-    bool is_watch = command->op.number == OP_WATCH;
+    bool is_watch = op_row_of(command->op.number)->kind == OP_IS_WATCH;
     struct part *part = &call->parts[index];
     *part = (struct part){
         .id = request->ticket,
@@ -201,7 +201,7 @@ static void submit(struct router *router,
     if (is_watch) { // LIMIT_WATCHES bounds them
         responses_release_share(router, call, part);
     }
-    if (op_takes(command->op.number, TAKES_REVISION)) { // reads and backups
+    if (is_watch || op_takes(command->op.number, TAKES_REVISION)) {
         request->connection = connection_of(router, call);
     }
     request->ticket = index;

@@ -1,0 +1,34 @@
+/*
+ * chains.h - for each watched key or prefix, a linked list of its positions in the history
+ * (kv/history.h), so that a watcher reads only its own changes. All chains share one ring of links,
+ * in which new links overwrite the oldest.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_CHAINS_H
+#define CONSENS_SERVICE_CHAINS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum { CHAIN_LINKS = 128 * 1024 }; // 2 MiB; a watcher that lags further reads all changes
+
+struct chain_link {
+    uint64_t position;
+    uint64_t next; // the number of the next link in its chain; 0: none
+};
+
+struct chains {              // starts zeroed
+    struct chain_link *ring; // allocated with the first link
+    uint64_t last;           // the number of the newest link, from 1
+};
+
+void chains_fini(struct chains *chains);
+/* Appends a link to the chain that ends at `last` (0: a new chain). Returns its number. */
+uint64_t chains_add(struct chains *chains, uint64_t last, uint64_t position);
+/* False for 0, and for a link that has been overwritten. Later links outlast earlier ones. */
+bool chains_has(const struct chains *chains, uint64_t number);
+/* The link must exist. */
+struct chain_link chains_get(const struct chains *chains, uint64_t number);
+
+#endif
