@@ -301,7 +301,9 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
     } else if (!atomic_load(&call->etcd->progress->is_over)) {
-        call_end(call, FAILURE_NO_LEADER);
+        // "no leader" would end the watches of Go's client instead of resuming them (watch.c).
+        bool resumes = method->takes_stream && !call->needs_leader;
+        call_end(call, resumes ? FAILURE_TIMED_OUT : FAILURE_NO_LEADER);
     }
 }
 

@@ -31,5 +31,16 @@ extern const struct etcd_handler etcd_health_handler;
 // auth.c
 extern const struct etcd_handler etcd_authenticate_handler;
 extern const struct etcd_handler etcd_auth_status_handler;
+// watch.c
+extern const struct etcd_handler etcd_watch_handler;
+// lock.c
+extern const struct etcd_handler etcd_lock_handler;
+extern const struct etcd_handler etcd_campaign_handler;
+// election.c
+extern const struct etcd_handler etcd_unlock_handler;
+extern const struct etcd_handler etcd_proclaim_handler;
+extern const struct etcd_handler etcd_resign_handler;
+extern const struct etcd_handler etcd_leader_handler;
+extern const struct etcd_handler etcd_observe_handler;
 
 #endif

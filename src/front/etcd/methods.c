@@ -57,6 +57,17 @@ static const struct etcd_method METHODS[] = {
     {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request, authenticate), .is_public = true},
     {METHOD(AUTH "AuthStatus", "/auth/status", empty, auth_status), .is_public = true},
 
+    {METHOD("/etcdserverpb.Watch/Watch", "/watch", watch_request, watch),
+     .takes_stream = true, .gives_stream = true, .is_lasting = true},
+    {METHOD(LOCK "Lock", "/lock/lock", lock_request, lock), .is_lasting = true},
+    {METHOD(LOCK "Unlock", "/lock/unlock", unlock_request, unlock)},
+    {METHOD(ELECTION "Campaign", "/election/campaign", campaign_request, campaign), .is_lasting = true},
+    {METHOD(ELECTION "Proclaim", "/election/proclaim", proclaim_request, proclaim)},
+    {METHOD(ELECTION "Leader", "/election/leader", leader_request, leader)},
+    {METHOD(ELECTION "Observe", "/election/observe", leader_request, observe),
+     .gives_stream = true, .is_lasting = true},
+    {METHOD(ELECTION "Resign", "/election/resign", resign_request, resign)},
+
     {REFUSED(KV "RangeStream", NULL, "use Range with `limit`, or `consens export`")},
     {REFUSED("/grpc.health.v1.Health/Watch", NULL, "use Check, or `consens status`")},
     {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", MEMBERS)},

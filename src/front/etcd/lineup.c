@@ -1,0 +1,181 @@
+#include "front/etcd/lineup.h"
+
+#include "wire/client_response.h"
+#include "wire/txn.h"
+
+enum { NAME_BYTES_MAX = LIMIT_KEY_BYTES - (sizeof "/-8000000000000000" - 1) };
+
+void lineup_fail(struct etcd_call *call, const char *text)
+{
+    call_end(call, (struct failure){ETCD_UNKNOWN, text});
+}
+
+bool lineup_check(struct etcd_call *call, const struct response *response)
+{
+    if (response->result.status == CS_NO_LEASE) {
+        lineup_fail(call, FAILURE_NO_LEASE.text);
+    }
+    return call_check(call, response);
+}
+
+struct request lineup_guard(const struct condition *conditions,
+                            uint32_t count,
+                            const struct operation *operation,
+                            struct cs_buffer *storage)
+{
+    struct cs_buffer tests = {0};
+    struct cs_buffer steps = {0};
+    for (uint32_t i = 0; i < count; i++) {
+        txn_condition_pack(&tests, &conditions[i]);
+    }
+    txn_operation_pack(&steps, operation);
+    const struct txn_form form = {.conditions = {count, view_of_buffer(&tests)},
+                                  .operations = {1, view_of_buffer(&steps)}};
+    txn_pack(storage, &form);
+    buffer_fini(&tests);
+    buffer_fini(&steps);
+    return (struct request){
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(storage)}};
+}
+
+bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryData name)
+{
+    if (name.len > NAME_BYTES_MAX) {
+        call_fail(call, ETCD_INVALID_ARGUMENT,
+                  "consens: the name has %zu bytes, and the limit is %d", name.len,
+                  NAME_BYTES_MAX);
+        return false;
+    }
+    uint8_t *prefix = arena_copy(&call->arena, message_view(name));
+    prefix[name.len] = '/';
+    lineup->prefix = view_of(prefix, name.len + 1);
+    return true;
+}
+
+void lineup_fini(struct lineup *lineup)
+{
+    buffer_fini(&lineup->packed);
+}
+
+static bool is_observer(const struct lineup *lineup)
+{
+    return lineup->own_key.bytes == 0;
+}
+
+static void end_watch(struct lineup *lineup, struct etcd_call *call)
+{
+    if (lineup->watch_ticket != 0) {
+        call_cancel(call, lineup->watch_ticket);
+        lineup->watch_ticket = 0;
+    }
+}
+
+/* ---- reading ---- */
+
+static bool is_better(const struct lineup *lineup, uint64_t created)
+{
+    if (is_observer(lineup)) {
+        return !lineup->has_found || created < lineup->found.created_revision;
+    }
+    return created < lineup->own_created &&
+           (!lineup->has_found || created > lineup->found.created_revision);
+}
+
+static void consider(struct lineup *lineup, const struct response_item *item)
+{
+    lineup->has_own |= item->created_revision == lineup->own_created &&
+                       view_compare(item->key, lineup->own_key) == 0;
+    if (is_better(lineup, item->created_revision)) {
+        lineup->packed.bytes = 0;
+        response_item_pack(&lineup->packed, item);
+        struct cs_view copy = view_of_buffer(&lineup->packed);
+        lineup->has_found = response_item_take(&copy, &lineup->found);
+    }
+}
+
+static call_callback take_page;
+
+static void ask_page(struct lineup *lineup, struct etcd_call *call, struct cs_view after)
+{
+    struct request request = {
+        .command.op = {.number = OP_LIST,
+                       .key = lineup->prefix,
+                       .listing = {.after = after,
+                                   .limit = LIMIT_LIST_KEYS,
+                                   .keys_only = !is_observer(lineup)}},
+        .past.revision = lineup->revision};
+    (void)call_ask(call, &request, take_page, lineup);
+}
+
+static void
+take_page(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct lineup *lineup = context;
+    if (response->result.status == CS_CHANGES_LOST) {
+        lineup_read(lineup, call, lineup->done);
+        return;
+    }
+    if (!lineup_check(call, response)) {
+        return;
+    }
+    struct cs_view last = {0};
+    struct response_item item;
+    for (struct cs_view rest = response->result.value;
+         response_item_take(&rest, &item);) {
+        consider(lineup, &item);
+        last = item.key;
+    }
+    lineup->revision = lineup->revision != 0 ? lineup->revision : response->revision;
+    if (response->has_more) {
+        ask_page(lineup, call, last);
+    } else {
+        lineup->done(call);
+    }
+}
+
+void lineup_read(struct lineup *lineup,
+                 struct etcd_call *call,
+                 void (*done)(struct etcd_call *call))
+{
+    end_watch(lineup, call);
+    lineup->done = done;
+    lineup->revision = 0;
+    lineup->has_own = false;
+    lineup->has_found = false;
+    ask_page(lineup, call, view_of(NULL, 0));
+}
+
+/* ---- watching ---- */
+
+static void
+take_event(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct lineup *lineup = context;
+    if (response->id != lineup->watch_ticket) {
+        return; // of a cancelled watch
+    }
+    if (response->event == WATCH_EVENT_CHANGES) {
+        lineup->changed(call, lineup, response);
+    } else if (response->event == WATCH_EVENT_NONE) {
+        lineup->watch_ticket = 0;
+        if (response->result.status == CS_CHANGES_LOST || lineup_check(call, response)) {
+            lineup_read(lineup, call, lineup->done);
+        }
+    }
+}
+
+void lineup_watch(struct lineup *lineup,
+                  struct etcd_call *call,
+                  struct cs_view key,
+                  uint64_t since,
+                  call_callback *changed)
+{
+    struct request request = {
+        .command.op = {.number = OP_WATCH,
+                       .key = key.bytes > 0 ? key : lineup->prefix,
+                       .listing.keys_only = !is_observer(lineup)},
+        .watching = {.has_since = true, .since = since, .is_exact = key.bytes > 0}};
+    end_watch(lineup, call);
+    lineup->changed = changed;
+    lineup->watch_ticket = call_ask(call, &request, take_event, lineup);
+}

@@ -1,0 +1,61 @@
+/*
+ * lineup.h - the contenders for a lock or an election: the keys below NAME/, in the order of their
+ * creation. The first one holds the lock, or leads. etcd's client libraries use the same keys.
+ *
+ * Thread: that of the call's link.
+ */
+#ifndef CONSENS_FRONT_ETCD_LINEUP_H
+#define CONSENS_FRONT_ETCD_LINEUP_H
+
+#include "api/txn.h"
+#include "front/etcd/call.h"
+
+struct lineup { // starts zeroed
+    struct cs_view prefix;
+    // The caller's own key and the revision that created it. Empty: it only observes.
+    struct cs_view own_key;
+    uint64_t own_created;
+
+    // The result of lineup_read():
+    uint64_t revision;
+    bool has_own;
+    bool has_found;
+    struct response_item
+        found; // the key just before the caller's own; for an observer, the first
+
+    // For lineup.c:
+    struct cs_buffer packed; // holds `found`
+    void (*done)(struct etcd_call *call);
+    call_callback *changed;
+    uint32_t watch_ticket; // 0: none
+};
+
+/* Sets the prefix. False: the name is too long, and the call has ended. */
+bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryData name);
+void lineup_fini(struct lineup *lineup);
+
+/* Ends the watch, and reads all keys at one revision, linearizably. An error ends the call. */
+void lineup_read(struct lineup *lineup,
+                 struct etcd_call *call,
+                 void (*done)(struct etcd_call *call));
+/*
+ * Replaces the watch by one of this key, or of the whole prefix if that is empty. `changed` gets the
+ * changes after `since`. If some are lost, the last lineup_read() is repeated.
+ */
+void lineup_watch(struct lineup *lineup,
+                  struct etcd_call *call,
+                  struct cs_view key,
+                  uint64_t since,
+                  call_callback *changed);
+
+/* Ends the call with code 2, which etcd's Lock and Election services use for their errors. */
+void lineup_fail(struct etcd_call *call, const char *text);
+/* Like call_check(), for these services. */
+bool lineup_check(struct etcd_call *call, const struct response *response);
+/* Packs a transaction that runs the operation if all conditions hold. It points into `storage`. */
+struct request lineup_guard(const struct condition *conditions,
+                            uint32_t count,
+                            const struct operation *operation,
+                            struct cs_buffer *storage);
+
+#endif

@@ -1,0 +1,372 @@
+/*
+ * watch.c - the Watch stream. Each of its watches is a native watch on the stream's own link.
+ *
+ * The stream handles one request at a time, so responses have the order of the requests. The engine
+ * confirms a watch with a first sync, and its further syncs drive `progress_notify`.
+ */
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/tree.h"
+#include "front/etcd/handlers.h"
+#include "front/etcd/keys.h"
+#include "front/etcd/watch_events.h"
+
+#include <stdlib.h>
+
+enum {
+    NO_WATCH_ID = -1, // of a refusal, and of the progress of all watches
+    BATCH_BYTES =
+        256 * 1024,       // revisions that are at hand share a response up to this size
+    NOTIFY_MS = 5 * 1000, // between notifications while the revision rises
+    // ... and while it does not. With the engine's syncs, 15 s apart, at most 10 minutes.
+    QUIET_NOTIFY_MS = 9 * 60 * 1000 + 30 * 1000,
+};
+
+struct watch {
+    RB_ENTRY(watch) links;
+    int64_t id; // until it is created, 0 asks for any
+    uint32_t ticket;
+    bool is_created;
+    bool notifies;
+    uint64_t sent_revision; // this and the next: of its last response
+    uint64_t sent_ms;
+    struct watch_events events;
+};
+
+RB_HEAD(watch_tree, watch);
+
+struct stream {
+    struct watch_tree watches; // the created ones
+    uint32_t count;
+    int64_t next_id;
+    struct watch *awaited;  // the current request creates or cancels it
+    struct watch *batching; // it has complete revisions that are not sent yet
+    const char *refusal;    // of the current request
+    uint64_t held_bytes;    // by the events of all watches
+};
+
+static int compare(const struct watch *left, const struct watch *right)
+{
+    return (left->id > right->id) - (left->id < right->id);
+}
+
+TREE_DEFINE(watch_tree, watch, links, compare);
+
+static struct watch *find(struct stream *stream, int64_t id)
+{
+    struct watch wanted = {.id = id};
+    return RB_FIND(watch_tree, &stream->watches, &wanted);
+}
+
+static void finish_request(struct etcd_call *call)
+{
+    struct stream *stream = call->state;
+    stream->awaited = NULL;
+    call->is_busy = false;
+}
+
+static void forget(struct etcd_call *call, struct watch *watch)
+{
+    struct stream *stream = call->state;
+    if (watch == stream->awaited) {
+        finish_request(call);
+    }
+    if (watch->is_created) {
+        (void)RB_REMOVE(watch_tree, &stream->watches, watch);
+        stream->count--;
+    }
+    stream->held_bytes -= watch->events.items.bytes;
+    watch_events_fini(&watch->events);
+    free(watch);
+}
+
+/* ---- responses ---- */
+
+static void send_batch(struct etcd_call *call)
+{
+    struct stream *stream = call->state;
+    struct watch *watch = stream->batching;
+    if (watch == NULL) {
+        return;
+    }
+    stream->batching = NULL;
+    stream->held_bytes -= watch->events.items.bytes;
+    uint64_t revision = watch_events_send(&watch->events, call, watch->id);
+    if (revision != 0 && watch->notifies) {
+        watch->sent_revision = revision;
+        watch->sent_ms = clock_now_ms();
+    }
+    (void)call_hold(call, stream->held_bytes);
+}
+
+/* Sends a response without events, after the events that precede it. */
+static void
+respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse reply)
+{
+    Pb__Header header = call->header;
+    send_batch(call);
+    header.revision = (int64_t)revision;
+    reply.header = &header;
+    reply.watch_id = id;
+    call_send(call, &reply.base);
+}
+
+static void send_progress(struct etcd_call *call, int64_t id, uint64_t revision)
+{
+    respond(call, id, revision, watch_response_empty());
+}
+
+static void send_refusal(struct etcd_call *call, const char *reason)
+{
+    Pb__WatchResponse reply = watch_response_empty();
+    reply.created = true;
+    reply.canceled = true;
+    reply.cancel_reason = (char *)message_bytes(view_of_text(reason)).data;
+    respond(call, NO_WATCH_ID, (uint64_t)call->header.revision, reply);
+}
+
+/*
+ * Go's client resumes its watches on another node after any code 14 but "no leader", which it passes
+ * on to the program. Only a stream with `hasleader` has asked for that.
+ */
+static void end_stream(struct etcd_call *call, const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    send_batch(call);
+    if (status == CS_STOPPING || !status_is_retryable(status)) {
+        call_refuse(call, response);
+    } else {
+        call_end(call, call->needs_leader ? FAILURE_NO_LEADER : FAILURE_TIMED_OUT);
+    }
+}
+
+/* ---- the engine's responses to a watch ---- */
+
+/* Without a start revision, the watch begins right after the revision of this response. */
+static void confirm(struct etcd_call *call, struct watch *watch)
+{
+    struct stream *stream = call->state;
+    if (watch->id == 0) {
+        while (find(stream, stream->next_id) != NULL) {
+            stream->next_id++;
+        }
+        watch->id = stream->next_id++;
+    }
+    (void)RB_INSERT(watch_tree, &stream->watches, watch);
+    stream->count++;
+    watch->is_created = true;
+    watch->sent_revision = (uint64_t)call->header.revision;
+    watch->sent_ms = clock_now_ms();
+    Pb__WatchResponse reply = watch_response_empty();
+    reply.created = true;
+    respond(call, watch->id, watch->sent_revision, reply);
+    finish_request(call);
+}
+
+static void
+take_changes(struct etcd_call *call, struct watch *watch, const struct response *response)
+{
+    struct stream *stream = call->state;
+    if (stream->batching != watch || response->has_more ||
+        watch->events.items.bytes + response->result.value.bytes > BATCH_BYTES) {
+        send_batch(call);
+    }
+    watch_events_add(&watch->events, response);
+    stream->held_bytes += response->result.value.bytes;
+    if (response->has_more) {
+        (void)call_hold(call, stream->held_bytes);
+    } else {
+        stream->batching = watch;
+    }
+}
+
+static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t revision)
+{
+    send_batch(call);
+    uint64_t now_ms = clock_now_ms();
+    uint64_t period_ms = revision > watch->sent_revision ? NOTIFY_MS : QUIET_NOTIFY_MS;
+    if (now_ms - watch->sent_ms >= period_ms) {
+        watch->sent_revision = revision;
+        watch->sent_ms = now_ms;
+        send_progress(call, watch->id, revision);
+    }
+}
+
+static void
+take_end(struct etcd_call *call, struct watch *watch, const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    Pb__WatchResponse reply = watch_response_empty();
+    reply.canceled = true;
+    if (status == CS_OK) {
+        respond(call, watch->id, (uint64_t)call->header.revision, reply);
+    } else if (status == CS_CHANGES_LOST) {
+        if (!watch->is_created) {
+            confirm(call, watch);
+        }
+        reply.compact_revision = (int64_t)response->oldest_revision;
+        respond(call, watch->id, 0, reply); // etcd sends no revision with it
+    } else if (status == CS_FORBIDDEN && !watch->is_created) {
+        send_refusal(call, "rpc error: code = PermissionDenied desc = etcdserver: "
+                           "permission denied");
+    } else if (status == CS_OVERLOADED && !watch->is_created) {
+        send_refusal(call, "rpc error: code = ResourceExhausted desc = etcdserver: too "
+                           "many requests");
+    } else {
+        end_stream(call, response);
+    }
+    forget(call, watch);
+}
+
+static void take(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct watch *watch = context;
+    if (response->event == WATCH_EVENT_NONE) {
+        take_end(call, watch, response);
+    } else if (!watch->is_created) {
+        confirm(call, watch);
+    } else if (response->event == WATCH_EVENT_CHANGES) {
+        take_changes(call, watch, response);
+    } else if (watch->notifies) {
+        maybe_notify(call, watch, response->revision);
+    }
+}
+
+/* ---- requests ---- */
+
+static bool is_empty_range(const Pb__WatchCreate *create)
+{
+    const struct key_range range = {message_view(create->key),
+                                    message_view(create->range_end)};
+    return range.end.bytes > 0 && !range_is_endless(range) &&
+           view_compare(range.key, range.end) >= 0;
+}
+
+static const char *find_refusal(struct stream *stream, const Pb__WatchCreate *create)
+{
+    if (create->start_revision < 0) {
+        return FAILURE_COMPACTED.text;
+    }
+    if (is_empty_range(create)) {
+        return "mvcc: watcher range is empty";
+    }
+    if (create->watch_id != 0 && find(stream, create->watch_id) != NULL) {
+        return "mvcc: duplicate watch ID provided on the WatchStream";
+    }
+    if (stream->count >= LIMIT_ETCD_STREAM_WATCHES) {
+        return "consens: this stream has reached its limit of watches. Cancel some, or "
+               "watch a prefix";
+    }
+    return NULL;
+}
+
+static void
+finish_refusal(struct etcd_call *call, void *context, const struct response *response)
+{
+    const struct stream *stream = call->state;
+    (void)context;
+    if (response->result.status == CS_OK) {
+        send_refusal(call, stream->refusal);
+    } else {
+        end_stream(call, response);
+    }
+    finish_request(call);
+}
+
+static struct watch *watch_new(const Pb__WatchCreate *create)
+{
+    struct watch *watch = calloc(1, sizeof *watch);
+    CHECK(watch != NULL);
+    watch->id = create->watch_id;
+    watch->notifies = create->progress_notify;
+    watch->events.may_fragment = create->fragment;
+    for (size_t i = 0; i < create->n_filters; i++) {
+        watch->events.omits_puts |= create->filters[i] == PB__WATCH_CREATE__FILTER__NOPUT;
+        watch->events.omits_deletes |=
+            create->filters[i] == PB__WATCH_CREATE__FILTER__NODELETE;
+    }
+    return watch;
+}
+
+static void create_watch(struct etcd_call *call, const Pb__WatchCreate *create)
+{
+    struct stream *stream = call->state;
+    call->is_busy = true;
+    stream->refusal = find_refusal(stream, create);
+    if (stream->refusal != NULL) {
+        struct request request = {.command.op.number = OP_CLUSTER}; // for the header
+        (void)call_ask(call, &request, finish_refusal, NULL);
+        return;
+    }
+    struct arena arena = {0};
+    struct key_range range = keys_range_of(create->key, create->range_end, &arena);
+    bool has_start = create->start_revision > 0;
+    struct request request = {
+        .command.op = {.number = OP_WATCH,
+                       .key = range.key,
+                       .end = range.end,
+                       .flags = create->prev_kv ? OPERATION_PREV_ITEM : 0},
+        .watching = {.has_since = has_start,
+                     .since = has_start ? (uint64_t)create->start_revision - 1 : 0,
+                     .is_exact = range.end.bytes == 0}};
+    stream->awaited = watch_new(create);
+    stream->awaited->ticket = call_ask(call, &request, take, stream->awaited);
+    arena_fini(&arena);
+}
+
+/* Like etcd, this ignores an unknown id. */
+static void cancel_watch(struct etcd_call *call, int64_t id)
+{
+    struct stream *stream = call->state;
+    stream->awaited = find(stream, id);
+    if (stream->awaited != NULL) {
+        call->is_busy = true;
+        call_cancel(call, stream->awaited->ticket);
+    }
+}
+
+/* Like etcd, this drops the request if a watch is behind or ahead. Clients ask again. */
+static void
+finish_progress(struct etcd_call *call, void *context, const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    (void)context;
+    if (status == CS_OK) {
+        send_progress(call, NO_WATCH_ID, response->revision);
+    } else if (status != CS_TIMED_OUT && status != CS_FUTURE_REVISION &&
+               status != CS_OVERLOADED) {
+        end_stream(call, response);
+    }
+    finish_request(call);
+}
+
+static void receive(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    const Pb__WatchRequest *request = (const Pb__WatchRequest *)message;
+    CHECK(!call->is_busy);
+    if (request->kind_case == PB__WATCH_REQUEST__KIND_CREATE_REQUEST) {
+        create_watch(call, request->create_request);
+    } else if (request->kind_case == PB__WATCH_REQUEST__KIND_CANCEL_REQUEST) {
+        cancel_watch(call, request->cancel_request->watch_id);
+    } else if (request->kind_case == PB__WATCH_REQUEST__KIND_PROGRESS_REQUEST) {
+        struct request progress = {.command.op.number = OP_PROGRESS};
+        call->is_busy = true;
+        (void)call_ask(call, &progress, finish_progress, NULL);
+    }
+}
+
+static void close_stream(struct etcd_call *call)
+{
+    struct stream *stream = call->state;
+    if (stream->awaited != NULL) {
+        forget(call, stream->awaited);
+    }
+    while (!RB_EMPTY(&stream->watches)) {
+        forget(call, RB_ROOT(&stream->watches));
+    }
+}
+
+const struct etcd_handler etcd_watch_handler = {.state_bytes = sizeof(struct stream),
+                                                .receive = receive,
+                                                .drain = send_batch,
+                                                .close = close_stream};
