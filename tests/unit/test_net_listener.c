@@ -3,6 +3,7 @@
 #include "net/listener.h"
 
 #include "base/clock.h"
+#include "net/channel.h"
 #include "net/listen.h"
 
 #include <netinet/in.h>
@@ -38,6 +39,15 @@ static int set_up(void **state)
     return 0;
 }
 
+static struct listener_etcd etcd; // used if it has `take_channel`
+static struct channel *_Atomic taken_channel;
+
+static void take_channel(void *context, struct channel *channel)
+{
+    (void)context;
+    atomic_store(&taken_channel, channel);
+}
+
 static void start(void)
 {
     struct error error;
@@ -46,7 +56,8 @@ static void start(void)
     port = (uint16_t)listen_port(listening);
     queue_init(&queue);
     queue_activate(&queue, &idle_list);
-    listener = listener_start(listening, NULL, &limits, NULL, &queue);
+    listener = listener_start(listening, etcd.take_channel != NULL ? &etcd : NULL,
+                              &limits, NULL, &queue);
     assert_non_null(listener);
 }
 
@@ -55,6 +66,7 @@ static int tear_down(void **state)
     (void)state;
     listener_stop(listener);
     listener_destroy(&listener);
+    etcd = (struct listener_etcd){0};
     while (client_count > 0) {
         (void)close(clients[--client_count]);
     }
@@ -321,9 +333,57 @@ static void a_connection_that_falls_silent_has_a_deadline(void **state)
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
+#define PREFACE "PRI * HTTP/2.0\r\n\r\n"
+
+// Returns the etcd port.
+static uint16_t start_with_etcd(bool requires_tls)
+{
+    struct error error;
+    etcd = (struct listener_etcd){listen_open_etcd("127.0.0.1:0", &error), requires_tls,
+                                  take_channel, NULL};
+    start();
+    return (uint16_t)listen_port(etcd.socket);
+}
+
+static void only_http_2_on_the_etcd_port_becomes_a_channel(void **state)
+{
+    (void)state;
+    uint16_t etcd_port = start_with_etcd(false);
+    (void)connect_from(1, PREFACE);
+    serve(PREFACE);
+    port = etcd_port;
+    (void)connect_from(1, HEAD);
+    struct connection *connection = expect_head(HEAD);
+    assert_true(connection->is_etcd);
+    listener_drop(listener, connection);
+    int client = connect_from(1, PREFACE "SM");
+    for (int i = 0; i < SOON_MS && atomic_load(&taken_channel) == NULL; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    struct channel *channel = atomic_exchange(&taken_channel, NULL);
+    assert_non_null(channel);
+    assert_true(view_is_text(view_of_buffer(&channel->input), PREFACE "SM"));
+    channel_destroy(&channel);
+    expect_closed(client);
+}
+
+static void plain_http_2_goes_to_a_worker_where_tls_is_required(void **state)
+{
+    (void)state;
+    port = start_with_etcd(true);
+    (void)connect_from(1, PREFACE);
+    for (int i = 0; i < SOON_MS && atomic_load(&queue.count) == 0; i++) {
+        assert_null(atomic_load(&taken_channel));
+        (void)poll(NULL, 0, 1);
+    }
+    serve(PREFACE);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        TEST(only_http_2_on_the_etcd_port_becomes_a_channel),
+        TEST(plain_http_2_goes_to_a_worker_where_tls_is_required),
         TEST(only_a_whole_head_reaches_a_worker),
         TEST(pipelined_requests_come_one_by_one),
         TEST(a_head_that_cannot_become_valid_is_not_waited_for),

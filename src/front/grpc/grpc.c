@@ -24,6 +24,7 @@ enum {
     ARRIVALS_MAX = 64,     // beyond the limit of connections, until others have made room
     REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
     CLOSING_MS = 1000,     // for the client to close after the last frame
+    STALLED_MS = 2000, // for which unread events may hold up the lasting calls of others
     STOP_MS = 500,
     LOG_EVERY_MS = 10 * 1000,
 };
@@ -60,6 +61,7 @@ struct grpc {
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
     uint64_t ticked_ms;
+    uint64_t flowed_ms; // the links of lasting calls could last be read
     uint64_t stop_ms;
     uint64_t next_log_ms;
 };
@@ -186,37 +188,56 @@ static void log_closing(struct grpc *grpc, const char *address, const char *mean
     }
 }
 
-// The oldest of the largest.
-static struct client *find_largest(const struct grpc *grpc, bool must_be_stranger)
+static size_t count_memory(const struct session *session)
 {
-    struct client *largest = NULL;
+    return session->memory_bytes;
+}
+
+static size_t count_strangers_memory(const struct session *session)
+{
+    return session->is_trusted ? 0 : session->memory_bytes;
+}
+
+static size_t count_unread_events(const struct session *session)
+{
+    return session->lasting_bytes;
+}
+
+// Of equal ones, it closes the oldest.
+static void close_largest(struct grpc *grpc,
+                          size_t (*count)(const struct session *session),
+                          const char *meaning)
+{
+    struct client *largest = TAILQ_FIRST(&grpc->clients);
     struct client *client = NULL;
+    CHECK(largest != NULL);
     TAILQ_FOREACH(client, &grpc->clients, links)
     {
-        if (!(must_be_stranger && client->session.is_trusted) &&
-            (largest == NULL ||
-             client->session.memory_bytes > largest->session.memory_bytes)) {
-            largest = client;
-        }
+        largest = count(&client->session) > count(&largest->session) ? client : largest;
     }
-    CHECK(largest != NULL);
-    return largest;
+    log_closing(grpc, largest->channel->address, meaning);
+    close_client(grpc, largest);
 }
 
 static void limit_memory(struct grpc *grpc)
 {
-    while (grpc->hub.strangers_bytes > LIMIT_GRPC_STRANGERS_BYTES) {
-        struct client *client = find_largest(grpc, true);
-        log_closing(grpc, client->channel->address,
-                    "connections without a credential use too much memory");
-        close_client(grpc, client);
+    const struct hub *hub = &grpc->hub;
+    while (hub->strangers_bytes > LIMIT_GRPC_STRANGERS_BYTES) {
+        close_largest(grpc, count_strangers_memory,
+                      "connections without a credential use too much memory");
     }
-    while (grpc->hub.memory_bytes > LIMIT_GRPC_MEMORY_BYTES) {
-        struct client *client = find_largest(grpc, false);
-        log_closing(
-            grpc, client->channel->address,
+    while (hub->memory_bytes > LIMIT_GRPC_MEMORY_BYTES) {
+        close_largest(
+            grpc, count_memory,
             "requests and unread responses use too much memory, and this client has the most");
-        close_client(grpc, client);
+    }
+    while (hub->lasting_bytes >= LASTING_BYTES_MAX &&
+           hub->now_ms - grpc->flowed_ms >= STALLED_MS) {
+        close_largest(grpc, count_unread_events,
+                      "unread events hold up all watches, and this client has the most");
+    }
+    if (hub->lasting_bytes < LASTING_BYTES_MAX) {
+        grpc->flowed_ms = hub->now_ms;
     }
 }
 

@@ -23,20 +23,30 @@ bool response_is_full(const struct stream *stream)
     return count_unsent(stream) >= FULL_BYTES;
 }
 
-// Streams of responses hold back only themselves: a client may leave one unread, and still call.
+// A stream of responses does not hold back other calls: a client may leave it unread.
+static void count_output(struct stream *stream, const struct etcd_method *method)
+{
+    struct session *session = stream->session;
+    struct hub *hub = session->hub;
+    size_t change =
+        count_unsent(stream) - stream->counted_unsent_bytes; // may wrap around
+    bool has_shrunk = count_unsent(stream) < stream->counted_unsent_bytes;
+    stream->counted_unsent_bytes = count_unsent(stream);
+    hub->has_released = hub->has_released || has_shrunk;
+    if (method->is_lasting) {
+        session->lasting_bytes += change;
+        hub->lasting_bytes += change;
+    } else if (!method->gives_stream) {
+        session->unsent_bytes += change;
+    }
+}
+
 void response_count(struct stream *stream)
 {
     struct session *session = stream->session;
-    const struct etcd_method *method = stream->fields.method;
-    size_t unsent_bytes =
-        method != NULL && !method->gives_stream ? count_unsent(stream) : 0;
-    if (session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES &&
-        unsent_bytes < stream->counted_unsent_bytes) {
-        session->hub->has_released = true;
+    if (stream->fields.method != NULL) {
+        count_output(stream, stream->fields.method);
     }
-    session->unsent_bytes =
-        session->unsent_bytes - stream->counted_unsent_bytes + unsent_bytes;
-    stream->counted_unsent_bytes = unsent_bytes;
     state_count(session, &stream->counted_bytes,
                 STREAM_BYTES + stream->fields.token.bytes + stream->input.bytes +
                     stream->request_bytes + stream->output.bytes);

@@ -5,8 +5,6 @@
 #include "front/grpc/response.h"
 #include "front/grpc/stream.h"
 
-#include <stdlib.h>
-
 enum {
     // The windows of the streams bound the input, so this one only has to be large.
     CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024,
@@ -41,9 +39,14 @@ on_begin_frame(nghttp2_session *http2, const nghttp2_frame_hd *header, void *con
 static int
 on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
 {
+    struct session *session = context;
+    // GOAWAY may still be queued. The client will repeat this call, so it must not run here.
+    if (session->is_draining) {
+        return 0;
+    }
     if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
         int32_t id = frame->hd.stream_id;
-        CHECK(nghttp2_session_set_stream_user_data(http2, id, stream_new(context, id)) ==
+        CHECK(nghttp2_session_set_stream_user_data(http2, id, stream_new(session, id)) ==
               0);
     }
     return 0;
@@ -190,7 +193,6 @@ void session_fini(struct session *session)
     }
     state_count(session, &session->counted_bytes, 0);
     state_mark_clean(session);
-    free(session->distrust);
 }
 
 bool session_wants_input(const struct session *session)
@@ -272,11 +274,10 @@ void session_drain(struct session *session)
 void session_distrust(struct session *session, const char *reason)
 {
     struct stream *stream = NULL;
-    if (session->distrust != NULL) {
+    if (session->is_distrusted) {
         return;
     }
-    session->distrust = strdup(reason);
-    CHECK(session->distrust != NULL);
+    session->is_distrusted = true;
     session_drain(session);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {

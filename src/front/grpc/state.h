@@ -10,6 +10,7 @@
 #ifndef CONSENS_FRONT_GRPC_STATE_H
 #define CONSENS_FRONT_GRPC_STATE_H
 
+#include "base/limits.h"
 #include "front/grpc/fields.h"
 
 #include <nghttp2/nghttp2.h>
@@ -21,6 +22,9 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
+    // With more unsent output of lasting calls, none of their links is read. A large value with many
+    // watchers is thus sent to some of them at a time.
+    LASTING_BYTES_MAX = LIMIT_GRPC_MEMORY_BYTES / 4,
 };
 
 enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_OWN_LINK };
@@ -50,6 +54,7 @@ struct hub {
     bool has_released;          // something that a waiting stream may need
     struct session_queue dirty; // these may have output
     size_t reserved_bytes;      // for large requests
+    size_t lasting_bytes;       // unsent output of lasting calls
     size_t memory_bytes;
     size_t strangers_bytes; // the part of that in sessions that are not trusted
 };
@@ -64,14 +69,15 @@ struct session {
     TAILQ_ENTRY(session) dirty_links;
     bool is_dirty;
     bool is_trusted;
-    bool is_draining; // GOAWAY has been submitted
-    bool is_broken;   // it closes after one more attempt to send
-    char *distrust;   // why its certificate is no longer valid; or NULL
-    int32_t credit;   // for frames without data
+    bool is_draining;   // GOAWAY has been submitted
+    bool is_broken;     // it closes after one more attempt to send
+    bool is_distrusted; // its certificate is no longer valid
+    int32_t credit;     // for frames without data
     uint64_t opened_ms;
     uint64_t active_ms; // the last stream closed
     size_t reserved_bytes;
     size_t unsent_bytes;  // of the calls that have one response
+    size_t lasting_bytes; // unsent output of lasting calls
     size_t memory_bytes;  // with its streams
     size_t counted_bytes; // without them
 };

@@ -169,9 +169,7 @@ void stream_begin(struct stream *stream)
     const struct fields *fields = &stream->fields;
     const struct session *session = stream->session;
     stream->has_fields = true;
-    if (session->distrust != NULL) {
-        (void)response_fail(stream, ETCD_UNAUTHENTICATED, "%s", session->distrust);
-    } else if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
+    if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
         (void)response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
                             "the request's metadata is larger than %d bytes",
                             LIMIT_GRPC_HEADER_BYTES);
@@ -334,9 +332,16 @@ static void take_messages(struct stream *stream)
 
 static void read_link(struct stream *stream)
 {
+    const struct hub *hub = stream->session->hub;
     uint32_t count = 0;
-    while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream) &&
-           etcd_link_receive(stream->link)) {
+    while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream)) {
+        if (hub->lasting_bytes >= LASTING_BYTES_MAX) {
+            state_queue(stream, &stream->session->hub->waiting);
+            return;
+        }
+        if (!etcd_link_receive(stream->link)) {
+            break;
+        }
         count++;
     }
     // More may follow, or a response may have ended a pause of the input.
@@ -347,7 +352,7 @@ static void read_link(struct stream *stream)
 
 void stream_advance(struct stream *stream)
 {
-    if (!stream->has_fields) {
+    if (!stream->has_fields || stream->session->is_broken) {
         return;
     }
     if (!stream->has_ended && start_call(stream)) {

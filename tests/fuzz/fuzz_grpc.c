@@ -1,0 +1,90 @@
+/*
+ * fuzz_grpc.c - the bytes of one HTTP/2 connection after its preface, in pieces, with a client that
+ * may not read, an engine that may not respond, and time that passes.
+ *
+ * For any input the output is whole frames, the calls obey etcd.h, a stranger gets neither a link
+ * nor reserved memory, the buffered input stays within its window, and the end frees everything.
+ */
+#include "fuzz/input.h"
+#include "unit/support/grpc_rig.h"
+
+enum { FRAME_HEADER_BYTES = 9, LASTING_CALLS_MAX = 3 };
+enum { STEP_UNREAD = 1, STEP_HELD = 2, STEP_TICK = 4, STEP_RARE_SHIFT = 3 };
+
+static void check_frames(struct cs_view out)
+{
+    size_t at = 0;
+    while (at + FRAME_HEADER_BYTES <= out.bytes) {
+        CHECK(out.data[at + 3] <= NGHTTP2_CONTINUATION);
+        at += FRAME_HEADER_BYTES + ((size_t)out.data[at] << 16 |
+                                    (size_t)out.data[at + 1] << 8 | out.data[at + 2]);
+    }
+    CHECK(at == out.bytes);
+}
+
+static void check_bounds(const struct session *session)
+{
+    const struct hub *hub = session->hub;
+    const struct stream *stream = NULL;
+    size_t reserved_bytes = 0;
+    TAILQ_FOREACH(stream, &session->streams, siblings)
+    {
+        CHECK(stream->input.bytes <= STREAM_WINDOW_BYTES ||
+              stream->input.bytes <= stream->reserved_bytes);
+        reserved_bytes += stream->reserved_bytes;
+    }
+    CHECK(reserved_bytes == hub->reserved_bytes &&
+          reserved_bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES);
+    CHECK(fake.link_count <= 1 + LASTING_CALLS_MAX);
+    CHECK(session->is_trusted || (fake.link_count == 1 && reserved_bytes == 0));
+}
+
+static void take_step(struct session *session, struct input *input, struct cs_buffer *out)
+{
+    uint8_t step = input_take_byte(input);
+    struct cs_view bytes = input_take(input, input_take_byte(input));
+    fake.is_held = (step & STEP_HELD) != 0;
+    session_receive(session, bytes);
+    if ((step & STEP_TICK) != 0) {
+        session->hub->now_ms += LIMIT_GRPC_REQUEST_MS / 2;
+        session_tick(session);
+    }
+    switch (step >> STEP_RARE_SHIFT) {
+    case 1:
+        session_drain(session);
+        break;
+    case 2:
+        session_distrust(session, "expired");
+        break;
+    case 3:
+        session_stop(session);
+        break;
+    default:
+        break;
+    }
+    out->bytes = 0;
+    rig_settle(session, (step & STEP_UNREAD) != 0 ? NULL : out);
+    check_frames(view_of_buffer(out));
+    check_bounds(session);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    struct input input = input_over(data, bytes);
+    struct cs_buffer out = {0};
+    struct hub hub;
+    fake.is_secure = (input_take_byte(&input) & 1) != 0;
+    CHECK(hub_init(&hub, NULL, LASTING_CALLS_MAX));
+    hub.now_ms = 1;
+    struct session session = {.hub = &hub,
+                              .address = "::1",
+                              .is_trusted = !fake.is_secure};
+    session_init(&session);
+    session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
+    while (input.left_bytes > 0 && !session.is_broken) {
+        take_step(&session, &input, &out);
+    }
+    rig_fini(&session);
+    buffer_fini(&out);
+    return 0;
+}

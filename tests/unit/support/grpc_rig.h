@@ -1,0 +1,227 @@
+/*
+ * grpc_rig.h - a fake of front/etcd for tests of the gRPC transport. It defines the functions of
+ * etcd.h, so one file of a program includes it. They check the rules of that interface.
+ *
+ * Every method echoes its requests, one for each response of its link. A request's `lease` is the
+ * size of the value in its echo, if not 0. The only valid token is "good".
+ */
+#ifndef CONSENS_TESTS_GRPC_RIG_H
+#define CONSENS_TESTS_GRPC_RIG_H
+
+#include "base/check.h"
+#include "front/grpc/hub.h"
+#include "front/grpc/session.h"
+
+#include <stdlib.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
+
+#define PREFACE                                                                          \
+    "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0" // with empty settings
+
+enum { RIG_VALUE_BYTES = 2 * 1024 * 1024, RIG_BUSY_REQUESTS = 4 };
+
+struct etcd_call {
+    TAILQ_ENTRY(etcd_call) links;
+    struct etcd_link *link;
+    const struct etcd_method *method;
+    struct etcd_sink *sink;
+    bool is_good;
+    bool is_asked;
+    bool is_trusted;
+    bool has_ended;
+    uint32_t request_count; // without an echo yet
+    size_t value_bytes;
+};
+
+struct etcd_link {
+    int descriptor;
+    bool is_lasting;
+    TAILQ_HEAD(, etcd_call) calls;
+};
+
+static struct {
+    bool is_secure;
+    atomic_bool is_held; // the engine does not respond
+    atomic_uint link_count;
+    atomic_uint call_count;
+    atomic_uint request_count;
+    atomic_uint echo_count;
+    struct etcd_caller caller; // the last one; its pointers are not valid
+} fake;
+
+const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
+{
+    static const struct etcd_method METHODS[] = {
+        {"/etcdserverpb.KV/Put", .request = &pb__put_request__descriptor},
+        {"/Put", .request = &pb__put_request__descriptor},
+        {"/Login", .request = &pb__put_request__descriptor, .is_public = true},
+        {"/Renew", .request = &pb__put_request__descriptor, .takes_stream = true,
+         .gives_stream = true},
+        {"/Watch", .request = &pb__put_request__descriptor, .takes_stream = true,
+         .gives_stream = true, .is_lasting = true},
+    };
+    for (size_t i = 0; i < sizeof METHODS / sizeof METHODS[0]; i++) {
+        if (view_is_text(path, METHODS[i].grpc_path)) {
+            return &METHODS[i];
+        }
+    }
+    return NULL;
+}
+
+struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+{
+    (void)etcd;
+    struct etcd_link *link = malloc(sizeof *link);
+    CHECK(link != NULL);
+    *link = (struct etcd_link){.descriptor = eventfd(0, EFD_CLOEXEC),
+                               .is_lasting = is_lasting};
+    TAILQ_INIT(&link->calls);
+    fake.link_count++;
+    return link;
+}
+
+void etcd_link_close(struct etcd_link **link)
+{
+    CHECK(TAILQ_EMPTY(&(*link)->calls));
+    (void)close((*link)->descriptor);
+    free(*link);
+    *link = NULL;
+    fake.link_count--;
+}
+
+int etcd_link_descriptor(const struct etcd_link *link)
+{
+    return link->descriptor;
+}
+
+static void fake_end(struct etcd_call *call, enum etcd_code code, const char *text)
+{
+    call->has_ended = true;
+    call->sink->end(call->sink, code, text);
+}
+
+static void fake_respond(struct etcd_call *call)
+{
+    static uint8_t zeros[RIG_VALUE_BYTES];
+    call->is_asked = false;
+    call->is_trusted = call->is_good;
+    if (!call->is_good) {
+        fake_end(call, ETCD_UNAUTHENTICATED, " 100% bad\n");
+    } else if (call->request_count > 0) {
+        Pb__PutRequest echo = PB__PUT_REQUEST__INIT;
+        echo.value = (ProtobufCBinaryData){call->value_bytes, zeros};
+        call->request_count--;
+        fake.echo_count++;
+        call->sink->send(call->sink, &echo.base);
+        if (!call->method->gives_stream) {
+            fake_end(call, ETCD_OK, "");
+        }
+    }
+}
+
+bool etcd_link_receive(struct etcd_link *link)
+{
+    struct etcd_call *call = NULL;
+    TAILQ_FOREACH(call, &link->calls, links)
+    {
+        if (!fake.is_held && !call->has_ended &&
+            (call->is_asked || call->request_count > 0)) {
+            fake_respond(call);
+            return true;
+        }
+    }
+    return false;
+}
+
+struct etcd_call *etcd_call_open(struct etcd_link *link,
+                                 const struct etcd_method *method,
+                                 const struct etcd_caller *caller,
+                                 struct etcd_sink *sink)
+{
+    struct etcd_call *call = malloc(sizeof *call);
+    CHECK(call != NULL && method->is_lasting == link->is_lasting);
+    *call = (struct etcd_call){.link = link,
+                               .method = method,
+                               .sink = sink,
+                               .is_good = !fake.is_secure ||
+                                          view_is_text(caller->token, "good")};
+    TAILQ_INSERT_TAIL(&link->calls, call, links);
+    fake.caller = *caller;
+    fake.call_count++;
+    return call;
+}
+
+void etcd_call_receive(struct etcd_call *call,
+                       ProtobufCMessage *request,
+                       size_t wire_bytes,
+                       struct arena *arena)
+{
+    const Pb__PutRequest *put = (const Pb__PutRequest *)request;
+    CHECK(wire_bytes <= LIMIT_GRPC_MESSAGE_BYTES && !etcd_call_is_busy(call));
+    CHECK(call->method->takes_stream || call->request_count == 0);
+    call->value_bytes =
+        (put->lease != 0 ? (size_t)put->lease : put->value.len) % RIG_VALUE_BYTES;
+    call->request_count++;
+    fake.request_count++;
+    arena_fini(arena);
+}
+
+bool etcd_call_is_busy(const struct etcd_call *call)
+{
+    return call->request_count >= RIG_BUSY_REQUESTS;
+}
+
+void etcd_call_end_input(struct etcd_call *call)
+{
+    if (!call->has_ended && !call->method->is_lasting) {
+        fake_end(call, ETCD_OK, "");
+    }
+}
+
+bool etcd_call_is_trusted(const struct etcd_call *call)
+{
+    return call->is_trusted;
+}
+
+void etcd_call_authenticate(struct etcd_call *call)
+{
+    call->is_asked = !call->method->is_public;
+}
+
+void etcd_call_close(struct etcd_call **call)
+{
+    TAILQ_REMOVE(&(*call)->link->calls, *call, links);
+    free(*call);
+    *call = NULL;
+    fake.call_count--;
+}
+
+/* Runs turns until the session has no more work. With `out` NULL, the client does not read. */
+static void rig_settle(struct session *session, struct cs_buffer *out)
+{
+    do {
+        hub_advance(session->hub);
+        state_mark_clean(session);
+        if (out != NULL) {
+            session_send(session, out, SIZE_MAX);
+        }
+        session_count(session, 0);
+    } while (hub_has_work(session->hub));
+}
+
+/* Ends the session, which must leave nothing behind. */
+static void rig_fini(struct session *session)
+{
+    struct hub *hub = session->hub;
+    session_fini(session);
+    CHECK(hub->memory_bytes == 0 && hub->strangers_bytes == 0 &&
+          hub->reserved_bytes == 0);
+    CHECK(hub->lasting_bytes == 0 && hub->lasting_calls == 0 && hub->stream_count == 0);
+    CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
+          TAILQ_EMPTY(&hub->dirty));
+    hub_fini(hub);
+    CHECK(fake.link_count == 0 && fake.call_count == 0);
+}
+
+#endif

@@ -1,0 +1,536 @@
+// also under: tsan
+// The gRPC transport with a fake of etcd's calls. The test writes frames, and reads a transcript.
+#include "front/grpc/grpc.h"
+
+#include "base/log.h"
+#include "net/channel.h"
+#include "unit/support/grpc_rig.h"
+
+#include <poll.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/socket.h>
+
+#include <cmocka.h>
+
+enum {
+    HEADER_BYTES = 9,
+    DATA_BYTES = 16384,
+    END = NGHTTP2_FLAG_END_STREAM,
+    SOON_MS = 20000,
+    MIB = 1 << 20
+};
+
+static struct hub hub;
+static struct session session;
+static struct cs_buffer frames; // to the server
+static struct cs_buffer output; // from it
+static struct cs_buffer transcript;
+static nghttp2_hd_inflater *inflater;
+
+/* ---- the client ---- */
+
+static void put_number(struct cs_buffer *out, size_t number, size_t bytes)
+{
+    while (bytes-- > 0) {
+        *buffer_extend(out, 1) = (uint8_t)(number >> 8 * bytes);
+    }
+}
+
+static void put_frame(uint8_t type, uint8_t flags, uint32_t id, struct cs_view payload)
+{
+    put_number(&frames, payload.bytes, 3);
+    put_number(&frames, (size_t)type << 8 | flags, 2);
+    put_number(&frames, id, 4);
+    buffer_append(&frames, payload.data, payload.bytes);
+}
+
+static void put_control(uint8_t type, uint32_t id, uint32_t number)
+{
+    const uint8_t payload[] = {(uint8_t)(number >> 24), (uint8_t)(number >> 16),
+                               (uint8_t)(number >> 8), (uint8_t)number};
+    put_frame(type, 0, id, view_of(payload, sizeof payload));
+}
+
+// `more` is like "name=value,name=value".
+static void put_header(uint32_t id, const char *path, const char *more)
+{
+    char text[8192];
+    struct cs_buffer block = {0};
+    (void)snprintf(
+        text, sizeof text,
+        ":method=POST,:authority=http://a:1,:path=%s,content-type=application/grpc,%s",
+        path, more);
+    struct cs_view rest = view_of_text(text);
+    struct cs_view value = {0};
+    struct cs_view name = {0};
+    while (text_take_part(&rest, ',', &value) && text_take_part(&value, '=', &name)) {
+        put_number(&block, name.bytes, 2); // a literal without indexing
+        buffer_append(&block, name.data, name.bytes);
+        put_number(&block, value.bytes, 1);
+        buffer_append(&block, value.data, value.bytes);
+    }
+    put_frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_END_HEADERS, id, view_of_buffer(&block));
+    buffer_fini(&block);
+}
+
+static void put_data(uint32_t id, uint8_t flags, struct cs_view data)
+{
+    for (; data.bytes > DATA_BYTES;
+         data = view_of(data.data + DATA_BYTES, data.bytes - DATA_BYTES)) {
+        put_frame(NGHTTP2_DATA, 0, id, view_of(data.data, DATA_BYTES));
+    }
+    put_frame(NGHTTP2_DATA, flags, id, data);
+}
+
+// Valid until the next call.
+static struct cs_view message_of(size_t value_bytes, int64_t echo_bytes)
+{
+    static uint8_t value[MIB];
+    static struct cs_buffer message;
+    Pb__PutRequest request = PB__PUT_REQUEST__INIT;
+    request.value = (ProtobufCBinaryData){value_bytes, value};
+    request.lease = echo_bytes;
+    message.bytes = 0;
+    put_number(&message, protobuf_c_message_get_packed_size(&request.base), PREFIX_BYTES);
+    message_pack(&message, &request.base);
+    return view_of_buffer(&message);
+}
+
+static void put_call(uint32_t id, const char *more, int64_t echo_bytes)
+{
+    put_header(id, "/Put", more);
+    put_data(id, END, message_of(1, echo_bytes));
+}
+
+static uint32_t number_at(const uint8_t *at)
+{
+    return (uint32_t)at[0] << 24 | (uint32_t)at[1] << 16 | (uint32_t)at[2] << 8 | at[3];
+}
+
+static void note_fields(struct cs_view block)
+{
+    for (int flags = 0; (flags & NGHTTP2_HD_INFLATE_FINAL) == 0;) {
+        nghttp2_nv field;
+        ssize_t used =
+            nghttp2_hd_inflate_hd2(inflater, &field, &flags, block.data, block.bytes, 1);
+        assert_true(used >= 0);
+        block = view_of(block.data + used, block.bytes - (size_t)used);
+        if ((flags & NGHTTP2_HD_INFLATE_EMIT) != 0 &&
+            field.name[0] != 'c') { // content-type
+            text_append(&transcript, " ");
+            buffer_append(&transcript, field.value, field.valuelen);
+        }
+    }
+    assert_int_equal(nghttp2_hd_inflate_end_headers(inflater), 0);
+}
+
+// One "ID TYPE DETAILS;" for each frame, except settings and the connection's window.
+static const char *transcribe(void)
+{
+    static const char *const TYPES[] = {"data", "fields", "",       "reset", "",
+                                        "",     "ping",   "goaway", "window"};
+    transcript.bytes = 0;
+    for (size_t at = 0, bytes = 0; at < output.bytes; at += HEADER_BYTES + bytes) {
+        const uint8_t *frame = output.data + at;
+        uint8_t type = frame[3];
+        uint32_t id = number_at(frame + 5);
+        bytes = number_at(frame) >> 8;
+        if (type == NGHTTP2_SETTINGS || (type == NGHTTP2_WINDOW_UPDATE && id == 0)) {
+            continue;
+        }
+        text_append_u64(&transcript,
+                        type == NGHTTP2_GOAWAY ? number_at(frame + HEADER_BYTES) : id);
+        text_append(&transcript, " ");
+        text_append(&transcript, TYPES[type]);
+        if (type == NGHTTP2_HEADERS) {
+            note_fields(view_of(frame + HEADER_BYTES, bytes));
+        } else {
+            text_append(&transcript, " ");
+            text_append_u64(&transcript,
+                            type == NGHTTP2_DATA
+                                ? bytes
+                                : number_at(frame + HEADER_BYTES + bytes - 4));
+        }
+        text_append(&transcript, ";");
+    }
+    output.bytes = 0;
+    buffer_append(&transcript, "", 1);
+    return (const char *)transcript.data;
+}
+
+static void send_unread(void)
+{
+    session_receive(&session, view_of_buffer(&frames));
+    frames.bytes = 0;
+    rig_settle(&session, NULL);
+}
+
+static const char *talk(void)
+{
+    send_unread();
+    rig_settle(&session, &output);
+    return transcribe();
+}
+
+static void pass_time(uint64_t ms)
+{
+    hub.now_ms += ms;
+    session_tick(&session);
+}
+
+static void start(bool is_secure)
+{
+    fake.is_secure = is_secure;
+    assert_true(hub_init(&hub, NULL, 200));
+    hub.now_ms = 1;
+    session = (struct session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
+    session_init(&session);
+    session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
+}
+
+static int set_up(void **state)
+{
+    (void)state;
+    fake.is_held = false;
+    fake.request_count = 0;
+    fake.echo_count = 0;
+    return nghttp2_hd_inflate_new(&inflater);
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    if (session.hub != NULL) {
+        rig_fini(&session);
+        session.hub = NULL;
+    }
+    nghttp2_hd_inflate_del(inflater);
+    frames.bytes = 0;
+    return 0;
+}
+
+/* ---- one connection ---- */
+
+static void a_call_has_header_message_and_trailers(void **state)
+{
+    (void)state;
+    start(false);
+    put_header(1, "/Put",
+               "hasleader=true,grpc-timeout=1500001u,token=abc,authorization=a");
+    put_data(1, 0, view_of(message_of(3, 0).data, 2));
+    assert_string_equal(talk(), "");
+    put_data(1, END, view_of(message_of(3, 0).data + 2, 8));
+    put_frame(NGHTTP2_PING, 0, 0, view_of("\0\0\0\0\0\0\0\7", 8));
+    assert_string_equal(talk(), "0 ping 7;1 fields 200;1 data 10;1 fields 0;");
+    assert_true(fake.caller.needs_leader);
+    assert_int_equal(fake.caller.timeout_ms, 1501);
+    assert_int_equal(fake.caller.token.bytes, 3);
+    assert_int_equal(hub.stream_count, 0);
+}
+
+static void a_bad_request_gets_only_trailers(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *path;
+        const char *more;
+        const char data[8];
+        size_t bytes;
+        const char *fields;
+    } CASES[] = {
+        {"/Nothing", "", "", 5, "200 12 unknown method /Nothing"},
+        {"/Put", ":method=GET", "", 5, "405 3 this port serves only gRPC"},
+        {"/Put", "content-type=application/grpc-web", "", 5, "415 3 this port"},
+        {"/Put", "grpc-timeout=123456789S", "", 5, "200 13 grpc-timeout is malformed"},
+        {"/Put", "", "\1", 5, "200 12 compressed messages"},
+        {"/Put", "", "\0\0\x20\0\1", 5,
+         "200 8 grpc: received message larger than max (2097153 vs. 2097152)"},
+        {"/Put", "", "\0\0\0\0\1\xff", 6, "200 13 grpc: error unmarshalling"},
+        {"/Put", "", "", 0, "200 13 the request ends"},
+        {"/Watch", "", "", 4, "200 13 the request ends"},
+    };
+    start(false);
+    uint32_t id = 1;
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++, id += 2) {
+        put_header(id, CASES[i].path, CASES[i].more);
+        put_data(id, END, view_of(CASES[i].data, CASES[i].bytes));
+        assert_non_null(strstr(talk(), CASES[i].fields));
+    }
+    char many[4 * 512 + 1] = "";
+    for (size_t i = 0; i < 512; i++) {
+        memcpy(many + 4 * i, "a=b,", 5);
+    }
+    put_header(id, "/Put", many);
+    assert_string_equal(
+        talk(),
+        "19 fields 200 8 the request's metadata is larger than 16384 bytes;19 reset 0;");
+    assert_int_equal(fake.request_count, 0);
+}
+
+static void large_requests_take_turns_with_their_memory(void **state)
+{
+    (void)state;
+    start(false);
+    struct cs_view message = message_of(MIB, 1);
+    uint32_t count = LIMIT_GRPC_CONNECTION_INPUT_BYTES / MIB; // one too many
+    for (uint32_t id = 1; id < 2 * count; id += 2) {
+        put_header(id, "/Put", "");
+        put_data(id, 0, view_of(message.data, STREAM_WINDOW_BYTES));
+    }
+    assert_non_null(strstr(talk(), "29 window 983052;"));
+    assert_null(strstr((const char *)transcript.data, "31 window"));
+    put_data(
+        1, END,
+        view_of(message.data + STREAM_WINDOW_BYTES, message.bytes - STREAM_WINDOW_BYTES));
+    assert_string_equal(talk(), "31 window 983052;1 fields 200;1 data 8;1 fields 0;");
+    pass_time(LIMIT_GRPC_REQUEST_MS);
+    assert_non_null(strstr(talk(), "3 fields 200 4 the request has not arrived"));
+    assert_int_equal(hub.reserved_bytes, 0);
+}
+
+static void a_stream_of_requests_pauses_while_its_call_is_busy(void **state)
+{
+    (void)state;
+    start(false);
+    fake.is_held = true;
+    put_header(1, "/Renew", "");
+    for (int i = 0; i < 6; i++) {
+        put_data(1, 0, message_of(10000, 1));
+    }
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake.request_count, RIG_BUSY_REQUESTS);
+    pass_time(LIMIT_GRPC_REQUEST_MS);
+    fake.is_held = false;
+    assert_string_equal(talk(), "1 window 60060;1 fields 200;1 data 48;");
+    put_data(1, END, view_of("", 0));
+    assert_string_equal(talk(), "1 fields 0;");
+}
+
+static void an_unread_watch_holds_back_only_its_own_link(void **state)
+{
+    (void)state;
+    start(false);
+    put_control(NGHTTP2_WINDOW_UPDATE, 0, 100 * MIB);
+    put_header(1, "/Watch", "");
+    for (int i = 0; i < 3; i++) {
+        put_data(1, 0, message_of(1, MIB));
+    }
+    (void)talk();
+    assert_int_equal(fake.echo_count, 1);
+    put_call(3, "", 1);
+    assert_string_equal(talk(), "3 fields 200;3 data 8;3 fields 0;");
+    put_control(NGHTTP2_WINDOW_UPDATE, 1, 10 * MIB);
+    (void)talk();
+    assert_int_equal(fake.echo_count, 4);
+    put_control(NGHTTP2_RST_STREAM, 1, NGHTTP2_CANCEL);
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake.link_count, 1);
+}
+
+static void unread_output_holds_back_new_calls_and_all_watches(void **state)
+{
+    (void)state;
+    start(false);
+    uint32_t id = 1;
+    for (; id < 2 * (LIMIT_GRPC_UNSENT_BYTES / MIB + 1); id += 2) {
+        put_call(id, "", MIB);
+        send_unread();
+    }
+    assert_int_equal(fake.request_count, LIMIT_GRPC_UNSENT_BYTES / MIB);
+    put_control(NGHTTP2_RST_STREAM, 1, NGHTTP2_CANCEL);
+    send_unread();
+    assert_int_equal(fake.request_count, LIMIT_GRPC_UNSENT_BYTES / MIB + 1);
+    fake.echo_count = 0;
+    hub.lasting_bytes += LASTING_BYTES_MAX; // of other connections
+    put_header(id, "/Watch", "");
+    put_data(id, 0, message_of(1, 1));
+    send_unread();
+    assert_int_equal(fake.echo_count, 0);
+    hub.lasting_bytes -= LASTING_BYTES_MAX;
+    send_unread();
+    assert_int_equal(fake.echo_count, 1);
+}
+
+static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state)
+{
+    (void)state;
+    start(true);
+    hub.lasting_calls_max = 1;
+    fake.is_held = true;
+    struct cs_view start_of_large = view_of(message_of(MIB, 1).data, 100);
+    put_header(1, "/Watch", "token=bad");
+    put_header(3, "/Put", "token=bad");
+    put_data(3, 0, start_of_large);
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake.link_count, 1);
+    fake.is_held = false;
+    assert_non_null(strstr(talk(), "1 fields 200 16 %20100%25 bad%0A;"));
+    put_header(5, "/Login", "");
+    put_data(5, 0, start_of_large);
+    assert_non_null(strstr(talk(), "5 fields 200 3 etcdserver: request is too large;"));
+    assert_int_equal(hub.strangers_bytes, hub.memory_bytes);
+    put_header(7, "/Watch", "authorization=good");
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake.link_count, 2);
+    assert_int_equal(hub.strangers_bytes, 0);
+    put_header(9, "/Watch", "token=good");
+    assert_non_null(
+        strstr(talk(), "9 fields 200 8 this node cannot serve another watch"));
+    pass_time((uint64_t)2 * LIMIT_GRPC_STRANGER_MS);
+    assert_string_equal(talk(), "");
+}
+
+static void a_stranger_has_little_time(void **state)
+{
+    (void)state;
+    start(true);
+    put_header(1, "/Renew", "");
+    (void)talk();
+    pass_time(LIMIT_GRPC_STRANGER_MS);
+    assert_string_equal(talk(), "1 goaway 0;");
+    pass_time(5000);
+    assert_true(session.is_broken);
+}
+
+static void a_call_behind_goaway_does_not_run(void **state)
+{
+    (void)state;
+    start(false);
+    fake.is_held = true;
+    put_call(1, "", 1);
+    put_call(3, "grpc-timeout=1S", 1);
+    put_header(5, "/Watch", "");
+    send_unread();
+    session_distrust(&session, "expired");
+    put_call(7, "", 1);
+    assert_string_equal(talk(), "5 goaway 0;5 fields 200 16 expired;5 reset 0;");
+    assert_int_equal(fake.request_count, 2);
+    pass_time(1000);
+    assert_string_equal(talk(), "3 fields 200 4 context deadline exceeded;");
+    fake.is_held = false;
+    assert_string_equal(talk(), "1 fields 200;1 data 8;1 fields 0;");
+    assert_true(session_is_over(&session));
+}
+
+static void all_calls_can_be_canceled_but_not_endlessly(void **state)
+{
+    (void)state;
+    start(false);
+    uint32_t id = 1;
+    for (int round = 0; round < 3; round++) {
+        assert_false(session.is_broken);
+        for (int i = 0; i < LIMIT_GRPC_STREAMS - 1; i++, id += 2) {
+            put_call(id, "", 1);
+            put_control(NGHTTP2_RST_STREAM, id, NGHTTP2_CANCEL);
+        }
+        assert_string_equal(talk(), round < 2 ? "" : "12281 goaway 11;");
+    }
+    assert_true(session.is_broken);
+    assert_int_equal(fake.request_count, 0);
+}
+
+/* ---- the thread ---- */
+
+// Hands over a connection that has sent `frames`.
+static int connect_to(struct grpc *grpc)
+{
+    int ends[2];
+    struct channel *channel = calloc(1, sizeof *channel);
+    assert_non_null(channel);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+    channel->descriptor = ends[0];
+    buffer_append(&channel->input, PREFACE, sizeof PREFACE - 1);
+    buffer_append(&channel->input, frames.data, frames.bytes);
+    frames.bytes = 0;
+    grpc_take(grpc, channel);
+    return ends[1];
+}
+
+// Reads at least `bytes`, or up to the end.
+static void read_from(int client, size_t bytes)
+{
+    for (ssize_t got = 1; got > 0 && output.bytes < bytes;) {
+        assert_int_equal(
+            poll(&(struct pollfd){.fd = client, .events = POLLIN}, 1, SOON_MS), 1);
+        got = read(client, buffer_extend(&output, MIB), MIB);
+        output.bytes -= MIB - (got > 0 ? (size_t)got : 0);
+    }
+}
+
+static const char *read_to_end(int client)
+{
+    read_from(client, SIZE_MAX);
+    (void)close(client);
+    nghttp2_hd_inflate_del(inflater);
+    assert_int_equal(nghttp2_hd_inflate_new(&inflater), 0);
+    return transcribe();
+}
+
+static void await_requests(uint32_t count)
+{
+    for (int i = 0; i < SOON_MS && fake.request_count < count; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    assert_int_equal(fake.request_count, count);
+}
+
+static void the_thread_replaces_strangers_drains_and_stops(void **state)
+{
+    (void)state;
+    static struct progress progress;
+    fake.is_secure = true;
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress,
+                                                        .has_strangers = true,
+                                                        .connections_max = 2});
+    assert_non_null(grpc);
+    // The response is larger than the socket's buffer.
+    put_control(NGHTTP2_WINDOW_UPDATE, 0, 2 * MIB);
+    put_call(1, "token=good", MIB);
+    put_control(NGHTTP2_WINDOW_UPDATE, 1, 2 * MIB);
+    int reader = connect_to(grpc);
+    int stranger = connect_to(grpc);
+    assert_int_equal(poll(&(struct pollfd){.fd = stranger, .events = POLLIN}, 1, SOON_MS),
+                     1);
+    read_from(reader, MIB / 4);
+    struct cs_buffer start_of_response = output;
+    output = (struct cs_buffer){0};
+    fake.is_held = true;
+    put_call(1, "token=good", 1);
+    int writer = connect_to(grpc);
+    assert_string_equal(read_to_end(stranger), "0 goaway 0;");
+    await_requests(2);
+
+    grpc_drain(grpc);
+    assert_string_equal(read_to_end(connect_to(grpc)), "");
+    buffer_fini(&output);
+    output = start_of_response;
+    assert_non_null(strstr(read_to_end(reader), "1 data 9;1 fields 0;"));
+    grpc_stop(grpc);
+    assert_string_equal(read_to_end(writer),
+                        "1 goaway 0;1 fields 200 14 etcdserver: request timed out;");
+    grpc_destroy(&grpc);
+    assert_int_equal(fake.link_count + fake.call_count, 0);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_call_has_header_message_and_trailers),
+        TEST(a_bad_request_gets_only_trailers),
+        TEST(large_requests_take_turns_with_their_memory),
+        TEST(a_stream_of_requests_pauses_while_its_call_is_busy),
+        TEST(an_unread_watch_holds_back_only_its_own_link),
+        TEST(unread_output_holds_back_new_calls_and_all_watches),
+        TEST(a_stranger_gets_no_link_and_no_window_until_it_is_known),
+        TEST(a_stranger_has_little_time),
+        TEST(a_call_behind_goaway_does_not_run),
+        TEST(all_calls_can_be_canceled_but_not_endlessly),
+        TEST(the_thread_replaces_strangers_drains_and_stops),
+    };
+    log_set_level(LOG_LEVEL_ERROR);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
