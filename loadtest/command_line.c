@@ -171,7 +171,7 @@ static bool read_sizes(struct reading *reading, const char *value)
     if (!read_number(item, LIMIT_VALUE_BYTES, &min) ||
         !read_number(dots == NULL ? item : dots + 2, LIMIT_VALUE_BYTES, &max) ||
         min < VALUE_STAMP_BYTES || max < min) {
-        return refuse(reading, value, "expected 16 to 1048576 bytes, or MIN..MAX");
+        return refuse(reading, value, "expected 16 to 1572864 bytes, or MIN..MAX");
     }
     reading->plan->value_bytes_min = (uint32_t)min;
     reading->plan->value_bytes_max = (uint32_t)max;

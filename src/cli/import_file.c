@@ -7,8 +7,8 @@
 #include "wire/in_json.h"
 
 enum {
-    // A 1 MiB value escaped as \u0001, plus other fields.
-    OBJECT_BYTES_MAX = 8 * 1024 * 1024,
+    // A 1.5 MiB value escaped as \u0001, plus other fields.
+    OBJECT_BYTES_MAX = 10 * 1024 * 1024,
     MARK_BYTES = 3, // the UTF-8 byte-order mark
     NO_BYTE = -1,
 };

@@ -13,8 +13,9 @@ enum {
     BACKOFF_MAX_MS = 1000,
     DOUBLINGS_MAX = 5,
     QUEUE_MESSAGES = 2 * CONSENS_IN_FLIGHT_MAX, // some belong to cancelled requests
-    // The largest is that of a transaction: its reads and its previous values, with space to spare.
-    RESPONSE_BYTES_MAX = LIMIT_READ_BYTES + 2 * LIMIT_RESULTS_BYTES,
+    // A full batch, then a transaction with its reads and previous values, with space to spare.
+    RESPONSE_BYTES_MAX =
+        LIMIT_CLIENT_ANSWER_BYTES + LIMIT_READ_BYTES + 2 * LIMIT_RESULTS_BYTES,
     ZAP_DENIED = 400,
     EVENTS = ZMQ_EVENT_HANDSHAKE_SUCCEEDED | ZMQ_EVENT_DISCONNECTED | ZMQ_EVENT_CLOSED |
              ZMQ_EVENT_HANDSHAKE_FAILED_NO_DETAIL | ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL |

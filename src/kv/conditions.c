@@ -173,10 +173,10 @@ static uint64_t digest_condition(const struct condition *condition)
     return digest_64(condition->text.data, condition->text.bytes, digest);
 }
 
-static bool find_obstacle(const struct kv *kv,
-                          const struct condition *conditions,
-                          uint32_t count,
-                          struct kv_obstacle *out_obstacle)
+bool conditions_find_obstacle(const struct kv *kv,
+                              const struct condition *conditions,
+                              uint32_t count,
+                              struct kv_obstacle *out_obstacle)
 {
     if (count == 0) {
         *out_obstacle = (struct kv_obstacle){.is_final = true}; // nothing to wait for
@@ -218,14 +218,14 @@ bool kv_find_obstacle(const struct kv *kv,
     if (command->op.number != OP_TXN) {
         struct condition conditions[COMMAND_CONDITIONS_MAX];
         uint32_t count = command_list_conditions(command, conditions);
-        return find_obstacle(kv, conditions, count, out_obstacle);
+        return conditions_find_obstacle(kv, conditions, count, out_obstacle);
     }
     if (!state_decode(kv, command, &branches) || branches.count > 1) {
         *out_obstacle = (struct kv_obstacle){.is_final = true};
         return true;
     }
-    return find_obstacle(kv, branches.conditions, branches.total.condition_count,
-                         out_obstacle);
+    return conditions_find_obstacle(kv, branches.conditions,
+                                    branches.total.condition_count, out_obstacle);
 }
 
 /* ---- explanations ---------------------------------------------------------------------- */

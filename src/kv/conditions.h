@@ -22,6 +22,11 @@ enum cs_status conditions_test(const struct kv *kv,
                                const struct condition *conditions,
                                uint32_t count,
                                uint64_t *visited);
+/* As kv_find_obstacle(), for a list of conditions. */
+bool conditions_find_obstacle(const struct kv *kv,
+                              const struct condition *conditions,
+                              uint32_t count,
+                              struct kv_obstacle *out_obstacle);
 
 /*
  * Completes the response to a transaction whose conditions failed, so that a retry gets the same

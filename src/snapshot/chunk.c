@@ -6,6 +6,9 @@
 
 #include <stdlib.h>
 
+_Static_assert((int)STATE_RECORD_BYTES_MAX <= SNAPSHOT_CHUNK_BYTES_MAX,
+               "each record fits an empty chunk");
+
 void snapshot_chunk_init(struct snapshot_chunk *chunk)
 {
     *chunk =
@@ -23,14 +26,19 @@ bool snapshot_chunk_fill(struct snapshot_chunk *chunk, struct cs_view *records)
     const uint8_t *first = records->data;
     size_t before = chunk->bytes;
     size_t taken = 0;
-    while (records->bytes > 0 && before + taken < SNAPSHOT_CHUNK_FULL_BYTES) {
+    bool fits = true;
+    while (fits && records->bytes > 0 && before + taken < SNAPSHOT_CHUNK_FULL_BYTES) {
         struct state_record record;
-        CHECK(state_record_take(records, &record));
-        taken += STATE_RECORD_HEAD_BYTES + record.fields.bytes;
+        struct cs_view rest = *records;
+        CHECK(state_record_take(&rest, &record));
+        size_t bytes = STATE_RECORD_HEAD_BYTES + record.fields.bytes;
+        fits = before + taken + bytes <= SNAPSHOT_CHUNK_BYTES_MAX;
+        taken += fits ? bytes : 0;
+        *records = fits ? rest : *records;
     }
     if (taken > 0) {
         memcpy(chunk->data + before, first, taken);
         chunk->bytes += taken;
     }
-    return chunk->bytes >= SNAPSHOT_CHUNK_FULL_BYTES;
+    return !fits || chunk->bytes >= SNAPSHOT_CHUNK_FULL_BYTES;
 }

@@ -13,8 +13,10 @@
 
 enum {
     SNAPSHOT_CHUNK_FULL_BYTES = 1024 * 1024,
-    // A nearly full chunk plus the largest record.
-    SNAPSHOT_CHUNK_BYTES_MAX = SNAPSHOT_CHUNK_FULL_BYTES - 1 + STATE_RECORD_BYTES_MAX,
+    // A nearly full chunk plus the largest record of release 0.3.0, which reads no larger chunk.
+    // The disk budget relies on this size, too (replica/budget.c).
+    SNAPSHOT_CHUNK_BYTES_MAX = SNAPSHOT_CHUNK_FULL_BYTES - 1 + STATE_RECORD_BYTES_MAX -
+                               (LIMIT_VALUE_BYTES - LIMIT_VALUE_DEFAULT_BYTES),
 };
 
 struct snapshot_chunk {
@@ -28,8 +30,8 @@ void snapshot_chunk_fini(struct snapshot_chunk *chunk);
 
 /*
  * Moves complete records from the front of `records` into the chunk, until it is full or none are
- * left. A chunk ends with the record that brings it to SNAPSHOT_CHUNK_FULL_BYTES. Returns whether
- * it is full.
+ * left. A chunk ends with the record that brings it to SNAPSHOT_CHUNK_FULL_BYTES, or before one
+ * that does not fit. Returns whether it is full.
  */
 bool snapshot_chunk_fill(struct snapshot_chunk *chunk, struct cs_view *records);
 

@@ -14,9 +14,9 @@
 
 enum {
     DEPTH_MAX = 64, // enough for any request
-    // The largest txn has 5 brackets and 5 commas for each condition, 6 and 10 for each operation,
+    // The largest txn has 5 brackets and 5 commas for each condition, 7 and 10 for each operation,
     // with all bytes in base64 and all options. The extra 1 covers its branches.
-    BRACKETS_MAX = (5 + 6 + 1) * LIMIT_CASE_PARTS,
+    BRACKETS_MAX = (5 + 7 + 1) * LIMIT_CASE_PARTS,
     COMMAS_MAX = (5 + 10 + 1) * LIMIT_CASE_PARTS,
 };
 

@@ -8,9 +8,11 @@
 #include "fuzz/input.h"
 
 #include "base/limits.h"
+#include "wire/branches.h"
 #include "wire/client_request.h"
 #include "wire/client_response.h"
 #include "wire/command.h"
+#include "wire/txn.h"
 
 static struct cs_buffer packed;
 
@@ -61,6 +63,31 @@ static void check_command(const struct command *command)
     CHECK(!is_small || command_is_valid(command));
 }
 
+/* The log form of a txn unpacks to the same, unless it counts too many keys. */
+static void check_txn(struct cs_view sent)
+{
+    static struct branches_storage storage;
+    static struct cs_buffer again;
+    struct branches branches;
+    char reason[TXN_REASON_BYTES];
+    const char *log_reason = NULL;
+    if (!txn_unpack(sent, &storage, &branches, reason)) {
+        CHECK(reason[0] != '\0');
+        return;
+    }
+    uint32_t level = branches.level;
+    packed.bytes = 0;
+    branches_pack(&packed, &branches);
+    if (!branches_unpack(view_of_buffer(&packed), &storage, &branches, &log_reason)) {
+        CHECK(strstr(log_reason, "may count") != NULL);
+        return;
+    }
+    CHECK(branches.level == level || packed.bytes > LIMIT_CASES_OLD_BYTES);
+    again.bytes = 0;
+    branches_pack(&again, &branches);
+    check_same(view_of_buffer(&again), view_of_buffer(&packed));
+}
+
 static void take_message(struct cs_view bytes)
 {
     struct client_message message;
@@ -74,6 +101,9 @@ static void take_message(struct cs_view bytes)
         client_message_take(&message, &request);
         check_command(&request.command);
         check_request(&request);
+        if (request.command.op.number == OP_TXN) {
+            check_txn(request.command.branches);
+        }
     }
 }
 

@@ -7,6 +7,7 @@
 #include "fuzz/input.h"
 
 #include "base/limits.h"
+#include "wire/branches.h"
 #include "wire/command.h"
 
 #include <consens/paxos.h>
@@ -15,6 +16,19 @@ static bool same_view(struct cs_view left, struct cs_view right)
 {
     return left.bytes == right.bytes &&
            (left.bytes == 0 || memcmp(left.data, right.data, left.bytes) == 0);
+}
+
+static void check_branches(struct cs_view bytes)
+{
+    static struct branches_storage storage;
+    static struct cs_buffer packed;
+    struct branches branches;
+    const char *reason = NULL;
+    if (branches_unpack(bytes, &storage, &branches, &reason)) {
+        packed.bytes = 0;
+        branches_pack(&packed, &branches);
+        CHECK(same_view(view_of_buffer(&packed), bytes));
+    }
 }
 
 static void check_command(const struct command *command, bool is_strict)
@@ -41,6 +55,7 @@ static void check_command(const struct command *command, bool is_strict)
     CHECK(again.session == command->session);
     CHECK(again.sequence == command->sequence);
     CHECK(again.acknowledged == command->acknowledged);
+    check_branches(command->branches);
 }
 
 static void take_command(struct cs_view bytes, bool is_strict)

@@ -37,11 +37,20 @@ print(failed)
 PY
 }
 
+largest() { curl -s -m 5 "$(url "$1")/largest" | cmp - "$work/largest" && echo same; }
+
 free_ports 3
+with_etcd # for values of 1.5 MiB
+head -c 1572864 /dev/urandom >"$work/largest"
 start_all
 until_true 20 is_ready 0
 is "a first write" created "$(put 0 first 1)"
 kill_nine 2
+is "the largest value" created "$(curl -s -m 10 -T "$work/largest" "$(url 1)/largest")"
+kill_nine 1
+start 1
+until_true 20 is_ready 1
+is "it is in both logs, and survives a restart" "same same" "$(largest 0) $(largest 1)"
 is "40 keys of 900 kB, four times" 0 "$(fill 0 4)"
 until_true 10 test ! -e "$(data 0)/log-0000000001"
 until_true 10 test ! -e "$(data 1)/log-0000000001"
@@ -55,6 +64,7 @@ kill_nine "$follower"
 until_true 20 is_ready 2
 like "it started again with a snapshot" 'event=snapshot_loaded' "$(grep event=snapshot "$work/node-2.log")"
 is "it makes a majority with the last one" "1 created" "$(get 2 first) $(put 2 second 2)"
+is "the snapshot has the largest value" same "$(largest 2)"
 
 start "$follower"
 until_true 20 is_ready "$follower"

@@ -131,7 +131,7 @@ static void what_is_no_part_of_a_txn_is_refused(void **state)
 {
     (void)state;
     consens_request_t *txn = consens_request_txn();
-    then(txn, consens_request_get("k", 1));
+    then(txn, consens_request_head("k", 1));
     assert_refused(txn, CONSENS_MALFORMED);
     txn = consens_request_txn();
     then(txn, consens_request_txn());
@@ -190,7 +190,7 @@ static void a_txn_has_a_size(void **state)
     read_txn(txn);
     txn = consens_request_txn();
     then(txn, consens_request_put("a", 1, large, sizeof large / 2));
-    then(txn, consens_request_put("b", 1, large, sizeof large / 2 + 8192));
+    then(txn, consens_request_put("b", 1, large, sizeof large / 2 + 32768));
     assert_int_equal(txn->limit, LIMIT_CASES_BYTES);
     assert_refused(txn, CONSENS_TOO_LARGE);
     txn = consens_request_txn();

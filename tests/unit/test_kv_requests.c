@@ -381,6 +381,7 @@ static void the_largest_keys_and_answers_can_be_saved(void **context)
 {
     struct state *state = *context;
     uint8_t *zeros = calloc(1, LIMIT_VALUE_BYTES);
+    kv_raise_level(state->kv, LEVEL_RANGES);
     struct command large = {.op.number = OP_PUT,
                             .op.key = view_of(zeros, LIMIT_KEY_BYTES)};
     (void)apply(state, &large);

@@ -111,6 +111,38 @@ static void the_answer_to_a_batch_has_a_limit(void **state)
     port_rig_assert_answer(&answers->via.array.ptr[7], 1, "too_large");
 }
 
+static void a_full_batch_drops_the_reads_of_further_txns(void **state)
+{
+    struct port_rig *rig = *state;
+    static uint8_t value[LIMIT_VALUE_BYTES];
+    void *dealer = port_rig_connect(rig, ZMQ_DEALER);
+    struct cs_buffer results = {0};
+#define TXN "\x93\x01\xa3txn\x80"
+    PORT_RIG_SEND(dealer, "\x94" TXN TXN TXN TXN);
+    port_rig_take(rig, 4);
+    key_result_pack(&results,
+                    &(struct key_result){.status = CS_OK,
+                                         .has_value = true,
+                                         .value = view_of(value, sizeof value)});
+    for (int i = 0; i < 4; i++) {
+        const struct response reply = {.id = rig->taken[i].ticket,
+                                       .result.status = CS_OK,
+                                       .results = view_of_buffer(&results)};
+        router_respond(rig->port, rig->taken[i].client, &reply);
+    }
+    buffer_fini(&results);
+    const msgpack_object *answers = port_rig_read(rig, dealer);
+    for (int i = 0; i < 4; i++) { // a dropped result has nil, and a map that says so
+        port_rig_assert_answer(&answers->via.array.ptr[i], 1, "ok");
+        const msgpack_object *info = &answers->via.array.ptr[i].via.array.ptr[7];
+        const msgpack_object_array *result =
+            &info->via.map.ptr[0].val.via.array.ptr[0].via.array;
+        assert_int_equal(result->ptr[4].type,
+                         i < 3 ? MSGPACK_OBJECT_BIN : MSGPACK_OBJECT_NIL);
+        assert_int_equal(result->size, i < 3 ? 5 : 6);
+    }
+}
+
 /* ---- watches ----------------------------------------------------------------------- */
 
 static bool tell(struct port_rig *rig, struct cs_view items)
@@ -179,6 +211,7 @@ int main(void)
         PORT_RIG_TEST(values_that_nobody_reads_do_not_pile_up),
         PORT_RIG_TEST(what_has_not_changed_fits_any_batch),
         PORT_RIG_TEST(the_answer_to_a_batch_has_a_limit),
+        PORT_RIG_TEST(a_full_batch_drops_the_reads_of_further_txns),
         PORT_RIG_TEST(lines_of_a_watch_do_not_end_it),
         PORT_RIG_TEST(a_client_that_reads_no_lines_still_gets_answers),
     };

@@ -72,9 +72,9 @@ static void write_key(uint32_t operation, uint32_t value)
 }
 
 /* After a change, as waits.c does it. Returns the index of the write that leaves; WRITES: none. */
-static size_t serve(void)
+static size_t serve(bool is_prefix)
 {
-    struct queue *queue = queues_find(&queues, view_of_text("k"), false);
+    struct queue *queue = queues_find(&queues, view_of_text("k"), is_prefix);
     struct waiter *waiter = NULL;
     queue_note_change(queue);
     while (queue_unblock(queue, kv)) {
@@ -117,9 +117,49 @@ static void the_oldest_write_whose_condition_holds_is_found(void **state)
                (waiters[oldest].group == NULL || !kv_holds(kv, &conditions[oldest]))) {
             oldest++;
         }
-        assert_int_equal(serve(), oldest < COUNT ? oldest : WRITES);
+        assert_int_equal(serve(false), oldest < COUNT ? oldest : WRITES);
         queues_remove(&queues, &waiters[draw(COUNT - 1)]);
     }
+}
+
+static void hold_until(uint32_t index, struct condition condition)
+{
+    struct kv_obstacle obstacle;
+    conditions[index] = condition;
+    assert_true(conditions_find_obstacle(kv, &conditions[index], 1, &obstacle));
+    waiters[index].place = index;
+    queues_add(&queues, &waiters[index], &obstacle);
+}
+
+static void counters_are_ordered_with_their_sign(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < 40; i++) { // -20 to 20, without 0
+        hold_until(i, (struct condition){.what = CONDITION_NUMBER,
+                                         .relation = RELATION_EQUAL,
+                                         .key = view_of_text("k"),
+                                         .number = (uint64_t)i - (i < 20 ? 20 : 19)});
+    }
+    for (uint32_t i = 0; i < 20; i++) {
+        write_key(OP_PUT, i + 1);
+        assert_int_equal(serve(false), 20 + i);
+    }
+}
+
+static void ranges_with_one_prefix_are_judged_separately(void **state)
+{
+    (void)state;
+    static const char *const STARTS[] = {"k1", "k2", "k", "k3", "k4"};
+    for (uint32_t i = 0; i < 5; i++) {
+        hold_until(i, (struct condition){.what = CONDITION_VERSION,
+                                         .relation = RELATION_GREATER,
+                                         .key = view_of_text(STARTS[i]),
+                                         .end = view_of_text("k9")});
+    }
+    assert_int_equal(serve(true), WRITES);
+    write_key(OP_PUT, 1);
+    assert_int_equal(serve(true), 2);
+    assert_int_equal(serve(true), WRITES);
 }
 
 static void each_change_takes_few_steps_however_many_conditions_differ(void **state)
@@ -130,7 +170,7 @@ static void each_change_takes_few_steps_however_many_conditions_differ(void **st
     }
     for (uint32_t turn = 0; turn < WRITES; turn++) {
         write_key(OP_PUT, turn);
-        assert_int_equal(serve(), WRITES - 1 - turn);
+        assert_int_equal(serve(false), WRITES - 1 - turn);
     }
     assert_in_range(steps, WRITES, 4 * WRITES);
 }
@@ -143,9 +183,9 @@ static void equal_conditions_are_judged_once(void **state)
     }
     for (uint32_t i = 0; i < WRITES; i++) {
         write_key(OP_PUT, 0);
-        assert_int_equal(serve(), WRITES);
+        assert_int_equal(serve(false), WRITES);
         write_key(OP_DELETE, 0);
-        assert_int_equal(serve(), i);
+        assert_int_equal(serve(false), i);
     }
     assert_in_range(steps, WRITES, 4 * WRITES);
 }
@@ -156,6 +196,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         ON_STATE(the_oldest_write_whose_condition_holds_is_found),
         ON_STATE(each_change_takes_few_steps_however_many_conditions_differ),
+        ON_STATE(counters_are_ordered_with_their_sign),
+        ON_STATE(ranges_with_one_prefix_are_judged_separately),
         ON_STATE(equal_conditions_are_judged_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

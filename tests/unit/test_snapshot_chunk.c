@@ -27,6 +27,11 @@ static void a_chunk_ends_with_the_record_that_fills_it(void **state)
     assert_false(snapshot_chunk_fill(&rig->chunk, &left));
     records->bytes = 0;
     put_record(records, STATE_RECORD_BYTES_MAX);
+    left = view_of_buffer(records);
+    assert_true(snapshot_chunk_fill(&rig->chunk, &left)); // it waits for the next chunk
+    assert_int_equal(left.bytes, STATE_RECORD_BYTES_MAX);
+    records->bytes = 0;
+    put_record(records, SNAPSHOT_CHUNK_BYTES_MAX - SNAPSHOT_CHUNK_FULL_BYTES + 1);
     put_record(records, STATE_RECORD_HEAD_BYTES);
     left = view_of_buffer(records);
     assert_true(snapshot_chunk_fill(&rig->chunk, &left));

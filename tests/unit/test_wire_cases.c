@@ -117,18 +117,24 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x90"), "too many"},
         {BYTES("\x91\x92\x91\x94\0\1\xc4\1k\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x91\x94\1\0\xc4\1k\0\x90"), "a condition is"},
-        {BYTES("\x91\x92\x91\x94\7\1\xc4\1k\0\x90"), "a condition is"},
+        {BYTES("\x91\x92\x91\x94\x09\1\xc4\1k\0\x90"), "a condition is"},
+        {BYTES("\x91\x92\x91\x95\7\1\xc4\0\0\xc4\1l\x90"), NULL}, // a range
+        {BYTES("\x91\x92\x91\x95\7\1\xc4\1k\0\xc4\0\x90"), "a condition is"},
+        {BYTES("\x91\x92\x90\x91\x93\4\xc4\1k\x92\xc4\1l\4"), NULL}, // clear
+        {BYTES("\x91\x92\x90\x91\x93\4\xc4\1k\x92\xc4\0\0"), "are empty"},
+        {BYTES("\x91\x92\x90\x91\x93\4\xc4\1k\x93\xc4\1l\0\0"), "an option is unknown"},
+        {BYTES("\x91\x92\x90\x91\x97\1\xc4\1k\xc4\0\5\xc4\0\0\x91\1"), "lease excludes"},
         {BYTES("\x91\x92\x91\x94\1\5\xc4\1k\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x91\x94\1\1\xc4\0\0\x90"), "a condition is"},
         {BYTES("\x91\x92\x91\x94\4\1\xc4\0\xcd\x27\x11\x90"), "may count up to 10000"},
         {BYTES("\x91\x92\x92\x94\4\1\xc4\0\xcd\x27\x10\x94\4\1\xc4\0\1\x90"),
          "may count up to 10000"},
         {BYTES("\x91\x92\x90\x91\x92\3\xc4\1k"), "an operation is"},   // session
-        {BYTES("\x91\x92\x90\x91\x92\x08\xc4\1k"), "an operation is"}, // get
+        {BYTES("\x91\x92\x90\x91\x92\x09\xc4\1k"), "an operation is"}, // head
         {BYTES("\x91\x92\x90\x91\x92\x06\xc4\1k"), "an operation is"}, // no ttl
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\0\0"),
          "a key has 1 to 1024 bytes"}, // delete
-        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\4"), "a flag is unknown"},
+        {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\x20"), "a flag is unknown"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
         bool is_read = branches_unpack(rows[i].bytes, &room, &unpacked, &reason);

@@ -101,10 +101,11 @@ static void more_parts_than_in_the_largest_txn_are_not_parsed(void **state)
     struct cs_buffer text = {0};
     for (int i = 0; i < 16; i++) {
         append_list(&text, i == 0 ? "{\"if\":[" : ",\"else\":{\"if\":[",
-                    "[\"value\"," BYTES ",\"=\"," BYTES "]", 64);
+                    "[\"value\"," BYTES ",\"=\"," BYTES ",{\"end\":" BYTES "}]", 64);
         append_list(&text, ",\"then\":[",
-                    "[\"put\"," BYTES "," BYTES ",{\"ttl_ms\":1,\"owner\":" BYTES
-                    ",\"keep\":true,\"prev\":true}]",
+                    "[\"list\"," BYTES ",{\"end\":" BYTES ",\"after\":" BYTES
+                    ",\"owned_by\":" BYTES ",\"delimiter\":" BYTES
+                    ",\"limit\":1,\"keys\":true,\"count\":true}]",
                     64);
     }
     buffer_append(&text, "}}}}}}}}}}}}}}}}", 16);
@@ -112,7 +113,7 @@ static void more_parts_than_in_the_largest_txn_are_not_parsed(void **state)
     for (int i = 0; i < 2; i++) {
         text.bytes = 0;
         out.bytes = 0;
-        append_list(&text, "[", i == 0 ? "{}" : "0", i == 0 ? 10000 : 13000);
+        append_list(&text, "[", i == 0 ? "{}" : "0", i == 0 ? 14000 : 17000);
         assert_false(in_json_read(view_of_buffer(&text), &out, reason));
         assert_non_null(strstr(reason, "at most 1024"));
         assert_int_equal(out.bytes, 0);

@@ -176,6 +176,31 @@ withhold(struct response *response, enum cs_status status, const char *message)
 }
 
 /*
+ * A write that has read too much cannot be refused any more, so its response loses the reads (V3).
+ * A client may not control its batches, so reads are dropped only from a batch that is full already.
+ */
+static void
+maybe_drop_reads(struct router *router, const struct call *call, struct response *sent)
+{
+    size_t bytes = sent->results.bytes + sent->result.items.bytes;
+    if (bytes <= CLIENT_SMALL_RESPONSE_BYTES || sent->result.status == CS_PRECONDITION ||
+        (call->bytes.bytes <= LIMIT_CLIENT_ANSWER_BYTES &&
+         clients_may_send_value(&router->clients, call->client, bytes))) {
+        return;
+    }
+    struct key_result result;
+    router->results.bytes = 0;
+    while (key_result_take(&sent->results, &result)) {
+        key_result_drop_reads(&result);
+        key_result_pack(&router->results, &result);
+    }
+    sent->results = view_of_buffer(&router->results);
+    if (sent->result.item_count > 0) {
+        key_result_drop_reads(&sent->result);
+    }
+}
+
+/*
  * The service treats a transaction's fence as its last condition and names the first condition that
  * fails. But a failed fence prevents every branch, so it is the cause to report.
  */
@@ -228,6 +253,7 @@ void router_respond(struct router *router,
     } else if (sent.result.has_value && exceeds_share(router, call, response)) {
         withhold(&sent, CS_OVERLOADED, RESPONSES_UNREAD);
     }
+    maybe_drop_reads(router, call, &sent);
     finish_part(router, call, (uint32_t)response->id, &sent);
 }
 

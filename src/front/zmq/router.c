@@ -118,6 +118,7 @@ void router_close(struct router **router_slot)
     buffer_fini(&router->orphans);
     buffer_fini(&router->scratch);
     buffer_fini(&router->branches);
+    buffer_fini(&router->results);
     free(router->storage);
     free(router);
     *router_slot = NULL;
