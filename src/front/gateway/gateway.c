@@ -22,8 +22,7 @@ enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
-    CALL_MS = 5000,
-    MARGIN_MS = 1000, // for the engine's response to a call that has timed out
+    CALL_MS = 15 * 1000, // reached only if the engine is stuck; its own timeout is 5 s
     SLICE_MS = 250,   // how often a waiting worker checks whether the server stops
 };
 
@@ -113,7 +112,7 @@ static bool open_unpooled_call(struct worker *worker)
     struct gateway *gateway = worker->gateway;
     uint32_t count = atomic_fetch_add(&gateway->unpooled_count, 1);
     worker->exchange.is_unpooled = true;
-    return open_call(worker, count < gateway->settings->http_threads ? CALL_MS : 1);
+    return open_call(worker, count < gateway->settings->http_threads ? 0 : 1);
 }
 
 static void leave_unpooled(struct worker *worker)
@@ -138,7 +137,7 @@ static void run_until(struct exchange *exchange, bool (*is_done)(const struct re
 {
     struct relay *relay = &exchange->relay;
     struct pollfd polled = {.fd = etcd_link_descriptor(relay->link), .events = POLLIN};
-    uint64_t deadline_ms = clock_now_ms() + CALL_MS + MARGIN_MS;
+    uint64_t deadline_ms = clock_now_ms() + CALL_MS;
     while (!is_done(relay)) {
         if (relay_advance(relay)) {
             continue;
@@ -249,7 +248,7 @@ static bool serve_call(struct worker *worker)
 {
     struct exchange *exchange = &worker->exchange;
     bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
-    if (!(is_unpooled ? open_unpooled_call(worker) : open_call(worker, CALL_MS))) {
+    if (!(is_unpooled ? open_unpooled_call(worker) : open_call(worker, 0))) {
         return false;
     }
     relay_read_body(&exchange->relay, exchange->request->body);
