@@ -1,5 +1,5 @@
 #!/bin/sh
-# deps.sh run|deb|check|check-full|soak|bench...: install the Debian packages that are missing,
+# deps.sh run|deb|check|check-full|soak|bench|kubernetes...: install the Debian packages that are missing,
 # saying which and why. Does nothing, fast and silently, when all are there. sudo only if not root.
 set -eu
 set -f
@@ -12,7 +12,8 @@ deb_packages='build-essential debhelper'
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
-    lintian systemd strace'
+    lintian systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
+    postgresql'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
@@ -30,7 +31,8 @@ for purpose in "$@"; do
     check-full) wanted="$wanted $deb_packages $full_packages" why="to build, test and lint consens" ;;
     soak) wanted="$wanted $soak_packages" why="for all tests of consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd" ;;
-    *) echo "usage: deps.sh run|deb|check|check-full|soak|bench..." >&2 && exit 2 ;;
+    kubernetes) wanted="$wanted jq" why="to test consens under Kubernetes" ;;
+    *) echo "usage: deps.sh run|deb|check|check-full|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
 done
 
@@ -75,3 +77,16 @@ apt_get satisfy --no-install-recommends "$list" ||
         echo "apt-get could not install$missing (its output is above)." >&2
         exit 1
     }
+
+# Debian starts the servers that it installs. The tests run their own, so the new ones are stopped
+# and disabled. That may fail where no init system runs, and then nothing was started.
+for pair in etcd-server:etcd patroni:patroni postgresql-common:postgresql; do
+    package=${pair%:*} service=${pair#*:}
+    if ! printf '%s\n' "$installed" | grep -qxF "$package" &&
+        [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ]; then
+        {
+            $sudo invoke-rc.d "$service" stop || true
+            $sudo systemctl disable "$service" || $sudo update-rc.d "$service" disable || true
+        } >>"$log" 2>&1
+    fi
+done

@@ -17,6 +17,9 @@ deps-check-full: ## install also those of `make check-full`
 deps-soak: ## install also those of `make soak`
 	@config/deps.sh run check check-full soak
 
+deps-kubernetes: ## install also Debian's packages for `make kubernetes`
+	@config/deps.sh run check kubernetes
+
 deps-bench: ## install also etcd, which `make bench` measures beside us
 	@config/deps.sh run bench
 
@@ -232,6 +235,9 @@ TRIES ?= 1
 mistakes: program ## what operators do to one machine: nothing is lost, the node comes back; TRIES=1
 	@TRIES=$(TRIES) TEST_TIMEOUT=$$((300 * $(TRIES))) EACH_JOBS=$$((2 * $(JOBS))) \
 	    tests/tools/each.sh $(MISTAKES) # they mostly wait
+
+kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults; from PATH, or by micromamba
+	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/run.sh
 
 packages: deps-soak deb ## install, use, upgrade and purge the packages in a debootstrap root
 	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/packages/install.sh

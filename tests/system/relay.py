@@ -5,14 +5,14 @@ relay.py COUNTER DELAY_MS BYTES_PER_S FROM:TO...
 
 Carries connections from each port FROM to port TO. Bytes take DELAY_MS in each direction. All
 connections to one port share BYTES_PER_S towards it (0: no limit). The file COUNTER has the
-number of bytes that went towards these ports. The relay ends after five minutes.
+number of bytes that went towards these ports. The relay ends after RELAY_SECONDS (300).
 """
 import asyncio
 import os
 import sys
 import time
 
-LIFE_SECONDS = 300
+LIFE_SECONDS = int(os.environ.get("RELAY_SECONDS", 300))
 PIECE_BYTES = 4096  # connections take turns on a thin link, as their packets would
 
 

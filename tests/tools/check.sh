@@ -90,6 +90,7 @@ tier_soak() {
     step client-sim counts build/release/tests/unit/test_client_simulation "$seed" 2000
     step lincheck counts "${make[@]}" SEED="$seed" lincheck
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
+    step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step fuzz counts "${make[@]}" fuzz
     step tsan counts "${make[@]}" VARIANT=tsan unit
     step packages counts "${make[@]}" -j1 packages

@@ -23,7 +23,7 @@ enum {
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
     CALL_MS = 15 * 1000, // reached only if the engine is stuck; its own timeout is 5 s
-    SLICE_MS = 250,   // how often a waiting worker checks whether the server stops
+    SLICE_MS = 250,      // how often a waiting worker checks whether the server stops
 };
 
 struct gateway {
@@ -219,12 +219,8 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
         return false;
     }
     const struct etcd_method *method = exchange->target.method;
-    if (exchange->target.page != NULL) {
-        out->is_stranger = !exchange->is_trusted;
-        return true;
-    }
-    out->body_name = "request";
-    if (!exchange->is_trusted && method->is_public) {
+    out->body_name = "request"; // Patroni sends one even with GET /version
+    if (exchange->target.page != NULL || (!exchange->is_trusted && method->is_public)) {
         out->is_stranger = true;
         out->body_bytes_max = STRANGER_BODY_BYTES_MAX;
         return true;

@@ -1,0 +1,72 @@
+#!/usr/bin/env bash
+# etcd's JSON gateway on a secure node: the bytes that clients parse, streams, and strangers.
+. "$(dirname "$0")/lib.sh"
+. "$here/lib_secure.sh"
+cd "$work" || exit 1
+
+secure_init 1
+printf 'server\n    http\n        threads = 4\n' >>consens.cfg
+with_etcd
+start 0
+until_true 30 all_ready
+base=https://$(etcd_address 0)
+
+# Of a header, only the revision is kept. The status comes last.
+fetch() {
+    curl -sS -m 10 -w ' %{http_code}' "$base$1" "${@:2}" 2>&1 |
+        sed -E 's/"cluster_id":"[0-9]+","member_id":"[0-9]+",("revision":"[0-9]+"),"raft_term":"[0-9]+"/\1/g'
+}
+call() { fetch "$1" -H "Authorization: $root_token" --data-binary "$2" "${@:3}"; }
+error() { echo "{\"error\":\"etcdserver: $1\",\"message\":\"etcdserver: $1\",\"code\":$2} $3"; }
+
+is '/version, with a body as Patroni sends it' '{"etcdserver":"3.5.21","etcdcluster":"3.5.0"} 200' "$(fetch /version -XGET -d '{}')"
+is '/health' '{"health":"true","reason":""} 200' "$(fetch /health)"
+is '/livez and /readyz' 'ok 200ok 200' "$({ fetch /livez && fetch /readyz; } | tr -d '\n')"
+like '/metrics says where ours are' '/-/metrics.* 404$' "$(fetch /metrics)"
+like 'v2 is refused in words' 'v2 API.* 404$' "$(fetch /v2/keys/a)"
+like 'Patroni lists the members before it logs in' "\"clientURLs\":\[\"$base\"\].* 200$" \
+    "$(fetch /v3beta/cluster/member/list -d '{}')"
+is 'keys need a token' "$(error 'user name is empty' 3 400)" "$(fetch /v3/kv/range -d '{"key":"YQ=="}')"
+is 'a valid one' "$(error 'invalid auth token' 16 401)" "$(fetch /v3/kv/range -d '{"key":"YQ=="}' -H 'Authorization: x')"
+
+is 'put' '{"header":{"revision":"2"}} 200' "$(call /v3/kv/put '{"key":"YQ==","value":"MQ=="}')"
+is 'range' '{"header":{"revision":"2"},"kvs":[{"key":"YQ==","create_revision":"2","mod_revision":"2","version":"1","value":"MQ=="}],"count":"1"} 200' \
+    "$(call /v3alpha/kv/range '{"key":"YQ=="}')"
+is 'an error' "$(error 'requested lease not found' 5 404)" "$(call /v3/kv/lease/revoke '{"ID":7}')"
+like 'a method that is not offered' 'consens token add.*"code":12} 501$' "$(call /v3/auth/user/add '{}')"
+is 'a lease' '{"header":{"revision":"2"},"ID":"-7","TTL":"60"} 200' "$(call /v3/lease/grant '{"ID":-7,"TTL":60}')"
+renewed='{"result":{"header":{"revision":"2"},"ID":"-7","TTL":"60"}}'
+is 'one renewal' "$renewed"$'\n 200' "$(call /v3/lease/keepalive '{"ID":"-7"}')"
+is 'two in one body' "$renewed"$'\n{"result":{"header":{"revision":"2"},"ID":"8"}}\n 200' \
+    "$(call /v3/lease/keepalive '{"ID":"-7"} {"ID":8}')"
+
+call /v3/lease/grant '{"ID":8,"TTL":60}' >/dev/null
+is 'a lock' '{"header":{"revision":"3"},"key":"bC84"} 200' "$(call /v3/lock/lock '{"name":"bA==","lease":8}')"
+has_lockers() { [[ $(call /v3/kv/range '{"key":"bC8=","range_end":"bDA="}') == *"\"count\":\"$1\""* ]]; }
+curl -s -m 20 -H "Authorization: $root_token" "$base/v3/lock/lock" -d '{"name":"bA==","lease":-7}' &
+helpers+=($!)
+until_true 10 has_lockers 2 && kill $! && until_true 10 has_lockers 1
+is 'a client that disconnects leaves the queue of the lock' 0 $?
+
+call /v3/kv/compaction '{"revision":4}' >/dev/null
+like 'the response ends with a compacted watch' '"canceled":true,"compact_revision":"4"\}\} 200$' \
+    "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' | tr -d '\n')"
+{ printf '{"key":"Yg==","value":"' && head -c 1572000 /dev/zero | base64 -w0 && echo '"}'; } >large.json
+like 'a value of almost 1.5 MiB' ' 200$' "$(call /v3/kv/put @large.json)"
+
+is 'the bodies of 40 logins are awaited without a worker' '200 200' \
+    "$(TOKEN=$root_token /usr/bin/python3 -S - "${etcd_ports[0]}" <<'PYTHON' 2>&1
+import http.client, json, os, ssl, sys
+tls = ssl.create_default_context(cafile="ca.pem")
+body = json.dumps({"name": "root", "password": os.environ["TOKEN"]}).encode()
+def begin():
+    connection = http.client.HTTPSConnection("127.0.0.1", sys.argv[1], context=tls, timeout=3)
+    connection.request("POST", "/v3/auth/authenticate", body[:9], {"Content-Length": len(body)})
+    return connection
+def end(connection):
+    connection.send(body[9:])
+    return connection.getresponse().status
+slow = [begin() for _ in range(40)]
+print(end(begin()), end(slow[0]))
+PYTHON
+)"

@@ -1,0 +1,133 @@
+#!/usr/bin/env bash
+# Debian's clients of etcd, unchanged: etcdctl and two Python libraries on three nodes, the move
+# from a living etcd, and a secure node.
+# needs: tools
+. "$(dirname "$0")/lib.sh"
+export ETCDCTL_API=3 no_proxy='*'
+cd "$work" || exit 1
+
+free_ports 2
+old=127.0.0.1:${ports[0]} old_peer=http://127.0.0.1:${ports[1]}
+etcd --name old --data-dir old --listen-client-urls "http://$old" --advertise-client-urls "http://$old" \
+    --listen-peer-urls "$old_peer" --initial-advertise-peer-urls "$old_peer" \
+    --initial-cluster "old=$old_peer" >etcd.log 2>&1 &
+helpers+=($!)
+etcd_cluster 3
+is 'three nodes are ready' 0 $?
+all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
+
+ctl() { timeout 20 etcdctl --endpoints "$all" "$@" 2>&1 | paste -sd ' '; }
+has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
+
+# ---- etcdctl, beside the native API ----
+is 'put' OK "$(ctl put app/a 1)"
+is 'the native API reads it' 1 "$(get 1 app/a)"
+put 2 app/b 2 >/dev/null
+is 'get reads what the native API wrote' 'app/a 1 app/b 2' "$(ctl get --prefix app/)"
+revision=$(ctl get app/b -w json | jq .kvs[0].mod_revision)
+like 'both tell the same revision' "ETag: \"$revision\"" "$(curl -sSI "$(url 0)/app/b")"
+is 'txn' 'SUCCESS  OK  app/b 3' "$(printf 'value("app/a") = "1"\n\nput app/b 3\nget app/b\n\n\n' | ctl txn)"
+is 'a read of the past' 'app/b 2' "$(ctl get app/b --rev "$revision")"
+
+etcdctl --endpoints "$all" watch --prefix app/ --rev "$revision" >watched &
+helpers+=($!)
+read -r _ lease _ < <(ctl lease grant 60)
+ctl put app/c 4 --lease "$lease" >/dev/null
+like 'a lease and its keys' 'TTL\(60s\).*keys\(\[app/c\]\)' "$(ctl lease timetolive "$lease" --keys)"
+like 'its renewal' 'keepalived with TTL\(60\)' "$(ctl lease keep-alive --once "$lease")"
+ctl lease revoke "$lease" >/dev/null
+until_true 10 has_lines watched 12
+is 'watch' 'PUT app/b 2 PUT app/b 3 PUT app/c 4 DELETE app/c ' "$(paste -sd ' ' watched)"
+
+lockers=()
+for _ in 1 2 3; do
+    ctl lock job -- sh -c 'echo in >>locked; sleep 0.1; echo out >>locked' >/dev/null &
+    lockers+=($!)
+done
+wait "${lockers[@]}"
+is 'lock admits one at a time' 'in out in out in out' "$(paste -sd ' ' locked)"
+etcdctl --endpoints "$all" elect boss ann >elected &
+helpers+=($!)
+until_true 10 has_lines elected 2
+like 'elect' '^boss/[0-9a-f]+ ann$' "$(paste -sd ' ' elected)"
+
+is 'member list' "$(printf 'http://%s\n' ${all//,/ } | sort | xargs)" \
+    "$(ctl member list -w json | jq -r '[.members[].clientURLs[]] | sort | join(" ")')"
+is 'endpoint status finds one leader' 1 "$(ctl endpoint status | grep -o ', true, ' | wc -l)"
+is 'endpoint health' 3 "$(ctl endpoint health | grep -o 'is healthy' | wc -l)"
+ctl compact $((revision + 1)) >/dev/null
+like 'compact' 'required revision has been compacted' "$(ctl get app/b --rev "$revision")"
+like 'defrag' '(Finished defragmenting.*){3}' "$(ctl defrag)"
+like 'snapshot save names our command' 'consens backup' "$(all=$(etcd_address 0) ctl snapshot save saved)"
+like 'member remove does' 'consens server --join' "$(ctl member remove 1)"
+like 'user add does' 'consens token add' "$(ctl user add ann:secret)"
+like 'auth enable does' 'consens init' "$(ctl auth enable)"
+
+# ---- Python ----
+is 'etcd3 and etcd3gw' 'etcd3 txn: True 8 1
+etcd3 lease: 30 30 py/session
+etcd3 watch: PutEvent:py/stock@0 PutEvent:py/stock@1 PutEvent:py/sold@1 PutEvent:py/session@2 DeleteEvent:py/session@3
+etcd3 lock: True False
+etcd3 cluster: 3 True
+etcd3gw reads what gRPC wrote: 8
+etcd3gw txn: True False True
+etcd3gw lease: 30 gw/b
+etcd3gw watch: 1 3 4 DELETE
+etcd3gw lock: True False' "$(timeout 60 "$here/etcd_clients.py" "${etcd_ports[0]}" 2>&1)"
+
+# ---- moving in, while etcd is written to ----
+write_to_etcd() { # from, to: puts these keys, and deletes every fifth one again
+    /usr/bin/python3 -S - "$old" "$1" "$2" <<'PYTHON'
+import base64, http.client, json, sys
+connection = http.client.HTTPConnection(sys.argv[1], timeout=20)
+def call(name, **fields):
+    body = {field: base64.b64encode(value).decode() for field, value in fields.items()}
+    connection.request("POST", "/v3/kv/" + name, json.dumps(body))
+    assert b"revision" in connection.getresponse().read()
+for i in range(int(sys.argv[2]), int(sys.argv[3])):
+    call("put", key=b"moved/%d" % i, value=bytes([i % 256]) * i)
+    if i % 5 == 4:
+        call("deleterange", key=b"moved/%d" % (i // 5))
+PYTHON
+}
+keys_of() { all=$1 ctl get --prefix moved/ -w json | jq -c '[.kvs[]? | [.key, .value]]'; }
+is_mirrored() { [ "$(keys_of "$old")" = "$(keys_of "$all")" ]; }
+until_true 20 curl -sf -o /dev/null "http://$old/health"
+write_to_etcd 0 100
+etcdctl --endpoints "$old" make-mirror --prefix moved/ --dest-prefix moved/ "$(etcd_address 0)" >mirror.log 2>&1 &
+helpers+=($!)
+write_to_etcd 100 300
+until_true 20 is_mirrored
+is 'make-mirror copies old keys, new keys and deletions' '0 240' "$? $(keys_of "$all" | jq length)"
+
+# ---- a secure node ----
+for node in 0 1 2; do kill_nine $node; done
+. "$here/lib_secure.sh"
+mkdir secure && cd secure || exit 1
+new=(openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -days 1)
+"${new[@]}" -subj /CN=clients -keyout clients.key -out clients.pem 2>/dev/null
+"${new[@]}" -subj /CN=web -keyout web.key -out web.pem -CA clients.pem -CAkey clients.key \
+    -addext basicConstraints=CA:FALSE 2>/dev/null
+secure_init 1
+printf 'server\n    tls\n        client-ca = "secure/clients.pem"\n' >>../consens.cfg
+with_etcd
+start 0 --data secure/data
+until_true 30 all_ready
+token=$("$consens" token add web --write web/ --config ../consens.cfg 2>/dev/null)
+all=https://$(etcd_address 0)
+export ETCDCTL_CACERT=$work/ca.pem
+
+like 'TLS alone gives no access' 'user name is empty' "$(ctl get web/a)"
+like 'nor does a wrong password' 'authentication failed' "$(ctl --user web:guess get web/a)"
+is 'the token is the password' OK "$(ctl --user "web:$token" put web/a 1)"
+is 'a client certificate names the user' 'web/a 1' "$(ctl --cert web.pem --key web.key get --prefix web/)"
+for command in 'put other 1' 'get --from-key web/' 'del other' 'watch other'; do
+    # shellcheck disable=SC2086 # the words of a command
+    like "$command is beyond the user's prefix" 'permission denied' "$(ctl --user "web:$token" $command)"
+done
+like 'also with the certificate' 'permission denied' "$(ctl --cert web.pem --key web.key put other 1)"
+is 'root writes there' OK "$(ctl --user "root:$root_token" put other 1)"
+like 'the JSON gateway takes the certificate too' '"value":"MQ=="' \
+    "$(curl -sS -m 10 --cert web.pem --key web.key "$all/v3/kv/range" -d '{"key":"d2ViL2E="}')"
+"$consens" token rm web --config ../consens.cfg >/dev/null 2>&1
+like 'a removed user is shut out' 'authentication failed' "$(ctl --user "web:$token" get web/a)"

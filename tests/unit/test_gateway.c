@@ -1,0 +1,365 @@
+/*
+ * The handler without a server. This file replaces front/etcd: a test says what the next turn of
+ * the link does to the call.
+ */
+#include "front/gateway/gateway.h"
+
+#include "net/refusal.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+static struct etcd_call {
+    struct etcd_sink *sink; // NULL: closed
+    struct etcd_caller caller;
+    bool is_trusted;
+    int request_count;
+} call;
+
+static struct etcd_link {
+    int open_count;
+    void (*next)(void);
+} link;
+
+static const struct etcd_method methods[] = {
+    {.json_path = "/v3/put", .request = &pb__put_request__descriptor},
+    {.json_path = "/v3/login", .request = &pb__empty__descriptor, .is_public = true},
+    {.json_path = "/v3/lock",
+     .request = &pb__lock_request__descriptor,
+     .is_lasting = true},
+    {.json_path = "/v3/watch",
+     .request = &pb__watch_request__descriptor,
+     .takes_stream = true,
+     .gives_stream = true,
+     .is_lasting = true},
+};
+
+const struct etcd_method *etcd_method_of_json(struct cs_view path)
+{
+    for (size_t i = 0; i < sizeof methods / sizeof *methods; i++) {
+        if (view_is_text(path, methods[i].json_path)) {
+            return &methods[i];
+        }
+    }
+    return NULL;
+}
+
+const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
+{
+    (void)path;
+    return &methods[1];
+}
+
+struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+{
+    (void)etcd, (void)is_lasting;
+    link.open_count++;
+    return &link;
+}
+
+void etcd_link_close(struct etcd_link **closing)
+{
+    (*closing)->open_count--;
+}
+
+int etcd_link_descriptor(const struct etcd_link *polled)
+{
+    (void)polled;
+    return -1;
+}
+
+bool etcd_link_receive(struct etcd_link *read)
+{
+    void (*next)(void) = read->next;
+    read->next = NULL;
+    if (next != NULL) {
+        next();
+    }
+    return next != NULL;
+}
+
+struct etcd_call *etcd_call_open(struct etcd_link *used,
+                                 const struct etcd_method *method,
+                                 const struct etcd_caller *caller,
+                                 struct etcd_sink *sink)
+{
+    (void)used, (void)method;
+    call = (struct etcd_call){.sink = sink, .caller = *caller};
+    return &call;
+}
+
+void etcd_call_receive(struct etcd_call *asked,
+                       ProtobufCMessage *request,
+                       size_t wire_bytes,
+                       struct arena *arena)
+{
+    (void)request, (void)wire_bytes;
+    asked->request_count++;
+    arena_fini(arena);
+}
+
+bool etcd_call_is_busy(const struct etcd_call *asked)
+{
+    (void)asked;
+    return false;
+}
+
+void etcd_call_end_input(struct etcd_call *asked)
+{
+    (void)asked;
+}
+
+bool etcd_call_is_trusted(const struct etcd_call *asked)
+{
+    return asked->is_trusted;
+}
+
+void etcd_call_authenticate(struct etcd_call *asked)
+{
+    asked->is_trusted = view_is_text(asked->caller.token, "good");
+    if (!asked->is_trusted) {
+        asked->sink->end(asked->sink, ETCD_UNAUTHENTICATED, "who?");
+    }
+}
+
+void etcd_call_close(struct etcd_call **closing)
+{
+    (*closing)->sink = NULL;
+}
+
+/* ---- what the link can do ---- */
+
+static void succeed(void)
+{
+    Pb__LockResponse response = PB__LOCK_RESPONSE__INIT;
+    response.key = message_bytes(view_of_text("a"));
+    call.sink->send(call.sink, &response.base);
+    call.sink->end(call.sink, ETCD_OK, "");
+}
+
+static void lose_leader(void)
+{
+    call.sink->end(call.sink, ETCD_UNAVAILABLE, "no leader");
+}
+
+static void create_and_cancel(void)
+{
+    Pb__WatchResponse response;
+    pb__watch_response__init(&response);
+    response.created = true;
+    call.sink->send(call.sink, &response.base);
+    response.created = false;
+    response.canceled = true;
+    call.sink->send(call.sink, &response.base);
+}
+
+/* ---- the server's part ---- */
+
+static struct settings settings;
+static struct gateway *gateway;
+static void *worker;
+static struct http_request request;
+static struct http_field fields[2];
+static struct http_plan plan;
+static atomic_bool is_stopping;
+
+static int set_up(void **state)
+{
+    (void)state;
+    settings = (struct settings){.http_threads = 4};
+    request = (struct http_request){.method = view_of_text("POST"),
+                                    .fields = fields,
+                                    .field_count = 2,
+                                    .is_stopping = &is_stopping};
+    fields[0] = (struct http_field){view_of_text("Host"), view_of_text("localhost")};
+    fields[1] = (struct http_field){0};
+    is_stopping = false;
+    link.next = NULL;
+    call = (struct etcd_call){0};
+    gateway = gateway_new(NULL, &settings);
+    worker = gateway_handler.open(gateway);
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    gateway_handler.finish(worker);
+    gateway_handler.close(worker);
+    gateway_destroy(&gateway);
+    return link.open_count == 0 && call.sink == NULL ? 0 : -1;
+}
+
+static void set_field(const char *name, const char *value)
+{
+    fields[1] = (struct http_field){view_of_text(name), view_of_text(value)};
+}
+
+// A request that is not admitted leaves `plan` zeroed.
+static const struct http_reply *
+ask(const char *path, const char *body, void (*next)(void))
+{
+    gateway_handler.finish(worker);
+    request.path = view_of_text(path);
+    request.body = view_of_text(body);
+    link.next = next;
+    plan = (struct http_plan){0};
+    if (!gateway_handler.plan(worker, &request, &plan)) {
+        plan = (struct http_plan){0};
+    }
+    return gateway_handler.respond(worker);
+}
+
+static void check_reply(const struct http_reply *reply, int status, const char *body)
+{
+    assert_int_equal(reply->status, status);
+    assert_int_equal(reply->body.bytes, strlen(body));
+    assert_memory_equal(reply->body.data, body, strlen(body));
+}
+
+static void check_chunk(struct http_stream *stream, enum http_flow flow, const char *text)
+{
+    struct cs_buffer chunk = {0};
+    assert_int_equal(stream->read(stream, &chunk), flow);
+    buffer_append(&chunk, "", 1);
+    assert_string_equal(chunk.data, text);
+    buffer_fini(&chunk);
+}
+
+#define CREATE   "{\"create_request\":{}}"
+#define CREATED  "{\"result\":{\"created\":true}}\n"
+#define CANCELED "{\"result\":{\"canceled\":true}}\n"
+#define NO_LEADER                                                                        \
+    "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"no leader\",\"http_status\":\"Service Unavailable\"}}"
+
+static void
+a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
+{
+    (void)state;
+    struct http_stream *stream = ask("/v3/watch", CREATE "\n" CREATE, NULL)->stream;
+    assert_int_equal(call.request_count, 0); // the server may still refuse the stream
+    assert_null(stream->begin(stream, 0));
+    assert_int_equal(call.request_count, 2);
+    link.next = create_and_cancel;
+    assert_ptr_equal(stream->begin(stream, 0)->stream, stream);
+    check_chunk(stream, HTTP_FLOW_MORE, CREATED);
+    link.next = create_and_cancel;
+    check_chunk(stream, HTTP_FLOW_MORE, CANCELED);
+    assert_non_null(link.next); // back-pressure
+    check_chunk(stream, HTTP_FLOW_MORE, CREATED);
+    check_chunk(stream, HTTP_FLOW_END, CANCELED);
+    stream->destroy(stream);
+}
+
+static void an_error_sets_the_status_unless_a_response_came_first(void **state)
+{
+    (void)state;
+    check_reply(ask("/v3/put", "", lose_leader), 503,
+                "{\"error\":\"no leader\",\"message\":\"no leader\",\"code\":14}");
+    set_field("grpc-metadata-hasleader", "true");
+    struct http_stream *stream = ask("/v3/watch", CREATE, lose_leader)->stream;
+    assert_true(call.caller.needs_leader);
+    check_reply(stream->begin(stream, 0), 503, NO_LEADER);
+    stream->destroy(stream);
+
+    stream = ask("/v3/watch", CREATE CREATE, create_and_cancel)->stream;
+    assert_int_equal(stream->begin(stream, 0)->status, 200);
+    check_chunk(stream, HTTP_FLOW_MORE, CREATED);
+    check_chunk(stream, HTTP_FLOW_MORE, CANCELED);
+    check_chunk(stream, HTTP_FLOW_IDLE, "");
+    link.next = lose_leader;
+    check_chunk(stream, HTTP_FLOW_END, NO_LEADER);
+    stream->destroy(stream);
+}
+
+static void a_client_whose_certificate_expires_gets_no_further_event(void **state)
+{
+    (void)state;
+    const struct refusal refusal = {.status = CS_UNAUTHORIZED, .detail = "expired"};
+    struct http_stream *stream =
+        ask("/v3/watch", CREATE CREATE, create_and_cancel)->stream;
+    assert_non_null(stream->begin(stream, 0));
+    stream->refuse(stream, &refusal);
+    check_chunk(
+        stream, HTTP_FLOW_END,
+        "{\"error\":{\"grpc_code\":16,\"http_code\":401,\"message\":\"expired\",\"http_status\":\"Unauthorized\"}}");
+    stream->destroy(stream);
+}
+
+static void a_lock_gets_a_late_plain_reply_also_when_the_server_stops(void **state)
+{
+    (void)state;
+    struct http_stream *stream = ask("/v3/lock", "{}", NULL)->stream;
+    assert_null(stream->begin(stream, 0));
+    link.next = succeed;
+    const struct http_reply *reply = stream->begin(stream, 0);
+    assert_null(reply->stream);
+    check_reply(reply, 200, "{\"key\":\"YQ==\"}");
+    stream->destroy(stream);
+
+    is_stopping = true;
+    stream = ask("/v3/lock", "{}", NULL)->stream;
+    assert_int_equal(stream->begin(stream, 0)->status, 503);
+    stream->destroy(stream);
+    assert_int_equal(ask("/v3/put", "{}", NULL)->status, 503);
+}
+
+static void pages_of_other_sites_make_no_call(void **state)
+{
+    (void)state;
+    set_field("Origin", "http://other.example");
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 403);
+    fields[0].value = view_of_text("other.example"); // DNS rebinding
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 403);
+    set_field("Accept", "*/*");
+    request.method = view_of_text("GET"); // as for an image
+    assert_int_equal(ask("/v3/put", "", succeed)->status, 405);
+    assert_int_equal(call.request_count, 0);
+}
+
+static void a_stranger_gets_no_admission_and_no_link(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *path;
+        bool is_stranger;
+        bool has_whole_body;
+    } cases[] = {{"/v3/put", true, true},
+                 {"/v3/put", false, false},
+                 {"/v3/watch", false, true},
+                 {"/v3/lock", false, true}};
+    settings.secret[0] = 's';
+    set_field("Authorization", "bad");
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        request.is_stranger = cases[i].is_stranger;
+        request.has_whole_body = cases[i].has_whole_body;
+        const struct http_reply *reply = ask(cases[i].path, "{}", succeed);
+        assert_true(reply->status == 401 && reply->is_stranger && reply->stream == NULL);
+        assert_true(plan.pool == HTTP_POOL_NONE && plan.body_name == NULL);
+    }
+    assert_true(ask("/v3/login", "{}", succeed)->is_stranger);
+    assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
+                plan.body_bytes_max <= 4096);
+
+    set_field("Authorization", "good");
+    request.is_stranger = true;
+    assert_false(ask("/v3/put", "{}", succeed)->is_stranger);
+    assert_int_equal(plan.pool, HTTP_POOL_REGULAR);
+}
+
+int main(void)
+{
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+    const struct CMUnitTest tests[] = {
+        TEST(a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch),
+        TEST(an_error_sets_the_status_unless_a_response_came_first),
+        TEST(a_client_whose_certificate_expires_gets_no_further_event),
+        TEST(a_lock_gets_a_late_plain_reply_also_when_the_server_stops),
+        TEST(pages_of_other_sites_make_no_call),
+        TEST(a_stranger_gets_no_admission_and_no_link),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
