@@ -131,8 +131,11 @@ static void refuse_held(struct announcer *announcer,
 
 void announcer_fini(struct announcer *announcer)
 {
-    while (announcer->held_count > 0) {
-        free(take(announcer, TAILQ_FIRST(&announcer->held)));
+    struct undecided_request *next = TAILQ_FIRST(&announcer->held);
+    while (next != NULL) {
+        struct undecided_request *held = next;
+        next = TAILQ_NEXT(held, links);
+        free(held);
     }
 }
 
