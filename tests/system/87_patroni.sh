@@ -57,7 +57,7 @@ soon() { # WHAT EXPECTED COMMAND...: what the command prints within a minute
 }
 has_role() { code "http://127.0.0.1:${api_ports[$1]}/$2"; }
 primaries() { paste -sd ' ' "$work/primaries"; }
-lock() { curl -s -m 5 "$(url "$1")/service/shop/leader"; }
+lock() { curl -s -m 5 "$(url "$1")/%2Fservice/shop/leader"; }
 renewals() { grep -c 'the leader with the lock' "$work/node-pg$1.log"; }
 has_renewed() { [ "$(renewals "$1")" -ge "$2" ]; }
 

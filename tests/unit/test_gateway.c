@@ -130,6 +130,12 @@ void etcd_call_close(struct etcd_call **closing)
     (*closing)->sink = NULL;
 }
 
+int http_client_watch(struct http_client *client, bool is_long_poll)
+{
+    (void)client, (void)is_long_poll;
+    return -1;
+}
+
 /* ---- what the link can do ---- */
 
 static void succeed(void)
@@ -140,9 +146,16 @@ static void succeed(void)
     call.sink->end(call.sink, ETCD_OK, "");
 }
 
-static void lose_leader(void)
+static void time_out(void)
 {
-    call.sink->end(call.sink, ETCD_UNAVAILABLE, "no leader");
+    call.sink->end(call.sink, ETCD_UNAVAILABLE, "late");
+    link.next = succeed; // if the call were repeated
+}
+
+static void elect_leader(void)
+{
+    call.sink->end(call.sink, ETCD_UNAVAILABLE, "etcdserver: no leader");
+    link.next = succeed;
 }
 
 static void create_and_cancel(void)
@@ -232,8 +245,8 @@ static void check_chunk(struct http_stream *stream, enum http_flow flow, const c
 #define CREATE   "{\"create_request\":{}}"
 #define CREATED  "{\"result\":{\"created\":true}}\n"
 #define CANCELED "{\"result\":{\"canceled\":true}}\n"
-#define NO_LEADER                                                                        \
-    "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"no leader\",\"http_status\":\"Service Unavailable\"}}"
+#define LATE                                                                             \
+    "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"late\",\"http_status\":\"Service Unavailable\"}}"
 
 static void
 a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
@@ -257,12 +270,12 @@ a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
 static void an_error_sets_the_status_unless_a_response_came_first(void **state)
 {
     (void)state;
-    check_reply(ask("/v3/put", "", lose_leader), 503,
-                "{\"error\":\"no leader\",\"message\":\"no leader\",\"code\":14}");
+    check_reply(ask("/v3/put", "", time_out), 503,
+                "{\"error\":\"late\",\"message\":\"late\",\"code\":14}");
     set_field("grpc-metadata-hasleader", "true");
-    struct http_stream *stream = ask("/v3/watch", CREATE, lose_leader)->stream;
+    struct http_stream *stream = ask("/v3/watch", CREATE, time_out)->stream;
     assert_true(call.caller.needs_leader);
-    check_reply(stream->begin(stream, 0), 503, NO_LEADER);
+    check_reply(stream->begin(stream, 0), 503, LATE);
     stream->destroy(stream);
 
     stream = ask("/v3/watch", CREATE CREATE, create_and_cancel)->stream;
@@ -270,9 +283,17 @@ static void an_error_sets_the_status_unless_a_response_came_first(void **state)
     check_chunk(stream, HTTP_FLOW_MORE, CREATED);
     check_chunk(stream, HTTP_FLOW_MORE, CANCELED);
     check_chunk(stream, HTTP_FLOW_IDLE, "");
-    link.next = lose_leader;
-    check_chunk(stream, HTTP_FLOW_END, NO_LEADER);
+    link.next = time_out;
+    check_chunk(stream, HTTP_FLOW_END, LATE);
     stream->destroy(stream);
+}
+
+static void a_call_waits_for_a_leader_unless_it_demands_one(void **state)
+{
+    (void)state;
+    assert_int_equal(ask("/v3/put", "{}", elect_leader)->status, 200);
+    set_field("Grpc-Metadata-Hasleader", "true");
+    assert_int_equal(ask("/v3/put", "{}", elect_leader)->status, 503);
 }
 
 static void a_client_whose_certificate_expires_gets_no_further_event(void **state)
@@ -356,6 +377,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch),
         TEST(an_error_sets_the_status_unless_a_response_came_first),
+        TEST(a_call_waits_for_a_leader_unless_it_demands_one),
         TEST(a_client_whose_certificate_expires_gets_no_further_event),
         TEST(a_lock_gets_a_late_plain_reply_also_when_the_server_stops),
         TEST(pages_of_other_sites_make_no_call),

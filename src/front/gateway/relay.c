@@ -1,5 +1,6 @@
 #include "front/gateway/relay.h"
 
+#include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "proto/json.h"
 
@@ -52,6 +53,7 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 {
     struct relay *relay = (struct relay *)sink;
     if (code != ETCD_OK) {
+        relay->lacks_leader = strcmp(text, FAILURE_NO_LEADER.text) == 0;
         relay_fail(relay, code, text);
     }
     relay->has_ended = true;
