@@ -5,7 +5,7 @@
  * The history is local: it is neither in the digest nor in snapshots, and no write depends on it.
  *
  * Records have consecutive positions, from 1. The ring holds every change whose revision is above
- * the floor (H1), except those of keys that are still marked (pace.h): the sweep appends these.
+ * the floor (V1), except those of keys that are still marked (pace.h): the sweep appends these.
  *
  * Old values have a ring of their own, so that deleting large values does not push out the changes.
  * So there are two limits: `floor` for changes, and history_oldest_readable() for old values.

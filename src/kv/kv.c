@@ -387,14 +387,6 @@ void kv_walk_after(const struct kv *kv,
     walk(items_find_after(&kv->items, key), visit, context);
 }
 
-void kv_walk_after_prefix(const struct kv *kv,
-                          struct cs_view prefix,
-                          kv_visit *visit,
-                          void *context)
-{
-    walk(items_find_after_prefix(&kv->items, prefix), visit, context);
-}
-
 const struct user *kv_user_by_hash(const struct kv *kv, const uint8_t *hash)
 {
     return users_find(&kv->users, USERS_BY_HASH, view_of(hash, CREDENTIAL_BYTES));

@@ -158,10 +158,7 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
 uint64_t
 kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms);
 
-/*
- * These visit the items in key order until `visit` returns false. They start at the key, after the
- * key, or after all keys with the prefix.
- */
+/* These visit the items in key order, from or after the key, until `visit` returns false. */
 typedef bool kv_visit(void *context, const struct kv_item *item);
 void kv_walk_from(const struct kv *kv,
                   struct cs_view key,
@@ -171,10 +168,6 @@ void kv_walk_after(const struct kv *kv,
                    struct cs_view key,
                    kv_visit *visit,
                    void *context);
-void kv_walk_after_prefix(const struct kv *kv,
-                          struct cs_view prefix,
-                          kv_visit *visit,
-                          void *context);
 
 /*
  * These return NULL if there is no such user. A user is valid until the next apply. Root is not

@@ -2,7 +2,7 @@
  * page.h - one page of a list: the keys of a range at one revision, as packed items.
  *
  * page_read() reads the current state in one step. A scan reads any revision that the history
- * still has, in slices between which the state may change (H2).
+ * still has, in slices between which the state may change (V2).
  *
  * Thread: engine only.
  */

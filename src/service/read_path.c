@@ -13,9 +13,16 @@ static uint64_t slice_work(const struct read_path *reads)
 
 static struct read read_of(const struct request *request)
 {
+    // A preferred revision below the minimum would hide the caller's own writes.
+    const struct past past = {.revision = request->past.revision,
+                              .preferred =
+                                  request->past.preferred > 0 &&
+                                          request->past.preferred < request->min_revision
+                                      ? UINT64_MAX
+                                      : request->past.preferred};
     return (struct read){.op = request->command.op,
                          .branches = request->command.branches,
-                         .past = request->past,
+                         .past = past,
                          .user = request->command.user,
                          .is_etcd = request->is_etcd};
 }
@@ -143,7 +150,7 @@ static bool run_slice(struct read_path *reads, struct waiter *waiter)
     }
     end_scan(reads, waiter);
     if (state == SCAN_LOST) {
-        // The next attempt fails, or scans the current revision, which cannot be lost (H2).
+        // The next attempt fails, or scans the current revision, which cannot be lost (V2).
         defer_to_lane(reads, waiter);
         return false;
     }

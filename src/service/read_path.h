@@ -38,7 +38,7 @@ struct read_path {
     uint64_t answered_count;
 };
 
-/* True if the request is a transaction that is served as a read, and stays out of the log (H3). */
+/* True if the request is a transaction that is served as a read, and stays out of the log (V3). */
 bool read_path_takes_txn(struct read_path *reads, const struct request *request);
 void read_path_add(struct read_path *reads,
                    uint64_t client,
