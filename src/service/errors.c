@@ -146,9 +146,15 @@ static void add_timed_out(const struct replica *replica,
                   "another node, increase the timeout, or omit the minimum revision",
                   own, (unsigned long long)kv_revision(replica_state(replica)),
                   (unsigned long long)waiter->min_revision);
+    } else if (state == WAITER_READY && waiter->scan != NULL) {
+        error_add(
+            out,
+            "%s could not scan the keys of this read in time. Read a smaller range, "
+            "or increase the timeout",
+            own);
     } else if (state == WAITER_READY) {
         error_add(out,
-                  "%s was busy with large reads until the timeout. Request fewer "
+                  "%s was busy with other large reads until the timeout. Request fewer "
                   "pages at once, increase the timeout, or use another node",
                   own);
     } else if (state == WAITER_BACKUP) {

@@ -172,6 +172,7 @@ static void counts_are_exact_while_every_turn_overwrites_the_history(void **stat
     const uint64_t late =
         READ(LIST, "k", .command.op.listing.counts = true, .timeout_ms = 2);
     assert_int_equal(await(late).result.status, CS_TIMED_OUT);
+    assert_non_null(strstr((const char *)await(late).detail.data, "could not scan"));
 }
 
 static void a_list_waits_for_its_first_key(void **state)
