@@ -432,7 +432,7 @@ CONSENS_API void consens_request_set_condition(consens_request_t *request,
 /* For all writes. The default is CONSENS_EXACTLY_ONCE. */
 CONSENS_API void consens_request_set_delivery(consens_request_t *request,
                                               enum consens_delivery delivery);
-/* For get, head and list. The default is CONSENS_LINEARIZABLE. */
+/* For get, head, list and a txn that only reads. The default is CONSENS_LINEARIZABLE. */
 CONSENS_API void consens_request_set_consistency(consens_request_t *request,
                                                  enum consens_consistency consistency);
 /* For get, head and list: the node waits until it has this revision. This lets you read your own

@@ -150,7 +150,9 @@ static bool has_own_options(const struct consens_request *request)
     return request->base.command.condition != CONSENS_ALWAYS ||
            request->base.wait_ms != 0 || request->base.command.fence.bytes > 0 ||
            request->base.command.once.bytes > 0 || request->base.past.revision != 0 ||
-           request->base.min_revision != 0 || request->base.has_unless_revision;
+           request->base.min_revision != 0 ||
+           request->base.consistency == REQUEST_LOCAL ||
+           request->base.has_unless_revision;
 }
 
 /* Marks the transaction as invalid, and returns false, if it cannot take this part. */
@@ -172,7 +174,7 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
         request_refuse(
             txn, CONSENS_MALFORMED,
             "an operation of a txn has no condition, wait, fence or idempotency "
-            "key of its own: the txn has them. A read has no revision of its own");
+            "key of its own: the txn has them. A read has no revision or consistency of its own");
     }
     txn->has_write = txn->has_write || request_is_write(part);
     return txn->refusal == CONSENS_OK;

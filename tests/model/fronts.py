@@ -4,6 +4,7 @@ node, and says what it should see of an answer of the model: the two are compare
 import base64
 import http.client
 import json
+import re
 import socket
 import time
 import urllib.parse
@@ -13,10 +14,11 @@ import zmq
 
 STATUS = {"ok": 200, "created": 201, "updated": 200, "deleted": 200, "not_modified": 304, "not_found": 404,
           "precondition_failed": 412, "no_owner": 409, "no_number": 409, "written_twice": 400,
-          "other_request": 422, "timed_out": 503}
+          "other_request": 422, "timed_out": 503, "no_key": 409, "future_revision": 400}
 NOT_SERVED = ("no_quorum", "no_leader", "starting", "old_release", "overloaded")  # nothing was applied
 PATIENCE_S = 30
 ANSWER_S = 70
+DETAILS = (("ttl", "ttl_ms"), ("left", "ttl_left_ms"), ("owner", "owner"), ("count", "count"))  # in model and fronts
 
 
 def until_served(ask):
@@ -28,6 +30,11 @@ def until_served(ask):
         if code not in NOT_SERVED or time.monotonic() > deadline:
             return sent, got
         time.sleep(0.02)
+
+
+def may_have_other_ttl(request):
+    """A touch has no revision, so a local read or one of the past may know another TTL. It is then left out."""
+    return bool(request.keys() & {"consistency", "revision", "prefer_revision"})
 
 
 def as_json(value):
@@ -69,7 +76,9 @@ def key_of(line):
 
 class Http:
     FIELDS = {"ETag": "modified", "Consens-Created": "created", "Consens-Version": "version",
-              "Consens-Revision": "revision", "Consens-Count": "count", "Idempotent-Replay": "replay"}
+              "Consens-Revision": "revision", "Consens-Count": "count", "Idempotent-Replay": "replay",
+              "Consens-Current-Revision": "current", "Consens-Lost-Revision": "lost", "Consens-TTL-Ms": "ttl",
+              "Consens-TTL-Left-Ms": "left", "Consens-Owner": "owner"}
     METHODS = {"get": "GET", "head": "HEAD", "list": "GET", "put": "PUT", "delete": "DELETE",
                "clear": "DELETE"}
 
@@ -96,9 +105,9 @@ class Http:
             else:
                 query.append(f"{name}={quoted(value if value_in_query is None else value_in_query)}")
 
-        for name in ("touch", "keep", "prev"):
+        for name in ("touch", "keep", "prev", "prev_item", "keep_value", "must_exist", "count"):
             if request.get(name) or request["op"] == name:
-                query.append(name)
+                query.append(name.replace("_", "-"))
         if request["op"] == "clear":
             query.append("recurse")
         if request["op"] == "incr":
@@ -106,11 +115,12 @@ class Http:
         for name in ("ttl_ms", "wait_ms", "timeout_ms"):
             if name in request:
                 query.append(f"{name[:-3]}={request[name]}ms")
-        for name in ("owner", "after", "delimiter", "prefix"):
+        for name in ("owner", "after", "delimiter", "prefix", "end", "owned_by"):
             if request.get(name):
-                query.append(f"{name}={quoted(request[name])}")
-        if "limit" in request:
-            query.append(f"limit={request['limit']}")
+                query.append(f"{name.replace('_', '-')}={quoted(request[name])}")
+        for name in ("limit", "revision", "prefer_revision"):
+            if name in request:
+                query.append(f"{name.replace('_', '-')}={request[name]}")
         if "if_absent" in request:
             put("if-none-match", "If-None-Match", "*")
         if "if_exists" in request:
@@ -162,11 +172,13 @@ class Http:
             self.connection.close()
             self.connection = None
         for field, name in self.FIELDS.items():
-            if field in reply.headers:
+            if field in reply.headers and not (name in ("ttl", "left") and may_have_other_ttl(request)):
                 value = reply.headers[field].strip('"')
                 got[name] = int(value) if value.isdigit() else value
         if "Link" in reply.headers:
-            got["next"] = True
+            link = dict(part.partition("=")[::2] for part in re.split("[?&>]", reply.headers["Link"])[1:-1])
+            got["next"] = (urllib.parse.unquote_to_bytes(link["after"]),
+                           int(link["revision" if "revision" in request else "prefer-revision"]))
         is_problem = reply.headers["Content-Type"] == "application/problem+json"
         if got["body"] and (is_problem or (request["op"] == "txn" and reply.status == 200)):
             got["body"] = json.loads(got["body"])
@@ -189,10 +201,12 @@ class Http:
                 got["body"] = body
             else:
                 got["body"] = None
-        elif request["op"] == "list" and not request.get("is_count"):
+        elif "prev_item" in request:
+            got["body"] = [json.loads(line) for line in body.splitlines()]
+        elif request["op"] == "list" and not request.keys() & {"is_count", "count"}:
             got["body"] = json.loads(body) if request.get("json") else \
                 [key_of(line) for line in body.decode().splitlines()]
-            if "consistency" in request and request.get("json"):
+            if may_have_other_ttl(request) and request.get("json"):
                 for item in got["body"]:
                     item.pop("ttl_ms", None)
         elif request["op"] == "add":
@@ -205,8 +219,13 @@ class Http:
     def expect(self, request, answer):
         more = answer.more or {}
         expected = {"status": STATUS[answer.code]}
-        if answer.code != "timed_out":
+        if answer.code not in ("timed_out", "future_revision"):
             expected["revision"] = answer.revision
+        for name in ("current", "lost") + (() if may_have_other_ttl(request) else ("ttl", "left")):
+            if name in more:
+                expected[name] = more[name]
+        if "owner" in more:
+            expected["owner"] = quoted(more["owner"], "/")
         for name in ("modified", "created", "version"):
             if getattr(answer, name):
                 expected[name] = getattr(answer, name)
@@ -215,10 +234,12 @@ class Http:
         if expected["status"] >= 400:
             expected["body"] = self.expect_problem(request, answer, more)
         elif request["op"] == "list":
-            self.expect_list(request, more, expected)
+            self.expect_list(request, answer, expected)
         elif request["op"] == "txn":
             expected["body"] = {"revision": answer.revision, "branch": more["branch"],
-                                "results": [self.expect_result(result) for result in more["results"]]}
+                                "results": list(map(self.expect_result, more["results"], more["operations"]))}
+        elif "prev_item" in request:
+            expected["body"] = [{"dropped": True}] if "dropped" in more else self.expect_items(more.get("items", []))
         elif request["op"] in ("get", "head") or request.get("prev"):
             expected["body"] = answer.value or b""
         elif request["op"] == "add":
@@ -240,36 +261,44 @@ class Http:
         return problem
 
     @staticmethod
-    def expect_result(result):
+    def expect_result(result, operation):
+        more = result.more or {}
         expected = {"status": result.code}
         if result.modified:
             expected.update(revision=result.modified, created=result.created, version=result.version)
         if result.value is not None:
             expected["value"] = as_json(result.value)
+        for name, field in DETAILS + (("next", "more"), ("dropped", "dropped")):
+            if more.get(name, False) is not False:
+                expected[field] = more[name] if name == "left" else as_json(more[name])
+        if (operation[0] == "list" or "prev_item" in operation[-1]) and "dropped" not in more:
+            expected["items"] = Http.expect_items(more.get("items", []))
         return expected
 
     @staticmethod
-    def expect_list(request, more, expected):
+    def expect_items(items, has_ttl=True):
+        expected = []
+        for key, item in items:
+            if item is None:
+                expected.append({"prefix": as_json(key)})
+                continue
+            shown = {"key": key, "value": item.value, "revision": item.modified, "created": item.created,
+                     "version": item.version, "ttl_ms": has_ttl and item.ttl or None, "owner": item.owner or None}
+            expected.append(as_json({name: value for name, value in shown.items() if value is not None}))
+        return expected
+
+    def expect_list(self, request, answer, expected):
+        more = answer.more
         if request.get("is_count"):
             expected.update(count=len(more["items"]), body=b"")
             return
-        if more["next"]:
-            expected["next"] = True
-        if not request.get("json"):
-            expected["body"] = [key for key, _ in more["items"]]
+        if "count" in request:
+            expected.update(count=more["count"], body=b"%d\n" % more["count"])
             return
-        expected["body"] = []
-        for key, item in more["items"]:
-            if item is None:
-                expected["body"].append({"prefix": as_json(key)})
-                continue
-            shown = {"key": as_json(key), "value": as_json(item.value), "revision": item.modified,
-                     "created": item.created, "version": item.version}
-            if item.ttl and "consistency" not in request:
-                shown["ttl_ms"] = item.ttl
-            if item.owner:
-                shown["owner"] = as_json(item.owner)
-            expected["body"].append(shown)
+        if more["next"]:
+            expected["next"] = (more["items"][-1][0], answer.revision)
+        expected["body"] = self.expect_items(more["items"], not may_have_other_ttl(request)) \
+            if request.get("json") else [key for key, _ in more["items"]]
 
 
 # ---- ZeroMQ ------------------------------------------------------------------------------------
@@ -277,7 +306,8 @@ class Http:
 
 class ZeroMq:
     OPTIONS = ("ttl_ms", "owner", "keep", "prev", "if_absent", "if_exists", "fence", "once", "after",
-               "limit", "delimiter", "keys", "session", "consistency", "min_revision", "timeout_ms", "wait_ms")
+               "limit", "delimiter", "keys", "session", "consistency", "min_revision", "timeout_ms", "wait_ms",
+               "end", "count", "owned_by", "revision", "prefer_revision", "prev_item", "keep_value", "must_exist")
     context = zmq.Context()
 
     def __init__(self, address):
@@ -296,10 +326,9 @@ class ZeroMq:
         message += [request[name] for name in ("key", "value", "amount", "txn") if name in request]
         if options:
             message.append(options)
-        return until_served(lambda: self.ask_once(message, "consistency" in request))
+        return until_served(lambda: self.ask_once(message, may_have_other_ttl(request)))
 
-    def ask_once(self, message, is_local):
-        """A touch has no revision, so a local read may know an older life time: it is left out."""
+    def ask_once(self, message, omits_ttl):
         self.last_id += 1
         message[0] = self.last_id
         self.socket.send(msgpack.packb(message))
@@ -307,21 +336,24 @@ class ZeroMq:
         if number != self.last_id:
             raise ValueError(f"an answer to request {number}, not {self.last_id}")
         info = {name: value for name, value in (info or {}).items()
-                if name not in ("detail", "leader", "durability", "lag_ms")}
+                if name not in ("detail", "leader", "durability", "lag_ms") + (("ttl_ms", "ttl_left_ms") * omits_ttl)}
         if code == "precondition_failed" and "results" in info:
             info["results"] = [result[:1] for result in info["results"]]
-        if code == "timed_out":
+        if code in ("timed_out", "future_revision"):
             numbers[0] = 0  # the node may be behind
-        if is_local and isinstance(value, list):
+        if omits_ttl and isinstance(value, list):
             value = [item[:5] + item[6:] for item in value]
         return code, [code, *numbers, value, info]
 
     def expect(self, request, answer):
-        more, info, value = answer.more or {}, {}, answer.value
+        more, value = answer.more or {}, answer.value
+        info = self.expect_details(more, not may_have_other_ttl(request))
         if request["op"] == "list" and "items" in more:
-            value = [self.expect_item(request, key, item) for key, item in more["items"]]
-            if more["next"]:
+            value = info.pop("items", [])
+            if info.pop("more_items", False):
                 info["more"] = True
+        if "current" in more:
+            info["current"] = more["current"]
         if STATUS[answer.code] >= 400 and answer.code != "not_found":
             info.update(applied="no", retryable=STATUS[answer.code] == 503)
         if "replay" in more:
@@ -329,15 +361,22 @@ class ZeroMq:
         if "branch" in more:
             info["branch"] = more["branch"]
         if more.get("results"):
-            info["results"] = [list(result[:1] + result[2:6]) for result in more["results"]]
+            info["results"] = list(map(self.expect_result, more["results"]))
         if more.get("judged"):
             info["results"] = [["ok" if holds else "precondition_failed"] for _, holds, _ in more["judged"]]
-        revision = 0 if answer.code == "timed_out" else answer.revision
+        revision = 0 if answer.code in ("timed_out", "future_revision") else answer.revision
         return [answer.code, revision, answer.modified, answer.created, answer.version, value, info]
 
+    def expect_result(self, result):
+        details = self.expect_details(result.more or {})
+        return list(result[:1] + result[2:6]) + ([details] if details else [])
+
     @staticmethod
-    def expect_item(request, key, item):
-        if item is None:
-            return [key]
-        return [key, None if request.get("keys") else item.value, item.modified, item.created,
-                item.version] + ([] if "consistency" in request else [item.ttl]) + [item.owner]
+    def expect_details(more, has_ttl=True):
+        details = {field: more[name] for name, field in DETAILS[0 if has_ttl else 2:] if name in more}
+        if more.get("items"):
+            details["items"] = [[key] if item is None else [key, *item[:5 if has_ttl else 4], item.owner]
+                                for key, item in more["items"]]
+        if more.get("next") or "dropped" in more:
+            details["more_items"] = True
+        return details

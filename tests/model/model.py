@@ -9,10 +9,13 @@ import collections
 import itertools
 import re
 
+import msgpack
+
 Item = collections.namedtuple("Item", "value modified created version ttl owner ends")
 #   ttl: milliseconds, 0 for ever; owner: b"" for none; ends: (not before, surely after), in seconds
 Answer = collections.namedtuple("Answer", "code revision modified created version value more")
-#   more: what only some answers have: items, next, results, branch, judged, replay
+#   more: what only some answers have: items, next, count, dropped, ttl, left, owner, current, lost, results,
+#   operations, branch, judged, replay
 
 NUMBER = re.compile(rb"-?[0-9]+")
 NUMBER_MAX = 2**63 - 1
@@ -20,6 +23,8 @@ LIST_KEYS = 10000
 FOUND_BYTES = 1024  # longer values are not told by a failed condition
 KEPT_BYTES = 1024  # ... nor by a repeated answer
 ONCE_S = 300
+EARLY_MS = 5  # the cluster counts whole milliseconds
+EXTENDED_MS = 1000  # a leader change extends a TTL by less
 
 
 class Refused(Exception):
@@ -34,6 +39,33 @@ def number_of(value):
 
 def seen(item):
     return (item.modified, item.created, item.version) if item else (0, 0, 0)
+
+
+def in_range(key, start, end):
+    """Without an end, `start` is a prefix."""
+    return key.startswith(start) if not end else start <= key and (end == b"\0" or key < end)
+
+
+class Left(collections.namedtuple("Left", "least most")):
+    """The milliseconds until a key expires: equal to every number within its bounds."""
+
+    def __eq__(self, other):
+        return isinstance(other, int) and self.least <= other <= self.most
+
+    __hash__ = None
+
+
+def describe(items, key, moment):
+    """What a read says of a key besides its value and revisions."""
+    item = items.get(key)
+    if item is None:
+        return {}
+    more = {"ttl": item.ttl, "owner": item.owner}
+    expiring = [one for one in (item, items.get(item.owner)) if one and one.ttl]
+    if expiring:
+        more["left"] = Left(max(1, (min(one.ends[0] for one in expiring) - moment[1]) * 1000 - EARLY_MS),
+                            min(one.ttl for one in expiring) + EXTENDED_MS)
+    return {name: value for name, value in more.items() if value}
 
 
 class State:
@@ -74,13 +106,14 @@ class Change:
         self.revision = state.revision + 1
         self.moment = moment
         self.owned = []  # keys that get an owner
+        self.refusals = []  # (operation, code)
         self.has_changed = False
 
     def run(self, operations):
         """Each is [word, key, value or amount if it has one, options]."""
         operations = self.name_adds(operations)
         self.check_names(operations)
-        results, refusals = [], []
+        results, refusals = [], self.refusals
         for at, (op, *arguments, options) in enumerate(operations):
             self.owned.append(None)
             try:
@@ -107,11 +140,11 @@ class Change:
         return named
 
     def check_names(self, operations):
-        """No two operations may name a key, whether it is there or not."""
-        names = [(key, op == "clear") for op, key, *_ in operations]
-        for (one, is_prefix), (other, is_other_prefix) in itertools.combinations(names, 2):
-            if one == other or (is_prefix and other.startswith(one)) or \
-                    (is_other_prefix and one.startswith(other)):
+        """No two writes may name a key, whether it is there or not, unless both delete it."""
+        writes = [(op, key, options) for op, key, *_, options in operations if op not in ("get", "list")]
+        for (op, key, _), (other, start, options) in itertools.permutations(writes, 2):
+            if op not in ("delete", "clear") and \
+                    (in_range(key, start, options.get("end")) if other == "clear" else key == start):
                 raise Refused("written_twice")
 
     def is_fit(self, key):
@@ -131,8 +164,10 @@ class Change:
         sent, answered = self.moment
         return (sent + ttl / 1000, answered + ttl / 1000) if ttl else None
 
-    def result(self, code, key, value=None):
-        return Answer(code, 0, *seen(self.state.items.get(key)), value, None)
+    def result(self, code, key, value=None, previous=()):
+        """`previous`: the keys whose earlier items it returns."""
+        items = [(name, self.before.items[name]) for name in previous if name in self.before.items]
+        return Answer(code, 0, *seen(self.state.items.get(key)), value, {"items": items} if items else None)
 
     def write(self, key, value, ttl, owner, ends):
         old = self.state.items.get(key)
@@ -143,27 +178,38 @@ class Change:
 
     # ---- operations: each gives its result ----
 
-    def put(self, key, value, ttl_ms=0, owner=b"", keep=False, prev=False):
+    def put(self, key, value, ttl_ms=0, owner=b"", **flags):
         old = self.state.items.get(key)
-        if keep and old:
+        if "must_exist" in flags and not old:
+            self.refusals.append((len(self.owned) - 1, "no_key"))
+        if "keep" in flags and old:
             ttl_ms, owner = old.ttl, old.owner
         elif owner:
             self.owned[-1] = key
+        if "keep_value" in flags and old:
+            value = old.value
         code = self.write(key, value, ttl_ms, owner, self.ends(ttl_ms))
-        return self.result(code, key, old.value if prev and old else None)
+        return self.result(code, key, old.value if "prev" in flags and old else None,
+                           [key] if "prev_item" in flags else [])
 
-    def delete(self, key, prev=False):
+    def delete(self, key, prev=False, prev_item=False):
         old = self.state.items.pop(key, None)
         if not old:
             return self.result("not_found", key)
         self.has_changed = True
-        return self.result("deleted", key, old.value if prev else None)
+        return self.result("deleted", key, old.value if prev else None, [key] if prev_item else [])
 
-    def clear(self, key):
-        keys = [name for name in self.state.items if name.startswith(key)]
+    def clear(self, key, end=None, prev_item=False):
+        keys = sorted(name for name in self.state.items if in_range(name, key, end))
         for name in keys:
             self.delete(name)
-        return self.result("deleted", None, b"%d" % len(keys))
+        return self.result("deleted", None, b"%d" % len(keys), keys if prev_item else [])
+
+    def get(self, key):
+        return read(self.state, {"op": "get", "key": key}, self.moment)
+
+    def list(self, key, **options):
+        return read_list(self.state, {"key": key, **options})
 
     def add(self, key, value, ttl_ms=0, owner=b""):
         return self.put(key, value, ttl_ms, owner)._replace(value=key)
@@ -193,27 +239,37 @@ RELATIONS = {"=": lambda a, b: a == b, "!=": lambda a, b: a != b,
 
 def look_up(state, what, key):
     """What a condition compares; None: a missing key has neither value nor owner."""
-    if what == "count":
-        return sum(name.startswith(key) for name in state.items)
     item = state.items.get(key)
     if item is None:
         return None if what in ("value", "owner") else 0
     return {"revision": item.modified, "created": item.created, "version": item.version,
-            "value": item.value, "owner": item.owner}[what]
+            "value": item.value, "number": item.value, "owner": item.owner}[what]
+
+
+def judge_key(state, what, key, relation, operand):
+    compared = found = look_up(state, what, key)
+    if what == "number" and key in state.items:
+        try:
+            compared = number_of(found)
+        except Refused:
+            compared = None
+    is_told = key in state.items and (what not in ("value", "number") or len(found) <= FOUND_BYTES)
+    return compared is not None and RELATIONS[relation](compared, operand), found if is_told else None
 
 
 def judge(state, condition):
-    """(it holds, what was found)"""
+    """(it holds, what was found); of a range, that is the first key that fails."""
     if condition[0] in ("exists", "absent"):
         found = look_up(state, "revision", condition[1])
         return (found > 0) == (condition[0] == "exists"), found or None
-    what, key, relation, operand = condition
-    found = look_up(state, what, key)
-    holds = found is not None and RELATIONS[relation](found, operand)
+    what, key, relation, operand, *options = condition
+    if what != "count" and not options:
+        return judge_key(state, *condition)
+    keys = sorted(name for name in state.items if in_range(name, key, options and options[0]["end"]))
     if what == "count":
-        return holds, min(found, operand + 1)  # no more are counted
-    is_told = key in state.items and (what != "value" or len(found) <= FOUND_BYTES)
-    return holds, found if is_told else None
+        return RELATIONS[relation](len(keys), operand), min(len(keys), operand + 1)  # no more are counted
+    judged = [judge_key(state, what, name, relation, operand) for name in keys or [None]]
+    return next((one for one in judged if not one[0]), judged[0])
 
 
 def holds_alone(state, request):
@@ -230,7 +286,7 @@ def holds_fence(state, request):
 
 # ---- requests ----------------------------------------------------------------------------------
 
-OPTIONS = ("ttl_ms", "owner", "keep", "prev")
+OPTIONS = ("ttl_ms", "owner", "keep", "prev", "prev_item", "keep_value", "must_exist", "end")
 SENDING = ("front", "node", "timeout_ms", "wait_ms", "json", "plain")  # no part of what is asked
 
 
@@ -252,7 +308,7 @@ def run_txn(state, request, moment):
         return state, Answer("precondition_failed", state.revision, 0, 0, 0, None, {"judged": judged})
     after, results = Change(state, moment).run(case.get("then", []))
     return after, Answer("ok", after.revision, 0, 0, 0, None,
-                         {"results": results, "branch": ".".join(elses) or "then"})
+                         {"results": results, "operations": case.get("then", []), "branch": ".".join(elses) or "then"})
 
 
 def run_write(state, request, moment):
@@ -274,7 +330,13 @@ def run_write(state, request, moment):
 
 
 def without_long_values(answer):
-    """As it is kept for a retry."""
+    """As it is kept for a retry. Items count with their size in the client protocol."""
+    more = answer.more or {}
+    packed = [msgpack.packb([key] if item is None else [key, *item[:6]]) for key, item in more.get("items", [])]
+    is_get = answer.code == "ok" and answer.modified
+    if sum(map(len, [answer.value or b"", more.get("owner", b""), *packed])) > KEPT_BYTES and (packed or is_get):
+        more = {name: value for name, value in more.items() if name not in ("items", "next", "owner")}
+        answer = answer._replace(value=None if is_get else answer.value, more={**more, "dropped": True})
     if answer.value is not None and len(answer.value) > KEPT_BYTES:
         answer = answer._replace(value=None)
     if answer.more and "results" in answer.more:
@@ -304,6 +366,8 @@ def is_held(state, request, answer):
     """Whether this answer comes only when the time to wait is over."""
     if "wait_ms" not in request or "if_revision" in request or "replay" in (answer.more or {}):
         return False
+    if request["op"] == "list":
+        return not answer.more["items"]
     if request["op"] in ("get", "head"):
         return answer.code == ("not_modified" if "unless_revision" in request else "not_found")
     if answer.code != "precondition_failed" or not holds_fence(state, request):
@@ -312,11 +376,12 @@ def is_held(state, request, answer):
         return True
     judged = [condition for condition, holds, _ in answer.more["judged"] if not holds]
     return "else" not in request["txn"] and not any(
-        condition[0] in ("revision", "created") and condition[2] == "=" and condition[3] != 0
+        condition[0] in ("revision", "created") and condition[2] == "=" and condition[3] != 0 and
+        len(condition) == 4
         for condition in judged)
 
 
-def read(state, request):
+def read(state, request, moment):
     item = state.items.get(request["key"])
     value = item.value if item and request["op"] == "get" else None
     code = "ok" if item else "not_found"
@@ -324,7 +389,7 @@ def read(state, request):
         code, value = "not_modified", None
     if not holds_alone(state, request):
         code, value = "precondition_failed", None
-    return Answer(code, state.revision, *seen(item), value, None)
+    return Answer(code, state.revision, *seen(item), value, describe(state.items, request["key"], moment))
 
 
 def folder_of(key, prefix, delimiter):
@@ -338,22 +403,37 @@ def read_list(state, request):
     skips_folder = after != b"" and folder_of(after, prefix, delimiter) == after
     found = []
     for key in sorted(state.items):
-        if key.startswith(prefix) and key > after and not (skips_folder and key.startswith(after)):
+        item = state.items[key]
+        if in_range(key, prefix, request.get("end")) and item.owner == request.get("owned_by", item.owner) and \
+                key > after and not (skips_folder and key.startswith(after)):
             folder = folder_of(key, prefix, delimiter)
-            entry = (folder, None) if folder else (key, state.items[key])
+            entry = (folder, None) if folder else (key, item._replace(value=None) if "keys" in request else item)
             if entry not in found[-1:]:
                 found.append(entry)
     limit = request.get("limit", LIST_KEYS)
-    return Answer("ok", state.revision, 0, 0, 0, None,
-                  {"items": found[:limit], "next": len(found) > limit})
+    more = {"items": found[:limit], "next": len(found) > limit}
+    return Answer("ok", state.revision, 0, 0, 0, None, {**more, "count": len(found)} if "count" in request else more)
 
 
-def run(state, request, moment):
-    """(the state after it, the answer). The moment is (sent, answered), in seconds."""
+def read_at(state, request, moment, past):
+    """A preferred revision that the store lacks yields the current one."""
+    revision = request.get("revision") or request.get("prefer_revision")
+    shown, more = state, {"current": state.revision} if revision and state.revision else {}
+    if request.get("revision", 0) > state.revision:
+        return Answer("future_revision", state.revision, 0, 0, 0, None, more)
+    if revision and revision > state.revision:
+        more["lost"] = revision
+    elif revision:
+        shown = State()
+        shown.revision, shown.items = revision, past[revision]
+    answer = read_list(shown, request) if request["op"] == "list" else read(shown, request, moment)
+    return answer._replace(more={**answer.more, **more})
+
+
+def run(state, request, moment, past):
+    """(the state after it, the answer). The moment is (sent, answered), in seconds; `past` has items by revision."""
     if request.get("min_revision", 0) > state.revision:
         return state, Answer("timed_out", state.revision, 0, 0, 0, None, None)
-    if request["op"] == "list":
-        return state, read_list(state, request)
-    if request["op"] in ("get", "head"):
-        return state, read(state, request)
+    if request["op"] in ("get", "head", "list"):
+        return state, read_at(state, request, moment, past)
     return run_once(state, request, moment)

@@ -78,7 +78,7 @@ class Player:
         kept, expected = {}, []
         for state in states:
             for before in expirations(state, sent, answered):
-                after, answer = run(before, request, (sent, answered))
+                after, answer = run(before, request, (sent, answered), self.watchers.history.states)
                 is_early = is_held(before, request, answer) and \
                     answered - sent < request["wait_ms"] / 1000 - EARLY_S
                 expected.append(front.expect(request, answer))
@@ -106,7 +106,7 @@ class Player:
             for number in numbers:
                 if until is not None and time.monotonic() > until:
                     break
-                request = source.draw(number, states[0])
+                request = source.draw(number, states[0], self.watchers.history.states)
                 played.append([number, request, None])
                 self.counts[request["op"]] += 1
                 states = self.step(states, request)

@@ -12,6 +12,8 @@ import time
 import msgpack
 import zmq
 
+from model import in_range
+
 REMEMBERED = 5000  # revisions
 PATIENCE_S = 30
 
@@ -35,15 +37,17 @@ class History:
                            if revision > self.last - REMEMBERED}
 
 
-def shown(items, prefix):
+def shown(items, prefix, end):
     """A life time may change without an event."""
     return {key: (item.value, item.modified, item.created, item.version, item.owner)
-            for key, item in items.items() if key.startswith(prefix)}
+            for key, item in items.items() if in_range(key, prefix, end)}
 
 
 class Copy:
-    def __init__(self, prefix):
+    def __init__(self, prefix, end=None):
         self.prefix = prefix
+        self.end = end
+        self.has_previous = False  # the watch has asked for previous items
         self.keys = {}
         self.news = {}
         self.revision = 0
@@ -59,8 +63,10 @@ class Copy:
             self.is_behind = True
         if event == "changes" and not self.is_behind and revision <= self.revision:
             raise WrongCopy(f"changes of revision {revision} after {self.revision}")
-        for key, item in changes:
-            if not key.startswith(self.prefix):
+        for key, item, previous in changes:
+            if not self.is_behind and previous != (self.keys.get(key) if self.has_previous else None):
+                raise WrongCopy(f"before revision {revision}, {key} was {self.keys.get(key)}, not {previous}")
+            if not in_range(key, self.prefix, self.end):
                 raise WrongCopy(f"a change of {key}, not below {self.prefix}")
             if isinstance(item, tuple):
                 self.keys[key] = item
@@ -81,14 +87,14 @@ class Copy:
             items = history.states.get(revision)
             if items is None:
                 continue
-            if keys != shown(items, self.prefix):
+            if keys != shown(items, self.prefix, self.end):
                 raise WrongCopy(f"a watcher of {self.prefix} has at revision {revision}\n         {keys}\n"
-                                f"expected {shown(items, self.prefix)}")
+                                f"expected {shown(items, self.prefix, self.end)}")
             self.checked += 1
 
 
 class ZeroMqWatcher:
-    """Goes on at another node now and then."""
+    """Goes on at another node now and then, in turn with and without previous items."""
 
     def __init__(self, addresses, prefix):
         self.sockets = [zmq.Context.instance().socket(zmq.DEALER) for _ in addresses]
@@ -102,7 +108,9 @@ class ZeroMqWatcher:
     def begin(self, since):
         self.number += 1
         self.dealer = self.sockets[self.number % len(self.sockets)]
-        self.dealer.send(msgpack.packb([self.number, "watch", self.copy.prefix, {"since": since}]))
+        self.copy.has_previous = self.number % 2 == 1
+        options = {"since": since, "prev_item": True} if self.copy.has_previous else {"since": since}
+        self.dealer.send(msgpack.packb([self.number, "watch", self.copy.prefix, options]))
 
     def move(self):
         """The copy stays, and what comes next follows it."""
@@ -123,10 +131,12 @@ class ZeroMqWatcher:
 
     @staticmethod
     def change(change):
-        if len(change) == 2:
-            return change[0], change[1]
-        key, value, modified, created, version, _, owner = change
-        return key, (value, modified, created, version, owner)
+        """(key, item or reason, previous item)"""
+        previous = ZeroMqWatcher.change(change[-1])[1] if len(change) in (3, 9) else None
+        if len(change) <= 3:
+            return change[0], change[1], previous
+        key, value, modified, created, version, _, owner = change[:7]
+        return key, (value, modified, created, version, owner), previous
 
     def close(self):
         for dealer in self.sockets:
@@ -134,14 +144,18 @@ class ZeroMqWatcher:
 
 
 class HttpWatcher:
-    def __init__(self, address, prefix):
+    """That of a range asks for previous items, too."""
+
+    def __init__(self, address, prefix, end=None):
         host, port = address.rsplit(":", 1)
-        self.copy = Copy(prefix)
+        self.copy = Copy(prefix, end)
+        self.copy.has_previous = end is not None
         self.lines = queue.SimpleQueue()
         self.connection = http.client.HTTPConnection(host, int(port))
         self.connection.connect()
         self.socket = self.connection.sock
-        self.connection.request("GET", f"/{prefix.decode()}?watch&since=0")
+        self.connection.request("GET", f"/{prefix.decode()}?watch&since=0" +
+                                (f"&end={end.decode()}&prev-item" if end else ""))
         self.reply = self.connection.getresponse()
         if self.reply.status != 200:
             raise WrongCopy(f"the watch over HTTP was answered with {self.reply.status}")
@@ -173,10 +187,11 @@ class HttpWatcher:
     @staticmethod
     def change(change):
         key = bytes_of(change["key"])
+        previous = HttpWatcher.change(change["previous"])[1] if "previous" in change else None
         if "reason" in change:
-            return key, change["reason"]
+            return key, change["reason"], previous
         return key, (bytes_of(change["value"]), change["revision"], change["created"], change["version"],
-                     bytes_of(change.get("owner", "")))
+                     bytes_of(change.get("owner", ""))), previous
 
     def close(self):
         self.socket.shutdown(socket.SHUT_RDWR)  # the thread ends, too
@@ -191,7 +206,7 @@ class Watchers:
         """Each address is (HTTP, ZeroMQ)."""
         self.history = History()
         self.all = [ZeroMqWatcher([zeromq for _, zeromq in addresses], b""),
-                    HttpWatcher(addresses[-1][0], b"d/")]
+                    HttpWatcher(addresses[-1][0], b"d/"), HttpWatcher(addresses[0][0], b"b", b"i")]
 
     def look(self, has_to_move=False):
         for watcher in self.all:

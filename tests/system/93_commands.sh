@@ -59,6 +59,25 @@ answers 'a part of it' 0 dir/b/1 ls dir/ --after dir/a --limit 1
 answers 'nothing is no error' 0 '' ls none/
 run ls dir/a --json
 like 'objects with --json' '^\{"key":"dir/a","value":"dir/a","revision":[0-9]+,.*"version":1\}$' "$out"
+answers 'a range' 0 $'dir/b/2\ne' ls dir/b/2 --end f
+answers 'the number of keys' 0 3 ls dir/ --count
+answers 'ls waits in vain for a key' 0 '' ls none/ --wait 10ms
+
+# ---- the past, owners and previous items
+revision=$("$consens" put h/owner 1 --ttl 1h --json | sed 's/.*"revision":\([0-9]*\).*/\1/')
+"$consens" put h/a old --owner h/owner --quiet
+answers "an owner's keys" 0 h/a ls --owned-by h/owner
+run get h/a --json
+like 'get tells the time left and the owner' '"ttl_left_ms":3[0-9]{6},"owner":"h/owner"' "$out"
+run put h/a new --prev-item
+like 'put prints the item that it replaces' '^\{"key":"h/a","value":"old",.*"owner":"h/owner"\}$' "$out"
+answers 'get reads the past' 0 old get h/a --revision $((revision + 1))
+answers '... and so does ls' 0 h/owner ls h/ --revision "$revision"
+answers '... but not the future' 2 '' get h/a --revision 999999
+answers 'a put keeps the value' 0 updated put h/a '' --keep-value --must-exist --ttl 1h
+answers '... of a key that must exist' 3 '' put h/b '' --must-exist
+run clear h/a --end h/b --prev-item
+like 'clear prints the items of its range' '^\{"key":"h/a","value":"new",[^}]*\}$' "$out"
 
 # ---- txn
 echo '{"if": [["exists", "e"]], "then": [["put", "e", "2", {"prev": true}], ["incr", "visits", 3]]}' >"$work/txn"
@@ -77,6 +96,9 @@ answers 'a refused operation is 3' 3 '' txn - <<<'{"then": [["touch", "e"], ["in
 like 'and is named with its cause' 'not a 64-bit decimal integer.*operation 2 of branch then' "$err"
 answers 'a lost fence stops both branches' 3 '' txn --fence gone=1 - <<<'{"if": [["absent", "e"]], "else": []}'
 like 'and is the cause' 'the fencing token is not valid' "$err"
+run txn - <<<'{"if": [["number", "e", "<", 3], ["count", "dir/b", "=", 3, {"end": "f"}]],
+    "then": [["get", "e"], ["list", "dir/", {"limit": 1, "keys": true, "count": true}]]}'
+like 'a txn reads' $'^ok 2\nok \\{"count":3,"items":\\[\\{"key":"dir/a",.*\\],"more":true\\}$' "$out"
 answers 'a txn of no sense is 2' 2 '' txn - <<<'{"then": [["putt", "e", "2"]]}'
 like 'with the reason' 'one of put, delete' "$err"
 
@@ -148,6 +170,8 @@ until_true 10 grep -q deleted "$work/objects"
 like '... or prints what HTTP tells' \
     '^\{"reset":true\}.*"changes":\[\{"key":"w/a","value":"1",.*\[\{"key":"w/a","reason":"deleted"\}\]' \
     "$(tr -d '\n' <"$work/objects")"
+like 'a watch of a range has previous items' '"key":"h/a","value":"new",[^}]*"previous":\{"key":"h/a","value":"old"' \
+    "$("$consens" watch h/a --end h/b --since $((revision + 1)) --every --prev-item --json | grep -m 1 changes)"
 "$consens" watch w/ --since 0 --json | head -n 1 >"$work/out"
 is 'watch ends with the reader of its lines' '0 {"reset":true}' "$? $(cat "$work/out")"
 
@@ -166,6 +190,19 @@ seq -f '{"key":"many/%05g","value":"1"}' 3000 >"$work/many"
 echo '{"key":"many/00001","value":"2"}' >>"$work/many"
 answers 'later lines count' '0' '3001 keys' import - <"$work/many"
 is '... of thousands' '3000 2' "$("$consens" ls many/ | wc -l) $("$consens" get many/00001)"
+# export_during COMMAND...: the pipe is full, and so the last page is unread, while COMMAND runs.
+export_during() {
+    "$consens" export many/ 2>"$work/err" | { read -r && "$@" >"$work/out" && tail -n 1; }
+}
+like 'the pages of an export show one revision' '"many/03000","value":"1"' \
+    "$(export_during "$consens" put many/03000 2)$(cat "$work/err")"
+head -c 1000000 /dev/zero >"$work/large"
+fill_history() { "$consens" put many/03000 3 && curl -sS -T "$work/large" "$(url 0)/large?timeout=[10-29]s"; }
+like '... until the history has lost it' '"many/03000","value":"3"' "$(export_during fill_history)"
+like '... which a warning says' 'warning: the first [12]000 keys.*server/limits/history' "$(cat "$work/err")"
+answers '... and with --revision it fails' 4 '' export many/ --revision "$revision"
+like '... as over HTTP' '^410 [1-9][0-9]*$' \
+    "$(curl -sS -o "$work/out" -w '%{http_code} %header{consens-oldest-revision}' "$(url 0)/e?revision=$revision")"
 answers 'a bad line is 2' 2 '' import - <<<$'{"key":"many/x","value":"1"}\n{"key":1}'
 like '... and named, with what was done' $'line 2 of stdin: .*' "$err"
 like '... and how far it came' '1 keys were written' "$err"

@@ -24,6 +24,9 @@ add_twice() { # node, idempotency key
 for i in 0 1 2; do begin $i; done
 until_true 30 all_ready
 is "three nodes of d24b885 are ready" 0 $?
+at() { echo "tcp://127.0.0.1:$((ports[$1] + 20000))"; }
+seq -f '{"key":"many/%04g","value":"1"}' 1001 | "$consens" import --endpoints "$(at 0)" >/dev/null
+is "this release exports several pages from them" 1001 "$("$consens" export many/ --endpoints "$(at 0)" | wc -l)"
 /usr/bin/python3 "$here/load.py" write "$work/acked" 120 2 "${ports[@]}" &
 writing=$!
 helpers+=("$writing")
@@ -50,6 +53,8 @@ for i in 0 1 2; do
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
         is "the cluster stays at level 1" '4 1' "$(field $i level) $(field $i cluster_level)"
+        is "an earlier node serves the next page of this one" /many/0002 \
+            "$(insist "$(url 2)$(curl -sS -o /dev/null -w '%header{link}' "$(url $i)/many/?limit=1" | sed 's/<\(.*\)>.*/\1/')")"
         like "and two adds are refused as before" written_twice "$(add_twice $i "mixed-$i")"
         catch_up $i 2 "$((i + 1)) upgraded, this release leads"
         catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"

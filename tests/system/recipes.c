@@ -168,6 +168,9 @@ static void exceed_limits(consens_client_t *client)
     MUST(may_call(client, "calls", 1) && !may_call(client, "calls", 1));
     MUST(succeeded(call(client, put("no number"))));
     MUST(!may_call(client, "no number", 100));
+    MUST(!take_from_stock(client, "no number") && !take_from_stock(client, "bolts"));
+    MUST(succeeded(call(client, consens_request_incr("bolts", 5, 1))));
+    MUST(take_from_stock(client, "bolts") && !take_from_stock(client, "bolts"));
 }
 
 static void reach_no_node(consens_client_t *client)
@@ -182,6 +185,7 @@ static void reach_no_node(consens_client_t *client)
     MUST(take_job(client, job) == 0);
     MUST(!cache_page(client, "page", "article", "text"));
     MUST(!may_call(client, "calls", 100));
+    MUST(!take_from_stock(client, "bolts"));
 }
 
 int main(int argc, char **argv)

@@ -6,6 +6,7 @@
 #include "client/calls.h"
 
 #include "base/clock.h"
+#include "unit/support/client_hand.h"
 #include "unit/support/client_world.h"
 
 #include <setjmp.h>
@@ -363,10 +364,64 @@ static void a_node_that_comes_back_is_used_again(void **state)
     }
 }
 
+static void a_page_prefers_its_revision_unless_the_node_rejects_that(void **state)
+{
+    struct client_hand *hand = *state;
+    const struct consens_item *const items[] = {
+        &(struct consens_item){.key = "b", .key_bytes = 1}};
+    const struct consens_answer page = {.revision = 7,
+                                        .items = items,
+                                        .item_count = 1,
+                                        .has_more = true};
+    consens_request_t *list = consens_request_list("", 0);
+    consens_request_set_wait(list, 1000);
+    assert_true(consens_request_next_page(list, &page));
+    consens_future_t *future = client_hand_send(hand, list);
+    struct request sent = client_hand_take(hand, 0);
+    assert_int_equal(sent.past.preferred, 7);
+    assert_int_equal(sent.wait_ms, 0);
+    client_hand_say(hand, 0, &sent, CS_MALFORMED);
+    sent = client_hand_take(hand, 0);
+    assert_int_equal(sent.past.preferred, 0);
+    assert_true(view_is_text(sent.command.op.listing.after, "b"));
+    client_hand_say(hand, 0, &sent, CS_MALFORMED); // for another reason
+    client_world_assert_end(future, CONSENS_MALFORMED, CONSENS_APPLIED_NO);
+}
+
+static void results_have_their_items_or_say_that_they_are_dropped(void **state)
+{
+    struct client_hand *hand = *state;
+    struct cs_buffer items = {0};
+    struct cs_buffer results = {0};
+    response_item_pack(&items,
+                       &(struct response_item){.key = view_of_text("a"), .version = 3});
+    key_result_pack(&results, &(struct key_result){.items = view_of_buffer(&items),
+                                                   .item_count = 1,
+                                                   .has_more_items = true,
+                                                   .owner = view_of_text("o")});
+    key_result_pack(&results, &(struct key_result){.has_more_items = true});
+    consens_future_t *future = client_hand_send(hand, consens_request_txn());
+    client_hand_answer(hand, 0,
+                       &(struct response){.id = client_hand_take(hand, 0).ticket,
+                                          .results = view_of_buffer(&results),
+                                          .result_count = 2});
+    const struct consens_result *const *got = consens_future_get(future)->results;
+    assert_string_equal(got[0]->items[0]->key, "a");
+    assert_int_equal(got[0]->items[0]->version, 3);
+    assert_string_equal(got[0]->owner, "o");
+    assert_true(got[0]->has_more && !got[0]->is_dropped);
+    assert_true(!got[1]->has_more && got[1]->is_dropped);
+    consens_future_destroy(&future);
+    buffer_fini(&items);
+    buffer_fini(&results);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_WORLD_TEST(answers_may_come_in_any_order),
+        CLIENT_HAND_TEST(results_have_their_items_or_say_that_they_are_dropped),
+        CLIENT_HAND_TEST(a_page_prefers_its_revision_unless_the_node_rejects_that),
         CLIENT_WORLD_TEST(an_answer_finds_its_call_however_many_went_before),
         CLIENT_WORLD_TEST(a_silent_node_is_left_and_its_late_result_counts),
         CLIENT_WORLD_TEST(answers_that_come_twice_count_once),

@@ -18,7 +18,7 @@
 
 #include <cmocka.h>
 
-enum { THREADS = 4, ROUNDS = 200, LARGE_BYTES = CONSENS_VALUE_BYTES_MAX };
+enum { THREADS = 4, ROUNDS = 200, LARGE_BYTES = 1024 * 1024 };
 enum { SHARED_MS_MAX = 60 * 1000 };
 
 struct world {

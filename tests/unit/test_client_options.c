@@ -178,7 +178,7 @@ static void a_request_has_only_options_of_its_kind(void **state)
     } rows[] = {
         {OP_PUT, "1111111000"},    {OP_DELETE, "0001111000"}, {OP_CLEAR, "0000110000"},
         {OP_ADD, "1100110000"},    {OP_TOUCH, "1000111000"},  {OP_INCR, "1000111000"},
-        {OP_TXN, "0000111000"},    {OP_GET, "0000001000"},    {OP_LIST, "0000000110"},
+        {OP_TXN, "0000111000"},    {OP_GET, "0000001000"},    {OP_LIST, "0000001110"},
         {OP_STATUS, "0000000000"}, {OP_WATCH, "0000000011"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
@@ -234,10 +234,35 @@ static void values_out_of_range_are_refused(void **state)
                    CONSENS_OK);
 }
 
+static void ranges_past_reads_and_item_options_arrive(void **state)
+{
+    (void)state;
+    consens_request_t *request = consens_request_put("k", 1, "", 0);
+    consens_request_set_prev_item(request);
+    consens_request_set_keep_value(request);
+    consens_request_set_must_exist(request);
+    assert_int_equal(send(request).command.op.flags,
+                     OPERATION_PREV_ITEM | OPERATION_KEEPS_VALUE | OPERATION_MUST_EXIST);
+    consens_request_destroy(&request);
+    request = consens_request_list("a", 1);
+    consens_request_set_end(request, "c", 1);
+    consens_request_set_revision(request, 7);
+    const struct consens_item *const items[] = {
+        &(struct consens_item){.key = "b", .key_bytes = 1}};
+    struct consens_answer page = {.revision = 7, .items = items, .item_count = 1};
+    assert_false(consens_request_next_page(request, &page));
+    page.has_more = true;
+    assert_true(consens_request_next_page(request, &page));
+    assert_true(view_is_text(send(request).command.op.end, "c"));
+    assert_text(request, "list \"a\" after=\"b\" end=\"c\" revision=7 timeout_ms=5000");
+    consens_request_destroy(&request);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(options_of_writes_arrive),
+        cmocka_unit_test(ranges_past_reads_and_item_options_arrive),
         cmocka_unit_test(each_kind_of_write_arrives),
         cmocka_unit_test(options_of_lists_and_watches_arrive),
         cmocka_unit_test(a_request_has_only_options_of_its_kind),

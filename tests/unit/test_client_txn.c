@@ -134,6 +134,15 @@ static void what_is_no_part_of_a_txn_is_refused(void **state)
     then(txn, consens_request_head("k", 1));
     assert_refused(txn, CONSENS_MALFORMED);
     txn = consens_request_txn();
+    consens_request_t *past = consens_request_get("k", 1);
+    consens_request_set_revision(past, 1);
+    then(txn, past);
+    assert_refused(txn, CONSENS_MALFORMED);
+    txn = consens_request_txn();
+    consens_txn_if_range(txn, CONSENS_KEY_COUNT, &(struct consens_range){"a", 1, "", 0},
+                         CONSENS_EQUAL, 0);
+    assert_refused(txn, CONSENS_MALFORMED);
+    txn = consens_request_txn();
     then(txn, consens_request_txn());
     assert_refused(txn, CONSENS_MALFORMED);
     txn = consens_request_txn();
@@ -190,7 +199,7 @@ static void a_txn_has_a_size(void **state)
     read_txn(txn);
     txn = consens_request_txn();
     then(txn, consens_request_put("a", 1, large, sizeof large / 2));
-    then(txn, consens_request_put("b", 1, large, sizeof large / 2 + 32768));
+    then(txn, consens_request_put("b", 1, large, LIMIT_CASES_BYTES - sizeof large / 2));
     assert_int_equal(txn->limit, LIMIT_CASES_BYTES);
     assert_refused(txn, CONSENS_TOO_LARGE);
     txn = consens_request_txn();
@@ -201,12 +210,47 @@ static void a_txn_has_a_size(void **state)
     assert_refused(txn, CONSENS_MALFORMED);
 }
 
+static void reads_and_ranges_arrive_and_only_writes_get_a_key(void **state)
+{
+    (void)state;
+    const struct consens_range range = {"", 0, "c", 1};
+    consens_request_t *txn = consens_request_txn();
+    consens_request_t *list = consens_request_list("a", 1);
+    consens_request_set_end(list, "b", 1);
+    consens_request_set_owned_by(list, "o", 1);
+    consens_request_set_count(list);
+    consens_txn_if(txn, CONSENS_KEY_NUMBER, "n", 1, CONSENS_GREATER, (uint64_t)-5);
+    consens_txn_if_range(txn, CONSENS_KEY_REVISION, &range, CONSENS_LESS, 9);
+    consens_txn_if_range_bytes(txn, CONSENS_KEY_VALUE, &range, CONSENS_EQUAL, "v", 1);
+    then(txn, list);
+    otherwise(txn, consens_request_get("n", 1));
+    read_txn(txn);
+    assert_true((int64_t)branches.conditions[0].number == -5);
+    assert_true(view_is_text(branches.conditions[1].end, "c"));
+    assert_true(view_is_text(branches.conditions[2].end, "c"));
+    assert_true(view_is_text(branches.operations[0].end, "b"));
+    assert_true(view_is_text(branches.operations[0].listing.owner, "o"));
+    assert_true(branches.operations[0].listing.counts);
+    assert_int_equal(branches.operations[1].number, OP_GET);
+    assert_false(request_needs_once(sent));
+    assert_true(request_is_repeatable(sent));
+
+    consens_request_t *inner = consens_request_txn();
+    otherwise(inner, consens_request_incr("n", 1, 1));
+    txn = consens_request_txn();
+    then(txn, consens_request_get("n", 1));
+    otherwise(txn, inner);
+    read_txn(txn);
+    assert_true(request_needs_once(sent));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(conditions_arrive),
         cmocka_unit_test(operations_arrive_with_their_options),
         cmocka_unit_test(else_has_operations_or_another_txn),
+        cmocka_unit_test(reads_and_ranges_arrive_and_only_writes_get_a_key),
         cmocka_unit_test(what_is_no_part_of_a_txn_is_refused),
         cmocka_unit_test(options_of_the_whole_are_refused_in_a_part),
         cmocka_unit_test(a_txn_has_a_size),

@@ -129,6 +129,15 @@ static void describe_keys(const struct request *request, char *text)
         append_number(text, "limit", listing->limit);
     }
     append_number(text, "delimiter", listing->delimiter);
+    if (request->command.op.end.bytes > 0) {
+        append_bytes(text, "end", request->command.op.end);
+    }
+    if (listing->owner.bytes > 0) {
+        append_bytes(text, "owned_by", listing->owner);
+    }
+    append(text, "%s", listing->counts ? " count" : "");
+    append_number(text, "at", request->past.revision);
+    append_number(text, "prefer", request->past.preferred);
     append(text, "%s%s%s", listing->keys_only ? " keys" : "",
            watching->is_exact ? " exact" : "", watching->is_every ? " every" : "");
     if (watching->has_since) {
@@ -148,6 +157,10 @@ static void describe_write(const struct command *command, char *text)
     }
     append(text, "%s%s", (command->op.flags & OPERATION_KEEPS) != 0 ? " keep" : "",
            (command->op.flags & OPERATION_PREV) != 0 ? " prev" : "");
+    append(text, "%s%s%s",
+           (command->op.flags & OPERATION_PREV_ITEM) != 0 ? " prev_item" : "",
+           (command->op.flags & OPERATION_KEEPS_VALUE) != 0 ? " keep_value" : "",
+           (command->op.flags & OPERATION_MUST_EXIST) != 0 ? " must_exist" : "");
     if (command->fence.bytes > 0) {
         append_bytes(text, "fence", command->fence);
         append_number(text, "created", command->fence_created);
@@ -260,6 +273,12 @@ static const struct meaning meanings[] = {
     {"list", "54 list key=612f value= limit=1000 timeout=5000"},
     {"list, a page",
      "55 list key= value= after=612f62 limit=10 delimiter=47 keys timeout=5000"},
+    {"list, a range",
+     "64 list key=61 value= limit=1000 end=63 owned_by=6f count prefer=41 timeout=5000"},
+    {"get revision", "65 get key=6b value= at=1 timeout=5000"},
+    {"put prev_item, keep_value, must_exist",
+     "66 put key=6b value= prev_item keep_value must_exist timeout=5000"},
+    {"txn that reads", "67 txn key= value= txn of 70 bytes timeout=5000"},
     {"txn", "56 txn key= value= txn of 81 bytes timeout=5000"},
     {"watch", "57 watch key=612f value= timeout=5000"},
     {"watch with all options",
@@ -352,6 +371,13 @@ struct told { // what is packed for the answer of that name
     {                                                                                    \
         (const uint8_t *)(text), sizeof(text) - 1                                        \
     }
+
+#define ITEM                                                                             \
+    "\x97\xc4\x01"                                                                       \
+    "a"                                                                                  \
+    "\xc4\x01"                                                                           \
+    "v"                                                                                  \
+    "\x2b\x2a\x02\x00\xc4\x00"
 
 static const struct told tolds[] = {
     {"created", {.result.status = CS_CREATED, AT(42, 42, 42, 1), .id = 1}},
@@ -457,6 +483,37 @@ static const struct told tolds[] = {
      {.result.status = CS_OK, AT(43, 0, 0, 0), .event = WATCH_EVENT_SYNC, .id = 34}},
     {"unauthorized", {.result.status = CS_UNAUTHORIZED, .id = 42}},
     {"forbidden", {.result.status = CS_FORBIDDEN, .id = 43}},
+    {"ok, of a get with a TTL and an owner",
+     {.result.status = CS_OK,
+      AT(43, 43, 42, 2),
+      .result.value = BYTES("v"),
+      .result.has_value = true,
+      .result.ttl_ms = 30000,
+      .result.ttl_left_ms = 120,
+      .result.owner = BYTES("o"),
+      .current_revision = 50,
+      .id = 44}},
+    {"deleted, with prev_item",
+     {.result.status = CS_DELETED,
+      AT(44, 0, 0, 0),
+      .result.items = BYTES(ITEM),
+      .result.item_count = 1,
+      .id = 45}},
+    {"ok, a change with prev_item",
+     {.result.status = CS_OK,
+      AT(44, 0, 0, 0),
+      .result.value = BYTES("\x93\xc4\x01"
+                            "a"
+                            "\xa7"
+                            "deleted" ITEM),
+      .result.has_value = true,
+      .is_list = true,
+      .list_count = 1,
+      .event = WATCH_EVENT_CHANGES,
+      .id = 46}},
+    {"future_revision", {.result.status = CS_FUTURE_REVISION, .id = 47}},
+    {"no_key", {.result.status = CS_NO_KEY, .id = 48}},
+    {"no_lease", {.result.status = CS_NO_LEASE, .id = 49}},
     {"no_owner", {.result.status = CS_NO_OWNER, .id = 35}},
     {"no_number", {.result.status = CS_NO_NUMBER, .id = 36}},
     {"too_many", {.result.status = CS_TOO_MANY, .id = 37}},

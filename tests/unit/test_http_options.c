@@ -408,6 +408,9 @@ static void pages_of_folders(void **state)
     assert_int_equal(options.request.consistency, REQUEST_LOCAL);
     assert_true(read_query(""));
     assert_int_equal(options.request.command.op.listing.limit, LIMIT_LIST_KEYS);
+    assert_false(read_query("wait=1s&consistency=local"));
+    assert_false(read_query("end="));
+    assert_false(read_query("revision=0"));
     assert_false(read_query("limit=10001"));
     assert_false(read_query("limit=0"));
     assert_false(read_query("delimiter=ab"));

@@ -3,6 +3,8 @@
 #include "wire/branches.h"
 #include "wire/client_response.h"
 
+#include "base/level.h"
+
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -141,6 +143,15 @@ static void folders_are_listed_in_three_forms(void **state)
            "\"created\":3,\"version\":2,\"ttl_ms\":5,\"owner\":\"o\"},\n"
            "{\"prefix\":\"d/e/\"}]\n");
     assert_int_equal(rig_seen(&rig)->key.bytes, 1);
+    expect("GET /d/?limit=2&wait=1s&prefer-revision=7" HOST "\r\n", 200,
+           "/d/%FF\n/d/e/\n");
+    expect_field("Consens-Lost-Revision", "7");
+    expect_field("Link", "</d/?limit=2&after=d/e/>; rel=\"next\"");
+    atomic_store(&rig.progress.level, LEVEL_RANGES);
+    rig_ask(&rig, "GET /d/?prefer-revision=7" HOST "\r\n", &response);
+    expect_field("Link", "</d/?prefer-revision=9&after=d/e/>; rel=\"next\"");
+    rig_ask(&rig, "GET /d/?revision=9" HOST "\r\n", &response);
+    expect_field("Link", "</d/?revision=9&after=d/e/>; rel=\"next\"");
     reply.has_more = false;
     rig_set_reply(&rig, &reply);
     rig_ask(&rig, "HEAD /d/" HOST "\r\n", &response);
@@ -254,6 +265,30 @@ static void requests_that_wait_keep_no_other_out(void **state)
     }
 }
 
+static void dropped_items_do_not_look_like_none(void **state)
+{
+    (void)state;
+    struct cs_buffer results = {0};
+    const struct key_result dropped = {.status = CS_DELETED, .has_more_items = true};
+    rig_set_reply(&rig, &(struct response){.result = dropped});
+    expect("DELETE /d/?recurse&prefix=a&end=e&prev-item" HOST "\r\n", 200,
+           "{\"dropped\":true}\n");
+    assert_int_equal(rig_seen(&rig)->key.bytes, 3);
+    key_result_pack(&results, &(struct key_result){.has_more_items = true});
+    key_result_pack(&results, &(struct key_result){0});
+    rig_set_reply(&rig, &(struct response){.revision = 9,
+                                           .branch = view_of_text("then"),
+                                           .results = view_of_buffer(&results)});
+    expect(
+        "POST /-/txn" HOST
+        "Content-Length: 36\r\n\r\n{\"then\":[[\"list\",\"a\"],[\"list\",\"b\"]]}",
+        200,
+        "{\"revision\":9,\"branch\":\"then\",\"results\":[{\"status\":\"ok\",\"dropped\":true},"
+        "{\"status\":\"ok\",\"items\":[]}]}\n");
+    forget_reply();
+    buffer_fini(&results);
+}
+
 static int start(void **state)
 {
     (void)state;
@@ -277,6 +312,7 @@ int main(void)
         cmocka_unit_test(pages_of_other_sites_cannot_post),
         cmocka_unit_test(folders_are_listed_in_three_forms),
         cmocka_unit_test(a_txn_names_what_has_failed),
+        cmocka_unit_test(dropped_items_do_not_look_like_none),
         cmocka_unit_test(a_client_that_hangs_up_waits_no_longer),
         cmocka_unit_test(requests_that_wait_keep_no_other_out),
     };

@@ -311,6 +311,11 @@ static bool check_combinations(const struct options *options, struct refusal *re
     if (request->consistency == REQUEST_LOCAL && request->wait_ms > 0) {
         return refuse(refusal, CS_MALFORMED, "with wait, a read cannot be local");
     }
+    if ((request->command.op.flags & OPERATION_PREV) != 0 &&
+        (request->command.op.flags & OPERATION_PREV_ITEM) != 0) {
+        return refuse(refusal, CS_MALFORMED,
+                      "use either prev or prev-item: each sets the body");
+    }
     return true;
 }
 
@@ -323,8 +328,7 @@ static bool read_conditions(const struct parser *parser)
         (is_conditional_write || op_takes(operation, TAKES_READING))) {
         return read_tags(parser, PARAMETER_IF_MATCH, &options->if_match) &&
                read_tags(parser, PARAMETER_IF_NONE_MATCH, &options->if_none_match) &&
-               (!is_conditional_write || set_write_condition(parser)) &&
-               check_combinations(options, parser->refusal);
+               (!is_conditional_write || set_write_condition(parser));
     }
     // Other responses have no entity tag, so an If-None-Match with a list of tags always holds.
     if (parser->values[PARAMETER_IF_MATCH].data != NULL) {
@@ -361,13 +365,8 @@ bool options_read(const struct route *route,
             return false;
         }
     }
-    if (parser.values[OPTION_PREV].data != NULL &&
-        parser.values[OPTION_PREV_ITEM].data != NULL) {
-        return refuse(refusal, CS_MALFORMED,
-                      "use either prev or prev-item: each sets the body");
-    }
     out_options->has_limit = parser.values[OPTION_LIMIT].data != NULL;
     return read_selector(&parser) && read_prefix(&parser) && read_to(&parser) &&
            read_last_event(&parser, head->fields[HEAD_LAST_EVENT_ID]) &&
-           read_conditions(&parser);
+           read_conditions(&parser) && check_combinations(out_options, refusal);
 }
