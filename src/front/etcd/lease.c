@@ -6,8 +6,8 @@
 #include "wire/client_response.h"
 
 enum {
-    TTL_MIN_S = 2,      // etcd's default; a shorter TTL is raised
-    RENEWALS_MAX = 128, // in flight on one stream
+    TTL_MIN_S = 2,     // etcd's default; a shorter TTL is raised
+    RENEWALS_MAX = 64, // in flight on one stream
 };
 
 /* No lease has the id 0, which a native request cannot name. An empty list gives the header. */

@@ -1,0 +1,155 @@
+/*
+ * etcd_txn: the protobuf bytes of a TxnRequest, which can hold every other request of KV.
+ *
+ *   - A refusal has a reason. An accepted message packs to bytes that are stable.
+ *   - The native form of an accepted txn is valid, and no branch of it puts a key twice.
+ *   - Whichever compares hold, the first native branch that holds has the operations that a walk of
+ *     the nested txn finds, and the response has that walk's shape.
+ *
+ *   input  two bytes, whose bits say which compares hold by the first byte of their keys; the message
+ */
+#include "fuzz/input.h"
+
+#include "front/etcd/plan.h"
+#include "wire/txn.h"
+
+struct walk {
+    uint64_t truths;
+    const struct plan_outline *outline;
+    const struct operation *operations; // NULL: the txn has no writes
+    size_t operation_count;
+    size_t leaf_count;
+};
+
+static bool holds(const struct walk *walk, const uint8_t *key)
+{
+    return (walk->truths >> (key[0] % 16) & 1) != 0;
+}
+
+static void
+check_leaf(struct walk *walk, const Pb__Step *step, const Pb__StepResult *result)
+{
+    size_t index = walk->leaf_count++;
+    CHECK(index < walk->outline->leaf_count);
+    CHECK(walk->outline->leaves[index].step == step);
+    CHECK(walk->outline->leaves[index].result == result);
+    if (walk->operations == NULL) {
+        CHECK(step->kind_case == PB__STEP__KIND_REQUEST_RANGE);
+        return;
+    }
+    CHECK(index < walk->operation_count);
+    const struct operation *operation = &walk->operations[index];
+    bool is_put = step->kind_case == PB__STEP__KIND_REQUEST_PUT;
+    bool is_range = step->kind_case == PB__STEP__KIND_REQUEST_RANGE;
+    ProtobufCBinaryData key = is_put     ? step->request_put->key
+                              : is_range ? step->request_range->key
+                                         : step->request_delete_range->key;
+    CHECK(view_compare(operation->key, message_view(key)) == 0);
+    CHECK(is_put == (operation->number == OP_PUT));
+    CHECK(is_range != op_is_write(operation->number));
+    for (size_t i = 0; is_put && i < index; i++) {
+        CHECK(walk->operations[i].number != OP_PUT ||
+              view_compare(walk->operations[i].key, operation->key) != 0);
+    }
+}
+
+// NOLINTNEXTLINE(misc-no-recursion): MESSAGE_DEPTH_MAX bounds it
+static void
+check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *response)
+{
+    bool succeeds = true;
+    for (size_t i = 0; i < txn->n_compare; i++) {
+        succeeds = succeeds && holds(walk, txn->compare[i]->key.data);
+    }
+    CHECK(succeeds == (response->succeeded != 0));
+    CHECK(response->n_responses == (succeeds ? txn->n_success : txn->n_failure));
+    for (size_t i = 0; i < response->n_responses; i++) {
+        const Pb__Step *step = succeeds ? txn->success[i] : txn->failure[i];
+        if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
+            check_path(walk, step->request_txn, response->responses[i]->response_txn);
+        } else {
+            check_leaf(walk, step, response->responses[i]);
+        }
+    }
+}
+
+static void check_branches(const Pb__TxnRequest *txn,
+                           const struct plan *plan,
+                           const struct branches *branches,
+                           uint64_t truths)
+{
+    struct arena arena = {0};
+    struct walk walk = {.truths = truths};
+    const struct condition *condition = branches->conditions;
+    const struct operation *operations = branches->operations;
+    uint32_t index = 0;
+    for (;; operations += branches->sizes[index++].operation_count) {
+        CHECK(index < branches->count);
+        bool is_taken = true;
+        for (uint32_t i = 0; i < branches->sizes[index].condition_count; i++) {
+            is_taken = holds(&walk, condition++->key.data) && is_taken;
+        }
+        if (is_taken) {
+            break;
+        }
+    }
+    const struct plan_outline outline = plan_outline(txn, plan->paths[index], &arena);
+    walk.outline = &outline;
+    walk.operations = plan->has_writes ? operations : NULL;
+    walk.operation_count = branches->sizes[index].operation_count;
+    check_path(&walk, txn, outline.response);
+    CHECK(walk.leaf_count == outline.leaf_count);
+    CHECK(walk.operation_count == (plan->has_writes ? walk.leaf_count : 0));
+    arena_fini(&arena);
+}
+
+static void check_packing(const ProtobufCMessage *message, struct arena *arena)
+{
+    struct cs_buffer first = {0};
+    struct cs_buffer second = {0};
+    struct error error;
+    message_pack(&first, message);
+    message = message_unpack(message->descriptor, view_of_buffer(&first), arena, &error);
+    CHECK(message != NULL);
+    message_pack(&second, message);
+    CHECK(view_compare(view_of_buffer(&first), view_of_buffer(&second)) == 0);
+    buffer_fini(&first);
+    buffer_fini(&second);
+}
+
+static void
+check_plan(const Pb__TxnRequest *txn, struct arena *arena, uint64_t truths, size_t bytes)
+{
+    static struct branches_storage storage;
+    struct branches branches;
+    struct plan plan;
+    struct cs_buffer packed = {0};
+    char reason[TXN_REASON_BYTES];
+    struct failure failure = plan_make(txn, arena, &plan, &packed);
+    CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
+    if (failure.code == ETCD_OK) {
+        CHECK(txn_unpack(view_of_buffer(&packed), &storage, &branches, reason));
+        CHECK(branches.count == plan.branch_count);
+        if (bytes <= LIMIT_KEY_BYTES) { // otherwise a key may have been shortened
+            check_branches(txn, &plan, &branches, truths);
+        }
+    }
+    buffer_fini(&packed);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    struct input input = input_over(data, bytes);
+    uint64_t truths = input_take_number(&input, 2);
+    struct arena arena = {0};
+    struct error error = {""};
+    const ProtobufCMessage *message =
+        message_unpack(&pb__txn_request__descriptor, input_rest(&input), &arena, &error);
+    CHECK((message == NULL) == (error.text[0] != '\0'));
+    if (message != NULL) {
+        check_packing(message, &arena);
+        check_plan((const Pb__TxnRequest *)message, &arena, truths, bytes);
+    }
+    arena_fini(&arena);
+    return 0;
+}

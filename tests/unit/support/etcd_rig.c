@@ -1,0 +1,383 @@
+#include "unit/support/etcd_rig.h"
+
+#include "base/check.h"
+#include "front/zmq/router.h"
+#include "proto/json.h"
+#include "service/state.h"
+#include "wire/client_request.h"
+
+#include <fnmatch.h>
+#include <openssl/evp.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <zmq.h>
+
+#include <cmocka.h>
+
+enum { NODE_COUNT = 3, OPEN_CALLS_MAX = 16, PATIENCE_MS = 7000, SHOWN_BYTES = 24 };
+
+static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
+static const char *const PEERS[] = {"tcp://a:2", "tcp://b:2", "tcp://c:2"};
+
+struct etcd_rig etcd_rig;
+static void *zmq_context;
+static struct router *router;
+static struct etcd_rig_call calls[OPEN_CALLS_MAX];
+static struct service_callbacks own_callbacks; // of nodes.h, for its requests
+
+/* ---- the engine ---- */
+
+static bool is_routed(uint64_t client)
+{
+    return router_number_of(client) == 1;
+}
+
+static void take(void *context, uint64_t client, const struct request *request)
+{
+    (void)context;
+    etcd_rig.request_count += request->command.op.number != OP_CANCEL ? 1 : 0;
+    if (etcd_rig.on_request != NULL) {
+        etcd_rig.on_request(request);
+    }
+    service_on_request(etcd_rig.nodes->node[etcd_rig.seat].service, client, request,
+                       etcd_rig.nodes->now_ms);
+}
+
+static void respond(void *context, uint64_t client, const struct response *response)
+{
+    if (is_routed(client)) {
+        router_respond(router, client, response);
+    } else {
+        own_callbacks.respond(context, client, response);
+    }
+}
+
+static bool send_event(void *context, uint64_t client, const struct response *response)
+{
+    return is_routed(client) ? router_send_event(router, client, response)
+                             : own_callbacks.send_event(context, client, response);
+}
+
+static void receive_requests(void)
+{
+    const struct router_handler handler = {.take = take};
+    while (router_receive(router, &handler) > 0) {
+    }
+}
+
+void etcd_rig_run(uint64_t ms)
+{
+    for (uint64_t i = 0; i < ms; i++) {
+        receive_requests();
+        nodes_run(etcd_rig.nodes, 1);
+        for (struct etcd_rig_call *call = calls; call < calls + OPEN_CALLS_MAX; call++) {
+            while (call->link != NULL && !call->is_stalled &&
+                   etcd_link_receive(call->link)) {
+            }
+        }
+    }
+}
+
+void etcd_rig_set_security(enum settings_security security)
+{
+    etcd_rig.settings.secret[0] = security == SETTINGS_OPEN ? '\0' : 's';
+    etcd_rig.settings.is_insecure = security == SETTINGS_MIXED;
+    etcd_destroy(&etcd_rig.etcd);
+    etcd_rig.etcd = etcd_new(zmq_context, &etcd_rig.settings, &etcd_rig.progress);
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        etcd_rig.nodes->node[seat].service->settings.security =
+            security == SETTINGS_OPEN    ? SERVICE_OPEN
+            : security == SETTINGS_MIXED ? SERVICE_MIXED
+                                         : SERVICE_SECURE;
+    }
+}
+
+int etcd_rig_setup(void **state)
+{
+    (void)state;
+    char error[256];
+    etcd_rig = (struct etcd_rig){.nodes = nodes_new(NODE_COUNT),
+                                 .caller = {.address = "::1", .is_tls = true}};
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        etcd_rig.nodes->node[seat].service->settings.etcd_url = URLS[seat];
+        etcd_rig.nodes->node[seat].service->settings.seat_addresses = PEERS;
+    }
+    etcd_rig.seat = (nodes_run_until_led(etcd_rig.nodes) + 1) % NODE_COUNT;
+    nodes_run(etcd_rig.nodes, 300);
+    struct service_callbacks *callbacks =
+        &etcd_rig.nodes->node[etcd_rig.seat].service->responder.callbacks;
+    own_callbacks = *callbacks;
+    callbacks->respond = respond;
+    callbacks->send_event = send_event;
+    zmq_context = zmq_ctx_new();
+    const struct router_settings inner = {.number = 1,
+                                          .is_inner = true,
+                                          .endpoint = CLIENT_INNER_ENDPOINT,
+                                          .value_bytes_max = LIMIT_VALUE_BYTES};
+    router = router_open(zmq_context, &inner, error, sizeof error);
+    assert_non_null(router);
+    (void)snprintf(etcd_rig.settings.nodes[0].name, SETTINGS_NAME_BYTES, "n%u",
+                   etcd_rig.seat + 1);
+    atomic_store(&etcd_rig.progress.is_over, true);
+    etcd_rig_set_security(SETTINGS_OPEN);
+    return 0;
+}
+
+int etcd_rig_teardown(void **state)
+{
+    (void)state;
+    for (size_t i = 0; i < OPEN_CALLS_MAX; i++) {
+        etcd_rig_close(&calls[i]);
+    }
+    nodes_free(&etcd_rig.nodes);
+    router_close(&router);
+    etcd_destroy(&etcd_rig.etcd);
+    return zmq_ctx_term(zmq_context);
+}
+
+/* ---- output ---- */
+
+__attribute__((format(printf, 2, 3))) static void
+put(struct cs_buffer *out, const char *format, ...)
+{
+    char text[ERROR_BYTES];
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(text, sizeof text, format, arguments);
+    va_end(arguments);
+    buffer_append(out, text, strlen(text));
+}
+
+static void put_bytes(struct cs_buffer *out, ProtobufCBinaryData bytes)
+{
+    for (size_t i = 0; i < bytes.len && i < SHOWN_BYTES; i++) {
+        put(out, "%c", bytes.data[i] == 0 ? '^' : bytes.data[i]);
+    }
+    if (bytes.len > SHOWN_BYTES) {
+        put(out, "...%zu", bytes.len);
+    }
+}
+
+static void put_pair(struct cs_buffer *out, const Pb__KeyValue *pair)
+{
+    put_bytes(out, pair->key);
+    put(out, "=");
+    put_bytes(out, pair->value);
+    put(out, "@%lld/%lld/%lld", (long long)pair->create_revision,
+        (long long)pair->mod_revision, (long long)pair->version);
+    if (pair->lease != 0) {
+        put(out, "+%lld", (long long)pair->lease);
+    }
+}
+
+// NOLINTBEGIN(misc-no-recursion): as deep as the test's message
+
+static void put_fields(struct cs_buffer *out, const ProtobufCMessage *message);
+
+static void
+put_inner(struct cs_buffer *out, const char *name, const ProtobufCMessage *inner)
+{
+    if (inner->descriptor == &pb__header__descriptor) {
+        put(out, "r%lld", (long long)((const Pb__Header *)inner)->revision);
+    } else if (inner->descriptor == &pb__key_value__descriptor) {
+        put(out, "%s:", name);
+        put_pair(out, (const Pb__KeyValue *)inner);
+    } else if (inner->descriptor == &pb__step_result__descriptor) {
+        put_fields(out, inner);
+    } else {
+        put(out, "%s{", strncmp(name, "response_", 9) == 0 ? name + 9 : name);
+        put_fields(out, inner);
+        put(out, "}");
+    }
+}
+
+/* Returns the size of the element. */
+static size_t
+put_element(struct cs_buffer *out, const ProtobufCFieldDescriptor *field, const void *at)
+{
+    switch ((int)field->type) {
+    case PROTOBUF_C_TYPE_MESSAGE:
+        put_inner(out, field->name, *(const ProtobufCMessage *const *)at);
+        return sizeof(void *);
+    case PROTOBUF_C_TYPE_BYTES:
+        put(out, "%s:", field->name);
+        put_bytes(out, *(const ProtobufCBinaryData *)at);
+        return sizeof(ProtobufCBinaryData);
+    case PROTOBUF_C_TYPE_STRING:
+        put(out, "%s:%s", field->name, *(const char *const *)at);
+        return sizeof(char *);
+    case PROTOBUF_C_TYPE_BOOL:
+        put(out, "%s", field->name);
+        return sizeof(int);
+    case PROTOBUF_C_TYPE_ENUM:
+        put(out, "%s:%d", field->name, *(const int *)at);
+        return sizeof(int);
+    default:
+        put(out, "%s:%lld", field->name, (long long)*(const int64_t *)at);
+        return sizeof(int64_t);
+    }
+}
+
+static size_t count_elements(const ProtobufCMessage *message,
+                             const ProtobufCFieldDescriptor *field)
+{
+    static const uint8_t ZEROS[sizeof(int64_t)] = {0};
+    const void *at = (const uint8_t *)message + field->offset;
+    const void *quantifier = (const uint8_t *)message + field->quantifier_offset;
+    if (field->label == PROTOBUF_C_LABEL_REPEATED) {
+        return *(const size_t *)quantifier;
+    }
+    if ((field->flags & PROTOBUF_C_FIELD_FLAG_ONEOF) != 0) {
+        return *(const uint32_t *)quantifier == field->id;
+    }
+    if (field->type == PROTOBUF_C_TYPE_STRING) {
+        return view_of_text(*(const char *const *)at).bytes > 0;
+    }
+    bool is_int =
+        field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_ENUM;
+    return memcmp(at, ZEROS, is_int ? sizeof(int) : sizeof ZEROS) != 0;
+}
+
+static void put_fields(struct cs_buffer *out, const ProtobufCMessage *message)
+{
+    const char *gap = "";
+    for (unsigned i = 0; i < message->descriptor->n_fields; i++) {
+        const ProtobufCFieldDescriptor *field = &message->descriptor->fields[i];
+        const void *place = (const uint8_t *)message + field->offset;
+        const uint8_t *at = field->label == PROTOBUF_C_LABEL_REPEATED
+                                ? *(const void *const *)place
+                                : place;
+        for (size_t left = count_elements(message, field); left > 0; left--) {
+            put(out, "%s", gap);
+            at += put_element(out, field, at);
+            gap = " ";
+        }
+    }
+}
+
+// NOLINTEND(misc-no-recursion)
+
+static struct cs_buffer *begin_line(struct etcd_sink *sink)
+{
+    struct etcd_rig_call *call = (struct etcd_rig_call *)sink;
+    assert_false(call->has_ended);
+    put(&call->output, "%s", call->output.bytes > 0 ? " | " : "");
+    return &call->output;
+}
+
+static void note_message(struct etcd_sink *sink, const ProtobufCMessage *message)
+{
+    put_fields(begin_line(sink), message);
+}
+
+static void note_end(struct etcd_sink *sink, enum etcd_code code, const char *text)
+{
+    struct cs_buffer *out = begin_line(sink);
+    ((struct etcd_rig_call *)sink)->has_ended = true;
+    if (code == ETCD_OK) {
+        put(out, "ok%s", text);
+    } else {
+        put(out, "error %d: %s", (int)code, text);
+    }
+}
+
+/* ---- calls ---- */
+
+struct etcd_rig_call *etcd_rig_open(const char *path)
+{
+    char json_path[64];
+    struct etcd_rig_call *call = calls;
+    while (call->link != NULL) {
+        call++;
+        assert_true(call < calls + OPEN_CALLS_MAX);
+    }
+    (void)snprintf(json_path, sizeof json_path, "/v3%s", path);
+    const struct etcd_method *method = etcd_method_of_json(view_of_text(json_path));
+    method = method != NULL ? method : etcd_method_of_grpc(view_of_text(path));
+    CHECK(method != NULL);
+    *call =
+        (struct etcd_rig_call){.sink = {note_message, note_end},
+                               .method = method,
+                               .link = etcd_link_open(etcd_rig.etcd, method->is_lasting)};
+    assert_non_null(call->link);
+    call->call = etcd_call_open(call->link, method, &etcd_rig.caller, &call->sink);
+    return call;
+}
+
+/* Appends the bytes up to '>' as a JSON string, and returns their number. */
+static size_t put_base64(struct cs_buffer *out, const char *text)
+{
+    struct cs_buffer plain = {0};
+    size_t bytes = strcspn(text, ">");
+    for (size_t i = 0; i < bytes; i++) {
+        buffer_append(&plain, text[i] == '^' ? "" : &text[i], 1);
+    }
+    buffer_append(out, "\"", 1);
+    size_t digits = (bytes + 2) / 3 * 4;
+    uint8_t *to = buffer_extend(out, digits + 1);
+    (void)EVP_EncodeBlock(to, plain.data, (int)bytes);
+    to[digits] = '"';
+    buffer_fini(&plain);
+    return bytes;
+}
+
+void etcd_rig_send(struct etcd_rig_call *call, const char *request)
+{
+    struct cs_buffer json = {0};
+    for (const char *at = request; *at != '\0'; at++) {
+        if (*at == '<') {
+            at += put_base64(&json, at + 1) + 1;
+        } else {
+            buffer_append(&json, *at == '\'' ? "\"" : at, 1);
+        }
+    }
+    struct arena arena = {0};
+    struct error error;
+    struct cs_view text = view_of_buffer(&json);
+    ProtobufCMessage *message =
+        json_take_message(call->method->request, &text, &arena, &error);
+    buffer_fini(&json);
+    if (message == NULL) {
+        fail_msg("%s: %s", request, error.text);
+    }
+    etcd_call_receive(call->call, message, protobuf_c_message_get_packed_size(message),
+                      &arena);
+    assert_null(arena.blocks);
+}
+
+static const char *output_of(struct etcd_rig_call *call)
+{
+    buffer_append(&call->output, "", 1);
+    call->output.bytes--;
+    return (const char *)call->output.data;
+}
+
+void etcd_rig_expect(struct etcd_rig_call *call, const char *pattern)
+{
+    for (int ms = 0; fnmatch(pattern, output_of(call), 0) != 0; ms++) {
+        if (call->has_ended || ms == PATIENCE_MS) {
+            fail_msg("expected  %s\n       got       %.2000s", pattern, output_of(call));
+        }
+        etcd_rig_run(1);
+    }
+    call->output.bytes = 0;
+}
+
+void etcd_rig_close(struct etcd_rig_call *call)
+{
+    etcd_call_close(&call->call);
+    etcd_link_close(&call->link);
+    buffer_fini(&call->output);
+}
+
+void etcd_rig_ask(const char *path, const char *request, const char *pattern)
+{
+    char whole[ERROR_BYTES];
+    struct etcd_rig_call *call = etcd_rig_open(path);
+    (void)snprintf(whole, sizeof whole, "%s%s", pattern,
+                   strncmp(pattern, "error", 5) == 0 ? "" : " | ok");
+    etcd_rig_send(call, request);
+    etcd_rig_expect(call, whole);
+    etcd_rig_close(call);
+}
