@@ -110,8 +110,10 @@ static void largest_payloads_fit_and_not_a_byte_more(void **state)
     wire_sample_draw(&seed, PAXOS_ACCEPT, &sample);
     wire_sample_draw_entries(&seed, &sample, 2);
     for (int i = 0; i < 2; i++) {
-        sample.payloads[i] = view_of(zeros, LIMIT_ENTRY_BYTES);
-        sample.entries[i].payload_bytes = LIMIT_ENTRY_BYTES;
+        uint32_t size =
+            i == 0 ? LIMIT_ENTRY_BYTES : LIMIT_MESSAGE_BYTES - LIMIT_ENTRY_BYTES;
+        sample.payloads[i] = view_of(zeros, size);
+        sample.entries[i].payload_bytes = size;
         sample.entries[i].digest = wire_digest_payload(sample.payloads[i]);
     }
     pack_sample(&bytes);

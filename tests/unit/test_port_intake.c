@@ -57,12 +57,12 @@ static void bytes_that_wait_are_shared_too(void **state)
 {
     enum {
         HEAD_BYTES = 13,
-        PUTS = LIMIT_CLIENT_REQUEST_BYTES_WAITING / LIMIT_VALUE_BYTES
+        PUTS = LIMIT_CLIENT_REQUEST_BYTES_WAITING / LIMIT_VALUE_DEFAULT_BYTES
     };
     struct port_rig *rig = *state;
     void *greedy = port_rig_connect(rig, ZMQ_DEALER);
     void *modest = port_rig_connect(rig, ZMQ_DEALER);
-    uint32_t value_bytes = LIMIT_VALUE_BYTES - 1; // and a key of one
+    uint32_t value_bytes = LIMIT_VALUE_DEFAULT_BYTES - 1; // and a key of one
     uint8_t *put = calloc(1, HEAD_BYTES + value_bytes);
     assert_non_null(put);
     memcpy(put, "\x94\x01\xa3put\xa1k\xc6\x00\x0f\xff\xff", HEAD_BYTES);
@@ -84,9 +84,9 @@ static void bytes_that_wait_are_shared_too(void **state)
 
 static void what_the_log_cannot_hold_is_refused(void **state)
 {
-    enum { PART_BYTES = 600 * 1024, KEY_BYTES = LIMIT_KEY_BYTES - ADDED_NAME_BYTES + 1 };
+    enum { PART_BYTES = 800 * 1024, KEY_BYTES = LIMIT_KEY_BYTES - ADDED_NAME_BYTES + 1 };
     static const char TXN[] = "\x93\x01\xa3txn\x81\xa4then\x92";
-    static const char PUT[] = "\x93\xa3put\xa1k\xc6\x00\x09\x60\x00";
+    static const char PUT[] = "\x93\xa3put\xa1k\xc6\x00\x0c\x80\x00";
     static const uint8_t zeros[PART_BYTES];
     struct port_rig *rig = *state;
     void *client = port_rig_connect(rig, ZMQ_DEALER);

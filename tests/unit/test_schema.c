@@ -49,7 +49,7 @@ static void defaults_are_those_of_the_table(void **state)
     assert_int_equal(settings.log_durability, SETTINGS_SYNC);
     assert_int_equal(settings.log_segment_bytes, 64 << 20);
     assert_int_equal(settings.log_level, LOG_LEVEL_INFO);
-    assert_int_equal(settings.limit_value_bytes, LIMIT_VALUE_BYTES);
+    assert_int_equal(settings.limit_value_bytes, LIMIT_VALUE_DEFAULT_BYTES);
     assert_int_equal(settings.limit_memory, 60); // percent
     assert_int_equal(settings.heartbeat_ms, 50);
 }
@@ -183,7 +183,7 @@ static void unusable_values_say_what_to_give(void **state)
     assert_refused(
         "server\n    limits\n        value = 2M\n",
         "three.cfg:3: server/limits/value: \"2M\" is invalid: expected a size from 1 "
-        "to 1M (units: K, M, G)");
+        "to 1536K (units: K, M, G)");
     assert_refused(
         "server\n    log\n        segment = 1M\n",
         "three.cfg:3: server/log/segment: \"1M\" is invalid: expected a size from 40M "
