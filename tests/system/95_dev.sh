@@ -136,7 +136,13 @@ is 'SIGTERM stops it with code 0' 0 $?
 are_gone "${nodes[@]}"
 is 'and no node is left then' 0 $?
 
-dev 1 --slow-disk 1 --every 4s --data alone
+free_ports 2 1 # HTTP, and etcd's API
+base=${ports[0]}
+dev 1 --slow-disk 1 --every 4s --data alone --etcd
+like "--etcd prints a line for etcdctl" "etcdctl --endpoints 127.0.0.1:${ports[1]} " "$(cat "$out")"
+like "that port serves JSON" '"etcdserver":' "$(curl -sS -m 10 "$(url 1)/version" 2>&1)"
+like "and gRPC" 'grpc-status: 0' "$(printf '\0\0\0\0\0' | curl -sS -m 10 -D - -o /dev/null --http2-prior-knowledge \
+    -H 'content-type: application/grpc' --data-binary @- "$(url 1)/etcdserverpb.Maintenance/Status" 2>&1)"
 # Other tests share the real disk, so a slow put proves nothing. A fast one proves that there is no delay.
 is_fast() {
     fast_ms=$(put_ms 0 slow)

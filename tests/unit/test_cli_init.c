@@ -44,6 +44,17 @@ static void assert_refused(const char *reason)
     assert_int_equal(access("secret", F_OK), -1);
 }
 
+static void init_gives_each_node_an_etcd_port(void **state)
+{
+    (void)state;
+    CONSENS("init", "--etcd", "192.0.2.1", "192.0.2.2", "192.0.2.1:4000");
+    assert_int_equal(load("consens.cfg"), 0);
+    assert_string_equal(settings.nodes[0].etcd, "192.0.2.1:2379");
+    assert_string_equal(settings.nodes[1].etcd, "192.0.2.2:2379");
+    assert_string_equal(settings.nodes[2].etcd, "192.0.2.1:2479");
+    remove_files();
+}
+
 static void init_writes_a_secure_cluster(void **state)
 {
     (void)state;
@@ -166,6 +177,7 @@ static void config_check_loads_the_secret_and_the_certificates(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(init_gives_each_node_an_etcd_port),
         cmocka_unit_test(init_writes_a_secure_cluster),
         cmocka_unit_test(a_host_with_only_ipv6_listens_on_ipv6),
         cmocka_unit_test(ca_prints_the_server_key_of_the_secret),
