@@ -129,5 +129,11 @@ like 'also with the certificate' 'permission denied' "$(ctl --cert web.pem --key
 is 'root writes there' OK "$(ctl --user "root:$root_token" put other 1)"
 like 'the JSON gateway takes the certificate too' '"value":"MQ=="' \
     "$(curl -sS -m 10 --cert web.pem --key web.key "$all/v3/kv/range" -d '{"key":"d2ViL2E="}')"
+etcdctl --endpoints "$all" --cert web.pem --key web.key watch web/a --rev 1 >watched 2>&1 &
+helpers+=($!)
+until_true 10 has_lines watched 3
+"${new[@]}" -subj /CN=others -keyout clients.key -out clients.pem 2>/dev/null
+until_true 10 has_lines watched 4
+like 'a watch ends when its CA is removed' 'certificate is no longer valid' "$(cat watched)"
 "$consens" token rm web --config ../consens.cfg >/dev/null 2>&1
 like 'a removed user is shut out' 'authentication failed' "$(ctl --user "web:$token" get web/a)"

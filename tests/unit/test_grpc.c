@@ -514,6 +514,33 @@ static void the_thread_replaces_strangers_drains_and_stops(void **state)
     assert_int_equal(fake.link_count + fake.call_count, 0);
 }
 
+static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state)
+{
+    (void)state;
+    static struct progress progress;
+    fake.is_secure = true;
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress,
+                                                        .has_strangers = true,
+                                                        .connections_max = 3});
+    assert_non_null(grpc);
+    static const size_t PERCENTS[] = {30, 45, 30};
+    struct cs_view incomplete = view_of(message_of(60000, 1).data, 60000);
+    int clients[3];
+    for (size_t i = 0; i < 3; i++) {
+        for (uint32_t id = 1;
+             frames.bytes < LIMIT_GRPC_STRANGERS_BYTES / 100 * PERCENTS[i]; id += 2) {
+            put_header(id, "/Put", "");
+            put_data(id, 0, incomplete);
+        }
+        clients[i] = connect_to(grpc);
+    }
+    assert_string_equal(read_to_end(clients[1]), "");
+    grpc_stop(grpc);
+    assert_non_null(strstr(read_to_end(clients[0]), "server stopped"));
+    assert_non_null(strstr(read_to_end(clients[2]), "server stopped"));
+    grpc_destroy(&grpc);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -529,6 +556,7 @@ int main(void)
         TEST(a_stranger_has_little_time),
         TEST(a_call_behind_goaway_does_not_run),
         TEST(all_calls_can_be_canceled_but_not_endlessly),
+        TEST(the_largest_stranger_is_closed_at_their_limit_of_memory),
         TEST(the_thread_replaces_strangers_drains_and_stops),
     };
     log_set_level(LOG_LEVEL_ERROR);
