@@ -3,7 +3,7 @@
 # other has its watch cache, and compacts. First the features that they need, then writers and
 # informers (load.py) while nodes are killed, paused, cut off and all restarted.
 . "$(dirname "$0")/../system/lib.sh"
-. "$here/lib_faults.sh"
+. "$(dirname "$0")/../system/lib_faults.sh"
 load=$here/../kubernetes/load.py
 export no_proxy='*'
 

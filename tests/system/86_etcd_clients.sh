@@ -51,7 +51,7 @@ helpers+=($!)
 until_true 10 has_lines elected 2
 like 'elect' '^boss/[0-9a-f]+ ann$' "$(paste -sd ' ' elected)"
 
-is 'member list' "$(printf 'http://%s\n' ${all//,/ } | sort | xargs)" \
+is 'member list' "$(printf 'http://127.0.0.1:%s\n' "${etcd_ports[@]}" | sort | xargs)" \
     "$(ctl member list -w json | jq -r '[.members[].clientURLs[]] | sort | join(" ")')"
 is 'endpoint status finds one leader' 1 "$(ctl endpoint status | grep -o ', true, ' | wc -l)"
 is 'endpoint health' 3 "$(ctl endpoint health | grep -o 'is healthy' | wc -l)"

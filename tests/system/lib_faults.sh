@@ -60,6 +60,6 @@ end_fault() { # the same; waits until all nodes are ready
 
 restart_all() {
     kill -KILL "${pids[@]}"
-    wait "${pids[@]}" 2>/dev/null
+    wait "${pids[@]}"
     start_all && until_true 60 all_ready
-}
+} 2>/dev/null

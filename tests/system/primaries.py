@@ -18,10 +18,9 @@ def is_writable(port):
         if port not in connections:
             connections[port] = psycopg2.connect(host="127.0.0.1", port=port, user="postgres")
             connections[port].autocommit = True
-        connections[port].cursor().execute("select txid_current()")  # a standby refuses it
-        return True
-    except psycopg2.errors.ReadOnlySqlTransaction:
-        return False
+        cursor = connections[port].cursor()
+        cursor.execute("select case when not pg_is_in_recovery() then txid_current() end")
+        return cursor.fetchone()[0] is not None
     except psycopg2.Error:
         if port in connections and connections[port].closed:
             del connections[port]

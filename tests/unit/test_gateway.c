@@ -272,8 +272,13 @@ static void an_error_sets_the_status_unless_a_response_came_first(void **state)
     (void)state;
     check_reply(ask("/v3/put", "", time_out), 503,
                 "{\"error\":\"late\",\"message\":\"late\",\"code\":14}");
-    set_field("grpc-metadata-hasleader", "true");
     struct http_stream *stream = ask("/v3/watch", CREATE, time_out)->stream;
+    assert_null(stream->begin(stream, 0));
+    check_reply(stream->begin(stream, 1000), 503, LATE);
+    stream->destroy(stream);
+
+    set_field("grpc-metadata-hasleader", "true");
+    stream = ask("/v3/watch", CREATE, time_out)->stream;
     assert_true(call.caller.needs_leader);
     check_reply(stream->begin(stream, 0), 503, LATE);
     stream->destroy(stream);

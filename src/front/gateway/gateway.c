@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/paths.h"
 #include "front/gateway/relay.h"
@@ -89,7 +90,7 @@ static void close_worker(void *state)
 
 static bool refuse_link(struct exchange *exchange)
 {
-    return refuse(&exchange->refusal, CS_OVERLOADED, "etcdserver: too many requests");
+    return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
 }
 
 static bool open_call(struct worker *worker, uint64_t timeout_ms)
@@ -146,7 +147,7 @@ static void run_until(struct exchange *exchange, bool (*is_done)(const struct re
         }
         if (clock_now_ms() >= deadline_ms ||
             atomic_load(exchange->request->is_stopping)) {
-            relay_fail(relay, ETCD_UNAVAILABLE, "etcdserver: request timed out");
+            relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
         } else {
             (void)poll(&polled, 1, SLICE_MS);
         }

@@ -1,12 +1,17 @@
 #include "front/gateway/stream.h"
 
 #include "base/check.h"
+#include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/relay.h"
 
 #include <stdlib.h>
 
-enum { STEPS_MAX = 64 }; // in one read(), so that the other streams get their turn
+enum {
+    STEPS_MAX = 64, // in one read(), so that the other streams get their turn
+    // Delays the refusal of a node without a leader: Patroni repeats its watch without a pause.
+    UNAVAILABLE_MS = 1000,
+};
 
 struct stream {
     struct http_stream http; // must come first
@@ -14,6 +19,7 @@ struct stream {
     struct relay relay;
     size_t taken_bytes; // of the relay's output
     struct http_reply reply;
+    bool needs_leader;
     const atomic_bool *is_stopping;
 };
 
@@ -27,14 +33,14 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
     struct stream *stream = (struct stream *)http;
     struct relay *relay = &stream->relay;
     bool may_advance = true;
-    (void)waited_ms;
     while (may_advance && !is_ready(relay)) {
         may_advance = relay_advance(relay);
     }
-    if (!is_ready(relay) && atomic_load(stream->is_stopping)) {
-        relay_fail(relay, ETCD_UNAVAILABLE, "etcdserver: server stopped");
-    }
-    if (!is_ready(relay)) {
+    bool is_delayed = relay->code == ETCD_UNAVAILABLE && !relay->has_response &&
+                      !stream->needs_leader && waited_ms < UNAVAILABLE_MS;
+    if (atomic_load(stream->is_stopping)) {
+        relay_fail(relay, FAILURE_STOPPED.code, FAILURE_STOPPED.text);
+    } else if (!is_ready(relay) || is_delayed) {
         return NULL;
     }
     stream->reply = relay_head(relay);
@@ -112,6 +118,7 @@ struct http_stream *stream_open(struct etcd *etcd,
                                        .destroy = destroy,
                                        .descriptor = etcd_link_descriptor(link)},
                               .link = link,
+                              .needs_leader = caller->needs_leader,
                               .is_stopping = request->is_stopping};
     relay_open(&stream->relay, link, method, caller);
     relay_read_body(&stream->relay, request->body);
