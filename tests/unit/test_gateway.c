@@ -17,12 +17,12 @@ static struct etcd_call {
     struct etcd_caller caller;
     bool is_trusted;
     int request_count;
-} call;
+} last_call;
 
 static struct etcd_link {
     int open_count;
     void (*next)(void);
-} link;
+} only_link;
 
 static const struct etcd_method methods[] = {
     {.json_path = "/v3/put", .request = &pb__put_request__descriptor},
@@ -56,78 +56,78 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
 {
     (void)etcd, (void)is_lasting;
-    link.open_count++;
-    return &link;
+    only_link.open_count++;
+    return &only_link;
 }
 
-void etcd_link_close(struct etcd_link **closing)
+void etcd_link_close(struct etcd_link **link)
 {
-    (*closing)->open_count--;
+    (*link)->open_count--;
 }
 
-int etcd_link_descriptor(const struct etcd_link *polled)
+int etcd_link_descriptor(const struct etcd_link *link)
 {
-    (void)polled;
+    (void)link;
     return -1;
 }
 
-bool etcd_link_receive(struct etcd_link *read)
+bool etcd_link_receive(struct etcd_link *link)
 {
-    void (*next)(void) = read->next;
-    read->next = NULL;
+    void (*next)(void) = link->next;
+    link->next = NULL;
     if (next != NULL) {
         next();
     }
     return next != NULL;
 }
 
-struct etcd_call *etcd_call_open(struct etcd_link *used,
+struct etcd_call *etcd_call_open(struct etcd_link *link,
                                  const struct etcd_method *method,
                                  const struct etcd_caller *caller,
                                  struct etcd_sink *sink)
 {
-    (void)used, (void)method;
-    call = (struct etcd_call){.sink = sink, .caller = *caller};
-    return &call;
+    (void)link, (void)method;
+    last_call = (struct etcd_call){.sink = sink, .caller = *caller};
+    return &last_call;
 }
 
-void etcd_call_receive(struct etcd_call *asked,
+void etcd_call_receive(struct etcd_call *call,
                        ProtobufCMessage *request,
                        size_t wire_bytes,
                        struct arena *arena)
 {
     (void)request, (void)wire_bytes;
-    asked->request_count++;
+    call->request_count++;
     arena_fini(arena);
 }
 
-bool etcd_call_is_busy(const struct etcd_call *asked)
+bool etcd_call_is_busy(const struct etcd_call *call)
 {
-    (void)asked;
+    (void)call;
     return false;
 }
 
-void etcd_call_end_input(struct etcd_call *asked)
+void etcd_call_end_input(struct etcd_call *call)
 {
-    (void)asked;
+    (void)call;
 }
 
-bool etcd_call_is_trusted(const struct etcd_call *asked)
+bool etcd_call_is_trusted(const struct etcd_call *call)
 {
-    return asked->is_trusted;
+    return call->is_trusted;
 }
 
-void etcd_call_authenticate(struct etcd_call *asked)
+void etcd_call_authenticate(struct etcd_call *call)
 {
-    asked->is_trusted = view_is_text(asked->caller.token, "good");
-    if (!asked->is_trusted) {
-        asked->sink->end(asked->sink, ETCD_UNAUTHENTICATED, "who?");
+    call->is_trusted = view_is_text(call->caller.token, "good");
+    if (!call->is_trusted) {
+        call->sink->end(call->sink, ETCD_UNAUTHENTICATED, "who?");
     }
 }
 
-void etcd_call_close(struct etcd_call **closing)
+void etcd_call_close(struct etcd_call **call)
 {
-    (*closing)->sink = NULL;
+    (*call)->sink = NULL;
 }
 
 int http_client_watch(struct http_client *client, bool is_long_poll)
@@ -142,20 +142,20 @@ static void succeed(void)
 {
     Pb__LockResponse response = PB__LOCK_RESPONSE__INIT;
     response.key = message_bytes(view_of_text("a"));
-    call.sink->send(call.sink, &response.base);
-    call.sink->end(call.sink, ETCD_OK, "");
+    last_call.sink->send(last_call.sink, &response.base);
+    last_call.sink->end(last_call.sink, ETCD_OK, "");
 }
 
 static void time_out(void)
 {
-    call.sink->end(call.sink, ETCD_UNAVAILABLE, "late");
-    link.next = succeed; // if the call were repeated
+    last_call.sink->end(last_call.sink, ETCD_UNAVAILABLE, "late");
+    only_link.next = succeed; // if the call were repeated
 }
 
 static void elect_leader(void)
 {
-    call.sink->end(call.sink, ETCD_UNAVAILABLE, "etcdserver: no leader");
-    link.next = succeed;
+    last_call.sink->end(last_call.sink, ETCD_UNAVAILABLE, "etcdserver: no leader");
+    only_link.next = succeed;
 }
 
 static void create_and_cancel(void)
@@ -163,10 +163,10 @@ static void create_and_cancel(void)
     Pb__WatchResponse response;
     pb__watch_response__init(&response);
     response.created = true;
-    call.sink->send(call.sink, &response.base);
+    last_call.sink->send(last_call.sink, &response.base);
     response.created = false;
     response.canceled = true;
-    call.sink->send(call.sink, &response.base);
+    last_call.sink->send(last_call.sink, &response.base);
 }
 
 /* ---- the server's part ---- */
@@ -190,8 +190,8 @@ static int set_up(void **state)
     fields[0] = (struct http_field){view_of_text("Host"), view_of_text("localhost")};
     fields[1] = (struct http_field){0};
     is_stopping = false;
-    link.next = NULL;
-    call = (struct etcd_call){0};
+    only_link.next = NULL;
+    last_call = (struct etcd_call){0};
     gateway = gateway_new(NULL, &settings);
     worker = gateway_handler.open(gateway);
     return 0;
@@ -203,7 +203,7 @@ static int tear_down(void **state)
     gateway_handler.finish(worker);
     gateway_handler.close(worker);
     gateway_destroy(&gateway);
-    return link.open_count == 0 && call.sink == NULL ? 0 : -1;
+    return only_link.open_count == 0 && last_call.sink == NULL ? 0 : -1;
 }
 
 static void set_field(const char *name, const char *value)
@@ -218,7 +218,7 @@ ask(const char *path, const char *body, void (*next)(void))
     gateway_handler.finish(worker);
     request.path = view_of_text(path);
     request.body = view_of_text(body);
-    link.next = next;
+    only_link.next = next;
     plan = (struct http_plan){0};
     if (!gateway_handler.plan(worker, &request, &plan)) {
         plan = (struct http_plan){0};
@@ -253,15 +253,16 @@ a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
 {
     (void)state;
     struct http_stream *stream = ask("/v3/watch", CREATE "\n" CREATE, NULL)->stream;
-    assert_int_equal(call.request_count, 0); // the server may still refuse the stream
+    assert_int_equal(last_call.request_count,
+                     0); // the server may still refuse the stream
     assert_null(stream->begin(stream, 0));
-    assert_int_equal(call.request_count, 2);
-    link.next = create_and_cancel;
+    assert_int_equal(last_call.request_count, 2);
+    only_link.next = create_and_cancel;
     assert_ptr_equal(stream->begin(stream, 0)->stream, stream);
     check_chunk(stream, HTTP_FLOW_MORE, CREATED);
-    link.next = create_and_cancel;
+    only_link.next = create_and_cancel;
     check_chunk(stream, HTTP_FLOW_MORE, CANCELED);
-    assert_non_null(link.next); // back-pressure
+    assert_non_null(only_link.next); // back-pressure
     check_chunk(stream, HTTP_FLOW_MORE, CREATED);
     check_chunk(stream, HTTP_FLOW_END, CANCELED);
     stream->destroy(stream);
@@ -279,7 +280,7 @@ static void an_error_sets_the_status_unless_a_response_came_first(void **state)
 
     set_field("grpc-metadata-hasleader", "true");
     stream = ask("/v3/watch", CREATE, time_out)->stream;
-    assert_true(call.caller.needs_leader);
+    assert_true(last_call.caller.needs_leader);
     check_reply(stream->begin(stream, 0), 503, LATE);
     stream->destroy(stream);
 
@@ -288,7 +289,7 @@ static void an_error_sets_the_status_unless_a_response_came_first(void **state)
     check_chunk(stream, HTTP_FLOW_MORE, CREATED);
     check_chunk(stream, HTTP_FLOW_MORE, CANCELED);
     check_chunk(stream, HTTP_FLOW_IDLE, "");
-    link.next = time_out;
+    only_link.next = time_out;
     check_chunk(stream, HTTP_FLOW_END, LATE);
     stream->destroy(stream);
 }
@@ -320,7 +321,7 @@ static void a_lock_gets_a_late_plain_reply_also_when_the_server_stops(void **sta
     (void)state;
     struct http_stream *stream = ask("/v3/lock", "{}", NULL)->stream;
     assert_null(stream->begin(stream, 0));
-    link.next = succeed;
+    only_link.next = succeed;
     const struct http_reply *reply = stream->begin(stream, 0);
     assert_null(reply->stream);
     check_reply(reply, 200, "{\"key\":\"YQ==\"}");
@@ -343,7 +344,7 @@ static void pages_of_other_sites_make_no_call(void **state)
     set_field("Accept", "*/*");
     request.method = view_of_text("GET"); // as for an image
     assert_int_equal(ask("/v3/put", "", succeed)->status, 405);
-    assert_int_equal(call.request_count, 0);
+    assert_int_equal(last_call.request_count, 0);
 }
 
 static void a_stranger_gets_no_admission_and_no_link(void **state)
