@@ -1,0 +1,283 @@
+"""etcd's Watch, Lock and Election services over gRPC: etcd_watch.py PID ADDRESS ADDRESS.
+
+The script stops the process PID, which serves the second address. Prints ok or FAIL per check.
+"""
+
+import os
+import queue
+import signal
+import subprocess
+import sys
+import time
+
+import grpc
+
+PATIENCE_S = 10
+NONE = 2**64 - 1  # the watch id -1
+
+
+def varint(number):
+    out = b""
+    number %= 2**64
+    while number >= 128:
+        out += bytes([number & 127 | 128])
+        number >>= 7
+    return out + bytes([number])
+
+
+def pack(fields):
+    """Encodes {field number: int, bytes or such a dict}."""
+    out = b""
+    for number, value in fields.items():
+        if isinstance(value, int):
+            out += varint(number << 3) + varint(value)
+        else:
+            data = pack(value) if isinstance(value, dict) else value
+            out += varint(number << 3 | 2) + varint(len(data)) + data
+    return out
+
+
+class Message:
+    """A decoded message, whose fields are read by number."""
+
+    def __init__(self, data):
+        self.data, self.at, self.fields = data, 0, {}
+        while self.at < len(data):
+            tag, value = self.take(), self.take()
+            if tag & 7 == 2:
+                value, self.at = data[self.at : self.at + value], self.at + value
+            self.fields.setdefault(tag >> 3, []).append(value)
+
+    def take(self):
+        number, shift = 0, 0
+        while True:
+            byte = self.data[self.at]
+            number, shift, self.at = number | (byte & 127) << shift, shift + 7, self.at + 1
+            if byte < 128:
+                return number
+
+    def __getitem__(self, number):
+        return self.fields.get(number, [0])[0]
+
+    def all(self, number):
+        return [Message(data) for data in self.fields.get(number, [])]
+
+    def part(self, number):
+        return Message(self[number] or b"")
+
+    @property
+    def revision(self):
+        return self.part(1)[3]
+
+
+class Node:
+    def __init__(self, address):
+        options = [("grpc.max_receive_message_length", -1), ("grpc.enable_http_proxy", 0)]
+        self.address = address
+        self.channel = grpc.insecure_channel(address, options)
+
+    def start(self, path, fields):
+        return self.channel.unary_unary(path, pack, Message).future(fields, timeout=PATIENCE_S)
+
+    def call(self, path, fields):
+        return self.start(path, fields).result()
+
+    def put(self, key, value=b""):
+        return self.call("/etcdserverpb.KV/Put", {1: key, 2: value}).revision
+
+    def clear(self, key, end):
+        return self.call("/etcdserverpb.KV/DeleteRange", {1: key, 2: end}).revision
+
+    def grant(self, lease):
+        self.call("/etcdserverpb.Lease/LeaseGrant", {1: 60, 2: lease})
+
+    def keys(self, name):
+        found = self.call("/etcdserverpb.KV/Range", {1: name + b"/", 2: name + b"0"})
+        return [pair[1] for pair in found.all(2)]
+
+    def await_keys(self, name, count):
+        deadline = time.monotonic() + PATIENCE_S
+        while len(keys := self.keys(name)) != count and time.monotonic() < deadline:
+            time.sleep(0.01)
+        return keys
+
+
+class Stream:
+    def __init__(self, node):
+        self.requests = queue.Queue()
+        method = node.channel.stream_stream("/etcdserverpb.Watch/Watch", pack, Message)
+        self.responses = method(iter(self.requests.get, None), timeout=3 * PATIENCE_S)
+
+    def ask(self, *requests):
+        for request in requests:
+            self.requests.put(request)
+        return [next(self.responses) for _ in requests]
+
+    def events(self, count):
+        """(revision, whether it deletes, key, previous value) of so many events."""
+        events = []
+        while len(events) < count:
+            events += next(self.responses).all(11)
+        return [(e.part(2)[3], e[1], e.part(2)[1], e.part(3)[5]) for e in events]
+
+
+def check(name, expected, actual):
+    print(f"ok {name}" if expected == actual else f"FAIL {name}: {actual!r}, not {expected!r}")
+
+
+def error_of(future):
+    error = future.exception()
+    return error and (error.code().value[0], error.details())
+
+
+def test_requests(node):
+    revision = node.put(b"a")
+    stream = Stream(node)
+    responses = stream.ask(
+        {1: {1: b"b", 2: b"a"}},
+        {1: {1: b"a", 7: 1}},
+        {1: {1: b"a", 7: 1}},
+        {1: {1: b"a"}},
+        {3: {}},
+        {1: {1: b"a"}},
+        {2: {1: 1}},
+    )
+    check(
+        "requests are answered in order, with etcd's ids and reasons",
+        [
+            (NONE, 1, 1, b"mvcc: watcher range is empty"),
+            (1, 1, 0, 0),
+            (NONE, 1, 1, b"mvcc: duplicate watch ID provided on the WatchStream"),
+            (0, 1, 0, 0),
+            (NONE, 0, 0, 0),
+            (2, 1, 0, 0),
+            (1, 0, 1, 0),
+        ],
+        [(r[2], r[3], r[4], r[6]) for r in responses],
+    )
+    check("each has the revision", {revision}, {r.revision for r in responses})
+    stream.responses.cancel()
+
+
+def test_events(node):
+    first = node.put(b"b1", b"x")
+    node.put(b"b2", b"y")
+    node.put(b"d")
+    node.clear(b"b", b"c")
+    stream = Stream(node)
+    stream.ask({1: {1: b"b", 2: b"d", 3: first, 6: 1}})
+    deletions = [(first + 3, 1, b"b1", b"x"), (first + 3, 1, b"b2", b"y")]
+    puts = [(first, 0, b"b1", 0), (first + 1, 0, b"b2", 0)]
+    check("a range is replayed with previous values", puts + deletions, stream.events(4))
+    stream.ask({1: {1: b"b", 2: b"\0", 3: first, 5: b"\0", 6: 1}})
+    check("a filter drops the puts", deletions, stream.events(2))
+    node.call("/etcdserverpb.KV/Compact", {1: first + 1})
+    created = stream.ask({1: {1: b"b1", 3: first}})[0]
+    last = next(stream.responses)
+    check("a compacted start", (1, 1, first + 1), (created[3], last[4], last[5]))
+    stream.responses.cancel()
+
+
+def test_large_revision(node):
+    for i in range(5):
+        node.put(b"large%d" % i, b"v" * 1000000)
+    whole, parts = Stream(node), Stream(node)
+    whole.ask({1: {1: b"large", 2: b"largf", 6: 1}})
+    parts.ask({1: {1: b"large", 2: b"largf", 6: 1, 8: 1}})
+    revision = node.clear(b"large", b"largf")
+    found = [event.part(2)[3] for event in next(whole.responses).all(11)]
+    check("a revision of 5 MB is one response", [revision] * 5, found)
+    flags = [next(parts.responses)[7]]
+    while flags[-1]:
+        flags.append(next(parts.responses)[7])
+    check("or several fragments", True, len(flags) > 2)
+    whole.responses.cancel()
+    parts.responses.cancel()
+
+
+def test_lock(node, other):
+    lock = "/v3lockpb.Lock/Lock"
+    for lease in (26, -27, 28, 29):
+        node.grant(lease)
+    unknown = (2, "etcdserver: requested lease not found")
+    check("an unknown lease", unknown, error_of(node.start(lock, {1: b"m", 2: 5})))
+    check("a free lock", b"m/1a", node.call(lock, {1: b"m", 2: 26})[2])
+    check("its holder may ask again", b"m/1a", other.call(lock, {1: b"m", 2: 26})[2])
+    waiting = []
+    for lease in (28, 29, -27):
+        waiting.append(other.start(lock, {1: b"m", 2: lease}))
+        node.await_keys(b"m", len(waiting) + 1)
+    waiting[0].cancel()
+    check("a cancelled call leaves", [b"m/-1b", b"m/1a", b"m/1d"], node.await_keys(b"m", 3))
+    node.call("/etcdserverpb.Lease/LeaseRevoke", {1: 29})
+    command = ["etcdctl", "--endpoints", node.address, "lock", "m", "echo", "locked"]
+    with subprocess.Popen(command, stdout=subprocess.PIPE) as etcdctl:
+        node.await_keys(b"m", 3)
+        check("the others wait", (False, None), (waiting[2].done(), etcdctl.poll()))
+        node.call("/v3lockpb.Lock/Unlock", {1: b"m/1a"})
+        check("an expired waiter fails", (2, "mutex: session is expired"), error_of(waiting[1]))
+        check("the next one acquires", (b"m/-1b", None), (waiting[2].result()[2], etcdctl.poll()))
+        last = other.start(lock, {1: b"m"})  # without a lease
+        node.await_keys(b"m", 3)
+        node.call("/v3lockpb.Lock/Unlock", {1: b"m/-1b"})
+        check("then etcdctl", b"locked\n", etcdctl.communicate(timeout=PATIENCE_S)[0])
+    check("then the last", [last.result()[2]], node.keys(b"m"))
+
+
+def test_late_withdrawal(node, other):
+    """K12: the end of an abandoned call must not delete the key of the call that replaced it."""
+    lock = "/v3lockpb.Lock/Lock"
+    holder = node.call(lock, {1: b"n"})[2]
+    node.grant(40)
+    stream = Stream(node)
+    stream.ask({1: {1: b"n/28"}})
+    abandoned = node.start(lock, {1: b"n", 2: 40})
+    stream.events(1)
+    repeated = other.start(lock, {1: b"n", 2: 40})
+    stream.events(1)
+    abandoned.cancel()
+    node.put(b"later")
+    node.call("/v3lockpb.Lock/Unlock", {1: holder})
+    check("a repeated call keeps its place", None, error_of(repeated))
+    stream.responses.cancel()
+
+
+def test_election(node, other):
+    service = "/v3electionpb.Election/"
+    nobody = error_of(node.start(service + "Leader", {1: b"e"}))
+    check("no leader", (2, "election: no leader"), nobody)
+    observed = other.channel.unary_stream(service + "Observe", pack, Message)(
+        {1: b"e"}, timeout=PATIENCE_S
+    )
+    first = node.call(service + "Campaign", {1: b"e", 2: 26, 3: b"one"})[2]
+    values = [next(observed).part(2)[5]]
+    second = other.start(service + "Campaign", {1: b"e", 2: 28, 3: b"three"})
+    node.await_keys(b"e", 2)
+    node.call(service + "Proclaim", {1: first, 2: b"two"})
+    check("the first leads", b"two", other.call(service + "Leader", {1: b"e"}).part(2)[5])
+    node.call(service + "Resign", {1: first})
+    check("the second follows", b"e/1c", second.result().part(2)[2])
+    values += [next(observed).part(2)[5] for _ in range(2)]
+    check("an observer sees each value", [b"one", b"two", b"three"], values)
+    late = error_of(node.start(service + "Proclaim", {1: first, 2: b"four"}))
+    check("a former leader cannot proclaim", (2, "election: not leader"), late)
+    observed.cancel()
+
+
+def main():
+    node, other = Node(sys.argv[2]), Node(sys.argv[3])
+    notified = Stream(other)
+    start = notified.ask({1: {1: b"quiet", 4: 1}})[0].revision
+    test_requests(node)
+    test_events(node)
+    test_large_revision(node)
+    test_lock(node, other)
+    test_late_withdrawal(node, other)
+    test_election(node, other)
+    progress = next(notified.responses)
+    check("a quiet watch is notified", (True, []), (progress.revision > start, progress.all(11)))
+    os.kill(int(sys.argv[1]), signal.SIGTERM)
+    check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.responses))
+
+
+main()
