@@ -19,9 +19,10 @@ enum {
     PERIOD_MS = 16,            // after PERIOD_WORK, events wait for the period's end
     PERIOD_WORK = 32 * WATCH_MESSAGE_WORK, // 2,000 messages a second
     SYNC_MS = 1000,                        // between syncs while the revision rises
-    QUIET_SYNC_MS = 15000,                 // ... and while it does not
-    SLOW_MS = 10,      // between checks of clients with too many unread messages
-    SLOW_CHECKS = 256, // watchers per check
+    ETCD_SYNC_MS = 5000,   // ... for etcd's API, as its progress notifications
+    QUIET_SYNC_MS = 15000, // ... and while it does not
+    SLOW_MS = 10,          // between checks of clients with too many unread messages
+    SLOW_CHECKS = 256,     // watchers per check
 };
 
 /* ---- changes ---- */
@@ -222,8 +223,9 @@ static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
 {
     uint64_t revision = kv_revision(replica_state(watches->replica));
     uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
+    uint64_t period_ms = watcher->is_etcd ? ETCD_SYNC_MS : SYNC_MS;
     bool is_due = watcher->owes_sync || age_ms >= QUIET_SYNC_MS ||
-                  (age_ms >= SYNC_MS && revision > watcher->synced);
+                  (age_ms >= period_ms && revision > watcher->synced);
     // A client that resumed from another node may be ahead of this one.
     if (!is_due || revision < watcher->sent_revision ||
         !replica_hears_quorum(watches->replica)) {

@@ -2,7 +2,8 @@
  * watch.c - the Watch stream. Each of its watches is a native watch on the stream's own link.
  *
  * The stream handles one request at a time, so responses have the order of the requests. The engine
- * confirms a watch with a first sync, and its further syncs drive `progress_notify`.
+ * confirms a watch with a first sync, and its further syncs drive `progress_notify`: they come
+ * every 5 s while the revision rises.
  */
 #include "base/check.h"
 #include "base/clock.h"
@@ -16,9 +17,8 @@
 enum {
     NO_WATCH_ID = -1, // of a refusal, and of the progress of all watches
     BATCH_BYTES =
-        256 * 1024,       // revisions that are at hand share a response up to this size
-    NOTIFY_MS = 5 * 1000, // between notifications while the revision rises
-    // ... and while it does not. With the engine's syncs, 15 s apart, at most 10 minutes.
+        256 * 1024, // revisions that are at hand share a response up to this size
+    // Between notifications while the revision stays. Syncs are 15 s apart, so at most 10 minutes.
     QUIET_NOTIFY_MS = 9 * 60 * 1000 + 30 * 1000,
 };
 
@@ -184,8 +184,7 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
 {
     send_batch(call);
     uint64_t now_ms = clock_now_ms();
-    uint64_t period_ms = revision > watch->sent_revision ? NOTIFY_MS : QUIET_NOTIFY_MS;
-    if (now_ms - watch->sent_ms >= period_ms) {
+    if (revision > watch->sent_revision || now_ms - watch->sent_ms >= QUIET_NOTIFY_MS) {
         watch->sent_revision = revision;
         watch->sent_ms = now_ms;
         send_progress(call, watch->id, revision);
