@@ -32,7 +32,7 @@ void history_reset(struct history *history)
     lincheck_clear(history->lincheck);
 }
 
-void history_fini(struct history *history)
+void history_release(struct history *history)
 {
     free(history->operations);
     free(history->facts);

@@ -121,7 +121,7 @@ struct history {
 
 /* ---- history.c ---- */
 void history_reset(struct history *history);
-void history_fini(struct history *history);
+void history_release(struct history *history);
 uint32_t history_add(struct history *history, const struct sim_operation *operation);
 /* Judges one answer as it comes (I13, I15, dirty reads). */
 void history_judge_answer(struct world *world,

@@ -57,7 +57,7 @@ void world_destroy(struct world **world_slot)
     }
     events_fini(&world->events);
     network_fini(&world->network);
-    history_fini(&world->history);
+    history_release(&world->history);
     judge_fini(&world->judge);
     times_fini(&world->times);
     watchers_fini(world);
