@@ -19,6 +19,12 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
     return is_current ? STANDING_CURRENT : STANDING_BEHIND;
 }
 
+static void move_to_front(struct subscription_list *list, struct subscription *member)
+{
+    TAILQ_REMOVE(list, member, links);
+    TAILQ_INSERT_HEAD(list, member, links);
+}
+
 /* A watcher that is not current moves to the front, so the next check ends at once. */
 static enum standing
 find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
@@ -30,8 +36,7 @@ find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
         enum standing standing = standing_of(member->owner, revision);
         watches->work--;
         if (standing != STANDING_CURRENT) {
-            TAILQ_REMOVE(list, member, links);
-            TAILQ_INSERT_HEAD(list, member, links);
+            move_to_front(list, member);
             return standing;
         }
     }

@@ -138,7 +138,7 @@ void resync_set_cursor(struct watcher *watcher, struct cs_view key);
 
 /* The history lacks changes after sent_revision. The watcher must not be subscribed. */
 void recovery_begin(struct watches *watches, struct watcher *watcher);
-/* Does one slice. In the end the watcher is lost, or reads on. False: its client reads too slowly. */
+/* Does one slice. The watcher ends up lost, or reads on. False: its client reads too slowly. */
 bool recovery_continue(struct watches *watches, struct watcher *watcher);
 /* Does nothing if the watcher has no recovery. */
 void recovery_end(struct watches *watches, struct watcher *watcher);

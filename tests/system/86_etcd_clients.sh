@@ -100,6 +100,13 @@ write_to_etcd 100 300
 until_true 20 is_mirrored
 is 'make-mirror copies old keys, new keys and deletions' '0 240' "$? $(keys_of "$all" | jq length)"
 
+# ---- Watch, Lock and Election over gRPC; this stops node 1 ----
+timeout 60 /usr/bin/python3 "$here/etcd_watch.py" "${pids[1]}" "$(etcd_address 0)" "$(etcd_address 1)" >services 2>&1
+is 'etcd_watch.py comes to its end' 0 $?
+grep -v '^ok ' services
+passed=$((passed + $(grep -c '^ok ' services)))
+failed=$((failed + $(grep -c '^FAIL ' services)))
+
 # ---- a secure node ----
 for node in 0 1 2; do kill_nine $node; done
 . "$here/lib_secure.sh"

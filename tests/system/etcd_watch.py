@@ -160,19 +160,19 @@ def test_requests(node):
 
 
 def test_events(node):
-    first = node.put(b"b1", b"x")
-    node.put(b"b2", b"y")
-    node.put(b"d")
-    node.clear(b"b", b"c")
+    first = node.put(b"zb1", b"x")
+    node.put(b"zb2", b"y")
+    node.put(b"zd")
+    node.clear(b"zb", b"zc")
     stream = Stream(node)
-    stream.ask({1: {1: b"b", 2: b"d", 3: first, 6: 1}})
-    deletions = [(first + 3, 1, b"b1", b"x"), (first + 3, 1, b"b2", b"y")]
-    puts = [(first, 0, b"b1", 0), (first + 1, 0, b"b2", 0)]
+    stream.ask({1: {1: b"zb", 2: b"zd", 3: first, 6: 1}})
+    deletions = [(first + 3, 1, b"zb1", b"x"), (first + 3, 1, b"zb2", b"y")]
+    puts = [(first, 0, b"zb1", 0), (first + 1, 0, b"zb2", 0)]
     check("a range is replayed with previous values", puts + deletions, stream.events(4))
-    stream.ask({1: {1: b"b", 2: b"\0", 3: first, 5: b"\0", 6: 1}})
+    stream.ask({1: {1: b"zb", 2: b"\0", 3: first, 5: b"\0", 6: 1}})
     check("a filter drops the puts", deletions, stream.events(2))
     node.call("/etcdserverpb.KV/Compact", {1: first + 1})
-    created = stream.ask({1: {1: b"b1", 3: first}})[0]
+    created = stream.ask({1: {1: b"zb1", 3: first}})[0]
     last = next(stream.responses)
     check("a compacted start", (1, 1, first + 1), (created[3], last[4], last[5]))
     stream.responses.cancel()

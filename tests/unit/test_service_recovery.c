@@ -11,7 +11,12 @@
 
 #include <cmocka.h>
 
-enum { TIMEOUT_MS = 500, TEXT_BYTES = 4096, REVISIONS_MAX = 8192 };
+enum {
+    TIMEOUT_MS = 500,
+    BEYOND_TIMEOUT_MS = 1000,
+    TEXT_BYTES = 4096,
+    REVISIONS_MAX = 8192
+};
 
 static struct nodes *nodes;
 static struct kv *kv;
@@ -147,7 +152,7 @@ static void a_start_in_the_future_is_awaited(void **state)
 {
     (void)state;
     uint64_t ticket = watch(2, 0);
-    nodes_run(nodes, 2 * TIMEOUT_MS);
+    nodes_run(nodes, BEYOND_TIMEOUT_MS);
     uint64_t progress = ask((struct request){.command.op.number = OP_PROGRESS});
     assert_int_equal(nodes_await(nodes, progress, 2)->reply.result.status,
                      CS_FUTURE_REVISION);
@@ -173,7 +178,7 @@ static void progress_follows_the_events_of_its_own_connection(void **state)
         ask((struct request){.command.op.number = OP_PROGRESS, .connection = 7});
     assert_int_equal(nodes_await(nodes, other, 2)->reply.revision, 3);
     assert_int_equal(
-        nodes_await(nodes, ask(progress), 2 * TIMEOUT_MS)->reply.result.status,
+        nodes_await(nodes, ask(progress), BEYOND_TIMEOUT_MS)->reply.result.status,
         CS_TIMED_OUT);
     uint64_t ticket = ask(progress);
     nodes_run(nodes, 50);

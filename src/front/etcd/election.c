@@ -1,6 +1,6 @@
 /*
  * election.c - the calls of the Lock and Election services that do not join the lineup (lock.c):
- * Unlock, Proclaim and Resign change a contender's key, and Leader and Observe report the first one.
+ * Unlock, Proclaim and Resign change a contender's key. Leader and Observe report the first one.
  */
 #include "front/etcd/handlers.h"
 #include "front/etcd/keys.h"

@@ -39,8 +39,8 @@ void lineup_read(struct lineup *lineup,
                  struct etcd_call *call,
                  void (*done)(struct etcd_call *call));
 /*
- * Replaces the watch by one of this key, or of the whole prefix if that is empty. `changed` gets the
- * changes after `since`. If some are lost, the last lineup_read() is repeated.
+ * Replaces the watch by one of this key, or of the whole prefix if that is empty. `changed` gets
+ * the changes after `since`. If some are lost, the last lineup_read() is repeated.
  */
 void lineup_watch(struct lineup *lineup,
                   struct etcd_call *call,

@@ -8,7 +8,7 @@
  * Each contender watches only its predecessor, so a release wakes one. It succeeds only if one read
  * shows its own key and no older one. A call that ends otherwise deletes its key.
  *
- * That delete may arrive after the client has called again, on another node and with the same lease.
+ * That delete may arrive after the client has called again, on another node, with the same lease.
  * So a call also writes a key that exists already, and deletes only its own write (K12).
  */
 #include "base/entropy.h"

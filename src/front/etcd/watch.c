@@ -126,8 +126,8 @@ static void send_refusal(struct etcd_call *call, const char *reason)
 }
 
 /*
- * Go's client resumes its watches on another node after any code 14 but "no leader", which it passes
- * on to the program. Only a stream with `hasleader` has asked for that.
+ * Go's client resumes its watches on another node after any code 14 but "no leader", which it
+ * passes on to the program. Only a stream with `hasleader` has asked for that.
  */
 static void end_stream(struct etcd_call *call, const struct response *response)
 {
@@ -357,11 +357,13 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
 static void close_stream(struct etcd_call *call)
 {
     struct stream *stream = call->state;
-    if (stream->awaited != NULL) {
+    if (stream->awaited != NULL && !stream->awaited->is_created) {
         forget(call, stream->awaited);
     }
-    while (!RB_EMPTY(&stream->watches)) {
-        forget(call, RB_ROOT(&stream->watches));
+    for (struct watch *watch = RB_MIN(watch_tree, &stream->watches); watch != NULL;) {
+        struct watch *next = RB_NEXT(watch_tree, &stream->watches, watch);
+        forget(call, watch);
+        watch = next;
     }
 }
 

@@ -54,6 +54,14 @@ convert(const struct response_item *item, uint64_t revision, struct event *out)
     }
 }
 
+static struct response_item take_item(struct cs_view *rest)
+{
+    struct response_item item;
+    bool is_taken = response_item_take(rest, &item);
+    CHECK(is_taken);
+    return item;
+}
+
 /* Fills in the reply's events, and its revision. */
 static void convert_all(const struct watch_events *events,
                         struct arena *arena,
@@ -68,9 +76,7 @@ static void convert_all(const struct watch_events *events,
         struct revision_end end;
         memcpy(&end, events->revisions.data + at, sizeof end);
         for (; taken < end.item_count; taken++) {
-            struct response_item item;
-            bool is_taken = response_item_take(&rest, &item);
-            CHECK(is_taken);
+            const struct response_item item = take_item(&rest);
             if (item.reason == REASON_WRITTEN ? !events->omits_puts
                                               : !events->omits_deletes) {
                 convert(&item, end.revision, &converted[taken]);
