@@ -49,11 +49,23 @@ static const char *find_overload(struct router *router, const struct client *cli
                                                                    : RESPONSES_UNREAD;
 }
 
+/* The reason points to router->error. */
+static struct refusal refuse_value(struct router *router, size_t value_bytes)
+{
+    enum { MEBIBYTE = 1024 * 1024 };
+    uint64_t limit = router->settings.value_bytes_max;
+    bool is_round = limit % MEBIBYTE == 0;
+    (void)snprintf(router->error, sizeof router->error,
+                   "the value is too large: server/limits/value allows %llu %s",
+                   (unsigned long long)(is_round ? limit / MEBIBYTE : limit),
+                   is_round ? "MiB" : "bytes");
+    return (struct refusal){CS_TOO_LARGE, router->error, limit, value_bytes};
+}
+
 static struct refusal find_refusal(struct router *router,
                                    const struct client *client,
                                    const struct command *command)
 {
-    uint64_t value_bytes_max = router->settings.value_bytes_max;
     size_t key_bytes = command->op.key.bytes + op_suffix_bytes(command->op.number);
     if (router_is_rebinding(router)) {
         return (struct refusal){.status = CS_STOPPING, .reason = ROUTER_KEY_CHANGES};
@@ -61,9 +73,8 @@ static struct refusal find_refusal(struct router *router,
     if (key_bytes > LIMIT_KEY_BYTES) {
         return (struct refusal){CS_KEY_TOO_LONG, "", LIMIT_KEY_BYTES, key_bytes};
     }
-    if (command->op.value.bytes > value_bytes_max) {
-        return (struct refusal){CS_TOO_LARGE, "", value_bytes_max,
-                                command->op.value.bytes};
+    if (command->op.value.bytes > router->settings.value_bytes_max) {
+        return refuse_value(router, command->op.value.bytes);
     }
     const char *overload = find_overload(router, client);
     return (struct refusal){.status = overload != NULL ? CS_OVERLOADED : CS_OK,
@@ -106,8 +117,7 @@ static struct refusal convert_txn(struct router *router, struct request *request
     request->is_lock_txn = txn_takes_lock(&branches);
     size_t value_bytes = find_largest(&branches);
     if (value_bytes > router->settings.value_bytes_max) {
-        return (struct refusal){CS_TOO_LARGE, "", router->settings.value_bytes_max,
-                                value_bytes};
+        return refuse_value(router, value_bytes);
     }
     const struct condition fence = command_fence(command);
     branches.fence = command->fence.bytes > 0 ? &fence : NULL;
