@@ -40,8 +40,8 @@ struct listener_etcd { // the second port
 };
 
 /*
- * `etcd` may be NULL. Takes the listening sockets, even on failure. With `certificates`, clients may use TLS. NULL: no
- * thread or descriptor is available.
+ * `etcd` may be NULL. Takes the listening sockets, even on failure. With `certificates`, clients
+ * may use TLS. NULL: no thread or descriptor is available.
  */
 struct listener *listener_start(int socket,
                                 const struct listener_etcd *etcd,

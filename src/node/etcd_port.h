@@ -15,7 +15,7 @@ struct etcd_port { // starts zeroed
     struct gateway *gateway;
 };
 
-/* Adds its fronts to `fronts`. False: no thread or socket is available, and the process must end. */
+/* Adds its fronts to `fronts`. False: no thread or socket is left, and the process must end. */
 bool etcd_port_start(struct etcd_port *port,
                      void *zmq_context,
                      const struct settings *settings,

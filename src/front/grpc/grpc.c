@@ -227,9 +227,8 @@ static void limit_memory(struct grpc *grpc)
                       "connections without a credential use too much memory");
     }
     while (hub->memory_bytes > LIMIT_GRPC_MEMORY_BYTES) {
-        close_largest(
-            grpc, count_memory,
-            "requests and unread responses use too much memory, and this client has the most");
+        close_largest(grpc, count_memory,
+                      "gRPC clients use too much memory, and this one uses the most");
     }
     while (hub->lasting_bytes >= LASTING_BYTES_MAX &&
            hub->now_ms - grpc->flowed_ms >= STALLED_MS) {
@@ -267,9 +266,8 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
         return true;
     }
     struct client *victim = find_replaceable(grpc);
-    log_closing(
-        grpc, (victim != NULL ? victim->channel : channel)->address,
-        "the limit of gRPC connections is reached; it depends on the limit of open files");
+    log_closing(grpc, (victim != NULL ? victim->channel : channel)->address,
+                "gRPC connections are at their limit, which depends on open files");
     if (victim != NULL) {
         session_drain(&victim->session);
         (void)send_frames(grpc, victim);

@@ -10,7 +10,7 @@
 
 enum { SESSION_TICK_MS = 250 };
 
-/* The caller has set `hub`, `address`, `client_name`, `is_tls` and `is_trusted`, and zeroed the rest. */
+/* The caller sets `hub`, `address`, `client_name`, `is_tls` and `is_trusted`; the rest is 0. */
 void session_init(struct session *session);
 /* Cancels its calls. */
 void session_fini(struct session *session);

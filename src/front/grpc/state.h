@@ -22,8 +22,8 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
-    // With more unsent output of lasting calls, none of their links is read. A large value with many
-    // watchers is thus sent to some of them at a time.
+    // With more unsent output of lasting calls, none of their links is read. A large value with
+    // many watchers is thus sent to some of them at a time.
     LASTING_BYTES_MAX = LIMIT_GRPC_MEMORY_BYTES / 4,
 };
 
