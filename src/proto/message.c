@@ -32,7 +32,7 @@ static bool take_field(struct level *level, struct level *out_inner)
     uint64_t tag = 0;
     uint64_t bytes = 0;
     *out_inner = (struct level){0};
-    if (!take_varint(rest, VARINT_32_BYTES, &tag)) {
+    if (!take_varint(rest, VARINT_32_BYTES, &tag) || tag >> 3 == 0) {
         return false;
     }
     switch (tag & 7) {
