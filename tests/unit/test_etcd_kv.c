@@ -3,6 +3,7 @@
 
 #include "front/etcd/call.h"
 #include "front/etcd/keys.h"
+#include "front/zmq/internal.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -218,6 +219,39 @@ static void all_pages_show_the_revision_of_the_header(void **state)
     etcd_rig_expect(call, "error 9: consens: * Set `limit`*");
 }
 
+static void fill_links(const struct request *request)
+{
+    (void)request;
+    atomic_fetch_add(&etcd_rig.router->clients.links->bytes, LIMIT_UNREAD_BYTES);
+}
+
+static void expect_when_full(const char *path, const char *request, const char *pattern)
+{
+    etcd_rig.on_request = fill_links;
+    etcd_rig_ask(path, request, pattern);
+    etcd_rig.on_request = NULL;
+    atomic_fetch_sub(&etcd_rig.router->clients.links->bytes, LIMIT_UNREAD_BYTES);
+}
+
+static void unread_responses_are_bounded_and_dropped_keys_never_look_absent(void **state)
+{
+    (void)state;
+    const char *dropped = "error 2: consens: the write was applied*";
+    const char *put = repeat("{'key':<a>,'prev_kv':true,'value':<", "v", 1000, ">}");
+    etcd_rig_ask("/kv/put", put, "r2");
+    struct etcd_rig_call *call = etcd_rig_open("/kv/range");
+    call->is_stalled = true;
+    etcd_rig_send(call, "{'key':<a>}");
+    etcd_rig_run(20);
+    assert_in_range(atomic_load(&etcd_rig.router->clients.links->bytes), 1000, 2000);
+    expect_when_full("/kv/range", "{" ALL "}", "error 8: etcdserver: too many requests");
+    expect_when_full("/kv/put", put, dropped);
+    expect_when_full("/kv/txn", "{'success':[" SET("b") "," GET("'key':<a>") "]}",
+                     dropped);
+    expect_when_full("/kv/deleterange", "{'key':<a>,'prev_kv':true}", dropped);
+    RANGE(ALL, "r5 kvs:b=v@4/4/1 count:1");
+}
+
 /* ---- txns ---- */
 
 static void expect_compare(const char *fields, bool holds)
@@ -309,6 +343,7 @@ int main(void)
         ETCD_TEST(puts_and_deletes_report_what_they_replaced),
         cmocka_unit_test(bounds_longer_than_a_key_cover_the_same_keys),
         ETCD_TEST(all_pages_show_the_revision_of_the_header),
+        ETCD_TEST(unread_responses_are_bounded_and_dropped_keys_never_look_absent),
         ETCD_TEST(compares_take_ranges_and_any_operand),
         ETCD_TEST(a_nested_txn_takes_the_path_of_the_state_before_it),
         ETCD_TEST(a_txn_is_checked_on_all_its_paths),

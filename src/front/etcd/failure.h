@@ -48,6 +48,10 @@ struct failure {
 #define FAILURE_BAD_TOKEN      FAILURE(UNAUTHENTICATED, "invalid auth token")
 // clang-format on
 
+#define FAILURE_RESULTS_DROPPED                                                          \
+    OWN_FAILURE(UNKNOWN,                                                                 \
+                "the write was applied, but the node had no memory left for the "        \
+                "keys that it returns. Send fewer such requests at once")
 #define FAILURE_PLAIN_TOKEN                                                              \
     OWN_FAILURE(UNAUTHENTICATED,                                                         \
                 "the token was sent without TLS, where others may have "                 \

@@ -57,7 +57,14 @@ const struct etcd_handler etcd_range_handler = {.state_bytes = sizeof(struct ran
                                                 .receive = receive_range,
                                                 .close = close_range};
 
-/* ---- Put ---- */
+/* ---- Put and DeleteRange ---- */
+
+static bool check_write(struct etcd_call *call, const struct response *response)
+{
+    return call_check(call, response) &&
+           call_pass(call, writes_is_dropped(&response->result) ? FAILURE_RESULTS_DROPPED
+                                                                : FAILURE_NONE);
+}
 
 static void
 finish_put(struct etcd_call *call, void *context, const struct response *response)
@@ -65,7 +72,7 @@ finish_put(struct etcd_call *call, void *context, const struct response *respons
     (void)context;
     Pb__PutResponse reply = PB__PUT_RESPONSE__INIT;
     reply.header = &call->header;
-    if (call_check(call, response)) {
+    if (check_write(call, response)) {
         writes_finish_put(&response->result, &call->arena, &reply);
         call_reply(call, &reply.base);
     }
@@ -82,15 +89,13 @@ static void receive_put(struct etcd_call *call, const ProtobufCMessage *message)
 
 const struct etcd_handler etcd_put_handler = {.receive = receive_put};
 
-/* ---- DeleteRange ---- */
-
 static void
 finish_delete(struct etcd_call *call, void *context, const struct response *response)
 {
     (void)context;
     Pb__DeleteResponse reply = PB__DELETE_RESPONSE__INIT;
     reply.header = &call->header;
-    if (call_check(call, response)) {
+    if (check_write(call, response)) {
         writes_finish_delete(&response->result, &call->arena, &reply);
         call_reply(call, &reply.base);
     }

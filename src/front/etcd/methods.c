@@ -20,7 +20,7 @@
 
 static const char MEMBERS[] =
     "the members are fixed in the configuration. Replace a node with `consens server "
-    "--join`; to change their number, use `consens backup` and `consens restore`";
+    "--join`; to change their number, use `consens snapshot save` and `restore`";
 static const char USERS[] =
     "a user is a token with its own rights, and there are no roles. Use `consens token "
     "add`, `consens token ls` and `consens token rm`";
@@ -28,8 +28,8 @@ static const char SECURITY[] =
     "a cluster with a secret always authenticates. `consens init` creates one; "
     "security.md explains how to secure a running cluster";
 static const char HASHES[] =
-    "the nodes compare the digests of their states by themselves. `consens status` "
-    "reports a difference";
+    "the nodes compare the digests of their states by themselves, and a node that differs "
+    "halts. `consens member ls` shows all nodes";
 
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
@@ -74,10 +74,10 @@ static const struct etcd_method METHODS[] = {
     {REFUSED(CLUSTER "MemberRemove", "/cluster/member/remove", MEMBERS)},
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MEMBERS)},
     {REFUSED(CLUSTER "MemberPromote", "/cluster/member/promote", MEMBERS)},
-    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot", "use `consens backup` and `consens restore`")},
+    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot", "use `consens snapshot save`")},
     {REFUSED(MAINTENANCE "Hash", "/maintenance/hash", HASHES)},
     {REFUSED(MAINTENANCE "HashKV", "/maintenance/hashkv", HASHES)},
-    {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade", "move the keys with `consens export` and `consens import`")},
+    {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade", "it concerns releases of etcd; `consens export` saves the keys")},
     {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},
     {REFUSED(AUTH "AuthDisable", "/auth/disable", SECURITY)},
     {REFUSED(AUTH "UserAdd", "/auth/user/add", USERS)},

@@ -104,12 +104,8 @@ static void finish_writes(struct etcd_call *call, struct cs_view results)
                               .after = new_header(call, state->revision)};
     for (size_t i = 0; i < state->outline.leaf_count; i++) {
         struct key_result result;
-        if (!key_result_take(&results, &result) ||
-            (result.has_more_items && result.item_count == 0)) {
-            call_end(
-                call,
-                OWN_FAILURE(UNKNOWN,
-                            "the txn was applied, but its results are no longer known"));
+        if (!key_result_take(&results, &result) || writes_is_dropped(&result)) {
+            call_end(call, FAILURE_RESULTS_DROPPED);
             return;
         }
         set_result(call, i, &result, &headers);

@@ -15,6 +15,12 @@ struct operation writes_put_operation(const Pb__PutRequest *put);
 struct operation writes_delete_operation(const Pb__DeleteRequest *deletion,
                                          struct arena *arena);
 
+/* True if the router has dropped the result's keys, because too many responses were unread. */
+static inline bool writes_is_dropped(const struct key_result *result)
+{
+    return result->has_more_items && result->item_count == 0;
+}
+
 /* These set all but the header. The response points into the result and the arena. */
 void writes_finish_put(const struct key_result *result,
                        struct arena *arena,

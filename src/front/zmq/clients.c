@@ -49,7 +49,8 @@ void clients_init(struct clients *clients, bool has_shares)
 {
     *clients = (struct clients){.sweep_at = SWEEP_FIRST,
                                 .unread = has_shares ? unread_new(NULL) : NULL,
-                                .events = unread_new(NULL)};
+                                .events = unread_new(NULL),
+                                .links = unread_new(NULL)};
     RB_INIT(&clients->tree);
 }
 
@@ -70,6 +71,7 @@ void clients_fini(struct clients *clients)
     }
     unread_release(clients->unread);
     unread_release(clients->events);
+    unread_release(clients->links);
     free(clients->connections.table);
 }
 
@@ -120,6 +122,13 @@ struct client *clients_get(struct clients *clients, struct cs_view name)
     return client;
 }
 
+void clients_note_link(struct clients *clients, struct client *client)
+{
+    if (client->unread == NULL) {
+        client->unread = unread_new(clients->links);
+    }
+}
+
 static bool is_fair(uint64_t own, uint64_t own_max, uint64_t all, uint64_t all_max)
 {
     return own <= own_max && own + all <= all_max;
@@ -152,6 +161,9 @@ bool clients_may_send_value(const struct clients *clients,
                             const struct client *client,
                             uint64_t bytes)
 {
+    if (clients->unread == NULL && client->unread != NULL) {
+        return count_unread(clients->links) + bytes <= LIMIT_UNREAD_BYTES;
+    }
     return may_have_unread(clients, client, bytes, LIMIT_CLIENT_UNREAD_BYTES,
                            LIMIT_UNREAD_BYTES);
 }

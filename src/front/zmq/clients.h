@@ -7,7 +7,8 @@
  * applies to requests, to their bytes and to unread responses.
  *
  * Watch events have a separate share, so a slow watcher can still send requests. HTTP workers have
- * only that share, as each has one request at a time.
+ * only that share, as each has one request at a time. A link of etcd's API carries the requests of
+ * many callers, so all links together have one limit of unread responses, and no shares.
  *
  * Thread: engine. libzmq's threads decrease the unread bytes when a response is sent or dropped,
  * which may happen after the client's record is freed.
@@ -53,7 +54,7 @@ struct client {
     struct waiting_calls waiting; // those that can be cancelled
     bool has_connection;          // `descriptor` identifies its connection
     uint32_t descriptor;
-    struct unread *unread;  // NULL: no shares
+    struct unread *unread;  // NULL: an HTTP worker
     struct unread *events;  // unread watch events; NULL: none was sent yet
     uint64_t stalled_bytes; // their size when an event was last refused
     struct client_load load;
@@ -89,6 +90,7 @@ struct clients {
     struct client_load load; // the sum over all
     struct unread *unread;   // the same; NULL: no shares
     struct unread *events;
+    struct unread *links; // the unread responses of all links
     struct connections connections;
     uint32_t count;
     uint32_t sweep_at; // the count at which idle clients are freed
@@ -101,6 +103,9 @@ void clients_fini(struct clients *clients);
  * length of an id from the network.
  */
 struct client *clients_get(struct clients *clients, struct cs_view name);
+
+/* Call this for a request of etcd's API. Without shares, the client is then a link. */
+void clients_note_link(struct clients *clients, struct client *client);
 
 /* True if the client's requests, including those just received, are within its share. */
 bool clients_may_request(const struct clients *clients, const struct client *client);

@@ -192,6 +192,9 @@ static void submit(struct router *router,
     part->held_bytes += index == 0 ? call->envelope.bytes : 0;
     call->client->load.bytes += part->held_bytes;
     router->clients.load.bytes += part->held_bytes;
+    if (request->is_etcd) {
+        clients_note_link(&router->clients, call->client);
+    }
     struct refusal refusal = find_refusal(router, call->client, command);
     if (refusal.status == CS_OK && command->op.number == OP_TXN) {
         refusal = convert_txn(router, request);

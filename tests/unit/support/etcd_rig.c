@@ -22,7 +22,6 @@ static const char *const PEERS[] = {"tcp://a:2", "tcp://b:2", "tcp://c:2"};
 
 struct etcd_rig etcd_rig;
 static void *zmq_context;
-static struct router *router;
 static struct etcd_rig_call calls[OPEN_CALLS_MAX];
 static struct service_callbacks own_callbacks; // of nodes.h, for its requests
 
@@ -47,7 +46,7 @@ static void take(void *context, uint64_t client, const struct request *request)
 static void respond(void *context, uint64_t client, const struct response *response)
 {
     if (is_routed(client)) {
-        router_respond(router, client, response);
+        router_respond(etcd_rig.router, client, response);
     } else {
         own_callbacks.respond(context, client, response);
     }
@@ -55,14 +54,14 @@ static void respond(void *context, uint64_t client, const struct response *respo
 
 static bool send_event(void *context, uint64_t client, const struct response *response)
 {
-    return is_routed(client) ? router_send_event(router, client, response)
+    return is_routed(client) ? router_send_event(etcd_rig.router, client, response)
                              : own_callbacks.send_event(context, client, response);
 }
 
 static void receive_requests(void)
 {
     const struct router_handler handler = {.take = take};
-    while (router_receive(router, &handler) > 0) {
+    while (router_receive(etcd_rig.router, &handler) > 0) {
     }
 }
 
@@ -115,8 +114,8 @@ int etcd_rig_setup(void **state)
                                           .is_inner = true,
                                           .endpoint = CLIENT_INNER_ENDPOINT,
                                           .value_bytes_max = LIMIT_VALUE_BYTES};
-    router = router_open(zmq_context, &inner, error, sizeof error);
-    assert_non_null(router);
+    etcd_rig.router = router_open(zmq_context, &inner, error, sizeof error);
+    assert_non_null(etcd_rig.router);
     (void)snprintf(etcd_rig.settings.nodes[0].name, SETTINGS_NAME_BYTES, "n%u",
                    etcd_rig.seat + 1);
     atomic_store(&etcd_rig.progress.is_over, true);
@@ -131,7 +130,7 @@ int etcd_rig_teardown(void **state)
         etcd_rig_close(&calls[i]);
     }
     nodes_free(&etcd_rig.nodes);
-    router_close(&router);
+    router_close(&etcd_rig.router);
     etcd_destroy(&etcd_rig.etcd);
     return zmq_ctx_term(zmq_context);
 }

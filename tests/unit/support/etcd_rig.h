@@ -18,6 +18,7 @@
 struct etcd_rig {
     struct nodes *nodes;
     uint32_t seat; // of the node that serves; a follower
+    struct router *router;
     struct settings settings;
     struct progress progress;
     struct etcd *etcd;
