@@ -3,7 +3,7 @@
 # beside etcd's, of the same run.
 # Durability sync, values of 100 bytes. Every row is measured RUNS (3) times for BENCH_SECONDS (5),
 # row after row, so that a slow minute of the machine meets ours and the raw rows alike.
-# ROWS=secure measures only a secure cluster beside the plain one.
+# ROWS=secure measures only a secure cluster beside the plain one, ROWS=etcd only etcd's API.
 # Prints a markdown table; exits 1 if any request failed.
 set -u
 unset CONSENS_TOKEN CONSENS_CA
@@ -25,7 +25,6 @@ results=$directory/results
 : >"$results"
 node_pids=()
 raw_pids=()
-etcd_pids=()
 secure_pids=()
 
 wait_until_gone() {
@@ -40,7 +39,7 @@ wait_until_gone() {
 
 stop_all() {
     trap '' INT TERM
-    local all=("${node_pids[@]}" "${raw_pids[@]}" "${etcd_pids[@]}" "${secure_pids[@]}")
+    local all=("${node_pids[@]}" "${raw_pids[@]}" "${secure_pids[@]}")
     kill "${all[@]}" 2>/dev/null
     wait_until_gone "${all[@]}"
     rm -rf "$directory"
@@ -58,15 +57,14 @@ fail() {
     exit 1
 }
 
-mapfile -t ports < <("$here/../config/free-ports.sh" 15)
+mapfile -t ports < <("$here/../config/free-ports.sh" 12)
 nodes=("${ports[@]:0:3}")
 hop_port=${ports[3]}
 ceiling_port=${ports[4]}
 follower_ports=("${ports[@]:5:2}")
 fast_ceiling_port=${ports[7]}
-etcd_ports=("${ports[@]:8:3}") # peers: + 10000
-single_port=${ports[11]}
-secure_ports=("${ports[@]:12:3}")
+single_port=${ports[8]}
+secure_ports=("${ports[@]:9:3}")
 access=(--token-file "$directory/secure/token" --ca "$directory/secure/ca.pem")
 
 # ---- the cluster ----------------------------------------------------------------------------
@@ -230,7 +228,6 @@ measure_rows() {
     done
     load get-local.64 --endpoints "http://127.0.0.1:${nodes[follower]}" --clients 64 --mix local
     measure_zeromq "tcp://127.0.0.1:$((port + 20000))"
-    measure_etcd
 }
 
 # measure_zeromq ENDPOINT: single messages and batches of 64, N of them under way.
@@ -313,59 +310,10 @@ measure_beside() {
         fail "no figures of watches, lists and transfers"
 }
 
-# etcd runs only while it is measured; its data stays from run to run.
-start_etcd() {
-    local i cluster='' deadline=$((SECONDS + 30))
-    for i in 0 1 2; do
-        cluster+="${cluster:+,}e$i=http://127.0.0.1:$((etcd_ports[i] + 10000))"
-    done
-    for i in 0 1 2; do
-        etcd --name e$i --data-dir "$directory/etcd-$i" --initial-cluster "$cluster" \
-            --listen-client-urls "http://127.0.0.1:${etcd_ports[i]}" \
-            --advertise-client-urls "http://127.0.0.1:${etcd_ports[i]}" \
-            --listen-peer-urls "http://127.0.0.1:$((etcd_ports[i] + 10000))" \
-            --initial-advertise-peer-urls "http://127.0.0.1:$((etcd_ports[i] + 10000))" \
-            >>"$directory/etcd-$i.log" 2>&1 &
-        etcd_pids[i]=$!
-        disown
-    done
-    for i in 0 1 2; do
-        until curl -sf --max-time 1 "127.0.0.1:${etcd_ports[i]}/health" | grep -q '"true"'; do
-            [ $SECONDS -lt $deadline ] || fail "etcd is not healthy after 30 s"
-            sleep 0.05
-        done
-    done
-    sleep 1
-}
-
-# Prints the index of the etcd that leads: a put there is not forwarded.
-find_etcd_leader() {
-    local i
-    for i in 0 1 2; do
-        if curl -s "127.0.0.1:${etcd_ports[i]}/metrics" | grep -q '^etcd_server_is_leader 1'; then
-            echo $i
-            return
-        fi
-    done
-    fail "no etcd says that it leads"
-}
-
-measure_etcd() {
-    local leader clients pids endpoint
-    start_etcd
-    leader=$(find_etcd_leader) || exit 1
-    endpoint=http://127.0.0.1:${etcd_ports[leader]}
-    pids=$(pid_list "${etcd_pids[@]}")
-    preload --protocol etcd --endpoints "$endpoint"
-    for clients in 1 64 1024; do
-        load "eput.$clients" --protocol etcd --endpoints "$endpoint" --clients $clients \
-            --pids "$pids"
-        load "eget.$clients" --protocol etcd --endpoints "$endpoint" --clients $clients \
-            --mix get --pids "$pids"
-    done
-    kill "${etcd_pids[@]}"
-    wait_until_gone "${etcd_pids[@]}"
-    etcd_pids=()
+# Fresh clusters of etcd and of consens take turns under the same client.
+measure_etcd_api() {
+    (cd "$directory" && "$here/versus.py" "$program" "$seconds" "$runs") >>"$results" ||
+        fail "no figures of etcd's API"
 }
 
 # ---- the table ------------------------------------------------------------------------------
@@ -400,7 +348,7 @@ row() {
     }' "$results"
 }
 
-# The ceiling has no reads: gets stand beside etcd only.
+# The ceiling has no reads.
 print_zeromq_rows() {
     local window batch at
     for batch in 1 64; do
@@ -445,29 +393,27 @@ print_beside_rows() {
     row "slowest put meanwhile" "ms" empty.longest
 }
 
-# Ours beside etcd's JSON gateway, as many requests under way.
 print_etcd_table() {
-    local clients
+    local clients mix name
     echo
-    echo "Beside etcd $(etcd --version | sed -n 's/^etcd Version: //p') (three nodes, its JSON" \
-        "gateway, the leader's), as many requests under way:"
+    echo "Beside etcd $(etcd --version | sed -n 's/^etcd Version: //p'), through the leader of" \
+        "three nodes, with as many requests in flight:"
     echo
     echo "| what | unit | median | min-max | etcd | ours / etcd |"
     echo "|---|---|---|---|---|---|"
     for clients in 1 64 1024; do
-        row "put over ZeroMQ, $clients" "/s" "zput.$clients.1.rate" "eput.$clients.rate"
-        row "put over ZeroMQ p50, $clients" "us" "zput.$clients.1.p50" "eput.$clients.p50"
-        row "linearizable get over ZeroMQ, $clients" "/s" \
-            "zget.$clients.1.rate" "eget.$clients.rate"
-        row "linearizable get over ZeroMQ p50, $clients" "us" \
-            "zget.$clients.1.p50" "eget.$clients.p50"
+        for mix in put get; do
+            name="${mix/get/linearizable range} over gRPC"
+            row "$name, $clients" "/s" {consens,etcd}".grpc.$mix.$clients.rate"
+            row "$name p99, $clients" "ms" {consens,etcd}".grpc.$mix.$clients.p99"
+        done
     done
-    for clients in 1 64; do
-        row "PUT over HTTP, $clients" "/s" "put.$clients.rate" "eput.$clients.rate"
-        row "linearizable GET over HTTP, $clients" "/s" \
-            "get-leader.$clients.rate" "eget.$clients.rate"
+    for mix in put get; do
+        row "${mix/get/linearizable range} over JSON, 64" "/s" {consens,etcd}".etcd.$mix.64.rate"
     done
-    row "processor of all nodes for a put, 1024 under way" "us" zput.1024.1.cpu eput.1024.cpu
+    row "processor of all nodes for a put over gRPC, 1024" "us" {consens,etcd}.grpc.put.1024.cpu
+    row "memory of the largest node after writing 100,000 keys" "MB" {consens,etcd}.loaded
+    row "the same after all of the above" "MB" {consens,etcd}.worked
 }
 
 print_secure_table() {
@@ -542,6 +488,13 @@ print_table() {
     print_secure_table
 }
 
+if [ "${ROWS:-}" = etcd ]; then
+    measure_etcd_api
+    print_conditions
+    print_etcd_table
+    check_errors
+    exit 0
+fi
 for i in 0 1 2; do
     start_node $i
 done
@@ -586,6 +539,8 @@ say "starts and snapshots"
 measure_single
 say "watches, lists and transfers"
 measure_beside
+say "etcd's API"
+measure_etcd_api
 
 print_table
 check_errors

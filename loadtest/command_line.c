@@ -115,14 +115,14 @@ static bool read_endpoints(struct reading *reading, const char *value)
 
 static bool read_protocol(struct reading *reading, const char *value)
 {
-    for (uint32_t i = PLAN_ZEROMQ; i <= PLAN_ETCD; i++) {
+    for (uint32_t i = PLAN_ZEROMQ; i <= PLAN_GRPC; i++) {
         if (strcmp(value, plan_protocol_name(i)) == 0) {
             reading->plan->protocol = i;
             reading->has_protocol = true;
             return true;
         }
     }
-    return refuse(reading, value, "expected zeromq, http or etcd");
+    return refuse(reading, value, "expected zeromq, http, etcd or grpc");
 }
 
 /* put=50,get=50 */
@@ -262,7 +262,7 @@ struct flag {
 static const struct flag flags[] = {
     {"endpoints", "LIST", "tcp://HOST:PORT,... (ZeroMQ) or http[s]://HOST:PORT,...",
      FORM_OWN, 0, 0, 0, read_endpoints},
-    {"protocol", "NAME", "zeromq, http or etcd (JSON gateway) [from the endpoints]",
+    {"protocol", "NAME", "zeromq, http, or etcd's API: etcd (JSON), grpc [by endpoint]",
      FORM_OWN, 0, 0, 0, read_protocol},
     {"token-file", "FILE", "a file with the token for a secure cluster [CONSENS_TOKEN]",
      FORM_TEXT, AT(token_file), 0, 0, NULL},
@@ -274,7 +274,7 @@ static const struct flag flags[] = {
      FORM_NUMBER, AT(batch), 1, PLAN_BATCH_MAX, NULL},
     {"threads", "N", "load generator threads [1]",
      FORM_NUMBER, AT(threads), 1, PLAN_THREADS_MAX, NULL},
-    {"connections", "N", "ZeroMQ: sockets shared by the clients [one per endpoint]",
+    {"connections", "N", "ZeroMQ, gRPC: shared by the clients [one per endpoint]",
      FORM_NUMBER, AT(connections), 1, PLAN_CLIENTS_MAX, NULL},
     {"rate", "N", "open loop: operations per second, timed from when each is due",
      FORM_BIG, AT(rate), 1, UINT64_C(100000000), NULL},
@@ -332,7 +332,7 @@ void command_line_print_usage(FILE *out)
     (void)fputs(
         "usage: loadtest --endpoints LIST [--FLAG VALUE]...\n"
         "       loadtest --local N [--FLAG VALUE]...\n"
-        "Benchmarks consens over ZeroMQ or HTTP, or etcd over its JSON gateway, and\n"
+        "Benchmarks consens over ZeroMQ or HTTP, or any server of etcd's API, and\n"
         "reports throughput and latency. In a closed loop, each client waits for its\n"
         "response. In an open loop (--rate), requests follow a fixed schedule.\n",
         out);
@@ -446,14 +446,17 @@ static const char *find_conflict(const struct reading *reading)
         is_plain_http != (reading->endpoints_speak == PLAN_HTTP)) {
         return "the endpoints do not speak that --protocol";
     }
-    if (plan->local_nodes > 0 && plan->protocol == PLAN_ETCD) {
-        return "--local starts nodes of consens, not etcd";
+    if (plan->local_nodes > 0 && plan->protocol >= PLAN_ETCD) {
+        return "--local starts nodes without etcd's API";
     }
     if (is_plain_http && plan->batch > 1) {
         return "--batch requires ZeroMQ";
     }
-    if (plan->protocol == PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
+    if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
         return "--check and cas are not supported for etcd";
+    }
+    if (plan->protocol == PLAN_GRPC && plan->is_https) {
+        return "--protocol grpc requires http:// endpoints";
     }
     if (plan->faults != 0 && plan->local_nodes == 0) {
         return "--nemesis requires --local";
@@ -461,7 +464,7 @@ static const char *find_conflict(const struct reading *reading)
     if (plan->history_path != NULL && !plan->must_check) {
         return "--history requires --check";
     }
-    if (plan->protocol == PLAN_ZEROMQ &&
+    if ((plan->protocol == PLAN_ZEROMQ || plan->protocol == PLAN_GRPC) &&
         plan->connections > PLAN_LANES_MAX * plan->threads) {
         return "at most 7 --connections per thread are allowed";
     }
@@ -534,6 +537,6 @@ const char *operation_kind_name(enum operation_kind kind)
 
 const char *plan_protocol_name(enum plan_protocol protocol)
 {
-    static const char *const names[] = {"zeromq", "http", "etcd"};
-    return protocol <= PLAN_ETCD ? names[protocol] : "unknown";
+    static const char *const names[] = {"zeromq", "http", "etcd", "grpc"};
+    return protocol <= PLAN_GRPC ? names[protocol] : "unknown";
 }

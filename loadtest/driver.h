@@ -69,7 +69,8 @@ struct driver {
 };
 
 extern const struct driver driver_zeromq;
-extern const struct driver driver_http; // consens and etcd
+extern const struct driver driver_http; // our API, and etcd's JSON gateway
+extern const struct driver driver_grpc;
 
 const char *driver_result_name(uint32_t result);
 /* Does the result say that the operation was carried out, whatever it found? */

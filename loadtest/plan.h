@@ -12,7 +12,12 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum plan_protocol { PLAN_ZEROMQ, PLAN_HTTP, PLAN_ETCD };
+enum plan_protocol {
+    PLAN_ZEROMQ,
+    PLAN_HTTP,
+    PLAN_ETCD,
+    PLAN_GRPC
+}; // the last two: etcd's API
 
 enum operation_kind {
     OPERATION_PUT,
@@ -30,7 +35,7 @@ enum {
     PLAN_THREADS_MAX = 64,
     PLAN_CLIENTS_MAX = 16384,
     PLAN_BATCH_MAX = 1024,
-    PLAN_LANES_MAX = 7, // ZeroMQ sockets of a thread
+    PLAN_LANES_MAX = 7, // ZeroMQ sockets or gRPC connections of a thread
     PLAN_NODES_MAX = 7,
     PLAN_PIDS_MAX = 16,
     PLAN_SECONDS_MAX = 24 * 3600,
@@ -68,7 +73,7 @@ struct plan {
     uint32_t clients; // each has one message under way
     uint32_t batch;   // operations of a message
     uint32_t threads;
-    uint32_t connections; // ZeroMQ: shared by the clients; HTTP: one a client
+    uint32_t connections; // ZeroMQ, gRPC: shared by the clients; HTTP: one a client
     uint64_t rate;        // operations a second, at fixed moments; 0: closed loop
     uint64_t warmup_ms;
     uint64_t duration_ms;

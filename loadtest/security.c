@@ -82,7 +82,7 @@ bool security_load(struct plan *plan, struct error *out_error)
 {
     char texts[2][ENVIRONMENT_TEXT_BYTES];
     struct token token;
-    bool reads_variables = plan->protocol != PLAN_ETCD;
+    bool reads_variables = plan->protocol < PLAN_ETCD;
     const char *text =
         reads_variables ? environment_read("CONSENS_TOKEN", texts[0]) : NULL;
     const char *ca_file = plan->ca_file != NULL || !reads_variables

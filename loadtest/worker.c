@@ -82,7 +82,9 @@ void worker_init(struct worker *worker,
     uint32_t threads = plan->threads;
     worker->plan = plan;
     worker->history = history;
-    worker->driver = plan->protocol == PLAN_ZEROMQ ? &driver_zeromq : &driver_http;
+    worker->driver = plan->protocol == PLAN_ZEROMQ ? &driver_zeromq
+                     : plan->protocol == PLAN_GRPC ? &driver_grpc
+                                                   : &driver_http;
     worker->index = index;
     worker->client_count = plan->clients / threads + (index < plan->clients % threads);
     worker->first_client =

@@ -109,6 +109,7 @@ static void what_cannot_be_meant_is_refused(void **state)
         {"--local 3 --pids 12,x", "process"},
         {"--local 3 --history f", "--check"},
         {"--local 3 --protocol etcd", "etcd"},
+        {"--endpoints https://a:1 --protocol grpc", "http://"},
         {"--local 3 --protocol http --batch 2", "ZeroMQ"},
         {"--local 3 --threads 2", "--clients"},
         {"--local 3 --rate 3 --batch 4", "--batch"},

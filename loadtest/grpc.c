@@ -1,0 +1,397 @@
+/*
+ * grpc.c - the driver for etcd's gRPC API, without TLS. Clients share the connections of their
+ * thread, with one HTTP/2 stream for each request. A connection that breaks is opened again, to
+ * the next endpoint, when one of its clients sends.
+ */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): ppoll
+#include "loadtest/driver.h"
+
+#include "base/check.h"
+#include "loadtest/message.h"
+#include "loadtest/now.h"
+#include "proto/message.h"
+
+#include <errno.h>
+#include <netinet/in.h>
+#include <netinet/tcp.h>
+#include <nghttp2/nghttp2.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
+
+enum {
+    PREFIX_BYTES = 5, // of a gRPC message: a flag, and the length in big-endian order
+    READ_BYTES = 64 * 1024,
+    WINDOW_BYTES = 16 * 1024 * 1024,
+};
+
+struct lane {
+    struct grpc *grpc;
+    nghttp2_session *session; // NULL: closed
+    int socket;
+    uint32_t endpoint;
+    struct cs_buffer out;
+};
+
+struct stream { // of one client
+    int32_t id; // 0: no request is in flight
+    bool is_ok; // grpc-status was 0
+    size_t sent_bytes;
+    struct cs_buffer request;
+    struct cs_buffer response;
+};
+
+struct grpc {
+    struct driver_setup setup;
+    struct lane lanes[PLAN_LANES_MAX];
+    uint32_t lane_count;
+    struct stream *streams; // by client
+    struct cs_buffer value;
+};
+
+/* ---- messages ---- */
+
+static const char *pack_request(struct grpc *grpc,
+                                const struct driver_operation *operation,
+                                struct cs_buffer *out)
+{
+    char text[MESSAGE_KEY_BYTES_MAX];
+    size_t bytes = message_print_key(text, grpc->setup.plan->prefix, operation->key);
+    ProtobufCBinaryData key = message_bytes(view_of(text, bytes));
+    if (operation->kind == OPERATION_PUT) {
+        Pb__PutRequest put = PB__PUT_REQUEST__INIT;
+        grpc->value.bytes = 0;
+        driver_put_value(buffer_extend(&grpc->value, operation->value_bytes),
+                         operation->value, operation->value_bytes);
+        put.key = key;
+        put.value = message_bytes(view_of_buffer(&grpc->value));
+        message_pack(out, &put.base);
+        return "/etcdserverpb.KV/Put";
+    }
+    if (operation->kind == OPERATION_DELETE) {
+        Pb__DeleteRequest deletion = PB__DELETE_REQUEST__INIT;
+        deletion.key = key;
+        message_pack(out, &deletion.base);
+        return "/etcdserverpb.KV/DeleteRange";
+    }
+    Pb__RangeRequest range = PB__RANGE_REQUEST__INIT;
+    range.key = key;
+    range.serializable = operation->kind == OPERATION_LOCAL;
+    message_pack(out, &range.base);
+    return "/etcdserverpb.KV/Range";
+}
+
+static uint32_t read_result(enum operation_kind kind, struct cs_view bytes)
+{
+    const ProtobufCMessageDescriptor *type =
+        kind == OPERATION_PUT      ? &pb__put_response__descriptor
+        : kind == OPERATION_DELETE ? &pb__delete_response__descriptor
+                                   : &pb__range_response__descriptor;
+    struct arena arena = {0};
+    struct error error = {0};
+    const void *response = message_unpack(type, bytes, &arena, &error);
+    uint32_t result = CS_UPDATED;
+    if (response == NULL) {
+        result = DRIVER_GARBLED;
+    } else if (kind == OPERATION_DELETE) {
+        const Pb__DeleteResponse *deletion = response;
+        result = deletion->deleted > 0 ? CS_DELETED : CS_NOT_FOUND;
+    } else if (kind != OPERATION_PUT) {
+        const Pb__RangeResponse *range = response;
+        result = range->n_kvs > 0 ? CS_OK : CS_NOT_FOUND;
+    }
+    arena_fini(&arena);
+    return result;
+}
+
+static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
+{
+    struct driver_operation *operation = grpc->setup.clients[client].operations;
+    operation->result = result;
+    operation->revision = UINT64_MAX;
+    operation->version = UINT64_MAX;
+    grpc->streams[client].id = 0;
+    grpc->setup.finish(grpc->setup.context, client);
+}
+
+/* ---- callbacks of nghttp2; an expired request has no stream ---- */
+
+static ssize_t give_request(nghttp2_session *session,
+                            int32_t id,
+                            uint8_t *out,
+                            size_t bytes,
+                            uint32_t *flags,
+                            nghttp2_data_source *source,
+                            void *lane)
+{
+    (void)source;
+    (void)lane;
+    struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
+    if (stream == NULL) {
+        return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
+    }
+    size_t left = stream->request.bytes - stream->sent_bytes;
+    bytes = left < bytes ? left : bytes;
+    memcpy(out, stream->request.data + stream->sent_bytes, bytes);
+    stream->sent_bytes += bytes;
+    *flags |= bytes == left ? NGHTTP2_DATA_FLAG_EOF : 0U;
+    return (ssize_t)bytes;
+}
+
+static int take_header(nghttp2_session *session,
+                       const nghttp2_frame *frame,
+                       const uint8_t *name,
+                       size_t name_bytes,
+                       const uint8_t *value,
+                       size_t value_bytes,
+                       uint8_t flags,
+                       void *lane)
+{
+    (void)flags;
+    (void)lane;
+    if (view_is_text(view_of(name, name_bytes), "grpc-status")) {
+        struct stream *stream =
+            nghttp2_session_get_stream_user_data(session, frame->hd.stream_id);
+        if (stream != NULL) {
+            stream->is_ok = view_is_text(view_of(value, value_bytes), "0");
+        }
+    }
+    return 0;
+}
+
+static int take_data(nghttp2_session *session,
+                     uint8_t flags,
+                     int32_t id,
+                     const uint8_t *data,
+                     size_t bytes,
+                     void *lane)
+{
+    (void)flags;
+    (void)lane;
+    struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
+    if (stream != NULL && stream->response.bytes < WINDOW_BYTES) {
+        buffer_append(&stream->response, data, bytes);
+    }
+    return 0;
+}
+
+/* gRPC's codes do not tell whether a failed write was applied. */
+static int end_stream(nghttp2_session *session, int32_t id, uint32_t code, void *context)
+{
+    (void)code;
+    struct grpc *grpc = ((struct lane *)context)->grpc;
+    const struct stream *stream = nghttp2_session_get_stream_user_data(session, id);
+    if (stream == NULL) {
+        return 0;
+    }
+    uint32_t client = (uint32_t)(stream - grpc->streams);
+    const struct cs_buffer *response = &stream->response;
+    uint32_t result = CS_UNKNOWN;
+    if (stream->is_ok && response->bytes >= PREFIX_BYTES) {
+        result = read_result(
+            grpc->setup.clients[client].operations->kind,
+            view_of(response->data + PREFIX_BYTES, response->bytes - PREFIX_BYTES));
+    }
+    finish(grpc, client, result);
+    return 0;
+}
+
+/* ---- connections ---- */
+
+static void start_session(struct lane *lane)
+{
+    const nghttp2_settings_entry window = {NGHTTP2_SETTINGS_INITIAL_WINDOW_SIZE,
+                                           WINDOW_BYTES};
+    nghttp2_session_callbacks *callbacks = NULL;
+    CHECK(nghttp2_session_callbacks_new(&callbacks) == 0);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, take_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, take_data);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, end_stream);
+    CHECK(nghttp2_session_client_new(&lane->session, callbacks, lane) == 0);
+    nghttp2_session_callbacks_del(callbacks);
+    CHECK(nghttp2_submit_settings(lane->session, 0, &window, 1) == 0);
+    CHECK(nghttp2_session_set_local_window_size(lane->session, 0, 0, WINDOW_BYTES) == 0);
+}
+
+/* It does not wait: poll() tells when the socket can be written. */
+static bool open_lane(struct lane *lane)
+{
+    const struct plan *plan = lane->grpc->setup.plan;
+    const int one = 1;
+    struct address address = {0};
+    struct sockaddr_storage to;
+    if (!driver_resolve(&plan->endpoints[lane->endpoint++ % plan->endpoint_count],
+                        &address)) {
+        return false;
+    }
+    socklen_t bytes = address_to_socket(&address, &to);
+    lane->socket = socket(to.ss_family, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+    if (lane->socket < 0) {
+        return false;
+    }
+    (void)setsockopt(lane->socket, IPPROTO_TCP, TCP_NODELAY, &one, sizeof one);
+    (void)connect(lane->socket, (const struct sockaddr *)&to, bytes); // send() will tell
+    start_session(lane);
+    return true;
+}
+
+static void close_lane(struct lane *lane)
+{
+    struct grpc *grpc = lane->grpc;
+    nghttp2_session_del(lane->session);
+    lane->session = NULL;
+    lane->out.bytes = 0;
+    (void)close(lane->socket);
+    for (uint32_t client = (uint32_t)(lane - grpc->lanes);
+         client < grpc->setup.client_count; client += grpc->lane_count) {
+        if (grpc->streams[client].id != 0) {
+            finish(grpc, client, DRIVER_DISCONNECTED);
+        }
+    }
+}
+
+/* These two return false if the connection is lost. */
+static bool send_frames(struct lane *lane)
+{
+    const uint8_t *frames = NULL;
+    ssize_t bytes = 0;
+    while ((bytes = nghttp2_session_mem_send(lane->session, &frames)) > 0) {
+        buffer_append(&lane->out, frames, (size_t)bytes);
+    }
+    if (bytes < 0 || lane->out.bytes == 0) {
+        return bytes == 0;
+    }
+    bytes = send(lane->socket, lane->out.data, lane->out.bytes, MSG_NOSIGNAL);
+    if (bytes > 0) {
+        lane->out.bytes -= (size_t)bytes;
+        memmove(lane->out.data, lane->out.data + bytes, lane->out.bytes);
+    }
+    return bytes >= 0 || errno == EAGAIN || errno == EINTR;
+}
+
+static bool receive_frames(struct lane *lane)
+{
+    uint8_t frames[READ_BYTES];
+    ssize_t bytes = recv(lane->socket, frames, sizeof frames, 0);
+    if (bytes < 0) {
+        return errno == EAGAIN || errno == EINTR;
+    }
+    return bytes > 0 &&
+           nghttp2_session_mem_recv(lane->session, frames, (size_t)bytes) >= 0;
+}
+
+/* ---- the driver ---- */
+
+static void *grpc_open(const struct driver_setup *setup)
+{
+    const struct plan *plan = setup->plan;
+    struct grpc *grpc = calloc(1, sizeof *grpc);
+    CHECK(grpc != NULL);
+    grpc->setup = *setup;
+    grpc->streams = calloc(setup->client_count, sizeof *grpc->streams);
+    CHECK(grpc->streams != NULL);
+    grpc->lane_count = (plan->connections + plan->threads - 1) / plan->threads;
+    for (uint32_t i = 0; i < grpc->lane_count; i++) {
+        grpc->lanes[i].grpc = grpc;
+        grpc->lanes[i].endpoint = setup->thread + i * plan->threads;
+    }
+    return grpc;
+}
+
+static nghttp2_nv header_of(const char *name, const char *value)
+{
+    return (nghttp2_nv){message_bytes(view_of_text(name)).data,
+                        message_bytes(view_of_text(value)).data, strlen(name),
+                        strlen(value),
+                        NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE};
+}
+
+static void grpc_start(void *state, uint32_t client)
+{
+    struct grpc *grpc = state;
+    struct lane *lane = &grpc->lanes[client % grpc->lane_count];
+    struct stream *stream = &grpc->streams[client];
+    if (lane->session == NULL && !open_lane(lane)) {
+        finish(grpc, client, DRIVER_NOT_SENT);
+        return;
+    }
+    stream->is_ok = false;
+    stream->sent_bytes = stream->request.bytes = stream->response.bytes = 0;
+    *buffer_extend(&stream->request, PREFIX_BYTES) = 0;
+    const char *path =
+        pack_request(grpc, grpc->setup.clients[client].operations, &stream->request);
+    const uint32_t length = htonl((uint32_t)(stream->request.bytes - PREFIX_BYTES));
+    memcpy(stream->request.data + 1, &length, sizeof length);
+    const nghttp2_nv headers[] = {header_of(":method", "POST"),
+                                  header_of(":scheme", "http"),
+                                  header_of(":path", path),
+                                  header_of(":authority", "loadtest"),
+                                  header_of("content-type", "application/grpc"),
+                                  header_of("te", "trailers")};
+    const nghttp2_data_provider body = {.read_callback = give_request};
+    stream->id = nghttp2_submit_request(lane->session, NULL, headers,
+                                        sizeof headers / sizeof *headers, &body, stream);
+    if (stream->id < 0) { // the connection has run out of ids
+        close_lane(lane);
+    }
+}
+
+static void grpc_wait(void *state, uint64_t until_ns)
+{
+    struct grpc *grpc = state;
+    struct pollfd polled[PLAN_LANES_MAX];
+    for (uint32_t i = 0; i < grpc->lane_count; i++) {
+        struct lane *lane = &grpc->lanes[i];
+        if (lane->session != NULL && !send_frames(lane)) {
+            close_lane(lane);
+        }
+        polled[i] =
+            (struct pollfd){.fd = lane->session == NULL ? -1 : lane->socket,
+                            .events = lane->out.bytes > 0 ? POLLIN | POLLOUT : POLLIN};
+    }
+    uint64_t now = now_ns();
+    uint64_t left_ns = until_ns > now ? until_ns - now : 0;
+    const struct timespec left = {.tv_sec = (time_t)(left_ns / NS_PER_S),
+                                  .tv_nsec = (long)(left_ns % NS_PER_S)};
+    (void)ppoll(polled, grpc->lane_count, &left, NULL);
+    for (uint32_t i = 0; i < grpc->lane_count; i++) {
+        if ((polled[i].revents & ~POLLOUT) != 0 && !receive_frames(&grpc->lanes[i])) {
+            close_lane(&grpc->lanes[i]);
+        }
+    }
+}
+
+static void grpc_expire(void *state, uint32_t client)
+{
+    struct grpc *grpc = state;
+    nghttp2_session *session = grpc->lanes[client % grpc->lane_count].session;
+    int32_t id = grpc->streams[client].id;
+    grpc->streams[client].id = 0;
+    (void)nghttp2_session_set_stream_user_data(session, id, NULL);
+    (void)nghttp2_submit_rst_stream(session, 0, id, NGHTTP2_CANCEL);
+}
+
+static void grpc_close(void *state)
+{
+    struct grpc *grpc = state;
+    for (uint32_t i = 0; i < grpc->lane_count; i++) {
+        if (grpc->lanes[i].session != NULL) {
+            close_lane(&grpc->lanes[i]);
+        }
+        buffer_fini(&grpc->lanes[i].out);
+    }
+    for (uint32_t i = 0; i < grpc->setup.client_count; i++) {
+        buffer_fini(&grpc->streams[i].request);
+        buffer_fini(&grpc->streams[i].response);
+    }
+    buffer_fini(&grpc->value);
+    free(grpc->streams);
+    free(grpc);
+}
+
+const struct driver driver_grpc = {.open = grpc_open,
+                                   .start = grpc_start,
+                                   .wait = grpc_wait,
+                                   .expire = grpc_expire,
+                                   .close = grpc_close};

@@ -1,0 +1,167 @@
+"""Draws requests of etcd's API on few keys, so that ranges, conditions and leases meet."""
+from etcd3.etcdrpc import rpc_pb2 as pb
+
+KEYS = [b"\0", b"\0\0", b"a", b"a\0", b"a/", b"a0", b"b", b"b\xff", b"b\xff\xff", b"c", b"\xff", b"\xff\xff",
+        b"-/status", "ü".encode(), b"k" * 1024] + [b"a/%d" % n for n in range(9)] + [b"c/%d/x" % n for n in range(4)]
+LONG_BOUNDS = [b"k" * 1024 + b"\0", b"k" * 1500]  # no key is that long, but a range may begin or end there
+LEASES = [1, 2, 3, 2**40, 2**63 - 1, -1, -2**63]
+CASES_MAX = 16
+
+
+def prefix_end(prefix):
+    stem = prefix.rstrip(b"\xff")
+    return stem[:-1] + bytes([stem[-1] + 1]) if stem else b"\0"
+
+
+def steps_of(txn):
+    """All steps of both branches, at any depth."""
+    for step in [*txn.success, *txn.failure]:
+        yield step
+        if step.HasField("request_txn"):
+            yield from steps_of(step.request_txn)
+
+
+def count_cases(txn):
+    total = 0
+    for branch in (txn.success, txn.failure):
+        ways = 1
+        for step in branch:
+            ways *= count_cases(step.request_txn) if step.HasField("request_txn") else 1
+        total += ways
+    return total
+
+
+class Drawer:
+    """`seen` has the last known item of each key; conditions drawn from it often hold."""
+
+    def __init__(self, chance):
+        self.chance = chance
+        self.revision = 1
+        self.compacted = 0
+        self.seen = {}
+        self.serial = 0
+
+    def once_in(self, count):
+        return self.chance.randrange(count) == 0
+
+    def key(self):
+        return b"" if self.once_in(300) else self.chance.choice(KEYS)
+
+    def bounds(self, single_share):
+        key = self.chance.choice(LONG_BOUNDS) if self.once_in(60) else self.key()
+        if self.chance.random() < single_share:
+            return {"key": key}
+        if self.once_in(3):
+            prefix = key[:self.chance.randint(1, 2)]
+            return {"key": prefix, "range_end": prefix_end(prefix)}
+        end = self.chance.choice([b"\0", key + b"\0", key, *self.chance.sample(KEYS + LONG_BOUNDS, 4)])
+        if end != b"\0" and end < key and not self.once_in(5):
+            key, end = end, key
+        return {"key": key, "range_end": end}
+
+    def value(self):
+        self.serial += 1
+        if self.once_in(15):
+            return b""
+        return self.chance.randbytes(2) + b"%d" % self.serial + (b"." * 3000 if self.once_in(40) else b"")
+
+    def some_revision(self):
+        return self.chance.choice([self.revision, self.revision - self.chance.randrange(30),
+                                   self.chance.randint(self.compacted, self.revision),
+                                   self.compacted + self.chance.randint(-2, 2),
+                                   self.revision + self.chance.randint(-2, 2)])
+
+    def range(self, may_read_past=True):
+        request = pb.RangeRequest(**self.bounds(0.25))
+        for flag in ("serializable", "keys_only", "count_only"):
+            setattr(request, flag, self.once_in(6))
+        if self.once_in(2):
+            request.limit = self.chance.choice([1, 1, 2, 3, 5, 100, -1, 2**62])
+        if may_read_past and self.once_in(3):
+            request.revision = self.some_revision()
+        if self.once_in(3):
+            request.sort_order = self.chance.randrange(3)
+            # Without the values, ties between them could not be recognized.
+            request.sort_target = self.chance.randrange(4 if request.keys_only else 5)
+        for bound in ("min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision"):
+            if self.once_in(14):
+                setattr(request, bound, self.revision - self.chance.randrange(60))
+        return request
+
+    def put(self):
+        request = pb.PutRequest(key=self.key(), prev_kv=self.once_in(2), ignore_value=self.once_in(14),
+                                ignore_lease=self.once_in(14))
+        if not request.ignore_value or self.once_in(10):
+            request.value = self.value()
+        if self.once_in(40 if request.ignore_lease else 5):
+            request.lease = self.chance.choice(LEASES)
+        return request
+
+    def delete(self):
+        return pb.DeleteRangeRequest(**self.bounds(0.8), prev_kv=self.once_in(2))
+
+    def compare(self):
+        compare = pb.Compare(**self.bounds(0.8), result=self.chance.choice([0, 0, 0, 1, 2, 3, 3]),
+                             target=self.chance.randrange(5))
+        field = ["version", "create_revision", "mod_revision", "value", "lease"][compare.target]
+        item = self.seen.get(compare.key)
+        if item is not None and not self.once_in(3):
+            setattr(compare, field, getattr(item, field))
+        elif field == "value":
+            compare.value = self.value()
+        elif not self.once_in(10):  # otherwise it has no operand
+            setattr(compare, field, self.chance.choice([0, 0, 1, -1, self.revision - 5, *LEASES[-3:]]))
+        return compare
+
+    def step(self, depth, may_write):
+        kind = self.chance.randrange(10)
+        if kind < 2 and depth < 3:
+            return pb.RequestOp(request_txn=self.nested_txn(depth + 1, may_write))
+        if kind < 5 or not may_write:
+            return pb.RequestOp(request_range=self.range(may_read_past=not may_write))
+        if kind < 8:
+            return pb.RequestOp(request_put=self.put())
+        return pb.RequestOp(request_delete_range=self.delete())
+
+    def nested_txn(self, depth, may_write):
+        def some(draw):
+            return [draw() for _ in range(self.chance.choice([0, 1, 1, 1, 2, 2, 3, 4]))]
+        return pb.TxnRequest(compare=some(self.compare)[:2], success=some(lambda: self.step(depth, may_write)),
+                             failure=some(lambda: self.step(depth, may_write)))
+
+    def txn(self):
+        while True:
+            txn = self.nested_txn(0, may_write=not self.once_in(4))
+            if count_cases(txn) <= CASES_MAX:
+                return txn
+
+    def lease_call(self):
+        lease = self.chance.choice(LEASES)
+        return self.chance.choice([
+            ("LeaseGrant", pb.LeaseGrantRequest(ID=lease, TTL=self.chance.choice([7200, 10**6, 9 * 10**9, 10**10]))),
+            ("LeaseGrant", pb.LeaseGrantRequest(ID=lease, TTL=86400)),
+            ("LeaseRevoke", pb.LeaseRevokeRequest(ID=lease)),
+            ("LeaseKeepAlive", pb.LeaseKeepAliveRequest(ID=lease)),
+            ("LeaseTimeToLive", pb.LeaseTimeToLiveRequest(ID=lease, keys=not self.once_in(4))),
+            ("LeaseLeases", pb.LeaseLeasesRequest())])
+
+    def watch(self):
+        request = pb.WatchCreateRequest(**self.bounds(0.3), prev_kv=self.once_in(2))
+        if not self.once_in(3):
+            request.start_revision = max(0, self.some_revision() + (20 if self.once_in(10) else 0))
+        if self.once_in(4):
+            request.filters.extend(self.chance.sample([0, 1], self.chance.choice([1, 1, 1, 2])))
+        return request
+
+    def compaction(self):
+        return pb.CompactionRequest(revision=self.some_revision(), physical=True)
+
+    def call(self):
+        """The name of a method, and its request."""
+        kind = self.chance.randrange(100)
+        for share, method, draw in ((26, "Range", self.range), (26, "Put", self.put), (5, "DeleteRange", self.delete),
+                                    (31, "Txn", self.txn), (4, "Watch", self.watch)):
+            kind -= share
+            if kind < 0:
+                return method, draw()
+        return self.lease_call()

@@ -1,0 +1,67 @@
+"""One server of etcd's API, with a stream of watches."""
+import queue
+import threading
+
+import grpc
+from etcd3.etcdrpc import rpc_pb2 as pb, rpc_pb2_grpc as stubs
+
+TIMEOUT_S = 30
+
+
+class Store:
+    def __init__(self, address):
+        channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0)])
+        self.methods = {**vars(stubs.KVStub(channel)), **vars(stubs.LeaseStub(channel))}
+        self.changed = threading.Condition()
+        self.events = {}  # by watch id
+        self.endings = {}
+        self.confirmations = queue.Queue()
+        self.watch_requests = queue.Queue()
+        stream = stubs.WatchStub(channel).Watch(iter(self.watch_requests.get, None))
+        threading.Thread(target=self.read_watches, args=[stream], daemon=True).start()
+
+    def start(self, method, request):
+        """Sends the request. The result waits for the response, or for the error's code and text."""
+        if method == "Watch":
+            self.watch_requests.put(pb.WatchRequest(create_request=request))
+            return lambda: self.confirmations.get(timeout=TIMEOUT_S)
+        if method == "LeaseKeepAlive":
+            wait = self.methods[method](iter([request]), timeout=TIMEOUT_S).__next__
+        else:
+            wait = self.methods[method].future(request, timeout=TIMEOUT_S).result
+
+        def outcome():
+            try:
+                return wait()
+            except grpc.RpcError as error:
+                return error.code().name, error.details()
+        return outcome
+
+    def read_watches(self, stream):
+        for response in stream:
+            with self.changed:
+                if response.created:
+                    self.events[response.watch_id] = []
+                    self.confirmations.put(response)
+                elif response.canceled:
+                    self.endings.setdefault(response.watch_id, response.compact_revision)
+                elif response.events:
+                    known = self.events[response.watch_id]
+                    is_split = known and known[-1].kv.mod_revision >= response.events[0].kv.mod_revision
+                    known += [*response.events, *response.events] if is_split else response.events  # then they differ
+                self.changed.notify_all()
+
+    def wait_until(self, holds):
+        with self.changed:
+            return self.changed.wait_for(holds, TIMEOUT_S)
+
+    def await_events(self, watch, count):
+        return self.wait_until(lambda: watch in self.endings or len(self.events[watch]) >= count)
+
+    def cancel(self, watch):
+        self.watch_requests.put(pb.WatchRequest(cancel_request=pb.WatchCancelRequest(watch_id=watch)))
+
+    def take_events(self, watch):
+        """After cancel(): the compact revision that ended the watch or 0, and its events."""
+        self.wait_until(lambda: watch in self.endings)
+        return self.endings.pop(watch, "it did not end"), self.events.pop(watch)
