@@ -1,4 +1,6 @@
 """Draws requests of etcd's API on few keys, so that ranges, conditions and leases meet."""
+import itertools
+
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 KEYS = [b"\0", b"\0\0", b"a", b"a\0", b"a/", b"a0", b"b", b"b\xff", b"b\xff\xff", b"c", b"\xff", b"\xff\xff",
@@ -13,22 +15,26 @@ def prefix_end(prefix):
     return stem[:-1] + bytes([stem[-1] + 1]) if stem else b"\0"
 
 
-def steps_of(txn):
-    """All steps of both branches, at any depth."""
-    for step in [*txn.success, *txn.failure]:
-        yield step
-        if step.HasField("request_txn"):
-            yield from steps_of(step.request_txn)
+def covers(request, key):
+    end = request.range_end
+    return key == request.key if not end else key >= request.key and (end == b"\0" or key < end)
 
 
-def count_cases(txn):
-    total = 0
+def list_paths(txn, depth=0):
+    """For each way through the transaction, its steps with their depth."""
     for branch in (txn.success, txn.failure):
-        ways = 1
-        for step in branch:
-            ways *= count_cases(step.request_txn) if step.HasField("request_txn") else 1
-        total += ways
-    return total
+        choices = [list_paths(step.request_txn, depth + 1) if step.HasField("request_txn") else [[(step, depth)]]
+                   for step in branch]
+        for parts in itertools.product(*choices):
+            yield sum(parts, [])
+
+
+def hides_a_double_write(path):
+    """etcd means to refuse a put within a deleted range, but overlooks these two kinds."""
+    return any(put.HasField("request_put") and deletion.HasField("request_delete_range") and
+               covers(deletion.request_delete_range, put.request_put.key) and
+               (deletion.request_delete_range.range_end == b"\0" or min(put_depth, depth) > 0)
+               for put, put_depth in path for deletion, depth in path)
 
 
 class Drawer:
@@ -71,13 +77,13 @@ class Drawer:
                                    self.compacted + self.chance.randint(-2, 2),
                                    self.revision + self.chance.randint(-2, 2)])
 
-    def range(self, may_read_past=True):
+    def range(self):
         request = pb.RangeRequest(**self.bounds(0.25))
         for flag in ("serializable", "keys_only", "count_only"):
             setattr(request, flag, self.once_in(6))
         if self.once_in(2):
             request.limit = self.chance.choice([1, 1, 2, 3, 5, 100, -1, 2**62])
-        if may_read_past and self.once_in(3):
+        if self.once_in(3):
             request.revision = self.some_revision()
         if self.once_in(3):
             request.sort_order = self.chance.randrange(3)
@@ -118,7 +124,9 @@ class Drawer:
         if kind < 2 and depth < 3:
             return pb.RequestOp(request_txn=self.nested_txn(depth + 1, may_write))
         if kind < 5 or not may_write:
-            return pb.RequestOp(request_range=self.range(may_read_past=not may_write))
+            request = self.range()
+            request.revision = 0 if may_write else max(0, request.revision)
+            return pb.RequestOp(request_range=request)
         if kind < 8:
             return pb.RequestOp(request_put=self.put())
         return pb.RequestOp(request_delete_range=self.delete())
@@ -132,7 +140,8 @@ class Drawer:
     def txn(self):
         while True:
             txn = self.nested_txn(0, may_write=not self.once_in(4))
-            if count_cases(txn) <= CASES_MAX:
+            paths = list(itertools.islice(list_paths(txn), CASES_MAX + 1))
+            if len(paths) <= CASES_MAX and not any(map(hides_a_double_write, paths)):
                 return txn
 
     def lease_call(self):

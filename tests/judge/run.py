@@ -6,10 +6,11 @@ import collections
 import itertools
 import os
 import random
+import re
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from drawing import Drawer
+from drawing import Drawer, covers
 from store import Store
 
 ROUND_REQUESTS = 400
@@ -39,7 +40,8 @@ def settle_ties(request, response):
 def normalize(request, response):
     """Removes what two etcd clusters would not agree on either."""
     if isinstance(response, tuple):
-        return response
+        has_two_faults = isinstance(request, pb.PutRequest) and request.ignore_value and request.lease
+        return "one is missing" if has_two_faults and response[1].endswith(" not found") else response
     if response.HasField("header"):
         for field in ("cluster_id", "member_id", "raft_term"):
             response.header.ClearField(field)
@@ -58,9 +60,7 @@ def normalize(request, response):
 
 
 def is_watched(request, first_revision, event):
-    key, end = event.kv.key, request.range_end
-    has_key = key == request.key if not end else key >= request.key and (end == b"\0" or key < end)
-    return has_key and event.kv.mod_revision >= first_revision and event.type not in request.filters
+    return covers(request, event.kv.key) and event.kv.mod_revision >= first_revision and event.type not in request.filters
 
 
 class Trial:
@@ -142,7 +142,8 @@ def main():
         for done in range(0, arguments.requests, ROUND_REQUESTS):
             trial.run_round(min(ROUND_REQUESTS, arguments.requests - done))
     except Difference as difference:
-        print(f"seed {arguments.seed}, after {dict(trial.counts)}, at revision {trial.drawer.revision}: {difference}")
+        text = re.sub(r"(.)\1{20,}", lambda run: f"{run[1]}*{len(run[0])}", " ".join(str(difference).split()))
+        print(f"seed {arguments.seed}, at revision {trial.drawer.revision}:", text.replace(" --- ", "\n--- "))
         return 1
     for name, count in sorted(trial.counts.items()):
         print(f"{count:8} {name}")

@@ -1,0 +1,20 @@
+#!/usr/bin/env bash
+# needs: tools
+# etcd and three nodes give the same responses and events for random requests (tests/judge/README.md).
+#
+#    SEED=7 REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+. "$(dirname "$0")/lib.sh"
+etcd_cluster 3
+is "three nodes are ready" 0 $?
+mapfile -t theirs < <(/usr/bin/python3 -S "$here/ports.py" $$ 2)
+client=http://127.0.0.1:${theirs[0]} peer=http://127.0.0.1:${theirs[1]}
+etcd --data-dir "$work/etcd" --listen-client-urls "$client" --advertise-client-urls "$client" \
+    --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" \
+    >"$work/etcd.log" 2>&1 &
+helpers+=($!)
+disown
+until_true 20 curl -sf -o /dev/null "$client/health"
+is "etcd is ready" 0 $?
+"$here/../judge/run.py" --seed "${SEED:-1}" --requests "${REQUESTS:-4000}" "${client#http://}" \
+    "$(etcd_address 0)" "$(etcd_address 1)" "$(etcd_address 2)"
+is "each response and each event is etcd's" 0 $?
