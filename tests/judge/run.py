@@ -93,19 +93,24 @@ class Trial:
             self.watches.append((request, request.start_revision or theirs.header.revision + 1, *ids))
         return theirs
 
+    def is_kept(self, event):
+        """etcd 3.4 loses the deletions of the revision at which it compacts."""
+        return event.type != event.DELETE or event.kv.mod_revision != self.drawer.compacted
+
     def compare_watches(self):
         """A watch on all keys of etcd tells how many events each of the others must wait for."""
         last = self.drawer.revision
         self.etcd.wait_until(lambda: last == 1 or self.all_events and self.all_events[-1].kv.mod_revision >= last)
         for request, first, *ids in self.watches:
-            count = sum(is_watched(request, first, event) for event in self.all_events)
+            count = sum(is_watched(request, first, event) and self.is_kept(event) for event in self.all_events)
             for store, watch in zip((self.etcd, self.ours), ids):
                 if first < self.drawer.compacted:
                     store.wait_until(lambda: watch in store.endings)
-                store.await_events(watch, count)
+                store.wait_until(lambda: watch in store.endings or sum(map(self.is_kept, store.events[watch])) >= count)
                 store.cancel(watch)
         for request, _, their_id, our_id in self.watches:
             theirs, ours = self.etcd.take_events(their_id), self.ours.take_events(our_id)
+            ours[1][:] = filter(self.is_kept, ours[1])
             if theirs != ours:
                 pairs = [pair for pair in itertools.zip_longest(theirs[1], ours[1]) if pair[0] != pair[1]]
                 raise Difference(f"Watch\n{request}\ncompacted at {self.drawer.compacted}; ended with {theirs[0]} and "

@@ -55,9 +55,6 @@ class Store:
         with self.changed:
             return self.changed.wait_for(holds, TIMEOUT_S)
 
-    def await_events(self, watch, count):
-        return self.wait_until(lambda: watch in self.endings or len(self.events[watch]) >= count)
-
     def cancel(self, watch):
         self.watch_requests.put(pb.WatchRequest(cancel_request=pb.WatchCancelRequest(watch_id=watch)))
 
