@@ -79,6 +79,13 @@ group_of(const struct operation *list, size_t from, struct cs_view key)
     return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
 }
 
+static bool is_wanted(const struct item *item, const struct listing *listing)
+{
+    return !item_is_marked(item) &&
+           (listing->owner.bytes == 0 ||
+            view_compare(item_view(item).owner, listing->owner) == 0);
+}
+
 static void count_page(struct tally *tally, const struct operation *list)
 {
     const struct items *items = &tally->kv->items;
@@ -94,20 +101,17 @@ static void count_page(struct tally *tally, const struct operation *list)
         const struct cs_view group = group_of(list, prefix_bytes, item_key(item));
         const struct cs_view entry = group.bytes > 0 ? group : item_key(item);
         bool is_listed =
-            !item_is_marked(item) &&
-            (listing->owner.bytes == 0 ||
-             view_compare(item_view(item).owner, listing->owner) == 0) &&
+            is_wanted(item, listing) &&
             !written_is_before(tally->written, list, item_key(item), &cursor);
         tally->visited += item_is_marked(item) ? 0 : 1;
         tally->work += WORK_OF_VISIT;
-        if (is_listed && view_compare(entry, last) != 0) {
-            if (left == 0 && !listing->counts) {
-                return;
-            }
-            uint64_t bytes = bytes_of(item, group.bytes == 0 && !listing->keys_only);
-            tally->bytes += left > 0 ? bytes : 0;
-            left -= left > 0 ? 1 : 0;
+        bool is_new = is_listed && view_compare(entry, last) != 0;
+        if (is_new && left > 0) {
+            tally->bytes += bytes_of(item, group.bytes == 0 && !listing->keys_only);
+            left--;
             last = entry;
+        } else if (is_new && !listing->counts) {
+            return;
         }
         bool skips = is_listed && group.bytes > 0 && !listing->counts;
         item = skips ? items_find_after_prefix(items, group) : items_next(item);
