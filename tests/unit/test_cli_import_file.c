@@ -157,7 +157,7 @@ static void an_object_without_an_end_does_not_fill_the_memory(void **state)
     text[0] = '{';
     text[1] = '"';
     struct result result = read_all(text);
-    assert_non_null(strstr((const char *)result.text.data, "exceeds 8388608 bytes"));
+    assert_non_null(strstr((const char *)result.text.data, "exceeds 10485760 bytes"));
     assert_in_range(result.memory_bytes, 0, BYTES);
     buffer_fini(&result.text);
     free(text);

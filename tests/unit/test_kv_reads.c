@@ -1,4 +1,4 @@
-/* Reads, ranges and the newer options of transactions (V2-V4), from JSON to their results. */
+/* Reads, ranges and the newer options of transactions (O2-O4), from JSON to their results. */
 #include "kv/reads.h"
 
 #include "kv/pace.h"
