@@ -44,15 +44,18 @@ static void every_accepted_form_is_written_as_etcd_writes_it(void **state)
          "{}{\"limit\""},
         {TYPE(range_request),
          "{\"minModRevision\":-1,\"sortOrder\":2,\"sort_target\":7,\"count_only\":true}",
-         "{\"sort_order\":\"DESCEND\",\"sort_target\":7,\"count_only\":true,\"min_mod_revision\":\"-1\"}"},
+         "{\"sort_order\":\"DESCEND\",\"sort_target\":7,"
+         "\"count_only\":true,\"min_mod_revision\":\"-1\"}"},
         {TYPE(put_request), "{\"key\":\"-_8\",\"value\":\"AGE=\"}",
          "{\"key\":\"+/8=\",\"value\":\"AGE=\"}"},
         {TYPE(grant_request),
          "{\"ID\":\"-9223372036854775808\",\"TTL\":9223372036854775807}",
          "{\"TTL\":\"9223372036854775807\",\"ID\":\"-9223372036854775808\"}"},
         {TYPE(member),
-         "{\"ID\":\"18446744073709551615\",\"name\":\"\\\"\",\"peerURLs\":[],\"clientURLs\":[\"\",\"b\"]}",
-         "{\"ID\":\"18446744073709551615\",\"name\":\"\\\"\",\"clientURLs\":[\"\",\"b\"]}"},
+         "{\"ID\":\"18446744073709551615\",\"name\":\"\\\"\","
+         "\"peerURLs\":[],\"clientURLs\":[\"\",\"b\"]}",
+         "{\"ID\":\"18446744073709551615\",\"name\":\"\\\"\","
+         "\"clientURLs\":[\"\",\"b\"]}"},
         {TYPE(compare), "{\"value\":\"YQ==\",\"version\":0,\"lease\":null}",
          "{\"version\":\"0\"}"},
         {TYPE(watch_request), "{\"createRequest\":{\"filters\":[0,\"NODELETE\"]}}",

@@ -21,7 +21,7 @@ struct relay {             // must not move while it is open
     struct cs_buffer later;    // the requests behind the first one
     struct cs_view unread;     // of `later`
     uint32_t watch_count;      // requested and not yet cancelled
-    // A response, or one line for each response of a stream. An error comes last, without a newline.
+    // The response, or a line for each one of a stream. An error comes last, without a newline.
     struct cs_buffer output;
     bool has_response;
     bool has_ended;
