@@ -277,7 +277,7 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
     return IDEMPOTENCY_REPLAY;
 }
 
-/* A few large values would fill the table. Together the rest fits into one record (O3). */
+/* A few large values would fill the table. Together the rest fits into one record (J3). */
 static void leave_out_values(struct cs_view results, struct cs_buffer *out)
 {
     struct key_result result;

@@ -1,7 +1,7 @@
 /*
  * reads.h - the steps get and list of a transaction, and the limits on all that a request reads.
  *
- * A read sees the operations before it, but the limits are checked before the first of them (O2).
+ * A read sees the operations before it, but the limits are checked before the first of them (J2).
  * The check therefore computes an upper bound from the state before the request. That bound decides
  * whether a logged command is refused, so changing it needs a new level.
  *

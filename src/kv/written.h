@@ -1,6 +1,6 @@
 /*
  * written.h - the writes of one branch in the order of their keys. It finds a key that is written
- * twice (O1), and the write that covers a key.
+ * twice (J1), and the write that covers a key.
  *
  * Thread: engine only.
  */

@@ -27,7 +27,7 @@ bool key_result_take(struct cs_view *rest, struct key_result *out_result);
 
 /*
  * Drops the items of a step's result, or the value and the owner that a get has read, and sets
- * has_more_items instead (O3).
+ * has_more_items instead (J3).
  */
 void key_result_drop_reads(struct key_result *result);
 

@@ -1,4 +1,4 @@
-/* Reads, ranges and the newer options of transactions (O2-O4), from JSON to their results. */
+/* Reads, ranges and the newer options of transactions (J2-J4), from JSON to their results. */
 #include "kv/reads.h"
 
 #include "kv/pace.h"

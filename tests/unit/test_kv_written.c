@@ -1,4 +1,4 @@
-/* The writes of a branch (O1), against a comparison of every key with every operation. */
+/* The writes of a branch (J1), against a comparison of every key with every operation. */
 #include "kv/written.h"
 
 #include "kv/operations.h"
