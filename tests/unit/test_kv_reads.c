@@ -133,13 +133,15 @@ static void a_read_sees_the_steps_before_it_at_any_pace(void **state)
         if (is_paced) {
             kv_mark_after(kv, 0);
         }
-        THEN(
-            "['get','d'],['put','d','4'],['get','d'],['list',''],"
-            "['clear','a',{'end':'c','prev_item':true}],['get','a'],"
-            "['list','',{'limit':1,'count':true}],['clear','b',{'end':'d','prev_item':true}],"
-            "['delete','c',{'prev_item':true}],['list','a',{'end':'\\u0000','keys':true}]",
-            "not_found; created; ok=4; ok a=1 b=2 c=3 d=4 e=5; deleted=2 a=1 b=2; not_found; "
-            "ok c=3 ... #3; deleted=1 c=3; not_found; ok d e");
+        THEN("['get','d'],['put','d','4'],['get','d'],['list',''],"
+             "['clear','a',{'end':'c','prev_item':true}],['get','a'],"
+             "['list','',{'limit':1,'count':true}],"
+             "['clear','b',{'end':'d','prev_item':true}],"
+             "['delete','c',{'prev_item':true}],"
+             "['list','a',{'end':'\\u0000','keys':true}]",
+             "not_found; created; ok=4; ok a=1 b=2 c=3 d=4 e=5; "
+             "deleted=2 a=1 b=2; not_found; "
+             "ok c=3 ... #3; deleted=1 c=3; not_found; ok d e");
         assert_int_equal(kv_marked_count(kv), is_paced ? 3 : 0);
         assert_int_equal(kv_revision(kv), 2);
         assert_int_equal(kv_item_count(kv), 2);
@@ -173,10 +175,10 @@ static void a_put_keeps_the_value_or_requires_the_key(void **state)
     THEN("['put','a','1',{'keep_value':true,'prev_item':true}]", "created");
     THEN("['put','b','2'],['put','c','',{'must_exist':true}]", "no_key");
     assert_int_equal(response.trace.operation, 2);
-    THEN(
-        "['put','a','2',{'keep_value':true,'must_exist':true,'ttl_ms':5,'prev_item':true}],"
-        "['list','']",
-        "updated a=1; ok a=1");
+    THEN("['put','a','2',{'keep_value':true,'must_exist':true,"
+         "'ttl_ms':5,'prev_item':true}],"
+         "['list','']",
+         "updated a=1; ok a=1");
     THEN("['put','a','3',{'keep_value':true,'prev':true}],['get','a']",
          "updated=1; ok=1");
     THEN("['clear','a',{'end':'c'}],['put','b','']", "written_twice");
@@ -241,9 +243,9 @@ static void a_request_that_reads_too_much_changes_nothing(void **state)
     assert_int_equal(APPLY(kv, put, get, get, get, list, list, list), CS_TOO_MANY);
     assert_int_equal(kv_revision(kv), revision);
     assert_int_equal(APPLY(kv, get, get, get, list, list, list, put), CS_OK);
-    THEN(
-        "['list','',{'limit':6,'keys':true,'after':'b3'}],['list','',{'limit':2}],['clear','']",
-        "ok b4 b5 c; ok a0=x a1=x ...; deleted=13");
+    THEN("['list','',{'limit':6,'keys':true,'after':'b3'}],"
+         "['list','',{'limit':2}],['clear','']",
+         "ok b4 b5 c; ok a0=x a1=x ...; deleted=13");
 }
 
 static void a_replay_marks_what_it_has_dropped(void **state)
