@@ -6,7 +6,7 @@
  *   - Whichever compares hold, the first native branch that holds has the operations that a walk of
  *     the nested txn finds, and the response has that walk's shape.
  *
- *   input  two bytes, whose bits say which compares hold by the first byte of their keys; the message
+ *   input  16 bits that say which compares hold, by the first byte of their keys; the message
  */
 #include "fuzz/input.h"
 
@@ -53,7 +53,7 @@ check_leaf(struct walk *walk, const Pb__Step *step, const Pb__StepResult *result
     }
 }
 
-// NOLINTNEXTLINE(misc-no-recursion): MESSAGE_DEPTH_MAX bounds it
+// NOLINTBEGIN(misc-no-recursion): MESSAGE_DEPTH_MAX bounds it
 static void
 check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *response)
 {
@@ -72,6 +72,8 @@ check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *
         }
     }
 }
+
+// NOLINTEND(misc-no-recursion)
 
 static void check_branches(const Pb__TxnRequest *txn,
                            const struct plan *plan,

@@ -40,8 +40,11 @@ static void add_ann(void)
     service_set_roots(etcd_rig.nodes->node[etcd_rig.seat].service, &root, 1);
     const struct request add = {
         .ticket = ++etcd_rig.nodes->last_ticket,
-        .command.op = {OP_TOKEN_ADD, view_of_text("ann"), view_of_buffer(&value)},
-        .caller = {CREDENTIAL_HASH, view_of(root.hash, sizeof root.hash)},
+        .command.op = {.number = OP_TOKEN_ADD,
+                       .key = view_of_text("ann"),
+                       .value = view_of_buffer(&value)},
+        .caller = {.kind = CREDENTIAL_HASH,
+                   .credential = view_of(root.hash, sizeof root.hash)},
         .timeout_ms = 100};
     nodes_request(etcd_rig.nodes, etcd_rig.seat, &add);
     assert_int_equal(nodes_await(etcd_rig.nodes, add.ticket, 100)->reply.result.status,
@@ -177,8 +180,9 @@ static void a_call_may_end_at_any_time(void **state)
     etcd_rig_send(call, "{'key':<b>}");
     etcd_rig_send(call, "{'key':<ignored>}");
     etcd_rig_expect(call, "r3 | ok");
-    call_ask_last(call->call,
-                  &(struct request){.command.op = {OP_DELETE, view_of_text("a")}});
+    call_ask_last(
+        call->call,
+        &(struct request){.command.op = {.number = OP_DELETE, .key = view_of_text("a")}});
     etcd_rig_close(call);
     etcd_rig_run(20);
     ASK("/kv/range", "'key':<a>,'range_end':<z>", "r4 kvs:b=@3/3/1 count:1");

@@ -23,8 +23,10 @@
 #define NEST(fields)             "{'request_txn':{" fields "}}"
 #define EXISTS(key)              "'compare':[{'key':<" key ">,'result':'GREATER'}]"
 #define DUPLICATE                "error 3: etcdserver: duplicate key given in txn request"
-#define COMPACTED                "error 11: etcdserver: mvcc: required revision has been compacted"
-#define FUTURE                   "error 11: etcdserver: mvcc: required revision is a future revision"
+
+#define MVCC      "error 11: etcdserver: mvcc: required revision "
+#define COMPACTED MVCC "has been compacted"
+#define FUTURE    MVCC "is a future revision"
 
 /* Returns `head`, `count` times `part`, and `tail`. Valid until the next call. */
 static const char *
@@ -70,10 +72,9 @@ static void a_range_filters_sorts_cuts_and_counts(void **state)
     RANGE(ALL ",'sort_target':'MOD','sort_order':'ASCEND','limit':1",
           "r5 kvs:c=2@2/2/1 more count:3");
     RANGE(ALL ",'sort_target':'MOD','limit':1", "r5 kvs:b=1@4/4/1 more count:3");
-    RANGE(
-        ALL
-        ",'sort_target':'CREATE','sort_order':'DESCEND','limit':1,'max_create_revision':3",
-        "r5 kvs:a=3@3/5/2 more count:3");
+    RANGE(ALL ",'sort_target':'CREATE','sort_order':'DESCEND','limit':1,"
+              "'max_create_revision':3",
+          "r5 kvs:a=3@3/5/2 more count:3");
     RANGE(ALL ",'min_mod_revision':3,'min_create_revision':4,'limit':1",
           "r5 kvs:b=1@4/4/1 count:3");
     RANGE(ALL ",'revision':3", "r5 kvs:a=0@3/3/1 kvs:c=2@2/2/1 count:2");
@@ -196,7 +197,8 @@ static void all_pages_show_the_revision_of_the_header(void **state)
     RANGE(ALL, "r6 kvs:a=v* kvs:b=v* kvs:c=v* kvs:d=v* kvs:z=old@6/6/1 count:5");
     disturb(write_between_pages, 1);
     TXN("'success':[" GET(ALL ",'limit':4") "," GET("'key':<z>") "]",
-        "r7 succeeded range{r7 kvs:a* kvs:d=v*@5/5/1 more count:5} range{r7 kvs:z=new@6/7/2 count:1}");
+        "r7 succeeded range{r7 kvs:a* kvs:d=v*@5/5/1 more count:5} "
+        "range{r7 kvs:z=new@6/7/2 count:1}");
     RANGE(ALL ",'sort_target':'VALUE','sort_order':'DESCEND','limit':1",
           "r8 kvs:a=vvvvvvvvvvvvvvvvvvvvvvvv...*@2/2/1 more count:5");
 
@@ -282,20 +284,21 @@ static void compares_take_ranges_and_any_operand(void **state)
 static void a_nested_txn_takes_the_path_of_the_state_before_it(void **state)
 {
     (void)state;
-#define SIBLINGS                                                                                    \
-    EXISTS("a")                                                                                     \
-    ",'success':[" NEST(EXISTS("b") ",'success':[" SET("x") "],'failure':[" SET("b") "]") "," NEST( \
-        EXISTS("x") ",'success':[" DEL("'key':<a>") "],'failure':[" GET(                            \
-            "'key':<x>") "]") "],'failure':[" SET("a") "]"
+#define FIRST    EXISTS("b") ",'success':[" SET("x") "],'failure':[" SET("b") "]"
+#define DEL_A    DEL("'key':<a>")
+#define SECOND   EXISTS("x") ",'success':[" DEL_A "],'failure':[" GET("'key':<x>") "]"
+#define BOTH     NEST(FIRST) "," NEST(SECOND)
+#define SIBLINGS EXISTS("a") ",'success':[" BOTH "],'failure':[" SET("a") "]"
     TXN(SIBLINGS, "r2 put{r2}");
     TXN(SIBLINGS, "r3 succeeded txn{r0 put{r3}} txn{r0 range{r3}}");
     TXN(SIBLINGS,
         "r4 succeeded txn{r0 succeeded put{r4}} txn{r0 range{r4 kvs:x=v@4/4/1 count:1}}");
-    TXN(SIBLINGS,
-        "r5 succeeded txn{r0 succeeded put{r5}} txn{r0 succeeded delete_range{r5 deleted:1}}");
+    TXN(SIBLINGS, "r5 succeeded txn{r0 succeeded put{r5}} "
+                  "txn{r0 succeeded delete_range{r5 deleted:1}}");
     TXN("'success':[" GET(ALL ",'limit':1") "," DEL("'key':<a>") "," DEL(ALL) "," DEL(
             "'key':<b>") "," GET(ALL) "]",
-        "r6 succeeded range{r5 kvs:b=v@3/3/1 more count:2} delete_range{r5} delete_range{r6 deleted:2} delete_range{r6} range{r6}");
+        "r6 succeeded range{r5 kvs:b=v@3/3/1 more count:2} delete_range{r5} "
+        "delete_range{r6 deleted:2} delete_range{r6} range{r6}");
     TXN("'success':[" DEL("'key':<a>") "]", "r6 succeeded delete_range{r6}");
     TXN(EXISTS("a") ",'success':[" SET("a") "]", "r6");
     TXN(EXISTS("x") ",'failure':[" NEST(

@@ -2,8 +2,8 @@
  * call.h - a call as its handler sees it. The handler turns etcd's messages into native requests,
  * and their responses into etcd's messages.
  *
- * After the end of a call, the functions here do nothing and no callback runs. The handler's `close`
- * runs once the current function of the handler has returned.
+ * After the end of a call, the functions here do nothing and no callback runs. The handler's
+ * `close` runs once the current function of the handler has returned.
  *
  * Thread: that of the call's link.
  */
@@ -68,9 +68,9 @@ typedef void
 call_callback(struct etcd_call *call, void *context, const struct response *response);
 
 /*
- * Sends a native request, of which it sets the ticket, the caller, the option `etcd` and the timeout.
- * Several may be pending; the end of the call cancels them. Returns the ticket, which is valid until
- * the final response. 0: the call has ended, possibly just now.
+ * Sends a native request, of which it sets the ticket, the caller, the option `etcd` and the
+ * timeout. Several may be pending; the end of the call cancels them. Returns the ticket, which is
+ * valid until the final response. 0: the call has ended, possibly just now.
  */
 uint32_t call_ask(struct etcd_call *call,
                   struct request *request,
@@ -78,7 +78,7 @@ uint32_t call_ask(struct etcd_call *call,
                   void *context);
 /* Cancels a watch or a blocking request. Its callback still runs, up to the final response. */
 void call_cancel(struct etcd_call *call, uint32_t ticket);
-/* Sends a request that outlives the call and its link, and ignores the response. Works in `close`. */
+/* Sends a request that outlives the call and its link, also from `close`. It has no callback. */
 void call_ask_last(struct etcd_call *call, struct request *request);
 
 /*

@@ -21,30 +21,39 @@ struct failure {
 
 // clang-format off
 #define FAILURE_NONE           ((struct failure){ETCD_OK, ""})
-#define FAILURE_DEADLINE       ((struct failure){ETCD_DEADLINE_EXCEEDED, "context deadline exceeded"})
+#define FAILURE_DEADLINE                                                                 \
+    ((struct failure){ETCD_DEADLINE_EXCEEDED, "context deadline exceeded"})
 #define FAILURE_EMPTY_KEY      FAILURE(INVALID_ARGUMENT, "key is not provided")
 #define FAILURE_NO_KEY         FAILURE(INVALID_ARGUMENT, "key not found")
 #define FAILURE_VALUE_PROVIDED FAILURE(INVALID_ARGUMENT, "value is provided")
 #define FAILURE_LEASE_PROVIDED FAILURE(INVALID_ARGUMENT, "lease is provided")
-#define FAILURE_TOO_MANY_OPS   FAILURE(INVALID_ARGUMENT, "too many operations in txn request")
-#define FAILURE_DUPLICATE_KEY  FAILURE(INVALID_ARGUMENT, "duplicate key given in txn request")
+#define FAILURE_TOO_MANY_OPS                                                             \
+    FAILURE(INVALID_ARGUMENT, "too many operations in txn request")
+#define FAILURE_DUPLICATE_KEY                                                            \
+    FAILURE(INVALID_ARGUMENT, "duplicate key given in txn request")
 #define FAILURE_SORT_OPTION    FAILURE(INVALID_ARGUMENT, "invalid sort option")
 #define FAILURE_TOO_LARGE      FAILURE(INVALID_ARGUMENT, "request is too large")
 #define FAILURE_NO_USER        FAILURE(INVALID_ARGUMENT, "user name is empty")
-#define FAILURE_BAD_PASSWORD   FAILURE(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
+#define FAILURE_BAD_PASSWORD                                                             \
+    FAILURE(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
 #define FAILURE_NO_LEASE       FAILURE(NOT_FOUND, "requested lease not found")
 #define FAILURE_DENIED         FAILURE(PERMISSION_DENIED, "permission denied")
-#define FAILURE_NO_SPACE       FAILURE(RESOURCE_EXHAUSTED, "mvcc: database space exceeded")
+#define FAILURE_NO_SPACE                                                                 \
+    FAILURE(RESOURCE_EXHAUSTED, "mvcc: database space exceeded")
 #define FAILURE_OVERLOADED     FAILURE(RESOURCE_EXHAUSTED, "too many requests")
 #define FAILURE_LEASE_EXISTS   FAILURE(FAILED_PRECONDITION, "lease already exists")
-#define FAILURE_NO_AUTH        FAILURE(FAILED_PRECONDITION, "authentication is not enabled")
+#define FAILURE_NO_AUTH                                                                  \
+    FAILURE(FAILED_PRECONDITION, "authentication is not enabled")
 #define FAILURE_BAD_TRANSFEREE FAILURE(FAILED_PRECONDITION, "bad leader transferee")
-#define FAILURE_COMPACTED      FAILURE(OUT_OF_RANGE, "mvcc: required revision has been compacted")
-#define FAILURE_FUTURE         FAILURE(OUT_OF_RANGE, "mvcc: required revision is a future revision")
+#define FAILURE_COMPACTED                                                                \
+    FAILURE(OUT_OF_RANGE, "mvcc: required revision has been compacted")
+#define FAILURE_FUTURE                                                                   \
+    FAILURE(OUT_OF_RANGE, "mvcc: required revision is a future revision")
 #define FAILURE_TTL_TOO_LARGE  FAILURE(OUT_OF_RANGE, "too large lease TTL")
 #define FAILURE_NO_LEADER      FAILURE(UNAVAILABLE, "no leader")
 #define FAILURE_STOPPED        FAILURE(UNAVAILABLE, "server stopped")
-#define FAILURE_TIMED_OUT      FAILURE(UNAVAILABLE, "request timed out") // the outcome is unknown
+// The outcome of a write is unknown.
+#define FAILURE_TIMED_OUT      FAILURE(UNAVAILABLE, "request timed out")
 #define FAILURE_BAD_TOKEN      FAILURE(UNAUTHENTICATED, "invalid auth token")
 // clang-format on
 

@@ -4,7 +4,7 @@
 
 static const uint8_t ZERO[1] = {0};
 
-/* For bytes that are too long for a key: the first possible key after them. Empty: there is none. */
+/* The first possible key after bytes that are too long for a key. Empty: there is none. */
 static struct cs_view key_after(struct cs_view bytes, struct arena *arena)
 {
     size_t length = LIMIT_KEY_BYTES;

@@ -11,9 +11,10 @@
 #include "proto/message.h"
 
 /*
- * Returns the native range with exactly the keys that etcd's `key` and `range_end` cover. Without an
- * end, the result is a single key, NOT a prefix. Both parts fit LIMIT_KEY_BYTES, and point into the
- * arguments or the arena. If no key can match, the end equals the key. An empty key counts as "\0".
+ * Returns the native range with exactly the keys that etcd's `key` and `range_end` cover. Without
+ * an end, the result is a single key, NOT a prefix. Both parts fit LIMIT_KEY_BYTES, and point into
+ * the arguments or the arena. If no key can match, the end equals the key. An empty key counts as
+ * "\0".
  */
 struct key_range keys_range_of(ProtobufCBinaryData key,
                                ProtobufCBinaryData range_end,

@@ -13,8 +13,8 @@
 
 enum { ENTRIES_MIN = 8, KEPT_BYTES_MAX = 16 * 1024 };
 
-struct
-    entry { // in its call's list, or in the list of free entries; a ticket of 0 ends a list
+// In the list of its call, or in that of the free entries. A ticket of 0 ends a list.
+struct entry {
     struct pending pending;
     uint32_t previous;
     uint32_t next;

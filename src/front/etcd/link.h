@@ -1,6 +1,6 @@
 /*
- * link.h - a DEALER socket to the engine, and the table of its pending requests. The engine responds
- * to each request exactly once and within its timeout, so a link needs no timers.
+ * link.h - a DEALER socket to the engine, and the table of its pending requests. The engine
+ * responds to each request exactly once and within its timeout, so a link needs no timers.
  *
  * Thread: one at a time.
  */

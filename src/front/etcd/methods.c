@@ -28,8 +28,8 @@ static const char SECURITY[] =
     "a cluster with a secret always authenticates. `consens init` creates one; "
     "security.md explains how to secure a running cluster";
 static const char HASHES[] =
-    "the nodes compare the digests of their states by themselves, and a node that differs "
-    "halts. `consens member ls` shows all nodes";
+    "the nodes compare the digests of their states by themselves, and a node that "
+    "differs halts. `consens member ls` shows all nodes";
 
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
@@ -44,24 +44,30 @@ static const struct etcd_method METHODS[] = {
      .takes_stream = true, .gives_stream = true},
     {METHOD(LEASE "LeaseRevoke", "/lease/revoke", lease, revoke)},
     {METHOD(LEASE "LeaseRevoke", "/kv/lease/revoke", lease, revoke)},
-    {METHOD(LEASE "LeaseTimeToLive", "/lease/timetolive", time_to_live_request, time_to_live)},
-    {METHOD(LEASE "LeaseTimeToLive", "/kv/lease/timetolive", time_to_live_request, time_to_live)},
+    {METHOD(LEASE "LeaseTimeToLive", "/lease/timetolive", time_to_live_request,
+            time_to_live)},
+    {METHOD(LEASE "LeaseTimeToLive", "/kv/lease/timetolive", time_to_live_request,
+            time_to_live)},
     {METHOD(LEASE "LeaseLeases", "/lease/leases", empty, leases)},
     {METHOD(LEASE "LeaseLeases", "/kv/lease/leases", empty, leases)},
-    {METHOD(CLUSTER "MemberList", "/cluster/member/list", empty, members), .is_public = true},
+    {METHOD(CLUSTER "MemberList", "/cluster/member/list", empty, members),
+     .is_public = true},
     {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status)},
     {METHOD(MAINTENANCE "Alarm", "/maintenance/alarm", alarm_request, alarm)},
     {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment)},
-    {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership", move_leader_request, move_leader)},
+    {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership",
+            move_leader_request, move_leader)},
     {METHOD("/grpc.health.v1.Health/Check", NULL, empty, health), .is_public = true},
-    {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request, authenticate), .is_public = true},
+    {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request,
+            authenticate), .is_public = true},
     {METHOD(AUTH "AuthStatus", "/auth/status", empty, auth_status), .is_public = true},
 
     {METHOD("/etcdserverpb.Watch/Watch", "/watch", watch_request, watch),
      .takes_stream = true, .gives_stream = true, .is_lasting = true},
     {METHOD(LOCK "Lock", "/lock/lock", lock_request, lock), .is_lasting = true},
     {METHOD(LOCK "Unlock", "/lock/unlock", unlock_request, unlock)},
-    {METHOD(ELECTION "Campaign", "/election/campaign", campaign_request, campaign), .is_lasting = true},
+    {METHOD(ELECTION "Campaign", "/election/campaign", campaign_request, campaign),
+     .is_lasting = true},
     {METHOD(ELECTION "Proclaim", "/election/proclaim", proclaim_request, proclaim)},
     {METHOD(ELECTION "Leader", "/election/leader", leader_request, leader)},
     {METHOD(ELECTION "Observe", "/election/observe", leader_request, observe),
@@ -74,10 +80,12 @@ static const struct etcd_method METHODS[] = {
     {REFUSED(CLUSTER "MemberRemove", "/cluster/member/remove", MEMBERS)},
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MEMBERS)},
     {REFUSED(CLUSTER "MemberPromote", "/cluster/member/promote", MEMBERS)},
-    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot", "use `consens snapshot save`")},
+    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot",
+             "use `consens snapshot save`")},
     {REFUSED(MAINTENANCE "Hash", "/maintenance/hash", HASHES)},
     {REFUSED(MAINTENANCE "HashKV", "/maintenance/hashkv", HASHES)},
-    {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade", "it concerns releases of etcd; `consens export` saves the keys")},
+    {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade",
+             "it concerns releases of etcd; `consens export` saves the keys")},
     {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},
     {REFUSED(AUTH "AuthDisable", "/auth/disable", SECURITY)},
     {REFUSED(AUTH "UserAdd", "/auth/user/add", USERS)},

@@ -19,8 +19,7 @@ struct selection {
     uint64_t matched_count; // of those, the ones that pass the filters
     uint64_t count;         // of the whole range, if the engine has counted it
     struct cs_buffer rows;
-    size_t
-        owned_count; // the first rows point into `owned`, the others into a native response
+    size_t owned_count; // these first rows point into `owned`; the others borrow
     struct arena owned;
 };
 

@@ -1,7 +1,7 @@
 /*
- * txn.c - Txn. One with writes is a single native transaction (plan.h). One without them is a native
- * transaction of conditions, which gives the path and a revision, and then a scan of each range at
- * that revision. It stays out of the log, and has the size limits of a Range only.
+ * txn.c - Txn. One with writes is a single native transaction (plan.h). One without them is a
+ * native transaction of conditions, which gives the path and a revision, and then a scan of each
+ * range at that revision. It stays out of the log, and has the size limits of a Range only.
  */
 #include "api/txn.h"
 #include "base/check.h"

@@ -4,7 +4,7 @@
  *
  *   request  JSON with ' for ", and <text> for bytes; in those, ^ is a zero byte
  *   output   a line for each message: its fields as name:value, and {...} around inner messages.
- *            A header is rREVISION, a key with its value KEY=VALUE@CREATED/MODIFIED/VERSION[+LEASE].
+ *            A header is rREVISION, and a KeyValue KEY=VALUE@CREATED/MODIFIED/VERSION[+LEASE].
  *            The last line is `ok`, or `error CODE: TEXT`. Lines are joined by " | ".
  *
  * Thread: the test's.
