@@ -230,7 +230,7 @@ bool kv_find_obstacle(const struct kv *kv,
 
 /* ---- explanations ---------------------------------------------------------------------- */
 
-/* Sets the actual value of a condition: a count, a lease, or an owner or value of at most `bytes_max`. */
+/* Sets what a condition found: a count, a lease, or an owner or value of at most `bytes_max`. */
 static void describe_found(const struct kv *kv,
                            const struct condition *condition,
                            const struct item *item,
