@@ -193,7 +193,7 @@ uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // of items, leases and users, with bookkeeping
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()
 uint64_t kv_deletion_bytes(const struct kv *kv);    // tombstones; not in kv_bytes()
-/* True if the write only deletes or reads, and names a prefix, an existing key or lease, or a user. */
+/* True if the write only deletes or reads, and names a range, a user, or a live key or lease. */
 bool kv_deletes(const struct kv *kv, const struct command *command);
 /* True if the write may store a new value, lease or user, and so needs free space. */
 bool kv_stores(const struct kv *kv, const struct command *command);
