@@ -46,7 +46,7 @@ struct bound { // a place between two keys
     struct cs_view key;
 };
 
-struct scan {
+struct page_scan {
     const struct kv *kv;
     struct page_query query;
     uint64_t revision;
@@ -62,7 +62,7 @@ struct scan {
     size_t start_bytes;         // of `items`
     struct cs_view last_prefix; // the last common prefix on the page; empty: none
     struct page page;
-    LIST_ENTRY(scan) links;
+    LIST_ENTRY(page_scan) links;
     uint8_t *cursor_bytes; // these two have LIMIT_KEY_BYTES
     uint8_t *prefix_bytes;
 };
@@ -96,7 +96,8 @@ static struct cs_view common_prefix_of(const struct page_query *query, struct cs
     return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
 }
 
-static struct response_item entry_of(const struct scan *scan, const struct kv_item *item)
+static struct response_item entry_of(const struct page_scan *scan,
+                                     const struct kv_item *item)
 {
     struct cs_view prefix = common_prefix_of(&scan->query, item->key);
     if (prefix.bytes > 0) {
@@ -107,19 +108,19 @@ static struct response_item entry_of(const struct scan *scan, const struct kv_it
     return entry;
 }
 
-static bool fills_page(const struct scan *scan, uint64_t count, uint64_t bytes)
+static bool fills_page(const struct page_scan *scan, uint64_t count, uint64_t bytes)
 {
     return count >= scan->query.listing.limit || bytes >= scan->query.bytes_max;
 }
 
-static bool is_full(const struct scan *scan)
+static bool is_full(const struct page_scan *scan)
 {
     return fills_page(scan, scan->page.item_count,
                       scan->items->bytes - scan->start_bytes);
 }
 
 /* True if a common prefix on the page stands for this key. */
-static bool is_covered(const struct scan *scan, struct cs_view key)
+static bool is_covered(const struct page_scan *scan, struct cs_view key)
 {
     return scan->last_prefix.bytes > 0 && view_begins_with(key, scan->last_prefix);
 }
@@ -131,7 +132,7 @@ static struct cs_view copy_key(uint8_t *to, struct cs_view key)
 }
 
 /* Takes the next entry in key order. True: the caller must append it to the page. */
-static bool admit(struct scan *scan, struct cs_view key, bool is_prefix)
+static bool admit(struct page_scan *scan, struct cs_view key, bool is_prefix)
 {
     if (is_covered(scan, key)) {
         return false;
@@ -149,7 +150,7 @@ static bool admit(struct scan *scan, struct cs_view key, bool is_prefix)
 
 /* ---- old items ----------------------------------------------------------------------- */
 
-static void remove_old(struct scan *scan, struct old_entry *entry)
+static void remove_old(struct page_scan *scan, struct old_entry *entry)
 {
     (void)RB_REMOVE(old_tree, &scan->old, entry);
     scan->old_count--;
@@ -157,7 +158,7 @@ static void remove_old(struct scan *scan, struct old_entry *entry)
     free(entry);
 }
 
-static void insert_old(struct scan *scan, const struct response_item *item)
+static void insert_old(struct page_scan *scan, const struct response_item *item)
 {
     scan->packed.bytes = 0;
     response_item_pack(&scan->packed, item);
@@ -179,7 +180,7 @@ static void insert_old(struct scan *scan, const struct response_item *item)
 }
 
 /* True if the old entries fill a page without the last one. */
-static bool has_spare_old(struct scan *scan)
+static bool has_spare_old(struct page_scan *scan)
 {
     const struct old_entry *last = RB_MAX(old_tree, &scan->old);
     return last != NULL &&
@@ -187,7 +188,7 @@ static bool has_spare_old(struct scan *scan)
 }
 
 /* Counts the item, and keeps it while it may be on the page, or be the first one after it. */
-static void add_old(struct scan *scan, const struct kv_item *item)
+static void add_old(struct page_scan *scan, const struct kv_item *item)
 {
     const struct response_item entry = entry_of(scan, item);
     scan->page.count++;
@@ -210,7 +211,7 @@ static void add_old(struct scan *scan, const struct kv_item *item)
 }
 
 /* Moves the old entries up to this key to the page; all of them if it is NULL. */
-static void merge_old(struct scan *scan, const struct cs_view *key)
+static void merge_old(struct page_scan *scan, const struct cs_view *key)
 {
     while (scan->old_count > 0) {
         struct old_entry *entry = RB_MIN(old_tree, &scan->old);
@@ -227,7 +228,7 @@ static void merge_old(struct scan *scan, const struct cs_view *key)
 }
 
 /* True if the key is in the range, and the walk has not passed it. */
-static bool is_ahead(const struct scan *scan, struct cs_view key)
+static bool is_ahead(const struct page_scan *scan, struct cs_view key)
 {
     const struct bound *cursor = &scan->cursor;
     int order = view_compare(key, cursor->key);
@@ -239,17 +240,17 @@ static bool is_ahead(const struct scan *scan, struct cs_view key)
 }
 
 /* True if the item existed at the scan's revision, with the owner that the query asks for. */
-static bool is_wanted(const struct scan *scan, const struct kv_item *item)
+static bool is_wanted(const struct page_scan *scan, const struct kv_item *item)
 {
     const struct cs_view owner = scan->query.listing.owner;
     return item->version > 0 && item->modified_revision <= scan->revision &&
            (owner.bytes == 0 || view_compare(item->owner, owner) == 0);
 }
 
-uint64_t scans_note_change(const struct kv *kv, const struct kv_item *old)
+uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
 {
     uint64_t work = 0;
-    struct scan *scan = NULL;
+    struct page_scan *scan = NULL;
     LIST_FOREACH(scan, &kv->scratch->scans, links)
     {
         scan->page.work = WORK_OF_VISIT;
@@ -263,7 +264,7 @@ uint64_t scans_note_change(const struct kv *kv, const struct kv_item *old)
 }
 
 /* False: the history has dropped something that the scan needs. */
-static bool read_history(struct scan *scan, uint64_t work)
+static bool read_history(struct page_scan *scan, uint64_t work)
 {
     const struct history *history = &scan->kv->history;
     for (; scan->position < scan->end_position && scan->page.work < work;
@@ -288,7 +289,7 @@ static bool read_history(struct scan *scan, uint64_t work)
 
 /* ---- the walk ------------------------------------------------------------------------ */
 
-static void visit(struct scan *scan, const struct item *item)
+static void visit(struct page_scan *scan, const struct item *item)
 {
     const struct kv_item view = item_view(item);
     scan->page.work += WORK_OF_VISIT;
@@ -309,12 +310,12 @@ static void visit(struct scan *scan, const struct item *item)
     }
 }
 
-static bool needs_more(const struct scan *scan)
+static bool needs_more(const struct page_scan *scan)
 {
     return !scan->page.has_more || scan->query.listing.counts;
 }
 
-static struct item *seek(struct scan *scan)
+static struct item *seek(struct page_scan *scan)
 {
     const struct items *items = &scan->kv->items;
     scan->page.work += WORK_OF_STEP;
@@ -330,7 +331,7 @@ static struct item *seek(struct scan *scan)
 }
 
 /* False: the work is spent, or more keys than allowed were visited. It visits at least one. */
-static bool walk_range(struct scan *scan, uint64_t work, uint64_t visited_max)
+static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
     struct item *item = seek(scan);
     while (item != NULL && needs_more(scan) &&
@@ -357,7 +358,7 @@ static int compare_items(const void *left, const void *right)
 }
 
 /* Visits the keys of a small owner, which may be NULL, in one step. */
-static void walk_owned(struct scan *scan, const struct owner *owner)
+static void walk_owned(struct page_scan *scan, const struct owner *owner)
 {
     if (owner == NULL) {
         return;
@@ -382,7 +383,7 @@ static void walk_owned(struct scan *scan, const struct owner *owner)
     free((void *)sorted);
 }
 
-static void walk(struct scan *scan, uint64_t work, uint64_t visited_max)
+static void walk(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
     const struct cs_view name = scan->query.listing.owner;
     const struct owner *owner =
@@ -417,19 +418,19 @@ static struct bound start_of(const struct page_query *query)
     return (struct bound){is_prefix ? AFTER_PREFIX : AFTER_KEY, after};
 }
 
-static struct scan scan_of(const struct kv *kv,
-                           const struct page_query *query,
-                           struct cs_buffer *items,
-                           uint8_t keys[2 * LIMIT_KEY_BYTES])
+static struct page_scan scan_of(const struct kv *kv,
+                                const struct page_query *query,
+                                struct cs_buffer *items,
+                                uint8_t keys[2 * LIMIT_KEY_BYTES])
 {
-    return (struct scan){.kv = kv,
-                         .query = *query,
-                         .revision = kv->revision,
-                         .cursor = start_of(query),
-                         .items = items,
-                         .start_bytes = items->bytes,
-                         .cursor_bytes = keys,
-                         .prefix_bytes = keys + LIMIT_KEY_BYTES};
+    return (struct page_scan){.kv = kv,
+                              .query = *query,
+                              .revision = kv->revision,
+                              .cursor = start_of(query),
+                              .items = items,
+                              .start_bytes = items->bytes,
+                              .cursor_bytes = keys,
+                              .prefix_bytes = keys + LIMIT_KEY_BYTES};
 }
 
 bool page_read(const struct kv *kv,
@@ -439,19 +440,19 @@ bool page_read(const struct kv *kv,
                struct page *out_page)
 {
     uint8_t keys[2 * LIMIT_KEY_BYTES];
-    struct scan scan = scan_of(kv, query, items, keys);
+    struct page_scan scan = scan_of(kv, query, items, keys);
     walk(&scan, UINT64_MAX, visited_max);
     *out_page = scan.page;
     return scan.page.visited_count <= visited_max;
 }
 
-struct scan *scan_new(const struct kv *kv,
-                      const struct page_query *query,
-                      uint64_t revision,
-                      struct cs_buffer *items)
+struct page_scan *page_scan_new(const struct kv *kv,
+                                const struct page_query *query,
+                                uint64_t revision,
+                                struct cs_buffer *items)
 {
     CHECK(revision <= kv->revision);
-    struct scan *scan = malloc(sizeof *scan + (size_t)2 * LIMIT_KEY_BYTES);
+    struct page_scan *scan = malloc(sizeof *scan + (size_t)2 * LIMIT_KEY_BYTES);
     CHECK(scan != NULL);
     *scan = scan_of(kv, query, items, (uint8_t *)(scan + 1));
     scan->revision = revision;
@@ -461,7 +462,7 @@ struct scan *scan_new(const struct kv *kv,
     return scan;
 }
 
-void scan_destroy(struct scan **scan)
+void page_scan_destroy(struct page_scan **scan)
 {
     if (*scan == NULL) {
         return;
@@ -475,7 +476,8 @@ void scan_destroy(struct scan **scan)
     *scan = NULL;
 }
 
-enum scan_state scan_continue(struct scan *scan, uint64_t work, struct page *out_page)
+enum scan_state
+page_scan_continue(struct page_scan *scan, uint64_t work, struct page *out_page)
 {
     CHECK(work > 0 && !scan->is_done);
     scan->page.work = 0;

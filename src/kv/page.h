@@ -43,22 +43,23 @@ enum scan_state {
     SCAN_LOST, // the history has dropped a record; impossible for the current revision
 };
 
-struct scan;
+struct page_scan;
 
 /*
  * The revision is from history_oldest_readable() to the current one. The query's views and `items`, to
  * which the scan appends, must outlive it; so must the state. Until it is destroyed, the scan adds
  * to the cost of each write, and holds up to one page of old items.
  */
-struct scan *scan_new(const struct kv *kv,
-                      const struct page_query *query,
-                      uint64_t revision,
-                      struct cs_buffer *items);
-void scan_destroy(struct scan **scan);
+struct page_scan *page_scan_new(const struct kv *kv,
+                                const struct page_query *query,
+                                uint64_t revision,
+                                struct cs_buffer *items);
+void page_scan_destroy(struct page_scan **scan);
 /* Continues for about this much work. out_page->work is that of this call. */
-enum scan_state scan_continue(struct scan *scan, uint64_t work, struct page *out_page);
+enum scan_state
+page_scan_continue(struct page_scan *scan, uint64_t work, struct page *out_page);
 
 /* For state.c: shows all scans an item that is about to change. Returns their work. */
-uint64_t scans_note_change(const struct kv *kv, const struct kv_item *old);
+uint64_t page_note_change(const struct kv *kv, const struct kv_item *old);
 
 #endif

@@ -32,7 +32,7 @@ static void count_work(struct kv *kv, size_t bytes)
 static void remember(struct kv *kv, const struct history_record *record)
 {
     if (!LIST_EMPTY(&kv->scratch->scans)) {
-        kv->work += scans_note_change(kv, &record->old);
+        kv->work += page_note_change(kv, &record->old);
     }
     kv->work += history_append(&kv->history, record) / WORK_COPIED_BYTES;
 }

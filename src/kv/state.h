@@ -19,12 +19,12 @@
 
 struct scratch { // working memory; it may change while the state is const
     struct branches_storage storage;
-    struct cs_buffer names;           // of the keys that ADD operations create
-    struct cs_buffer texts;           // values in results
-    struct cs_buffer items;           // of one result
-    struct cs_buffer results;         // packed
-    uint64_t work;                    // of conditions and checks
-    LIST_HEAD(scan_list, scan) scans; // in progress (page.h)
+    struct cs_buffer names;                // of the keys that ADD operations create
+    struct cs_buffer texts;                // values in results
+    struct cs_buffer items;                // of one result
+    struct cs_buffer results;              // packed
+    uint64_t work;                         // of conditions and checks
+    LIST_HEAD(scan_list, page_scan) scans; // in progress (page.h)
 };
 
 struct kv {

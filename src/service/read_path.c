@@ -133,7 +133,7 @@ static bool has_scan_place(const struct read_path *reads)
 /* Frees the scan. Its items become the current page. */
 static void end_scan(struct read_path *reads, struct waiter *waiter)
 {
-    scan_destroy(&waiter->scan);
+    page_scan_destroy(&waiter->scan);
     buffer_fini(&reads->memory.page);
     reads->memory.page = waiter->page;
     waiter->page = (struct cs_buffer){0};
@@ -143,7 +143,7 @@ static void end_scan(struct read_path *reads, struct waiter *waiter)
 static bool run_slice(struct read_path *reads, struct waiter *waiter)
 {
     struct page page;
-    enum scan_state state = scan_continue(waiter->scan, slice_work(reads), &page);
+    enum scan_state state = page_scan_continue(waiter->scan, slice_work(reads), &page);
     reads->work -= (int64_t)page.work;
     if (state == SCAN_RUNNING) {
         return true;
@@ -172,8 +172,8 @@ static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_
     waiter->page = reads->memory.page;
     reads->memory.page = (struct cs_buffer){0};
     waiter->scan_revision = response.revision;
-    waiter->scan =
-        scan_new(replica_state(reads->replica), &query, response.revision, &waiter->page);
+    waiter->scan = page_scan_new(replica_state(reads->replica), &query, response.revision,
+                                 &waiter->page);
     if (!run_slice(reads, waiter)) {
         return;
     }

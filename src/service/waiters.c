@@ -126,7 +126,7 @@ void waiters_remove(struct waiters *waiters, struct waiter *waiter)
     }
     *at = waiter->next;
     buffer_fini(&waiter->key);
-    scan_destroy(&waiter->scan);
+    page_scan_destroy(&waiter->scan);
     buffer_fini(&waiter->page);
     free(waiter->audit_entry);
     waiters->held_bytes -= waiter->held_bytes;

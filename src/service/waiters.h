@@ -81,7 +81,7 @@ struct waiter {
     // Reads: the bytes of the views in `read`. Writes: the key of their queue.
     struct cs_buffer key;
     struct read read;
-    struct scan *scan; // READY reads; NULL: none is in progress
+    struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
     struct cs_buffer page;    // the scan's items
     struct waiter *next;      // in its hash chain, or in the free list

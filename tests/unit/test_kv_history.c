@@ -29,7 +29,7 @@ static uint8_t noise[LIMIT_VALUE_BYTES];
 static char keys[KEYS][4]; // in order
 
 struct lister {
-    struct scan *scan;
+    struct page_scan *scan;
     struct page_query query;
     bool is_current;
     struct cs_buffer items;
@@ -235,7 +235,8 @@ static void begin_scan(struct lister *lister)
     lister->is_current = back == 0;
     lister->items.bytes = 0;
     expect(lister, current - back);
-    lister->scan = scan_new(world.kv, &lister->query, current - back, &lister->items);
+    lister->scan =
+        page_scan_new(world.kv, &lister->query, current - back, &lister->items);
 }
 
 static void read_once(struct lister *lister)
@@ -247,7 +248,7 @@ static void read_once(struct lister *lister)
     }
     const bool is_whole = is_new && chance(3);
     const uint64_t work = is_whole ? UINT32_MAX : 1 + draw_below(&world.seed, 30);
-    const enum scan_state state = scan_continue(lister->scan, work, &page);
+    const enum scan_state state = page_scan_continue(lister->scan, work, &page);
     world.counts[state]++;
     assert_true(!is_whole || state == SCAN_DONE);
     assert_true(!lister->is_current || state != SCAN_LOST);
@@ -255,7 +256,7 @@ static void read_once(struct lister *lister)
         assert_expected(lister, &page);
     }
     if (state != SCAN_RUNNING) {
-        scan_destroy(&lister->scan);
+        page_scan_destroy(&lister->scan);
     }
 }
 
@@ -286,7 +287,7 @@ static void run(uint64_t seed, uint64_t ring_bytes)
     assert_in_range(world.counts[SCAN_RUNNING], ROUNDS / 2, UINT32_MAX);
     assert_in_range(world.counts[SCAN_LOST], 1, ROUNDS / 4);
     for (size_t i = 0; i < SCANS; i++) {
-        scan_destroy(&world.listers[i].scan);
+        page_scan_destroy(&world.listers[i].scan);
         buffer_fini(&world.listers[i].items);
         buffer_fini(&world.listers[i].expected_items);
     }
@@ -384,16 +385,16 @@ static void a_large_owner_is_listed_in_slices_while_it_is_deleted(void **state)
     assert_false(page_read(kv, &query, COUNT, &items, &page));
     items.bytes = 0;
 
-    struct scan *scan = scan_new(kv, &query, kv_revision(kv), &items);
-    assert_int_equal(scan_continue(scan, SLICE_WORK, &page), SCAN_RUNNING);
+    struct page_scan *scan = page_scan_new(kv, &query, kv_revision(kv), &items);
+    assert_int_equal(page_scan_continue(scan, SLICE_WORK, &page), SCAN_RUNNING);
     assert_in_range(page.work, SLICE_WORK, SLICE_WORK + WORK_OF_STEP);
     assert_int_equal(APPLY(kv, OPERATION(DELETE, "o")), CS_OK);
-    assert_int_equal(scan_continue(scan, SLICE_WORK, &page), SCAN_DONE);
+    assert_int_equal(page_scan_continue(scan, SLICE_WORK, &page), SCAN_DONE);
     assert_int_equal(page.count, COUNT);
     assert_true(page.item_count == 2 && page.has_more);
     struct cs_view rest = view_of_buffer(&items);
     assert_true(response_item_take(&rest, &item) && view_is_text(item.key, "k000000"));
-    scan_destroy(&scan);
+    page_scan_destroy(&scan);
     buffer_fini(&items);
     kv_destroy(&kv);
 }

@@ -218,19 +218,19 @@ static void a_waiting_list_sees_a_key_that_was_created_during_its_scan(void **st
     assert_int_equal(nodes_await(nodes, ticket, 1000)->reply.list_count, 1);
 }
 
-static struct response read_txn(uint64_t version, struct request request)
+static struct response
+ask_txn(struct operation step, uint64_t version, struct request request)
 {
     const struct branch_size size = {.condition_count = 1, .operation_count = 1};
-    const struct operation get = OPERATION(GET, "a");
     const struct condition condition = {.what = CONDITION_VERSION,
                                         .relation = RELATION_EQUAL,
-                                        .key = get.key,
+                                        .key = step.key,
                                         .number = version};
     struct cs_buffer bytes = {0};
     branches_pack(&bytes, &(struct branches){.count = 1,
                                              .sizes = &size,
                                              .conditions = &condition,
-                                             .operations = &get});
+                                             .operations = &step});
     request.command.op.number = OP_TXN;
     request.command.branches = view_of_buffer(&bytes);
     const uint64_t ticket = ask(request);
@@ -244,11 +244,12 @@ static void a_reading_txn_stays_out_of_the_log_and_has_the_same_response(void **
     (void)put("a", "1");
     for (uint64_t version = 1; version <= 2; version++) {
         const cs_slot before = replica_applied(replica);
-        const struct response got =
-            read_txn(version, (struct request){.consistency = version == 1});
+        const struct response got = ask_txn(
+            OPERATION(GET, "a"), version, (struct request){.consistency = version == 1});
         assert_int_equal(replica_applied(replica), before);
         const struct response logged =
-            read_txn(version, (struct request){.command.once = view_of(&version, 8)});
+            ask_txn(OPERATION(GET, "a"), version,
+                    (struct request){.command.once = view_of(&version, 8)});
         assert_true(replica_applied(replica) > before);
         assert_int_equal(got.result.status, version == 1 ? CS_OK : CS_PRECONDITION);
         assert_int_equal(got.result.status, logged.result.status);
@@ -257,6 +258,9 @@ static void a_reading_txn_stays_out_of_the_log_and_has_the_same_response(void **
         assert_int_equal(view_compare(got.branch, logged.branch), 0);
         assert_int_equal(view_compare(got.detail, logged.detail), 0);
     }
+    const cs_slot before = replica_applied(replica);
+    (void)ask_txn(OPERATION(DELETE, "a"), 1, (struct request){0});
+    assert_true(replica_applied(replica) > before);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
