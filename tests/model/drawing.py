@@ -276,7 +276,6 @@ class Drawing:
         drawn = []
         for op in ops:
             arguments, options = self.operation(op)
-            options.pop("delimiter", None)  # a step has none
             drawn.append([op, *arguments, options])
             if op == "add" and self.chance(0.5):  # another one to the same folder
                 drawn.append([op, arguments[0], self.value(), {}])

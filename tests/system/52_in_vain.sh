@@ -49,6 +49,7 @@ is "no page is kept without its article" "409 404" "$(follow Cache 2) $(statuses
 
 put 0 calls/ann text >/dev/null
 is "a call that cannot be counted is refused" "409 409" "$(follow 'Rate limiter')"
+is "an empty stock is not sold" "412 404" "$(follow 'Bounded counter' 2) $(statuses stock)"
 
 while IFS='|' read -r what expected got; do
     is "$what" "$expected" "$got"

@@ -74,18 +74,20 @@ a\r\n b\r\n b\r\n
 END
 
 # ---- Link
+shopt -s extglob
 # next_of TARGET: the link to the second page, and that page.
 next_of() {
     local link
     link=$(curl -sS -m 30 -o /dev/null -D - --request-target "$1" "$(url 0)" |
         sed -n 's/^Link: <\(.*\)>; rel="next"\r$/\1/p')
-    echo "$link $(curl -sS -m 30 "$(url 0)$link")"
+    echo "${link/prefer-revision=+([0-9])/prefer-revision=N} $(curl -sS -m 30 "$(url 0)$link")"
 }
 for key in 'l>;"/<1' 'l>;"/<2' /host/a1 /host/a2; do "$consens" put "$key" v --quiet; done
 is 'a path or an option cannot end the link' \
-    '/l%3E%3B%22/?prefix=%3C&limit=1&after=l%3E%3B%22/%3C1 /l%3E%3B%22/%3C2' \
+    '/l%3E%3B%22/?prefix=%3C&limit=1&prefer-revision=N&after=l%3E%3B%22/%3C1 /l%3E%3B%22/%3C2' \
     "$(next_of '/l>;"/?prefix=<&limit=1')"
-is '... or name another host' '/?prefix=/host/a&limit=1&after=/host/a1 /-/kv/%2Fhost%2Fa2' \
+is '... or name another host' \
+    '/?prefix=/host/a&limit=1&prefer-revision=N&after=/host/a1 /-/kv/%2Fhost%2Fa2' \
     "$(next_of '/%2Fhost/?prefix=a&limit=1')"
 
 # ---- terminals

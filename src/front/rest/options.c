@@ -61,6 +61,12 @@ static bool refuse_value(const struct parser *parser, int id, const char *hint)
                   name_of(parser, id), hint);
 }
 
+static bool applies(const struct parser *parser, enum option_id id)
+{
+    uint32_t operation = parser->route->operation;
+    return option_applies(id, operation) && op_takes(operation, TABLE[id].takes);
+}
+
 /* ---- collecting ---- */
 
 static bool decode(struct options *options, struct cs_view *value)
@@ -89,7 +95,9 @@ static bool refuse_unknown(const struct parser *parser, struct cs_view name)
         }
     }
     for (int id = 0; id < PARAMETER_SELECTOR; id++) {
-        if (TABLE[id].name != NULL) {
+        // The names of all options would not fit into the message.
+        if (TABLE[id].name != NULL &&
+            (id >= OPTION_COUNT || applies(parser, (enum option_id)id))) {
             error_add(&names, ", %s", TABLE[id].name);
         }
     }
@@ -187,7 +195,7 @@ static bool read_option(struct parser *parser, enum option_id id)
         view_is_text(parser->values[id], "linearizable")) {
         return true; // every write is
     }
-    if (!option_applies(id, operation) || !op_takes(operation, TABLE[id].takes)) {
+    if (!applies(parser, id)) {
         return refuse_misplaced(parser, TABLE[id].name);
     }
     struct option_value value = {0};
