@@ -46,9 +46,9 @@ enum scan_state {
 struct page_scan;
 
 /*
- * The revision is from history_oldest_readable() to the current one. The query's views and `items`, to
- * which the scan appends, must outlive it; so must the state. Until it is destroyed, the scan adds
- * to the cost of each write, and holds up to one page of old items.
+ * The revision is from history_oldest_readable() to the current one. The state, the query's views
+ * and `items`, to which the scan appends, must outlive it. Until it is destroyed, the scan adds to
+ * the cost of each write, and holds up to one page of old items.
  */
 struct page_scan *page_scan_new(const struct kv *kv,
                                 const struct page_query *query,

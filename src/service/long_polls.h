@@ -1,7 +1,7 @@
 /*
  * long_polls.h - requests that are held until a key changes: a read until its key exists or has
- * changed, a list until it has a key, a write until its conditions are true. This table finds and wakes them. read_path.c and
- * write_path.c decide which requests to hold, and serve the woken ones.
+ * changed, a list until it has a key, a write until its conditions are true. This table finds and
+ * wakes them. read_path.c and write_path.c decide which requests to hold, and serve the woken ones.
  *
  * Thread: engine only.
  */

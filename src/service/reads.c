@@ -17,12 +17,13 @@ void read_keep(struct read *read, struct cs_buffer *storage)
     struct operation *op = &read->op;
     struct cs_view *views[] = {&op->end, &op->listing.after, &op->listing.owner,
                                &read->branches, &op->key};
+    const size_t count = sizeof views / sizeof(struct cs_view *);
     size_t bytes = 0;
-    for (size_t i = 0; i < sizeof views / sizeof *views; i++) {
+    for (size_t i = 0; i < count; i++) {
         bytes += views[i]->bytes;
     }
     uint8_t *to = buffer_extend(storage, bytes + 1);
-    for (size_t i = 0; i < sizeof views / sizeof *views; i++) {
+    for (size_t i = 0; i < count; i++) {
         if (views[i]->bytes > 0) {
             memcpy(to, views[i]->data, views[i]->bytes);
         }
