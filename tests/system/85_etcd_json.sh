@@ -44,8 +44,9 @@ call /v3/lease/grant '{"ID":8,"TTL":60}' >/dev/null
 is 'a lock' '{"header":{"revision":"3"},"key":"bC84"} 200' "$(call /v3/lock/lock '{"name":"bA==","lease":8}')"
 has_lockers() { [[ $(call /v3/kv/range '{"key":"bC8=","range_end":"bDA="}') == *"\"count\":\"$1\""* ]]; }
 curl -s -m 20 -H "Authorization: $root_token" "$base/v3/lock/lock" -d '{"name":"bA==","lease":-7}' &
+waiter=$!
 helpers+=($!)
-until_true 10 has_lockers 2 && kill $! && until_true 10 has_lockers 1
+until_true 10 has_lockers 2 && kill $waiter && until_true 10 has_lockers 1
 is 'a client that disconnects leaves the queue of the lock' 0 $?
 
 call /v3/kv/compaction '{"revision":4}' >/dev/null

@@ -245,11 +245,12 @@ static void check_chunk(struct http_stream *stream, enum http_flow flow, const c
 #define CREATE   "{\"create_request\":{}}"
 #define CREATED  "{\"result\":{\"created\":true}}\n"
 #define CANCELED "{\"result\":{\"canceled\":true}}\n"
-#define LATE     "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"late\","
-"\"http_status\":\"Service Unavailable\"}}"
+#define LATE                                                                             \
+    "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"late\","               \
+    "\"http_status\":\"Service Unavailable\"}}"
 
-    static void
-    a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
+static void
+a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
 {
     (void)state;
     struct http_stream *stream = ask("/v3/watch", CREATE "\n" CREATE, NULL)->stream;
