@@ -158,8 +158,10 @@ void leases_attach(struct leases *leases, struct item *item)
 void leases_detach(struct leases *leases, struct item *item)
 {
     struct lease *lease = leases_find(leases, item_lease(item));
+    struct expiry *expiry = item_expiry(item);
+    CHECK(expiry != NULL);
     if (lease != NULL) {
-        (void)RB_REMOVE(lease_keys, &lease->keys, item_expiry(item));
+        (void)RB_REMOVE(lease_keys, &lease->keys, expiry);
         lease->key_count--;
     }
 }

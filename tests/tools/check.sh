@@ -91,6 +91,7 @@ tier_soak() {
     step lincheck counts "${make[@]}" SEED="$seed" lincheck
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
+    step judge counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_etcd_judge.sh
     step fuzz counts "${make[@]}" fuzz
     step tsan counts "${make[@]}" VARIANT=tsan unit
     step packages counts "${make[@]}" -j1 packages
