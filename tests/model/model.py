@@ -416,12 +416,12 @@ def read_list(state, request):
 
 
 def read_at(state, request, moment, past):
-    """A preferred revision that the store lacks yields the current one."""
+    """A preferred revision that the store lacks, or that is below `min_revision`, yields the current one."""
     revision = request.get("revision") or request.get("prefer_revision")
     shown, more = state, {"current": state.revision} if revision and state.revision else {}
     if request.get("revision", 0) > state.revision:
         return Answer("future_revision", state.revision, 0, 0, 0, None, more)
-    if revision and revision > state.revision:
+    if "prefer_revision" in request and not request.get("min_revision", 0) <= revision <= state.revision:
         more["lost"] = revision
     elif revision:
         shown = State()
