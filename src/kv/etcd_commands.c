@@ -132,7 +132,6 @@ void etcd_commands_apply(struct kv *kv,
                          uint64_t time_ms,
                          struct response *out_response)
 {
-    kv_raise_level(kv, LEVEL_ETCD);
     out_response->result.status = CS_OK;
     switch (command->op.number) {
     case OP_LEASE_GRANT:

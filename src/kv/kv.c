@@ -182,6 +182,7 @@ static void apply(struct kv *kv,
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
     } else if (op_changes_etcd(command->op.number)) {
+        kv_raise_level(kv, LEVEL_ETCD);
         etcd_commands_apply(kv, command, time_ms, out_response);
     } else if (command->op.number != OP_TXN) {
         apply_plain(kv, command, time_ms, out_response);
@@ -340,27 +341,6 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
     }
     *out_item = item_view(item);
     return CS_OK;
-}
-
-/* Of two deadlines, of which 0 means never. */
-static uint64_t earlier(uint64_t one_ms, uint64_t other_ms)
-{
-    return one_ms == 0 || (other_ms != 0 && other_ms < one_ms) ? other_ms : one_ms;
-}
-
-uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms)
-{
-    const struct lease *lease =
-        item->lease != 0 ? leases_find(&kv->items.leases, item->lease) : NULL;
-    uint64_t deadline_ms = lease != NULL ? lease->terms.deadline_ms : item->deadline_ms;
-    struct kv_item owner;
-    if (item->owner.bytes > 0 && kv_get(kv, item->owner, &owner) == CS_OK) {
-        deadline_ms = earlier(deadline_ms, owner.deadline_ms);
-    }
-    if (deadline_ms == 0) {
-        return 0;
-    }
-    return deadline_ms > time_ms ? deadline_ms - time_ms : 1;
 }
 
 static void walk(struct item *item, kv_visit *visit, void *context)

@@ -208,6 +208,28 @@ enum kv_cause reads_check(const struct kv *kv,
 
 /* ---- reading ---------------------------------------------------------------------------- */
 
+/* Of two deadlines, of which 0 means never. */
+static uint64_t earlier(uint64_t one_ms, uint64_t other_ms)
+{
+    return one_ms == 0 || (other_ms != 0 && other_ms < one_ms) ? other_ms : one_ms;
+}
+
+uint64_t kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms)
+{
+    const struct lease *lease =
+        item->lease != 0 ? leases_find(&kv->items.leases, item->lease) : NULL;
+    uint64_t deadline_ms = lease != NULL ? lease->terms.deadline_ms : item->deadline_ms;
+    const struct item *owner =
+        item->owner.bytes > 0 ? items_find(&kv->items, item->owner) : NULL;
+    if (owner != NULL) {
+        deadline_ms = earlier(deadline_ms, item_view(owner).deadline_ms);
+    }
+    if (deadline_ms == 0) {
+        return 0;
+    }
+    return deadline_ms > time_ms ? deadline_ms - time_ms : 1;
+}
+
 static void
 run_get(const struct kv *kv, struct cs_view key, uint64_t time_ms, struct key_result *out)
 {
