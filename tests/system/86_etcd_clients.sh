@@ -29,7 +29,7 @@ like 'both tell the same revision' "ETag: \"$revision\"" "$(curl -sSI "$(url 0)/
 is 'txn' 'SUCCESS  OK  app/b 3' "$(printf 'value("app/a") = "1"\n\nput app/b 3\nget app/b\n\n\n' | ctl txn)"
 is 'a read of the past' 'app/b 2' "$(ctl get app/b --rev "$revision")"
 
-etcdctl --endpoints "$all" watch --prefix app/ --rev "$revision" >watched &
+etcdctl --endpoints "$all" watch --prefix app/ --rev "$revision" >watched 2>&1 &
 helpers+=($!)
 read -r _ lease _ < <(ctl lease grant 60)
 ctl put app/c 4 --lease "$lease" >/dev/null
@@ -58,7 +58,7 @@ is 'endpoint health' 3 "$(ctl endpoint health | grep -o 'is healthy' | wc -l)"
 ctl compact $((revision + 1)) >/dev/null
 like 'compact' 'required revision has been compacted' "$(ctl get app/b --rev "$revision")"
 like 'defrag' '(Finished defragmenting.*){3}' "$(ctl defrag)"
-like 'snapshot save names our command' 'consens backup' "$(all=$(etcd_address 0) ctl snapshot save saved)"
+like 'snapshot save names our command' 'consens snapshot save' "$(all=$(etcd_address 0) ctl snapshot save saved)"
 like 'member remove does' 'consens server --join' "$(ctl member remove 1)"
 like 'user add does' 'consens token add' "$(ctl user add ann:secret)"
 like 'auth enable does' 'consens init' "$(ctl auth enable)"
