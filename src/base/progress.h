@@ -1,6 +1,6 @@
 /*
- * progress.h - startup progress, log size and cluster level of a node. The log's owner writes them; the HTTP
- * server, which listens from the beginning, reports them. The expiry of the HTTP server's
+ * progress.h - startup progress, log size and cluster level of a node. The log's owner writes them;
+ * the HTTP server, which listens from the beginning, reports them. The expiry of the HTTP server's
  * certificates and the gRPC thread's figures pass the other way.
  *
  * Thread: any.

@@ -174,7 +174,8 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
         request_refuse(
             txn, CONSENS_MALFORMED,
             "an operation of a txn has no condition, wait, fence or idempotency "
-            "key of its own: the txn has them. A read has no revision or consistency of its own");
+            "key of its own: the txn has them. A read has no revision or "
+            "consistency of its own");
     }
     txn->has_write = txn->has_write || request_is_write(part);
     return txn->refusal == CONSENS_OK;

@@ -279,12 +279,12 @@ static void dropped_items_do_not_look_like_none(void **state)
     rig_set_reply(&rig, &(struct response){.revision = 9,
                                            .branch = view_of_text("then"),
                                            .results = view_of_buffer(&results)});
-    expect(
-        "POST /-/txn" HOST
-        "Content-Length: 36\r\n\r\n{\"then\":[[\"list\",\"a\"],[\"list\",\"b\"]]}",
-        200,
-        "{\"revision\":9,\"branch\":\"then\",\"results\":[{\"status\":\"ok\",\"dropped\":true},"
-        "{\"status\":\"ok\",\"items\":[]}]}\n");
+    expect("POST /-/txn" HOST
+           "Content-Length: 36\r\n\r\n{\"then\":[[\"list\",\"a\"],[\"list\",\"b\"]]}",
+           200,
+           "{\"revision\":9,\"branch\":\"then\",\"results\":["
+           "{\"status\":\"ok\",\"dropped\":true},"
+           "{\"status\":\"ok\",\"items\":[]}]}\n");
     forget_reply();
     buffer_fini(&results);
 }

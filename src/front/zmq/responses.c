@@ -177,7 +177,7 @@ withhold(struct response *response, enum cs_status status, const char *message)
 
 /*
  * A write that has read too much cannot be refused any more, so its response loses the reads (J3).
- * A client may not control its batches, so reads are dropped only from a batch that is full already.
+ * A client may not control its batches, so reads are dropped only from one that is full already.
  */
 static void
 maybe_drop_reads(struct router *router, const struct call *call, struct response *sent)
