@@ -265,6 +265,10 @@ static void maybe_ask_for_leader(struct world *world, struct node *node, uint32_
 
 void clients_deliver(struct world *world, struct node *node, uint32_t index)
 {
+    if (etcd_is_client(index)) {
+        etcd_deliver(world, node, index);
+        return;
+    }
     if (tokens_is_client(index)) {
         tokens_deliver(world, node, index);
         return;
@@ -375,6 +379,14 @@ void clients_answer(struct world *world,
 {
     struct history *history = &world->history;
     if (id == LEADER_ASK_CLIENT) {
+        return;
+    }
+    if (watchers_is_one(id)) {
+        watchers_take_end(world, node, id, reply);
+        return;
+    }
+    if (etcd_is_client(id)) {
+        etcd_take_response(world, node, id, reply);
         return;
     }
     if (tokens_is_client(id)) {

@@ -37,6 +37,7 @@ enum sim_event_kind {
     SIM_KEEPER,      // a node's keeper ends an order; argument = its number
     SIM_CUT,         // a node's log begins later, or loses an old file; argument = life
     SIM_TOKEN,       // a call with a token
+    SIM_ETCD,        // a call in the world of etcd's API
     SIM_EVENT_KINDS,
 };
 

@@ -1,5 +1,6 @@
 #include "sim/forms.h"
 
+#include "kv/history.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
 
@@ -53,6 +54,12 @@ void forms_pack_seat(struct cs_buffer *out,
                                       .conditions = &is_free,
                                       .operations = &put};
     branches_pack(out, &branches);
+}
+
+uint64_t forms_oldest_revision(const struct kv *kv, bool needs_old_values)
+{
+    const struct history *history = kv_history(kv);
+    return needs_old_values ? history_oldest_readable(history) : history->floor;
 }
 
 bool forms_take_result(struct cs_view *rest, struct response *out_response)

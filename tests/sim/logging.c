@@ -173,6 +173,9 @@ void logging_close(struct node *node)
 
 void logging_append(struct world *world, struct node *node, struct cs_view records)
 {
+    if (world->swarm.has_etcd) {
+        ledger_note_record(&world->etcd.ledger, records);
+    }
     struct log_thread *log = &node->log;
     if (log->queued_count == log->queued_capacity) {
         log->queued_capacity = log->queued_capacity * 2 + 64;

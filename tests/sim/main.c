@@ -24,6 +24,7 @@ enum {
     SEED_SECONDS_MAX = 60, // of processor time: past it a seed hangs
     SHRINK_SECONDS = 60,   // of real time, unless --seconds says otherwise
     FLAGS_BYTES_MAX = 4096,
+    ETCD_EVERY = 13,     // seeds: they run the world of etcd's API after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
 };
 
@@ -70,6 +71,7 @@ static const char usage[] =
     "  --snapshots      nodes make snapshots in every seed\n"
     "  --distant        links are long or thin in every seed\n"
     "  --tokens         clients with tokens in every seed\n"
+    "  --etcd           only the world of etcd's API, in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
@@ -141,6 +143,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.is_distant = true;
     } else if (strcmp(name, "--tokens") == 0) {
         options->swarm.has_tokens = true;
+    } else if (strcmp(name, "--etcd") == 0) {
+        options->swarm.has_etcd = true;
     } else if (strcmp(name, "--restores") == 0) {
         options->has_restores_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
@@ -228,8 +232,9 @@ static void print_violation(const struct world *world)
     (void)printf(" nodes=%u at %" PRIu64 ".%06" PRIu64 " s: %s\n",
                  world->swarm.node_count, found->time_us / SECOND,
                  found->time_us % SECOND, found->sentence);
-    (void)printf("  replay: %s --seed %" PRIu64 "%s --trace\n", program, world->seed,
-                 flags);
+    (void)printf("  replay: %s --seed %" PRIu64 "%s%s --trace\n", program, world->seed,
+                 flags,
+                 world->swarm.has_etcd && !world->options.has_etcd ? " --etcd" : "");
 }
 
 static bool run_worlds(struct world *world,
@@ -241,8 +246,17 @@ static bool run_worlds(struct world *world,
         return restores_run(world, seed, is_tracing);
     }
     bool is_good = world_run(world, seed, is_tracing);
-    if (is_good && seed % RESTORES_EVERY == 0 && variant_is_whole(&options->variant) &&
-        !options->is_monitor_alone) {
+    bool goes_on = variant_is_whole(&options->variant) && !options->is_monitor_alone &&
+                   !options->swarm.has_etcd;
+    if (is_good && goes_on && seed % ETCD_EVERY == 0) {
+        uint64_t hash = world->hash;
+        world->options.has_etcd = true;
+        is_good = world_run(world, seed, is_tracing);
+        world->options.has_etcd = false;
+        world->stats->seeds--; // it is the same one
+        report_hash(world, hash);
+    }
+    if (is_good && goes_on && seed % RESTORES_EVERY == 0) {
         uint64_t hash = world->hash;
         is_good = restores_run(world, seed, is_tracing);
         report_hash(world, hash);
@@ -323,6 +337,9 @@ int main(int argument_count, char **arguments)
     world->is_monitor_alone = options.is_monitor_alone;
     world->variant = options.variant;
     if (options.shrinks) {
+        if (options.first % ETCD_EVERY == 0 && world_run(world, options.first, false)) {
+            world->options.has_etcd = true; // the failure is in its second world
+        }
         bool is_shrunk =
             shrink_seed(world, options.first, options.shrink_seconds, program);
         world_destroy(&world);

@@ -28,7 +28,6 @@ static struct port_context contexts[PROCESSES_MAX];
 
 void node_reset(struct world *world, struct node *node, uint32_t seat)
 {
-    uint64_t seed = world->seed;
     node->index = (uint32_t)(node - world->nodes);
     node->seat = seat;
     node->is_up = false;
@@ -63,9 +62,9 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     node->held = 0;
     node->readiness = (struct readiness){0};
     node->promise_sent = (struct paxos_ballot){0};
-    random_init(&node->disk_random, seed, 100 + node->index);
-    random_init(&node->clock_random, seed, 200 + node->index);
-    random_init(&node->identity_random, seed, 300 + node->index);
+    random_init(&node->disk_random, world->seed, 100 + node->index);
+    random_init(&node->clock_random, world->seed, 200 + node->index);
+    random_init(&node->identity_random, world->seed, 300 + node->index);
     sim_disk_reset(node->disk, random_draw(&node->disk_random));
     sim_disk_set_direct(node->disk, !world->swarm.is_buffered);
     sim_disk_set_says_room(node->disk, world->seed % 2 == 0);
@@ -108,6 +107,7 @@ static void make_settings(struct world *world,
         .session_idle_ms = swarm->session_idle_ms,
         .snapshot_slots = swarm->snapshot_slots,
         .snapshot_part_bytes = swarm->snapshot_part_bytes,
+        .history_bytes = swarm->history_bytes,
         .checkpoint_slots = 16,
     };
     struct paxos_settings *core = &settings->core;
@@ -122,12 +122,14 @@ static void make_settings(struct world *world,
     core->now_ms = clock_own_ms(world, node);
 }
 
-static void make_service(struct node *node, enum service_security security)
+static void make_service(struct node *node, const struct swarm *swarm)
 {
-    const struct service_settings settings = {.cluster_name = "sim",
-                                              .durability = WAL_SYNC,
-                                              .version = "simulated",
-                                              .security = security};
+    const struct service_settings settings = {
+        .cluster_name = "sim",
+        .durability = WAL_SYNC,
+        .version = "simulated",
+        .etcd_url = swarm->has_etcd ? "http://sim" : NULL,
+        .security = swarm->has_tokens ? SERVICE_MIXED : SERVICE_OPEN};
     const struct service_callbacks callbacks = {.context = &contexts[node->index],
                                                 .respond = answer,
                                                 .send_event = tell};
@@ -195,7 +197,7 @@ void node_start(struct world *world, struct node *node)
         .stepped = monitoring_stepped,
     };
     node->replica = replica_new(&settings, &callbacks, &recovery);
-    make_service(node, world->swarm.has_tokens ? SERVICE_MIXED : SERVICE_OPEN);
+    make_service(node, &world->swarm);
     node->is_up = true;
     node->stop_until_ms = NEVER;
     keeping_begin(node);
@@ -578,18 +580,16 @@ static void set_base(void *context, const struct wal_base *base)
 static void answer(void *context, uint64_t client, const struct response *reply)
 {
     const struct port_context *port = context;
-    if (watchers_is_one(client)) {
-        watchers_take_end(port->world, port->node, client, reply);
-        return;
-    }
     clients_answer(port->world, port->node, client, reply);
 }
 
 static bool tell(void *context, uint64_t client, const struct response *reply)
 {
     const struct port_context *port = context;
-    return (tokens_is_client(client) ? tokens_take_event : watchers_take_line)(
-        port->world, port->node, client, reply);
+    return (tokens_is_client(client) ? tokens_take_event
+            : etcd_is_client(client)
+                ? etcd_take_event
+                : watchers_take_line)(port->world, port->node, client, reply);
 }
 
 static void trace(void *context, const struct paxos_trace *trace)

@@ -8,6 +8,7 @@
 #define CONSENS_TESTS_SIM_STATS_H
 
 #include "base/status.h"
+#include "sim/etcd.h"
 #include "sim/swarm.h"
 #include "sim/workload.h"
 
@@ -42,6 +43,7 @@ struct stats {
     uint64_t token_calls_served;
     uint64_t token_calls_revoked;   // refused, after their token had been added
     uint64_t token_calls_overtaken; // ... and sent before its removal was acknowledged
+    uint64_t etcd[ETCD_SIGHT_COUNT];
     uint64_t condition_held;
     uint64_t condition_failed;
     uint64_t frames_sent;

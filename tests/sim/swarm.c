@@ -30,6 +30,8 @@ static void draw_faults(struct swarm *swarm,
 static void
 draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *options);
 
+static void draw_etcd(struct swarm *swarm, uint64_t seed);
+
 void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
 {
     struct random random;
@@ -51,6 +53,9 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
         swarm->safety_us = 114 * SECOND;
         swarm->operations_min = 1000;
         swarm->operation_target = (uint32_t)random_between(&random, 1100, 2000);
+    }
+    if (options->has_etcd) {
+        draw_etcd(swarm, seed);
     }
 }
 
@@ -267,4 +272,23 @@ static void draw_faults(struct swarm *swarm,
     swarm->fault_every_us = random_skewed(random, 150 * MS, 4 * SECOND);
     swarm->down_us_max = random_skewed(random, 20 * MS, 3 * SECOND);
     swarm->is_beyond = random_permille(random, BEYOND_PERMILLE);
+}
+
+/* The other clients do less, and only what the model knows. */
+static void draw_etcd(struct swarm *swarm, uint64_t seed)
+{
+    struct random random;
+    random_init(&random, seed, 18);
+    swarm->has_etcd = true;
+    swarm->has_tokens = false;
+    swarm->option_permille = 0;
+    swarm->session_permille = 0;
+    swarm->key_count = 1 + swarm->key_count % MODEL_PLAIN_KEYS;
+    swarm->operation_target /= 8;
+    swarm->operations_min = 0;
+    swarm->requests_waiting_max = at_least(swarm->requests_waiting_max, 16);
+    uint64_t history_bytes = random_skewed(&random, 512, 32 * 1024);
+    swarm->history_bytes = random_permille(&random, 700) ? history_bytes : 0;
+    uint32_t turn_work = (uint32_t)random_skewed(&random, 1, 200);
+    swarm->turn_work = random_permille(&random, 500) ? turn_work : swarm->turn_work;
 }

@@ -80,6 +80,7 @@ struct swarm_options {
     bool has_damage;    // disks rot in every seed, not in a fifth
     bool is_distant;    // links are long or thin in every seed, not in an eighth
     bool has_tokens;    // clients use them in every seed, not in an eighth
+    bool has_etcd;      // the world of etcd's API
     bool has_snapshots; // they are made in every seed, not in a third
 };
 
@@ -97,6 +98,8 @@ struct swarm {
     uint64_t session_idle_ms;
     uint32_t watcher_count;
     bool has_tokens;
+    bool has_etcd;
+    uint64_t history_bytes;   // 0: the default, which no seed fills
     uint32_t option_permille; // of requests: life times, waiting, txn and others
     uint32_t turn_delay_us;   // of a node's loop, at most
     // Network.

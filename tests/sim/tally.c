@@ -139,6 +139,10 @@ void tally_print(const struct stats *stats)
     for (uint32_t i = 0; i < FAULT_KINDS; i++) {
         line("fault", faults_name(i), stats->faults[i], "must", "strikes");
     }
+#define X(NAME, name, words)                                                             \
+    line("etcd", name, stats->etcd[ETCD_SAW_##NAME], "must", words);
+    ETCD_SIGHTS(X)
+#undef X
     print_disks(stats);
     print_snapshots(stats);
     print_shapes(stats);

@@ -210,6 +210,7 @@ void variant_print(const struct variant *variant,
            options->is_distant ? " --distant" : "",
            options->has_tokens ? " --tokens" : "", options->has_damage ? " --damage" : "",
            options->has_snapshots ? " --snapshots" : "");
+    append(&out, "%s", options->has_etcd ? " --etcd" : "");
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);
     append_number(&out, "--clients", variant->client_count);

@@ -341,7 +341,11 @@ static void judge_gaps(struct world *world)
 void history_judge(struct world *world)
 {
     struct history *history = &world->history;
-    judge_gaps(world);
+    if (world->swarm.has_etcd) {
+        etcd_judge(world); // its writes are not in this history
+    } else {
+        judge_gaps(world);
+    }
     folders_judge(world);
     history->linear_count = 0;
     for (uint32_t i = 0; i < history->count; i++) {

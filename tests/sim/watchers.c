@@ -337,6 +337,7 @@ static void judge_loss(struct world *world, const struct node *node, uint64_t cl
     struct sim_watcher *watcher = &world->watchers[client - FIRST_CLIENT];
     uint64_t revision = kv_revision(replica_state(node->replica));
     bool is_kept = node->watched.life == node->life && watcher->known != 0 &&
+                   world->swarm.history_bytes == 0 &&
                    watcher->known >= node->watched.first_revision &&
                    revision <= watcher->known + KEPT_REVISIONS;
     if (watcher->is_void) {

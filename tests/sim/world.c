@@ -61,6 +61,7 @@ void world_destroy(struct world **world_slot)
     judge_fini(&world->judge);
     times_fini(&world->times);
     watchers_fini(world);
+    etcd_fini(&world->etcd);
     buffer_fini(&world->names.branches);
     buffer_fini(&world->scratch);
     free(world);
@@ -150,6 +151,7 @@ static void reset(struct world *world, uint64_t seed)
     sessions_reset(world);
     watchers_reset(world);
     tokens_reset(world);
+    etcd_reset(world, seed);
     faults_plan_next(world);
     events_plan(&world->events, world->safety_us, SIM_PHASE, 0, PHASE_LIVENESS);
 }
@@ -252,6 +254,9 @@ static void happen(struct world *world, const struct sim_event *event)
         return;
     case SIM_TOKEN:
         tokens_act(world);
+        return;
+    case SIM_ETCD:
+        etcd_act(world);
         return;
     case SIM_CANCEL:
         options_cancel(world, (uint32_t)event->argument);

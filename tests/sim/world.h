@@ -15,6 +15,7 @@
  *   options.c   life times, locks, txn, lists; folders.c and times.c what must hold of these
  *   watchers.c  clients that watch keys
  *   tokens.c    clients with tokens, and their admins
+ *   etcd.h      clients of what etcd's API adds; ledger.c and model.c what they must get
  *   sessions.c  clients that write in sessions, and what must hold of those answers
  *   judge.c     invariants of the logs; claims.c of what is said in messages; recovery.c of
  *               what starts find
@@ -35,6 +36,7 @@
 #include "monitor/monitor.h"
 #include "service/health.h"
 #include "sim/atlas.h"
+#include "sim/etcd.h"
 #include "sim/events.h"
 #include "sim/history.h"
 #include "sim/holes.h"
@@ -356,6 +358,8 @@ struct world {
     struct random watch_random;
     struct random token_random;
     struct sim_tokens tokens;
+    struct sim_etcd etcd;
+    struct etcd_term terms[PROCESSES_MAX]; // the last that each has sent
     struct sim_watcher watchers[WATCHERS_MAX];
     struct times times;
     struct request_names names;
