@@ -91,7 +91,7 @@ static void members_show_what_this_node_knows(void **state)
     expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":null,\"durable\":0,\"decided\":0,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":3},"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":4},"
            "{\"name\":\"n2\",\"seat\":1,"
            "\"role\":null,\"address\":null,\"durable\":null,\"decided\":null,"
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null}");
@@ -103,7 +103,7 @@ static void members_show_what_this_node_knows(void **state)
         (void)snprintf(text, sizeof text,
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
                        "\"address\":null,\"durable\":1,\"decided\":1,\"behind\":0,"
-                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":3}",
+                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":4}",
                        leader + 1, leader, seat == leader ? "null" : "1");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }
