@@ -8,7 +8,8 @@
 #include <stdio.h>
 
 enum {
-    PAUSE_MAX_MS = 100,
+    PAUSE_STEP_US = 100,
+    PAUSE_STEPS_MAX = 1000,
     TIMEOUT_MS = 700,
     WAIT_MS = 300,
     LIFE_MIN_MS = 50,
@@ -311,8 +312,9 @@ static void draw_call(struct world *world, struct etcd_call *call)
 
 static void plan(struct world *world)
 {
-    uint64_t at_us = world->now_us +
-                     random_skewed(&world->etcd.random, 1, PAUSE_MAX_MS * 10) * MS / 10;
+    uint64_t at_us =
+        world->now_us +
+        random_skewed(&world->etcd.random, 1, PAUSE_STEPS_MAX) * PAUSE_STEP_US;
     if (at_us + QUIET_MS * MS < world->safety_us &&
         world->etcd.call_count < ETCD_CALLS_MAX) {
         events_plan(&world->events, at_us, SIM_ETCD, 0, 0);
