@@ -75,7 +75,7 @@ BRANCHES_x86_64  := -fcf-protection
 BRANCHES_aarch64 := -mbranch-protection=standard
 
 # Unoptimized or instrumented code hides ranges: the compiler then warns of impossible truncation.
-VARIANT_debug   := -O0 -g3 -Wno-format-truncation
+VARIANT_debug   := -O0 -g3 $(if $(IS_CLANG),,-Wno-format-truncation)
 VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
     -fstack-clash-protection $(BRANCHES_$(MACHINE))
 VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation

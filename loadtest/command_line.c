@@ -429,6 +429,9 @@ static const char *find_security_conflict(const struct plan *plan)
     if (plan->is_secure && plan->local_nodes == 0) {
         return "--secure requires --local; pass other clusters' tokens with --token-file";
     }
+    if (plan->protocol == PLAN_GRPC && plan->is_https) {
+        return "--protocol grpc requires http:// endpoints";
+    }
     return plan->local_nodes > 0 && (plan->token_file != NULL || plan->ca_file != NULL)
                ? "--token-file and --ca require --endpoints; with --local, use --secure"
                : NULL;
@@ -454,9 +457,6 @@ static const char *find_conflict(const struct reading *reading)
     }
     if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
         return "--check and cas are not supported for etcd";
-    }
-    if (plan->protocol == PLAN_GRPC && plan->is_https) {
-        return "--protocol grpc requires http:// endpoints";
     }
     if (plan->faults != 0 && plan->local_nodes == 0) {
         return "--nemesis requires --local";

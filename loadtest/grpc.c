@@ -117,6 +117,7 @@ static void finish(struct grpc *grpc, uint32_t client, uint32_t result)
 
 /* ---- callbacks of nghttp2; an expired request has no stream ---- */
 
+// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
 static ssize_t give_request(nghttp2_session *session,
                             int32_t id,
                             uint8_t *out,
@@ -132,13 +133,16 @@ static ssize_t give_request(nghttp2_session *session,
         return NGHTTP2_ERR_TEMPORAL_CALLBACK_FAILURE;
     }
     size_t left = stream->request.bytes - stream->sent_bytes;
-    bytes = left < bytes ? left : bytes;
+    if (left <= bytes) {
+        bytes = left;
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+    }
     memcpy(out, stream->request.data + stream->sent_bytes, bytes);
     stream->sent_bytes += bytes;
-    *flags |= bytes == left ? NGHTTP2_DATA_FLAG_EOF : 0U;
     return (ssize_t)bytes;
 }
 
+// NOLINTNEXTLINE(readability-function-size): likewise
 static int take_header(nghttp2_session *session,
                        const nghttp2_frame *frame,
                        const uint8_t *name,

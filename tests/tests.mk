@@ -339,8 +339,10 @@ pyflakes:
 clang-tidy: generated
 	@JOBS=$(JOBS) tests/tools/lint.sh c
 
+# It does not see that a protobuf message is read through its member `base`.
 cppcheck: generated
 	@mkdir -p build/cppcheck
 	@cppcheck --quiet -j $(JOBS) --std=c11 --library=posix --inline-suppr --error-exitcode=1 \
 	    --enable=warning,style,performance,portability \
+	    --suppress='unreadVariable:src/front/etcd/*' --suppress=unreadVariable:loadtest/grpc.c \
 	    --cppcheck-build-dir=build/cppcheck $(LINT_FLAGS) $(LINT_FILES)

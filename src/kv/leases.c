@@ -114,7 +114,7 @@ static struct lease *find_or_expect(struct leases *leases, uint64_t id)
 void leases_expect(struct leases *leases, uint64_t id)
 {
     (void)find_or_expect(leases, id);
-}
+} // NOLINT(clang-analyzer-unix.Malloc): the tree holds it
 
 struct lease *leases_add(struct leases *leases, const struct kv_lease *terms)
 {

@@ -468,6 +468,7 @@ void page_scan_destroy(struct page_scan **scan)
         return;
     }
     while ((*scan)->old_count > 0) {
+        // NOLINTNEXTLINE(clang-analyzer-unix.Malloc): the removal sets a new root
         remove_old(*scan, RB_ROOT(&(*scan)->old));
     }
     LIST_REMOVE(*scan, links);

@@ -319,10 +319,10 @@ static void put_enum(struct json *json,
                      int number)
 {
     const ProtobufCEnumValue *named = protobuf_c_enum_descriptor_get_value(type, number);
-    char digits[16];
     if (named != NULL) {
         json_put_text(json, name, named->name);
     } else {
+        char digits[16];
         (void)snprintf(digits, sizeof digits, "%d", number);
         json_put_raw(json, name, view_of_text(digits));
     }

@@ -197,7 +197,7 @@ static void continue_scans(struct read_path *reads)
             defer(reads, waiter, &reads->scanning);
         }
     }
-    reads->work = spared_work < reads->work ? reads->work : spared_work + 1;
+    reads->work = spared_work + 1; // even after an overrun
 }
 
 /* ---- the way of a read ---- */

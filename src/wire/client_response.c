@@ -446,11 +446,40 @@ static enum watch_event take_event(struct reader *reader)
     return (enum watch_event)event;
 }
 
+/* The field for this key of the info map; NULL: its value is no number. */
+static uint64_t *find_number(struct cs_view key, struct response *out)
+{
+    static const struct {
+        const char *key;
+        size_t offset;
+    } NUMBERS[] = {
+        {"cluster", offsetof(struct response, cluster_id)},
+        {"term", offsetof(struct response, term)},
+        {"limit", offsetof(struct response, limit)},
+        {"actual", offsetof(struct response, actual)},
+        {"session", offsetof(struct response, session)},
+        {"lag_ms", offsetof(struct response, lag_ms)},
+        {"slot", offsetof(struct response, snapshot_slot)},
+        {"size", offsetof(struct response, snapshot_bytes)},
+        {"oldest", offsetof(struct response, oldest_revision)},
+        {"current", offsetof(struct response, current_revision)},
+    };
+    for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {
+        if (view_is_text(key, NUMBERS[i].key)) {
+            return (void *)((char *)out + NUMBERS[i].offset);
+        }
+    }
+    return NULL;
+}
+
 /* Takes one pair of the info map. */
 static void take_info(struct reader *reader, struct response *out)
 {
     struct cs_view key = reader_take_bytes(reader, SIZE_MAX);
-    if (view_is_text(key, "leader")) {
+    uint64_t *number = find_number(key, out);
+    if (number != NULL) {
+        *number = reader_take_u64(reader, UINT64_MAX);
+    } else if (view_is_text(key, "leader")) {
         out->leader = reader_take_bytes(reader, SIZE_MAX);
     } else if (view_is_text(key, "detail")) {
         out->detail = reader_take_bytes(reader, SIZE_MAX);
@@ -458,18 +487,6 @@ static void take_info(struct reader *reader, struct response *out)
         out->durability = reader_take_bytes(reader, SIZE_MAX);
     } else if (view_is_text(key, "branch")) {
         out->branch = reader_take_bytes(reader, SIZE_MAX);
-    } else if (view_is_text(key, "limit")) {
-        out->limit = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "actual")) {
-        out->actual = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "session")) {
-        out->session = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "lag_ms")) {
-        out->lag_ms = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "slot")) {
-        out->snapshot_slot = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "size")) {
-        out->snapshot_bytes = reader_take_u64(reader, UINT64_MAX);
     } else if (view_is_text(key, "applied")) {
         take_applied(reader, out);
     } else if (view_is_text(key, "retryable")) {
@@ -482,14 +499,6 @@ static void take_info(struct reader *reader, struct response *out)
         out->results = take_elements(reader, &out->result_count);
     } else if (view_is_text(key, "event")) {
         out->event = take_event(reader);
-    } else if (view_is_text(key, "oldest")) {
-        out->oldest_revision = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "current")) {
-        out->current_revision = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "cluster")) {
-        out->cluster_id = reader_take_u64(reader, UINT64_MAX);
-    } else if (view_is_text(key, "term")) {
-        out->term = reader_take_u64(reader, UINT64_MAX);
     } else {
         take_detail(reader, key, &out->result);
     }

@@ -13,7 +13,7 @@ struct login {
 /* The response of `whoami` begins with the name, which never needs an escape. */
 static bool names_user(struct cs_view json, const char *name)
 {
-    struct error start;
+    struct error start = {0};
     (void)error_set(&start, "{\"name\":\"%s\"", name);
     return strchr(name, '"') == NULL && view_begins_with(json, view_of_text(start.text));
 }

@@ -160,11 +160,11 @@ take_lease(struct etcd_call *call, void *context, const struct response *respons
     Pb__TimeToLiveResponse reply = PB__TIME_TO_LIVE_RESPONSE__INIT;
     reply.header = &call->header;
     reply.id = pages->request->id;
-    reply.ttl = -1;
     if (response->result.status != CS_NO_LEASE && !call_check(call, response)) {
         return;
     }
     if (response->result.status == CS_NO_LEASE || reply.id == 0) {
+        reply.ttl = -1;
         call_reply(call, &reply.base);
         return;
     }

@@ -102,6 +102,7 @@ bool admin_serve_leader(struct exchange *exchange)
 }
 
 // Lists every limit that a user can reach. The names follow base/limits.h.
+// NOLINTNEXTLINE(readability-function-size): it is one table
 bool admin_serve_limits(struct exchange *exchange)
 {
     const struct settings *settings = exchange->worker->shared->settings;
