@@ -214,7 +214,7 @@ fuzz-merge: ## make the corpora anew from all that was found: review the size of
 SYSTEM_TESTS := $(filter-out tests/system/lib%.sh tests/system/tsan%.sh, \
     $(sort $(wildcard tests/system/*.sh)))
 # The longest ones start first, so that none runs alone at the end.
-LONG_TESTS   := $(wildcard tests/system/20_* tests/system/7* tests/system/9[15-7]_*)
+LONG_TESTS   := $(wildcard tests/system/20_* tests/system/7* tests/system/87_* tests/system/9[15-7]_*)
 SYSTEM_TESTS := $(filter $(LONG_TESTS),$(SYSTEM_TESTS)) $(filter-out $(LONG_TESTS),$(SYSTEM_TESTS))
 # A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
@@ -267,6 +267,11 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@$(MAKE) --no-print-directory VARIANT=tsan program $(THREADED)
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(THREADED) $(sort $(wildcard tests/system/tsan*.sh))
+
+sanitized: ## build all that check-full runs under ASan and TSan; EXCEPT as for `make unit`
+	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \
+	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SIM) $(SCENARIOS))
+	@$(MAKE) --no-print-directory VARIANT=tsan program $(THREADED)
 
 ASAN_SYSTEM_TESTS := $(addprefix tests/system/,20_kill_nine.sh 10_first_minute.sh 56_rights.sh)
 asan-system: ## the first minute, kill -9 and rights with nodes under ASan and UBSan

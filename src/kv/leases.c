@@ -40,11 +40,7 @@ static struct cs_view key_of(const struct expiry *expiry)
 TREE_DEFINE(lease_ids, lease, by_id, compare_ids);
 TREE_DEFINE(lease_users, lease, by_user, compare_users);
 TREE_DEFINE(lease_deadlines, lease, by_deadline, compare_deadlines);
-// gcc sees a null pointer in libbsd's RB_REMOVE once it is inlined.
-#pragma GCC diagnostic push
-#pragma GCC diagnostic ignored "-Wnull-dereference"
 KEY_TREE_DEFINE(lease_keys, expiry, key_of);
-#pragma GCC diagnostic pop
 
 void leases_fini(struct leases *leases)
 {

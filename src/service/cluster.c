@@ -19,7 +19,7 @@ uint64_t cluster_term_of(struct paxos_ballot ballot)
     return term > 0 ? term : 1;
 }
 
-/* The accepted ballot is that of the last leader that this node followed. It survives restarts. */
+/* The accepted ballot is that of the last leader that this node followed. */
 void cluster_stamp(const struct replica *replica,
                    const struct identity *identity,
                    struct response *response)

@@ -40,28 +40,32 @@ be_strict() {
 }
 
 tier_check_full() {
+    local idle=(chrt --idle 0)
+    # These take longest under ASan. `make check` runs them without it, and soak with it.
+    local slow='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
     be_strict
     step fmt plain "${make[@]}" fmt
     step layers plain "${make[@]}" layers
     step tidy plain "${make[@]}" tidy
     step build-gcc plain "${make[@]}" programs explorers released
-    step build-clang plain "${make[@]}" CC=clang VARIANT=debug program
-    step build-arm64 counts "$tools/cross.sh"
-    step build-deb counts tests/packages/build.sh
     step circles plain "${make[@]}" circles
     step purity plain "${make[@]}" purity
     step lincheck counts "${make[@]}" lincheck
-    # The next four steps mostly wait. The linters get only the processor time that they leave.
-    step lint plain chrt --idle 0 "${make[@]}" -j1 -k LINT_STATES=5000 lint &
+    # The four steps before `wait` mostly wait. Linters and compilers get the processor time that they leave.
+    step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 lint &
+    {
+        step build-sanitized plain "${idle[@]}" "${make[@]}" EXCEPT="$slow" sanitized
+        step build-deb counts "${idle[@]}" tests/packages/build.sh
+        step build-arm64 counts "${idle[@]}" "$tools/cross.sh"
+        step build-clang plain "${idle[@]}" "${make[@]}" CC=clang VARIANT=debug program
+    } &
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
     step liars counts "${make[@]}" chaos-liars
     wait
     step flood counts "${make[@]}" flood
-    # These take longest under ASan. `make check` runs them without it, and soak with it.
-    step unit-asan counts "${make[@]}" VARIANT=asan unit \
-        EXCEPT='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
+    step unit-asan counts "${make[@]}" VARIANT=asan EXCEPT="$slow" unit
     step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=50 sim
     step system-asan counts "${make[@]}" asan-system
