@@ -272,6 +272,9 @@ struct consens_answer {
     uint64_t count;
     uint64_t current_revision; // of the node, after a read of the past; else 0
     uint64_t oldest_revision;  // CHANGES_LOST: the oldest one that can be read
+    // get, head: the key's lease of etcd's API; list: that of any key on this page, or possibly
+    // on a later one. 0: none.
+    uint64_t lease;
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */

@@ -262,8 +262,10 @@ static const char *fixed_hint(const struct entry *entry, bool is_text)
         return "KEY=TOKEN, such as locks/deploy=41, with the key encoded as in a path";
     }
     bool is_unbounded = entry->row.form == FORM_NUMBER && entry->row.max == UINT64_MAX;
-    return HINTS[entry->storage] == NULL && is_unbounded ? "an unsigned integer"
-                                                         : HINTS[entry->storage];
+    if (HINTS[entry->storage] == NULL && is_unbounded) {
+        return entry->row.min > 0 ? "an integer from 1" : "an unsigned integer";
+    }
+    return HINTS[entry->storage];
 }
 
 struct option_hint option_hint(enum option_id id, bool is_text)

@@ -188,7 +188,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Writes all keys, or those that begin with PREFIX, with their values, TTLs and\n"
       "owners. All keys are from one revision. If the node's history loses it, the\n"
-      "export continues with a warning; with --revision it fails.\n",
+      "export continues with a warning; with --revision it fails. Keys with a lease of\n"
+      "etcd's API are written without it, with a warning.\n",
      .is_client = true,
      .takes = TAKES_PAST | TAKES_END,
      .run = cli_run_export},

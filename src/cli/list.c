@@ -23,6 +23,7 @@ struct list_output {
     uint64_t keys;
     uint64_t revision; // of the first page
     bool has_warned;
+    bool warns_of_leases;
 };
 
 /* Names are printed verbatim, except that control characters are masked on a terminal. */
@@ -44,9 +45,22 @@ static void check_revision(struct list_output *listing, const struct consens_ans
         console_clear_progress();
         log_message("consens %s: warning: the first %llu keys are from revision %llu, "
                     "the rest from others: the node's history does not have that "
-                    "revision. Raise server/limits/history, which needs release 0.4.0",
+                    "revision. Raise server/limits/history, or upgrade a node that runs "
+                    "a release before 0.4.0",
                     listing->command, (unsigned long long)listing->keys,
                     (unsigned long long)listing->revision);
+    }
+}
+
+static void check_leases(struct list_output *listing, const struct consens_answer *page)
+{
+    if (page->lease != 0 && listing->warns_of_leases) {
+        listing->warns_of_leases = false;
+        console_clear_progress();
+        log_message("consens %s: warning: etcd leases are not exported, so their keys "
+                    "would never expire after an import. consens snapshot save "
+                    "includes them",
+                    listing->command);
     }
 }
 
@@ -67,6 +81,7 @@ static int print_page(void *context, const struct consens_answer *page)
     struct list_output *listing = context;
     listing->out.bytes = 0;
     check_revision(listing, page);
+    check_leases(listing, page);
     if (listing->is_json) {
         const struct consens_result details = items_details_of(page);
         items_put_lines(&listing->out, &details);
@@ -158,6 +173,7 @@ int cli_run_export(int argc, char **argv)
         return CLI_USAGE;
     }
     struct list_output listing = {.is_json = true,
+                                  .warns_of_leases = true,
                                   .shows_progress = isatty(STDERR_FILENO) != 0 &&
                                                     isatty(STDOUT_FILENO) == 0};
     code = print_keys(&remote, &scan, &listing);

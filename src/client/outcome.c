@@ -259,6 +259,7 @@ static struct consens_answer answer_of(const struct response *response)
         .count = result->count,
         .current_revision = response->current_revision,
         .oldest_revision = response->oldest_revision,
+        .lease = result->lease,
     };
 }
 

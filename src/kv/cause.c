@@ -59,8 +59,9 @@ static const struct {
         {CS_MALFORMED,
          "a lease needs an id other than 0, and a TTL from 1 ms to 9000000000 s"},
     [CAUSE_KEY_IS_LEASED] =
-        {CS_NO_OWNER, "the key has a lease of etcd's API, so it cannot get a TTL or "
-                      "own other keys. A put without the lease detaches it"},
+        {CS_NO_OWNER, "the key has a lease of etcd's API, so it cannot be touched or "
+                      "own other keys. Renew the lease through that API, or detach it "
+                      "by a put"},
     [CAUSE_LEASE_ON_OWNER] = {CS_NO_OWNER,
                               "the key owns other keys, so it cannot get a lease"},
     [CAUSE_COMPACTED] =

@@ -382,13 +382,12 @@ static enum kv_cause check_owner(const struct kv *kv,
 static enum kv_cause
 check_lease(const struct kv *kv, uint64_t user, const struct operation *operation)
 {
-    bool sets_ttl =
-        op_effect(operation->number) == EFFECT_RENEWS && operation->ttl_ms > 0;
-    if (operation->lease == 0 && !sets_ttl) {
+    bool is_touch = op_effect(operation->number) == EFFECT_RENEWS;
+    if (operation->lease == 0 && !is_touch) {
         return CAUSE_NONE;
     }
     const struct item *item = items_find(&kv->items, operation->key);
-    if (sets_ttl) {
+    if (is_touch) {
         return item != NULL && item_lease(item) != 0 ? CAUSE_KEY_IS_LEASED : CAUSE_NONE;
     }
     if (operation_keeps_owner(operation, item)) {

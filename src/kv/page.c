@@ -108,6 +108,13 @@ static struct response_item entry_of(const struct page_scan *scan,
     return entry;
 }
 
+static void note_lease(struct page_scan *scan, const struct kv_item *item)
+{
+    if (item->lease != 0) {
+        scan->page.lease = item->lease;
+    }
+}
+
 static bool fills_page(const struct page_scan *scan, uint64_t count, uint64_t bytes)
 {
     return count >= scan->query.listing.limit || bytes >= scan->query.bytes_max;
@@ -191,6 +198,7 @@ static bool has_spare_old(struct page_scan *scan)
 static void add_old(struct page_scan *scan, const struct kv_item *item)
 {
     const struct response_item entry = entry_of(scan, item);
+    note_lease(scan, item);
     scan->page.count++;
     if (scan->page.has_more || is_covered(scan, entry.key) ||
         (has_spare_old(scan) &&
@@ -304,6 +312,7 @@ static void visit(struct page_scan *scan, const struct item *item)
         return;
     }
     const struct response_item entry = entry_of(scan, &view);
+    note_lease(scan, &view);
     merge_old(scan, &entry.key);
     if (admit(scan, entry.key, entry.is_prefix)) {
         response_item_pack(scan->items, &entry);

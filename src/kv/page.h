@@ -25,6 +25,7 @@ struct page {
     uint64_t count; // if the listing counts: keys, however a delimiter groups them
     uint64_t visited_count; // keys; the same on all nodes while none is marked (pace.h)
     uint64_t work;          // base/work.h
+    uint64_t lease; // of any key on this page, or possibly on a later one; 0: none
 };
 
 /* The item as a list or a watch sends it, without its lease id. */

@@ -1,5 +1,6 @@
 #include "service/authorizer.h"
 
+#include "api/range.h"
 #include "base/error.h"
 #include "service/rights.h"
 #include "wire/branches.h"
@@ -134,6 +135,23 @@ uint64_t authorizer_next_ms(const struct authorizer *authorizer)
 
 /* ---- users ---- */
 
+static void explain_range(const struct missing_right *missing, struct error *out)
+{
+    struct cs_buffer range = {0};
+    audit_quote(&range, missing->key);
+    if (range_is_endless((struct key_range){missing->key, missing->end})) {
+        buffer_append(&range, " onwards", strlen(" onwards"));
+    } else {
+        buffer_append(&range, " to ", strlen(" to "));
+        audit_quote(&range, missing->end);
+    }
+    error_add(out,
+              " on the range from %.*s. A range must lie within one of the prefixes "
+              "that whoami shows",
+              (int)range.bytes, (const char *)range.data);
+    buffer_fini(&range);
+}
+
 static void explain_missing(const struct user *user,
                             uint32_t operation,
                             const struct missing_right *missing,
@@ -144,6 +162,10 @@ static void explain_missing(const struct user *user,
     if (missing->role == NULL) {
         error_add(out, ", which %s needs. Use a token that was created with --%s",
                   op_row_of(operation)->word, missing->right);
+        return;
+    }
+    if (missing->end.bytes > 0) {
+        explain_range(missing, out);
         return;
     }
     struct cs_buffer key = {0};

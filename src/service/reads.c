@@ -110,7 +110,7 @@ try_key(const struct replica *replica, const struct read *read, struct response 
     struct response_item found = response_item_of(&item, true);
     found.lease = item.lease;
     response->result = result_of(read, &found);
-    if (is_current) {
+    if (is_current && read->past.revision == 0) {
         response->result.ttl_left_ms =
             kv_ttl_left_ms(kv, &item, replica_log_time_ms(replica));
     }
@@ -150,6 +150,7 @@ struct response read_conclude(const struct replica *replica,
         response.list_count = page->item_count;
         response.has_more = page->has_more;
         response.result.value = items;
+        response.result.lease = page->lease;
         response.result.has_count = read->op.listing.counts;
         response.result.count = read->op.listing.counts ? page->count : 0;
     } else if (page->item_count == 0) {

@@ -24,13 +24,14 @@ static bool is_granted(const struct user *user, struct cs_view key, bool is_writ
 
 static bool may_read(const struct inquiry *inquiry, struct cs_view key, const char *role)
 {
-    *inquiry->missing = (struct missing_right){"read", role, key};
+    *inquiry->missing = (struct missing_right){.right = "read", .role = role, .key = key};
     return is_granted(inquiry->user, key, false);
 }
 
 static bool may_write(const struct inquiry *inquiry, struct cs_view key, const char *role)
 {
-    *inquiry->missing = (struct missing_right){"write", role, key};
+    *inquiry->missing =
+        (struct missing_right){.right = "write", .role = role, .key = key};
     return is_granted(inquiry->user, key, true);
 }
 
@@ -38,6 +39,14 @@ static bool may_write(const struct inquiry *inquiry, struct cs_view key, const c
 static struct cs_view extent_of(struct cs_view key, struct cs_view end)
 {
     return range_common_prefix((struct key_range){key, end});
+}
+
+/* The refusal of a range names the range, because its common prefix may be far wider. */
+static bool refuse(const struct inquiry *inquiry, struct cs_view key, struct cs_view end)
+{
+    inquiry->missing->key = key;
+    inquiry->missing->end = end;
+    return false;
 }
 
 static const char *role_of(const struct operation *operation)
@@ -51,17 +60,21 @@ static const char *role_of(const struct operation *operation)
 static bool may_look(const struct inquiry *inquiry, const struct operation *operation)
 {
     struct cs_view owner = operation->listing.owner;
-    return may_read(inquiry, extent_of(operation->key, operation->end),
-                    role_of(operation)) &&
-           (owner.bytes == 0 || may_read(inquiry, owner, "owner"));
+    if (!may_read(inquiry, extent_of(operation->key, operation->end),
+                  role_of(operation))) {
+        return refuse(inquiry, operation->key, operation->end);
+    }
+    return owner.bytes == 0 || may_read(inquiry, owner, "owner");
 }
 
 /* Naming an owner reveals whether that key exists, and prevents it from getting an owner. */
 static bool may_apply(const struct inquiry *inquiry, const struct operation *operation)
 {
-    return may_write(inquiry, extent_of(operation->key, operation->end),
-                     role_of(operation)) &&
-           (operation->owner.bytes == 0 || may_write(inquiry, operation->owner, "owner"));
+    if (!may_write(inquiry, extent_of(operation->key, operation->end),
+                   role_of(operation))) {
+        return refuse(inquiry, operation->key, operation->end);
+    }
+    return operation->owner.bytes == 0 || may_write(inquiry, operation->owner, "owner");
 }
 
 /* Covers all branches: the one that runs depends on the state. */
@@ -72,7 +85,7 @@ static bool may_branch(const struct inquiry *inquiry, const struct branches *bra
         bool is_prefix = condition->what == CONDITION_COUNT || condition->end.bytes > 0;
         if (!may_read(inquiry, extent_of(condition->key, condition->end),
                       is_prefix ? "prefix" : "key")) {
-            return false;
+            return refuse(inquiry, condition->key, condition->end);
         }
     }
     for (uint32_t i = 0; i < branches->total.operation_count; i++) {

@@ -13,6 +13,7 @@ struct missing_right {
     const char *right; // "read", "write", "monitor" or "admin"
     const char *role; // of the key in the command, such as "owner"; NULL: there is no key
     struct cs_view key;
+    struct cs_view end; // of the range that begins at the key; empty: it is no range
 };
 
 /* `branches` are those of a transaction, and empty otherwise. False: a right is missing. */

@@ -137,6 +137,12 @@ static bool parse(struct cs_view text,
 
 static void explain(const json_error_t *error, const char *place, char *out_reason)
 {
+    if (json_error_code(error) == json_error_numeric_overflow) {
+        (void)snprintf(out_reason, IN_JSON_REASON_BYTES,
+                       "a number does not fit into 64 signed bits: %.48s%.100s", place,
+                       error->text);
+        return;
+    }
     bool is_other_encoding = json_error_code(error) == json_error_invalid_utf8;
     (void)snprintf(out_reason, IN_JSON_REASON_BYTES, "this is not JSON: %.48s%.100s%s",
                    place, error->text, is_other_encoding ? "; save it as UTF-8" : "");

@@ -19,6 +19,20 @@ all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
 ctl() { timeout 20 etcdctl --endpoints "$all" "$@" 2>&1 | paste -sd ' '; }
 has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
 
+# The code blocks of a section of the manual, with our addresses.
+code_of() {
+    sed -n "/^## $1/,/^## /p" "$here/../../include/consens/etcd.md" | awk '/^ *```/ { inside = !inside; next } inside' |
+        sed "s/OLD:2379/$old/; s/NEW:2379/$(etcd_address 0)/; s/localhost:2479/$(etcd_address 1)/; s|localhost:3000|$(url 0)|"
+}
+
+# ---- the first examples of the manual ----
+examples=0
+while read -r command && read -r expected; do
+    is "$command" "$expected" "$(ETCDCTL_ENDPOINTS=$all timeout 20 bash -c "${command#\$ }" 2>errors </dev/null)"
+    examples=$((examples + 1))
+done < <(code_of 'Turn it on' | grep -A1 '^\$ ')
+is 'the manual has three' 3 $examples
+
 # ---- etcdctl, beside the native API ----
 is 'put' OK "$(ctl put app/a 1)"
 is 'the native API reads it' 1 "$(get 1 app/a)"
@@ -35,7 +49,15 @@ read -r _ lease _ < <(ctl lease grant 60)
 ctl put app/c 4 --lease "$lease" >/dev/null
 like 'a lease and its keys' 'TTL\(60s\).*keys\(\[app/c\]\)' "$(ctl lease timetolive "$lease" --keys)"
 like 'its renewal' 'keepalived with TTL\(60\)' "$(ctl lease keep-alive --once "$lease")"
+like 'a native touch cannot renew it' 'Renew the lease through that API' "$(curl -sS -XPOST "$(url 0)/app/c?touch")"
+exported() { "$consens" export "$@" --endpoints "tcp://127.0.0.1:$((ports[0] + 20000))" 2>&1; }
+like 'export warns of the lease' 'leases are not exported' "$(exported app/)"
+is 'but not for other keys' 1 "$(exported app/b | wc -l)"
+leased=$(ctl get app/c -w json | jq .header.revision)
+like 'a read tells the time left' 'TTL-Left' "$(curl -sSI "$(url 0)/app/c")"
+is 'unless it names a revision' 0 "$(curl -sSI "$(url 0)/app/c?revision=$leased" | grep -c TTL-Left)"
 ctl lease revoke "$lease" >/dev/null
+like 'export also warns of a past lease' 'leases are not exported' "$(exported app/ --revision "$leased")"
 until_true 10 has_lines watched 12
 is 'watch' 'PUT app/b 2 PUT app/b 3 PUT app/c 4 DELETE app/c ' "$(paste -sd ' ' watched)"
 
@@ -90,15 +112,28 @@ for i in range(int(sys.argv[2]), int(sys.argv[3])):
         call("deleterange", key=b"moved/%d" % (i // 5))
 PYTHON
 }
-keys_of() { all=$1 ctl get --prefix moved/ -w json | jq -c '[.kvs[]? | [.key, .value]]'; }
-is_mirrored() { [ "$(keys_of "$old")" = "$(keys_of "$all")" ]; }
+keys_of() { all=$1 ctl get --prefix '' -w json | jq -c '[.kvs[]? | [.key, .value]]'; }
+has_key() { [[ $(ctl get "$@" --keys-only) == "$1"* ]]; }
+code_of 'Move from etcd' >recipe
+ctl del --prefix '' >/dev/null
 until_true 20 curl -sf -o /dev/null "http://$old/health"
 write_to_etcd 0 100
-etcdctl --endpoints "$old" make-mirror --prefix moved/ --dest-prefix moved/ "$(etcd_address 0)" >mirror.log 2>&1 &
+read -r _ lease _ < <(all=$old ctl lease grant 600)
+all=$old ctl put leader ann --lease "$lease" >/dev/null
+bash -c "exec $(head -n1 recipe)" >mirror.log 2>&1 &
+mirror=$!
 helpers+=($!)
 write_to_etcd 100 300
-until_true 20 is_mirrored
-is 'make-mirror copies old keys, new keys and deletions' '0 240' "$? $(keys_of "$all" | jq length)"
+until_true 20 has_key leader
+finish_move() { timeout 30 bash -c "$(tail -n +2 recipe)" 2>&1 | tail -n1; }
+ctl put stray 1 >/dev/null
+is 'the recipe notices a key too many' OK "$(finish_move)"
+ctl del stray >/dev/null
+is 'the recipe comes to its end' 'The copy is complete.' "$(finish_move)"
+kill "$mirror"
+moved=$(keys_of "$all")
+is 'the copy has neither the leased key nor the marker' 240 "$(jq length <<<"$moved")"
+is 'it has old keys, new keys and deletions' "$(keys_of "$old" | cksum)" "$(cksum <<<"$moved")"
 
 # ---- Watch, Lock and Election over gRPC; this stops node 1 ----
 timeout 60 /usr/bin/python3 "$here/etcd_watch.py" "${pids[1]}" "$(etcd_address 0)" "$(etcd_address 1)" >services 2>&1
@@ -113,8 +148,10 @@ for node in 0 1 2; do kill_nine $node; done
 mkdir secure && cd secure || exit 1
 new=(openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -days 1)
 "${new[@]}" -subj /CN=clients -keyout clients.key -out clients.pem 2>/dev/null
-"${new[@]}" -subj /CN=web -keyout web.key -out web.pem -CA clients.pem -CAkey clients.key \
-    -addext basicConstraints=CA:FALSE 2>/dev/null
+for user in web mover; do
+    "${new[@]}" -subj /CN=$user -keyout $user.key -out $user.pem -CA clients.pem -CAkey clients.key \
+        -addext basicConstraints=CA:FALSE 2>/dev/null
+done
 secure_init 1
 printf 'server\n    tls\n        client-ca = "secure/clients.pem"\n' >>../consens.cfg
 with_etcd
@@ -136,6 +173,15 @@ like 'also with the certificate' 'permission denied' "$(ctl --cert web.pem --key
 is 'root writes there' OK "$(ctl --user "root:$root_token" put other 1)"
 like 'the JSON gateway takes the certificate too' '"value":"MQ=="' \
     "$(curl -sS -m 10 --cert web.pem --key web.key "$all/v3/kv/range" -d '{"key":"d2ViL2E="}')"
+"$consens" token add mover --write '' --config ../consens.cfg >/dev/null 2>&1
+env -u ETCDCTL_CACERT bash -c "exec $(code_of 'Move from etcd' | head -n1) \
+    --dest-cacert ../ca.pem --dest-cert mover.pem --dest-key mover.key" \
+    >mirror.log 2>&1 &
+mirror=$!
+helpers+=($!)
+until_true 10 has_key moved/100 --cert mover.pem --key mover.key
+is 'the mirror writes with a certificate' 0 $?
+kill "$mirror"
 etcdctl --endpoints "$all" --cert web.pem --key web.key watch web/a --rev 1 >watched 2>&1 &
 helpers+=($!)
 until_true 10 has_lines watched 3

@@ -210,12 +210,12 @@ def test_lock(node, other):
     waiting[0].cancel()
     check("a cancelled call leaves", [b"m/-1b", b"m/1a", b"m/1d"], node.await_keys(b"m", 3))
     node.call("/etcdserverpb.Lease/LeaseRevoke", {1: 29})
+    check("an expired waiter fails", (2, "mutex: session is expired"), error_of(waiting[1]))
     command = ["etcdctl", "--endpoints", node.address, "lock", "m", "echo", "locked"]
     with subprocess.Popen(command, stdout=subprocess.PIPE) as etcdctl:
         node.await_keys(b"m", 3)
         check("the others wait", (False, None), (waiting[2].done(), etcdctl.poll()))
         node.call("/v3lockpb.Lock/Unlock", {1: b"m/1a"})
-        check("an expired waiter fails", (2, "mutex: session is expired"), error_of(waiting[1]))
         check("the next one acquires", (b"m/-1b", None), (waiting[2].result()[2], etcdctl.poll()))
         last = other.start(lock, {1: b"m"})  # without a lease
         node.await_keys(b"m", 3)

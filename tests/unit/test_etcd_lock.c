@@ -70,15 +70,17 @@ static void an_abandoned_call_does_not_release_the_lock_of_its_repetition(void *
     etcd_rig_ask("/kv/range", "{'key':<m/2>}", "*count:1");
 }
 
-static void a_candidate_whose_lease_has_ended_is_not_elected(void **state)
+static void a_waiter_whose_key_is_deleted_fails_at_once(void **state)
 {
     (void)state;
     grant_leases();
     etcd_rig_ask("/election/campaign", "{'name':<e>,'lease':1}", "*e/1*");
     struct etcd_rig_call *second = start("/election/campaign", "{'name':<e>,'lease':2}");
     etcd_rig_ask("/lease/revoke", "{'ID':2}", "*");
-    etcd_rig_ask("/lease/revoke", "{'ID':1}", "*");
     etcd_rig_expect(second, "error 2: election: not leader");
+    struct etcd_rig_call *third = start("/lock/lock", "{'name':<e>,'lease':3}");
+    etcd_rig_ask("/lock/unlock", "{'key':<e/3>}", "*");
+    etcd_rig_expect(third, "error 2: mutex: session is expired");
 }
 
 static void a_watch_batches_revisions_and_ends_without_a_quorum(void **state)
@@ -104,7 +106,7 @@ int main(void)
         ETCD_TEST(a_release_wakes_one_waiter),
         ETCD_TEST(a_call_that_ends_at_any_step_leaves_no_key),
         ETCD_TEST(an_abandoned_call_does_not_release_the_lock_of_its_repetition),
-        ETCD_TEST(a_candidate_whose_lease_has_ended_is_not_elected),
+        ETCD_TEST(a_waiter_whose_key_is_deleted_fails_at_once),
         ETCD_TEST(a_watch_batches_revisions_and_ends_without_a_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -111,6 +111,9 @@ static void a_minimum_revision_is_for_reads(void **state)
     assert_false(read_field(OP_GET, HEAD_CONSENS_MIN_REVISION, "\"12\""));
     expect_malformed(OP_GET, "min-revision=", "unsigned integer");
     expect_malformed(OP_PUT, "min-revision=1", "does not apply");
+    assert_true(read_field(OP_TXN, HEAD_CONSENS_MIN_REVISION, "12"));
+    assert_int_equal(options.request.min_revision, 12);
+    expect_malformed(OP_GET, "revision=0", "an integer from 1");
 }
 
 static void conditions_of_writes(void **state)

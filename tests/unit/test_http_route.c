@@ -184,6 +184,7 @@ static void all_keys_are_only_listed(void **state)
     assert_false(find_with("DELETE", "/", "recurse"));
     assert_int_equal(refusal.status, CS_METHOD);
     assert_string_equal(refusal.allow, "GET, HEAD, OPTIONS");
+    assert_non_null(strstr(refusal.detail, "consens clear"));
     expect_refused("POST", "/", CS_METHOD);
 }
 

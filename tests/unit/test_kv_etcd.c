@@ -186,7 +186,7 @@ static void a_put_replaces_the_lease_and_other_writes_keep_it(void **state)
     assert_int_equal(kv_next_deadline(kv), 1500);
     expect(keeping, CS_UPDATED);
     expect(op(OP_INCR, "k", 0), CS_UPDATED);
-    expect(op(OP_TOUCH, "k", 0), CS_OK);
+    expect(op(OP_TOUCH, "k", 0), CS_NO_OWNER);
     expect(touch, CS_NO_OWNER);
     assert_int_equal(item_of("k").lease, 1);
     expect(op(OP_PUT, "k", 2), CS_UPDATED);

@@ -268,18 +268,20 @@ static void a_range_must_lie_within_one_grant(void **state)
     (void)state;
     static const uint32_t NUMBERS[] = {OP_LIST, OP_WATCH, OP_CLEAR};
     for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {
-        forbid(ranged(NUMBERS[i], "web/", view_of_text("web1")), "on the prefix \"web\"");
-        forbid(ranged(NUMBERS[i], "web/", view_of("", 1)), "on the prefix \"\"");
-        forbid(ranged(NUMBERS[i], "pub/", view_of_text("web0")), "on the prefix \"\"");
+        forbid(ranged(NUMBERS[i], "web/", view_of_text("web1")),
+               "on the range from \"web/\" to \"web1\". A range must");
+        forbid(ranged(NUMBERS[i], "web/", view_of("", 1)), "from \"web/\" onwards");
+        forbid(ranged(NUMBERS[i], "pub/", view_of_text("web0")),
+               "from \"pub/\" to \"web0\"");
     }
     secure_expect(ranged(OP_LIST, "pub/a", view_of_text("pub0")), CS_OK, "");
     secure_expect(ranged(OP_CLEAR, "web/", view_of_text("web0")), CS_DELETED, "");
     forbid(secure_txn("web", "{'if':[['version','pub/','=',0,{'end':'x'}]],'then':[]}"),
-           "read on the prefix \"\"");
+           "read on the range from \"pub/\" to \"x\"");
     forbid(secure_txn("web", "{'then':[['list','web/',{'end':'z'}]]}"),
-           "read on the prefix \"\"");
+           "read on the range from \"web/\" to \"z\"");
     forbid(secure_txn("web", "{'then':[['clear','web/',{'end':'z'}]]}"),
-           "write on the prefix \"\"");
+           "write on the range from \"web/\" to \"z\"");
 }
 
 static void

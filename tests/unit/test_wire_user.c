@@ -81,6 +81,7 @@ static void bad_json_is_refused_with_the_reason(void **state)
     (void)state;
     static const char *const ROWS[][2] = {
         {"", "this is not JSON"},
+        {"[9223372036854775808]", "a number does not fit into 64 signed bits"},
         {"[]", "one JSON object"},
         {"{\"base64\":\"\"}", "one JSON object"},
         {"{\"wirte\":[]}",

@@ -64,9 +64,11 @@ static bool is_observer(const struct lineup *lineup)
 
 static void end_watch(struct lineup *lineup, struct etcd_call *call)
 {
-    if (lineup->watch_ticket != 0) {
-        call_cancel(call, lineup->watch_ticket);
-        lineup->watch_ticket = 0;
+    for (size_t i = 0; i < sizeof lineup->watch_tickets / sizeof(uint32_t); i++) {
+        if (lineup->watch_tickets[i] != 0) {
+            call_cancel(call, lineup->watch_tickets[i]);
+            lineup->watch_tickets[i] = 0;
+        }
     }
 }
 
@@ -151,17 +153,31 @@ static void
 take_event(struct etcd_call *call, void *context, const struct response *response)
 {
     struct lineup *lineup = context;
-    if (response->id != lineup->watch_ticket) {
+    uint32_t *ticket = &lineup->watch_tickets[response->id == lineup->watch_tickets[1]];
+    if (response->id != *ticket) {
         return; // of a cancelled watch
     }
     if (response->event == WATCH_EVENT_CHANGES) {
         lineup->changed(call, lineup, response);
     } else if (response->event == WATCH_EVENT_NONE) {
-        lineup->watch_ticket = 0;
+        *ticket = 0;
         if (response->result.status == CS_CHANGES_LOST || lineup_check(call, response)) {
             lineup_read(lineup, call, lineup->done);
         }
     }
+}
+
+static uint32_t ask_watch(struct lineup *lineup,
+                          struct etcd_call *call,
+                          struct cs_view key,
+                          uint64_t since)
+{
+    struct request request = {
+        .command.op = {.number = OP_WATCH,
+                       .key = key.bytes > 0 ? key : lineup->prefix,
+                       .listing.keys_only = !is_observer(lineup)},
+        .watching = {.has_since = true, .since = since, .is_exact = key.bytes > 0}};
+    return call_ask(call, &request, take_event, lineup);
 }
 
 void lineup_watch(struct lineup *lineup,
@@ -170,12 +186,10 @@ void lineup_watch(struct lineup *lineup,
                   uint64_t since,
                   call_callback *changed)
 {
-    struct request request = {
-        .command.op = {.number = OP_WATCH,
-                       .key = key.bytes > 0 ? key : lineup->prefix,
-                       .listing.keys_only = !is_observer(lineup)},
-        .watching = {.has_since = true, .since = since, .is_exact = key.bytes > 0}};
     end_watch(lineup, call);
     lineup->changed = changed;
-    lineup->watch_ticket = call_ask(call, &request, take_event, lineup);
+    lineup->watch_tickets[0] = ask_watch(lineup, call, key, since);
+    if (!is_observer(lineup)) {
+        lineup->watch_tickets[1] = ask_watch(lineup, call, lineup->own_key, since);
+    }
 }

@@ -27,7 +27,8 @@ struct lineup { // starts zeroed
     struct cs_buffer packed; // holds `found`
     void (*done)(struct etcd_call *call);
     call_callback *changed;
-    uint32_t watch_ticket; // 0: none
+    uint32_t
+        watch_tickets[2]; // of the watched key or prefix, and of the own key; 0: none
 };
 
 /* Sets the prefix. False: the name is too long, and the call has ended. */
@@ -39,8 +40,9 @@ void lineup_read(struct lineup *lineup,
                  struct etcd_call *call,
                  void (*done)(struct etcd_call *call));
 /*
- * Replaces the watch by one of this key, or of the whole prefix if that is empty. `changed` gets
- * the changes after `since`. If some are lost, the last lineup_read() is repeated.
+ * Replaces the watch by one of this key, or of the whole prefix if that is empty, and of the
+ * caller's own key. `changed` gets the changes after `since`. If some are lost, the last
+ * lineup_read() is repeated.
  */
 void lineup_watch(struct lineup *lineup,
                   struct etcd_call *call,

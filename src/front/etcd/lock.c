@@ -5,8 +5,9 @@
  *                                                                      ^         |
  *                                                       watch the key before it -+
  *
- * Each contender watches only its predecessor, so a release wakes one. It succeeds only if one read
- * shows its own key and no older one. A call that ends otherwise deletes its key.
+ * Each contender watches only its predecessor and its own key, so a release wakes one, and the end
+ * of its lease fails it at once. It succeeds only if one read shows its own key and no older one.
+ * A call that ends otherwise deletes its key.
  *
  * That delete may arrive after the client has called again, on another node, with the same lease.
  * So a call also writes a key that exists already, and deletes only its own write (K12).

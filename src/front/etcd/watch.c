@@ -209,8 +209,12 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         send_refusal(call, "rpc error: code = PermissionDenied desc = etcdserver: "
                            "permission denied");
     } else if (status == CS_OVERLOADED && !watch->is_created) {
-        send_refusal(call, "rpc error: code = ResourceExhausted desc = etcdserver: too "
-                           "many requests");
+        struct error reason;
+        (void)error_set(&reason,
+                        "rpc error: code = ResourceExhausted desc = etcdserver: too many "
+                        "requests: %.*s",
+                        (int)response->detail.bytes, (const char *)response->detail.data);
+        send_refusal(call, reason.text);
     } else {
         end_stream(call, response);
     }

@@ -64,7 +64,10 @@ static bool refuse_value(const struct parser *parser, int id, const char *hint)
 static bool applies(const struct parser *parser, enum option_id id)
 {
     uint32_t operation = parser->route->operation;
-    return option_applies(id, operation) && op_takes(operation, TABLE[id].takes);
+    // A transaction that only reads is a read; the client port refuses the option for others.
+    bool may_read = id == OPTION_MIN_REVISION && operation == OP_TXN;
+    return option_applies(id, operation) &&
+           (may_read || op_takes(operation, TABLE[id].takes));
 }
 
 /* ---- collecting ---- */

@@ -207,6 +207,11 @@ static bool refuse_operation(const struct route *route,
             "this path is a key prefix: add ?recurse to delete all keys with it (a key "
             "that ends in '/' is reached through /-/kv/)");
     }
+    if (route->kind == ROUTE_PREFIX && view_is_text(method, "DELETE")) {
+        return refuse(refusal, CS_METHOD,
+                      "DELETE is not allowed on /, even with prefix or end: use "
+                      "consens clear, or a clear in POST /-/txn");
+    }
     return refuse_method(route, method, refusal);
 }
 
