@@ -210,6 +210,10 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
             1 + (watcher->wants_previous ? history_oldest_readable(kv_history(kv))
                                          : kv_history(kv)->floor);
         uint64_t mark = kv_compaction_mark(kv);
+        // Clients read at this revision, so it is in the future only if the current one is lost.
+        if (oldest > kv_revision(kv) && watcher->sent_revision + 1 < kv_revision(kv)) {
+            oldest = kv_revision(kv);
+        }
         response.oldest_revision = mark > oldest ? mark : oldest;
     }
     finish(watches, watcher, &response);

@@ -156,7 +156,19 @@ def test_requests(node):
         [(r[2], r[3], r[4], r[6]) for r in responses],
     )
     check("each has the revision", {revision}, {r.revision for r in responses})
+    stream.ask({2: {1: 0}}, {2: {1: 2}})
+    stream.requests.put(None)
+    check("a half-closed stream without watches ends", [], list(stream.responses))
+    stream = Stream(node)
+    for request in ({1: {1: b"a"}}, {1: {1: b"b", 7: 1}}, {2: {1: 1}}, None):
+        stream.requests.put(request)
+    next(response for response in stream.responses if response[4])
+    check("one with a watch goes on", node.put(b"a"), stream.events(1)[0][0])
     stream.responses.cancel()
+    stream = Stream(node)
+    for request in ({1: {1: b"a"}}, {2: {1: 0}}, None):
+        stream.requests.put(request)
+    check("pending requests are answered first", [0, 1], [r[4] for r in stream.responses])
 
 
 def test_events(node):

@@ -128,7 +128,7 @@ static void a_new_cluster_knows_nothing_of_the_old_ones_watchers(void **state)
     (void)apply(OP_DELETE, "a");
     kv_leave_cluster(kv, 1000, 1000);
     assert_none("");
-    assert_int_equal(kv_forgotten_revision(kv), kv_revision(kv));
+    assert_int_equal(kv_forgotten_revision(kv), kv_revision(kv) - 1);
 }
 
 int main(void)

@@ -228,10 +228,21 @@ static void a_recovery_needs_tombstones_and_has_no_previous_items(void **state)
     put("a", "");
     forget_history();
     assert_hears(watch(2, 0), "3-b ");
-    assert_int_equal(finish(watch(2, OPERATION_PREV_ITEM)), 5);
+    assert_int_equal(finish(watch(2, OPERATION_PREV_ITEM)), 4);
     deletions_forget(&kv->deletions, 3);
     assert_hears(watch(3, OPERATION_PREV_ITEM), "");
-    assert_int_equal(finish(watch(2, 0)), 5);
+    assert_int_equal(finish(watch(2, 0)), 4);
+}
+
+static void a_watch_may_start_at_the_revision_of_a_restore(void **state)
+{
+    (void)state;
+    put("b", "x");
+    kv_leave_cluster(kv, 10, 1);
+    assert_int_equal(finish(watch(9, 0)), 11);
+    assert_hears(watch(10, OPERATION_PREV_ITEM), "");
+    put("b", "y");
+    assert_hears(watch(10, 0), "12+b ");
 }
 
 static struct {
@@ -278,6 +289,8 @@ static void a_recovery_is_exact_and_fails_only_for_a_gap(void **state)
         for (uint32_t i = draw_below(&seed, 4); i > 0; i--) {
             change_any(&seed);
         }
+        uint64_t lowest =
+            kv_revision(kv) > floor ? floor + 1 : floor; // never a future one
         uint64_t ticket = watch(since, 0);
         for (int i = 0; i < 4; i++) {
             nodes_flush(nodes, 0);
@@ -292,7 +305,8 @@ static void a_recovery_is_exact_and_fails_only_for_a_gap(void **state)
                 has_gap |= revision > since + 1 && revision <= floor;
             }
         }
-        assert_int_equal(finish(ticket), has_gap ? floor + 1 : 0);
+        uint64_t oldest = finish(ticket);
+        assert_in_range(oldest, has_gap ? lowest : 0, has_gap ? floor + 1 : 0);
         assert_string_equal(heard, has_gap ? "" : expected);
         lost_count += has_gap;
     }
@@ -308,6 +322,7 @@ int main(void)
         ON_NODE(progress_follows_the_events_of_its_own_connection),
         ON_NODE(old_values_do_not_push_out_the_changes),
         ON_NODE(a_recovery_needs_tombstones_and_has_no_previous_items),
+        ON_NODE(a_watch_may_start_at_the_revision_of_a_restore),
         ON_NODE(a_recovery_is_exact_and_fails_only_for_a_gap),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

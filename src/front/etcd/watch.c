@@ -43,6 +43,7 @@ struct stream {
     struct watch *batching; // it has complete revisions that are not sent yet
     const char *refusal;    // of the current request
     uint64_t held_bytes;    // by the events of all watches
+    bool has_input_ended;
 };
 
 static int compare(const struct watch *left, const struct watch *right)
@@ -358,6 +359,23 @@ static void receive(struct etcd_call *call, const ProtobufCMessage *message)
     }
 }
 
+/* etcd leaves such a stream open. Here it would use up one of the connection's streams. */
+static void drain(struct etcd_call *call)
+{
+    const struct stream *stream = call->state;
+    send_batch(call);
+    if (stream->has_input_ended && stream->count == 0 && !call->is_busy) {
+        call_end(call, FAILURE_NONE);
+    }
+}
+
+static void end_input(struct etcd_call *call)
+{
+    struct stream *stream = call->state;
+    stream->has_input_ended = true;
+    drain(call);
+}
+
 static void close_stream(struct etcd_call *call)
 {
     struct stream *stream = call->state;
@@ -373,5 +391,6 @@ static void close_stream(struct etcd_call *call)
 
 const struct etcd_handler etcd_watch_handler = {.state_bytes = sizeof(struct stream),
                                                 .receive = receive,
-                                                .drain = send_batch,
+                                                .end_input = end_input,
+                                                .drain = drain,
                                                 .close = close_stream};
