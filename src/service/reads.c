@@ -110,7 +110,7 @@ try_key(const struct replica *replica, const struct read *read, struct response 
     struct response_item found = response_item_of(&item, true);
     found.lease = item.lease;
     response->result = result_of(read, &found);
-    if (is_current && read->past.revision == 0) {
+    if (is_current) {
         response->result.ttl_left_ms =
             kv_ttl_left_ms(kv, &item, replica_log_time_ms(replica));
     }

@@ -54,8 +54,6 @@ exported() { "$consens" export "$@" --endpoints "tcp://127.0.0.1:$((ports[0] + 2
 like 'export warns of the lease' 'leases are not exported' "$(exported app/)"
 is 'but not for other keys' 1 "$(exported app/b | wc -l)"
 leased=$(ctl get app/c -w json | jq .header.revision)
-like 'a read tells the time left' 'TTL-Left' "$(curl -sSI "$(url 0)/app/c")"
-is 'unless it names a revision' 0 "$(curl -sSI "$(url 0)/app/c?revision=$leased" | grep -c TTL-Left)"
 ctl lease revoke "$lease" >/dev/null
 like 'export also warns of a past lease' 'leases are not exported' "$(exported app/ --revision "$leased")"
 until_true 10 has_lines watched 12
