@@ -1,5 +1,5 @@
 #!/bin/sh
-# deps.sh run|deb|check|check-full|soak|bench|kubernetes...: install the Debian packages that are missing,
+# deps.sh run|deb|check|check-full|ui|soak|bench|kubernetes...: install the Debian packages that are missing,
 # saying which and why. Does nothing, fast and silently, when all are there. sudo only if not root.
 set -eu
 set -f
@@ -17,7 +17,9 @@ full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppch
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
-command -v node >/dev/null && command -v npm >/dev/null || full_packages="$full_packages nodejs npm"
+node_packages=
+command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs npm'
+ui_packages='chromium fonts-dejavu-core'
 soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr debootstrap'
 bench_packages='etcd-server python3' # measured beside us, in the same run
 
@@ -28,11 +30,12 @@ for purpose in "$@"; do
     run) wanted="$wanted $run_packages" why="to build and run consens" ;;
     deb) wanted="$wanted $deb_packages" why="to build the packages of consens" ;;
     check) wanted="$wanted $check_packages" why="to build and test consens" ;;
-    check-full) wanted="$wanted $deb_packages $full_packages" why="to build, test and lint consens" ;;
+    check-full) wanted="$wanted $deb_packages $full_packages $node_packages" why="to build, test and lint consens" ;;
+    ui) wanted="$wanted $ui_packages $node_packages" why="to test the web page of consens" ;;
     soak) wanted="$wanted $soak_packages" why="for all tests of consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd" ;;
     kubernetes) wanted="$wanted jq" why="to test consens under Kubernetes" ;;
-    *) echo "usage: deps.sh run|deb|check|check-full|soak|bench|kubernetes..." >&2 && exit 2 ;;
+    *) echo "usage: deps.sh run|deb|check|check-full|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
 done
 

@@ -15,7 +15,10 @@ deps-check-full: ## install also those of `make check-full`
 	@config/deps.sh run check check-full
 
 deps-soak: ## install also those of `make soak`
-	@config/deps.sh run check check-full soak
+	@config/deps.sh run check check-full ui soak
+
+deps-ui: ## install also Chromium and Node, for `make ui`
+	@config/deps.sh run check ui
 
 deps-kubernetes: ## install also Debian's packages for `make kubernetes`
 	@config/deps.sh run check kubernetes
@@ -226,6 +229,9 @@ system: ## real processes: kill, pause, restart
 system-full: $(LIBCONSENS) $(CHAOS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
+ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=PATTERN chooses tests by name
+	@CONSENS=$(PROGRAM) tests/ui/run.sh test
+
 FLOOD_SECONDS ?= 6
 flood: program ## strangers flood all ports of a secure cluster for FLOOD_SECONDS=6: clients are served
 	@FLOOD_SECONDS=$(FLOOD_SECONDS) tests/flood/run.sh
@@ -333,13 +339,16 @@ tidy: ## sizes, banned calls, tabs, threads named, tests present, known rules, m
 
 LINT_FILES := $(filter src/%.c loadtest/%.c,$(C_FILES))
 LINT_FLAGS := -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -Itests -I.
-lint: shellcheck pyflakes clang-tidy cppcheck ## all linters; tests/tools/lint.sh takes single files
+lint: shellcheck pyflakes ui-lint clang-tidy cppcheck ## all linters; tests/tools/lint.sh takes single files
 
 shellcheck:
 	@tests/tools/lint.sh shell
 
 pyflakes:
 	@tests/tools/lint.sh python
+
+ui-lint: ## tsc and eslint on the web page, and a validator on the OpenAPI description
+	@code=0; for tool in tsc eslint openapi; do tests/ui/run.sh $$tool || code=1; done; exit $$code
 
 clang-tidy: generated
 	@JOBS=$(JOBS) tests/tools/lint.sh c

@@ -81,6 +81,7 @@ tier_soak() {
     echo "the same seeds again: make soak SEED=$seed"
     step build plain "${make[@]}" programs explorers
     step lint plain "${make[@]}" -j1 -k lint
+    step ui counts "${make[@]}" ui
     step models counts "${make[@]}" models
     step mutants counts "${make[@]}" mutants
     step monitor-mutants counts "${make[@]}" monitor-mutants

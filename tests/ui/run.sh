@@ -1,0 +1,18 @@
+#!/usr/bin/env bash
+# run.sh tsc|eslint|openapi|test [FILE...]: one of the linters, or the browser tests. README.md has the details.
+set -eu
+cd "$(dirname "$0")/../.."
+[ -n "${UI_MODULES:-}" ] || tests/tools/npm.sh tests/ui build/ui
+bin=${UI_MODULES:-build/ui}/node_modules/.bin
+files=("${@:2}")
+
+case ${1:-} in
+tsc) exec "$bin/tsc" --project tests/ui/tsconfig.json ;;
+eslint)
+    [ ${#files[@]} -gt 0 ] || files=(src/ui tests/ui)
+    exec "$bin/eslint" --config tests/ui/eslint.config.mjs --max-warnings 0 "${files[@]}"
+    ;;
+openapi) exec node tests/ui/validate_openapi.mjs ;;
+test) exec node --test-reporter=./tests/ui/reporter.mjs tests/ui/run.mjs "${files[@]}" ;;
+*) echo "usage: run.sh tsc|eslint|openapi|test [FILE...]" >&2 && exit 2 ;;
+esac
