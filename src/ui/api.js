@@ -1,0 +1,222 @@
+// Requests to the node that served the page, through its public HTTP API.
+
+/**
+ * @typedef {object} ApiRequest Describes a request once, both to send it and to show it as a curl line.
+ * @property {string} path starts with "/", is percent-encoded, and includes the query
+ * @property {string} [method] GET by default
+ * @property {Record<string, string>} [headers]
+ * @property {Uint8Array | string} [body]
+ */
+
+/**
+ * @typedef {object} Options
+ * @property {AbortSignal} [signal] rejects the call with the signal's reason, which is no ApiError
+ * @property {number} [timeoutMs] the longest silence of the node, before the response or within its body
+ */
+
+/** @typedef {{status: number, headers: Headers, body: Uint8Array}} Reply */
+/** @typedef {{code?: string, detail?: string, applied?: string, retryable?: boolean}} Problem */
+/** @typedef {{token?: string, certificate?: boolean}} Credential */
+
+// Twice the node's default timeout, so that its own answer arrives first.
+const TIMEOUT_MS = 10_000;
+// An idle watch sends an event every 15 s.
+const STREAM_TIMEOUT_MS = 40_000;
+
+/** The URL of the API, without a final slash. The page is at ROOT/-/ui/, also behind a proxy's path prefix. */
+export const ROOT = new URL('../..', location.href).href.slice(0, -1);
+
+export class ApiError extends Error {
+  /**
+   * @param {number} status 0 if the node did not answer
+   * @param {Problem} problem
+   * @param {Headers} headers
+   */
+  constructor(status, problem, headers = new Headers()) {
+    super(problem.detail ?? `The request failed with status ${status}.`);
+    this.status = status;
+    this.headers = headers;
+    /** The node's whole error object. */
+    this.problem = problem;
+    this.code = problem.code ?? '';
+    this.detail = this.message;
+    /** "no", or "unknown" if a write may have been applied. */
+    this.applied = problem.applied ?? 'unknown';
+    this.retryable = problem.retryable ?? false;
+  }
+}
+
+/**
+ * The message of a caught error, as a sentence.
+ * @param {unknown} error
+ */
+export function explain(error) {
+  const text = error instanceof Error ? error.message : String(error);
+  // A message may start with a node's name, which must keep its case.
+  return text.replace(/^[a-z](?=[a-z]* )/, (letter) => letter.toUpperCase()).replace(/(?<![.?!])$/, '.');
+}
+
+/** Emits "change" when `online` changes, and "unauthorized" when the node rejects the current credential. */
+class Connection extends EventTarget {
+  online = true;
+
+  /** @param {boolean} online */
+  report(online) {
+    if (online === this.online) return;
+    this.online = online;
+    this.dispatchEvent(new Event('change'));
+  }
+}
+
+export const connection = new Connection();
+
+/**
+ * Resolves once the node answers, or the signal aborts. The frame probes the node every second.
+ * @param {AbortSignal} signal
+ * @returns {Promise<void>}
+ */
+export function whenOnline(signal) {
+  return new Promise((resolve) => {
+    const done = () => {
+      connection.removeEventListener('change', done);
+      signal.removeEventListener('abort', done);
+      resolve();
+    };
+    connection.addEventListener('change', done);
+    signal.addEventListener('abort', done);
+    if (connection.online || signal.aborted) done();
+  });
+}
+
+/** @type {Credential} */
+let credential = {};
+
+export function getCredential() {
+  return credential;
+}
+
+/** @param {Credential} next */
+export function setCredential(next) {
+  credential = next;
+}
+
+/**
+ * @param {Response} response
+ * @returns {Promise<Problem>}
+ */
+async function readProblem(response) {
+  const text = await response.text();
+  if (!response.headers.has('Consens-Node')) {
+    return { code: 'unreachable', detail: `A proxy answered with status ${response.status}.`, retryable: true };
+  }
+  if (text && response.headers.get('Content-Type')?.includes('json')) return JSON.parse(text);
+  return { detail: text.trim() || response.statusText, applied: response.status === 504 ? 'unknown' : 'no' };
+}
+
+/**
+ * Sends a request and passes its body to `onChunk`. Throws an ApiError unless the status is 2xx and the body is whole.
+ * @param {ApiRequest} request
+ * @param {(chunk: Uint8Array, headers: Headers) => void} onChunk
+ * @param {Options} [options]
+ * @returns {Promise<Response>} with its body consumed
+ */
+export async function receive(request, onChunk, { signal, timeoutMs = TIMEOUT_MS } = {}) {
+  const used = credential;
+  const headers = new Headers({ Accept: 'application/json', ...request.headers });
+  if (used.token) headers.set('Authorization', `Bearer ${used.token}`);
+  const stop = new AbortController();
+
+  /**
+   * @template T
+   * @param {Promise<T>} step
+   */
+  async function inTime(step) {
+    const timer = setTimeout(() => stop.abort(), timeoutMs);
+    try {
+      return await step;
+    } catch {
+      signal?.throwIfAborted();
+      connection.report(false);
+      const detail = stop.signal.aborted ? 'The node did not answer in time.' : 'The connection to the node failed.';
+      throw new ApiError(0, { code: 'unreachable', detail, retryable: true });
+    } finally {
+      clearTimeout(timer);
+    }
+  }
+
+  const response = await inTime(
+    fetch(ROOT + request.path, {
+      method: request.method ?? 'GET',
+      headers,
+      body: /** @type {BodyInit | undefined} */ (request.body) ?? null,
+      // With credentials, a browser answers 401 with its own password dialog. A client certificate needs them.
+      credentials: used.certificate ? 'same-origin' : 'omit',
+      redirect: 'error',
+      signal: signal ? AbortSignal.any([signal, stop.signal]) : stop.signal,
+    }),
+  );
+  connection.report(response.ok || response.headers.has('Consens-Node'));
+  if (!response.ok) {
+    const error = new ApiError(response.status, await inTime(readProblem(response)), response.headers);
+    if (error.status === 401 && used === credential) connection.dispatchEvent(new Event('unauthorized'));
+    throw error;
+  }
+  const reader = response.body?.getReader();
+  while (reader) {
+    const { value } = await inTime(reader.read());
+    if (!value) break;
+    try {
+      onChunk(value, response.headers);
+    } catch (error) {
+      stop.abort();
+      throw error;
+    }
+  }
+  signal?.throwIfAborted();
+  return response;
+}
+
+/**
+ * @param {ApiRequest} request
+ * @param {Options} [options]
+ * @returns {Promise<Reply>}
+ */
+export async function send(request, options) {
+  /** @type {Uint8Array[]} */
+  const chunks = [];
+  const { status, headers } = await receive(request, (chunk) => chunks.push(chunk), options);
+  const body = new Uint8Array(chunks.reduce((sum, chunk) => sum + chunk.length, 0));
+  let at = 0;
+  for (const chunk of chunks) {
+    body.set(chunk, at);
+    at += chunk.length;
+  }
+  return { status, headers, body };
+}
+
+/**
+ * @param {Reply} reply
+ * @returns {unknown}
+ */
+export function json(reply) {
+  return JSON.parse(new TextDecoder().decode(reply.body));
+}
+
+/**
+ * Calls `onEvent` for each line of JSON, and resolves when the node ends the stream.
+ * @param {ApiRequest} request
+ * @param {(event: unknown) => void} onEvent may throw to end the stream
+ * @param {Options} [options]
+ */
+export async function stream(request, onEvent, options) {
+  const decoder = new TextDecoder();
+  let rest = '';
+  const onChunk = (/** @type {Uint8Array} */ chunk) => {
+    const lines = decoder.decode(chunk, { stream: true }).split('\n');
+    lines[0] = rest + lines[0];
+    rest = lines.pop() ?? '';
+    for (const line of lines) if (line) onEvent(JSON.parse(line));
+  };
+  const headers = { Accept: 'application/x-ndjson, application/problem+json', ...request.headers };
+  await receive({ ...request, headers }, onChunk, { timeoutMs: STREAM_TIMEOUT_MS, ...options });
+}

@@ -1,0 +1,147 @@
+// Builds elements. A string always becomes a text node, so no key, value or name can turn into markup.
+
+/** @typedef {Node | string | null | undefined | false} Child */
+/** @typedef {Record<string, string | number | boolean | null | undefined | ((event: never) => unknown)>} Attributes */
+
+const TOAST_MS = 5000;
+
+// Strokes on a grid of 24 by 24.
+const CIRCLE = 'M12 3a9 9 0 1 0 0 18a9 9 0 1 0 0-18';
+const ICONS = {
+  ok: `${CIRCLE}M8 12.5l3 3l5-6`,
+  warning: 'M12 4l9.5 16h-19zM12 10v4M12 17v.1',
+  error: `${CIRCLE}M9 9l6 6M15 9l-6 6`,
+  info: `${CIRCLE}M12 11v5M12 8v.1`,
+  clock: `${CIRCLE}M12 7v5l3 2`,
+  check: 'M5 13l4 4l10-10',
+  close: 'M6 6l12 12M18 6l-12 12',
+  plus: 'M12 5v14M5 12h14',
+  chevron: 'M9 6l6 6l-6 6',
+  copy: 'M9 9h11v11h-11zM5 15h-1v-11h11v1',
+  download: 'M12 4v11M7 11l5 5l5-5M5 20h14',
+  edit: 'M4 20l1-4l11-11l3 3l-11 11zM14 7l3 3',
+  trash: 'M4 7h16M9 7v-3h6v3M6 7l1 13h10l1-13',
+  search: 'M11 4a7 7 0 1 0 0 14a7 7 0 1 0 0-14M16 16l5 5',
+  folder: 'M3 6h6l2 2h10v11h-18z',
+  key: 'M8 12a4 4 0 1 0 0 8a4 4 0 1 0 0-8M11 13l9-9M16 8l3 3',
+  lock: 'M5 11h14v9h-14zM8 11v-3a4 4 0 0 1 8 0v3',
+  swap: 'M4 8h15M15 4l4 4l-4 4M20 16h-15M9 12l-4 4l4 4',
+  system: 'M3 5h18v11h-18zM9 20h6M12 16v4',
+  light: 'M12 8a4 4 0 1 0 0 8a4 4 0 1 0 0-8M12 2v2M12 20v2M2 12h2M20 12h2M5 5l1 1M18 18l1 1M5 19l1-1M18 6l1-1',
+  dark: 'M20 14a8 8 0 1 1-10-10a7 7 0 0 0 10 10',
+};
+
+/** @typedef {keyof typeof ICONS} IconName */
+
+/** @param {Child[]} children */
+function present(children) {
+  return children.flatMap((child) => child || []);
+}
+
+/**
+ * @template {Element} T
+ * @param {T} element
+ * @param {Attributes} attributes
+ * @param {Child[]} children
+ */
+function build(element, attributes, children) {
+  for (const [name, value] of Object.entries(attributes)) {
+    if (typeof value === 'function') {
+      element.addEventListener(name.slice('on'.length), /** @type {EventListener} */ (value));
+    } else if (value !== false && value !== null && value !== undefined) {
+      element.setAttribute(name, value === true ? '' : String(value));
+    }
+  }
+  element.append(...present(children));
+  return element;
+}
+
+/**
+ * h('button', { class: 'button', disabled: false, onclick: save }, 'Save'). Give ARIA states as strings.
+ * @template {keyof HTMLElementTagNameMap} K
+ * @param {K} tag
+ * @param {Attributes} [attributes]
+ * @param {...Child} children
+ * @returns {HTMLElementTagNameMap[K]}
+ */
+export function h(tag, attributes = {}, ...children) {
+  return build(document.createElement(tag), attributes, children);
+}
+
+/**
+ * @template {keyof SVGElementTagNameMap} K
+ * @param {K} tag
+ * @param {Attributes} [attributes]
+ * @param {...Child} children
+ * @returns {SVGElementTagNameMap[K]}
+ */
+export function svg(tag, attributes = {}, ...children) {
+  return build(document.createElementNS('http://www.w3.org/2000/svg', tag), attributes, children);
+}
+
+/** @param {IconName} name */
+export function icon(name) {
+  return svg('svg', { class: 'icon', viewBox: '0 0 24 24', 'aria-hidden': 'true' }, svg('path', { d: ICONS[name] }));
+}
+
+/**
+ * Replaces the children.
+ * @param {Element} parent
+ * @param {...Child} children
+ */
+export function fill(parent, ...children) {
+  parent.replaceChildren(...present(children));
+}
+
+/**
+ * Replaces the children only if they differ, so that polling keeps the focus and the selection. Listeners are not
+ * compared.
+ * @param {Element} parent
+ * @param {...Child} children
+ */
+export function update(parent, ...children) {
+  const next = parent.cloneNode();
+  fill(/** @type {Element} */ (next), ...children);
+  if (!next.isEqualNode(parent)) parent.replaceChildren(...next.childNodes);
+}
+
+/**
+ * @param {'ok' | 'warning' | 'error' | 'info'} kind
+ * @param {...Child} children
+ */
+export function notice(kind, ...children) {
+  return h('div', { class: `notice ${kind}` }, icon(kind), h('div', {}, ...children));
+}
+
+/**
+ * Stands in for content that does not exist or could not be loaded.
+ * @param {IconName} name
+ * @param {string} title
+ * @param {...Child} children
+ */
+export function emptyState(name, title, ...children) {
+  return h('div', { class: 'empty' }, icon(name), h('p', { class: 'empty-title' }, title), ...children);
+}
+
+/**
+ * Opens a modal dialog. Escape or close() removes it and returns the focus.
+ * @param {string} title
+ * @param {...Child} children
+ */
+export function openDialog(title, ...children) {
+  const dialog = h('dialog', { 'aria-label': title }, h('h2', {}, title), ...children);
+  dialog.addEventListener('close', () => dialog.remove());
+  document.body.append(dialog);
+  dialog.showModal();
+  return dialog;
+}
+
+/**
+ * Confirms a finished action for a few seconds, also to screen readers.
+ * @param {string} text
+ */
+export function toast(text) {
+  const message = h('div', { class: 'toast' }, icon('check'), text);
+  document.getElementById('toasts')?.replaceChildren(message);
+  setTimeout(() => message.remove(), TOAST_MS);
+}
