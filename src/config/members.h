@@ -41,6 +41,11 @@ bool members_is_ipv6_only(const struct settings_node *node);
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);
 
+/* The same for the HTTP API, with the scheme "http://" or "https://". "": it is not known. */
+void members_http_url(const struct settings_node *node,
+                      const char *scheme,
+                      char out_text[SETTINGS_TEXT_BYTES]);
+
 /* The same for etcd's API, with the scheme "http://" or "https://". "": the node has none. */
 void members_etcd_url(const struct settings_node *node,
                       const char *scheme,

@@ -41,6 +41,18 @@ void members_secure_endpoint(const struct settings_node *node,
     reach_endpoint(node, address_of("tcp://", endpoint), "tcp://", out_text);
 }
 
+void members_http_url(const struct settings_node *node,
+                      const char *scheme,
+                      char out_text[SETTINGS_TEXT_BYTES])
+{
+    struct address address;
+    struct error unused;
+    out_text[0] = '\0';
+    if (address_read("", node->http, &address, &unused)) {
+        reach_endpoint(node, address, scheme, out_text);
+    }
+}
+
 void members_etcd_url(const struct settings_node *node,
                       const char *scheme,
                       char out_text[SETTINGS_TEXT_BYTES])

@@ -440,10 +440,17 @@ static void create_service(struct engine *engine, const char *version)
         outgoing_warn(OUTGOING_DIRECTORY, engine->settings, &engine->port_warning);
     // While `insecure` is set, the clients that do not use TLS yet must keep working.
     bool is_secure = settings_security(engine->settings) == SETTINGS_SECURE;
-    members_etcd_url(&engine->settings->nodes[engine->settings->node_index],
-                     is_secure ? "https://" : "http://", engine->etcd_url);
+    const char *scheme = is_secure ? "https://" : "http://";
+    const struct settings_node *nodes = engine->settings->nodes;
+    members_etcd_url(&nodes[engine->settings->node_index], scheme, engine->etcd_url);
+    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
+        char *url = engine->url_texts[seat];
+        members_http_url(&nodes[seat], scheme, url);
+        engine->seat_urls[seat] = url[0] != '\0' ? url : NULL;
+    }
     const struct service_settings settings = {
         .seat_addresses = engine->seat_addresses,
+        .seat_urls = engine->seat_urls,
         .cluster_name = engine->settings->cluster_name,
         .version = version,
         .durability = engine->settings->log_durability,

@@ -46,8 +46,10 @@ struct engine {
     const struct settings *settings;
     const char *seat_names[SETTINGS_NODES_MAX];
     const char *seat_addresses[SETTINGS_NODES_MAX]; // advertised peer addresses
-    char etcd_url[SETTINGS_TEXT_BYTES];             // borrowed by the service
-    struct error port_warning;                      // borrowed by the service
+    const char *seat_urls[SETTINGS_NODES_MAX];      // into url_texts; NULL: unknown
+    char url_texts[SETTINGS_NODES_MAX][SETTINGS_TEXT_BYTES];
+    char etcd_url[SETTINGS_TEXT_BYTES]; // borrowed by the service
+    struct error port_warning;          // borrowed by the service
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;

@@ -41,7 +41,7 @@ static bool is_learner(const struct replica *replica, uint32_t seat)
                : paxos_member_of(core, seat).is_guest;
 }
 
-static bool is_full(const struct replica *replica)
+bool cluster_is_full(const struct replica *replica)
 {
     uint64_t bytes = kv_bytes(replica_state(replica)) + kv_growth_max(1, 1);
     return bytes > replica_state_limit(replica).bytes_max ||
@@ -68,7 +68,7 @@ void cluster_write_report(const struct replica *replica,
     if (sight != SEES_NOTHING) {
         const char *leader = replica_leader_name(replica);
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
-        report.is_full = is_full(replica);
+        report.is_full = cluster_is_full(replica);
     }
     if (sight == SEES_ALL) {
         report.decided = replica_view(replica)->decided;

@@ -16,6 +16,9 @@ void cluster_stamp(const struct replica *replica,
 /* At least 1 and below 2^53. A higher ballot has a higher term; cluster.c has the exception. */
 uint64_t cluster_term_of(struct paxos_ballot ballot);
 
+/* Whether this node rejects new values, at the quota or for lack of disk space. */
+bool cluster_is_full(const struct replica *replica);
+
 /*
  * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
  * the leader, the learners and is_full; the right monitor adds peer addresses, slots and bytes.

@@ -17,7 +17,7 @@ static bool is_catching_up(const struct replica *replica)
 }
 
 /* Heartbeats need no disk, so a quorum may acknowledge them and still store nothing. */
-static bool is_stalled(const struct replica *replica)
+bool health_is_stalled(const struct replica *replica)
 {
     return replica_view(replica)->length > replica_view(replica)->decided &&
            replica_storage_of(replica).space_error == NULL &&
@@ -48,7 +48,7 @@ static enum cs_status add_delay(const struct replica *replica, struct error *out
 {
     const struct paxos_view *view = replica_view(replica);
     const char *leader = replica_name(replica, view->leader_seat);
-    if (is_stalled(replica)) {
+    if (health_is_stalled(replica)) {
         error_add(out,
                   "%s has seen no commit for %llu ms, although writes are pending: a "
                   "quorum cannot store them in time. Check the disks of the nodes and "
@@ -84,7 +84,7 @@ enum cs_status health_find_readiness(const struct replica *replica, struct error
 
 bool health_is_ready(const struct replica *replica)
 {
-    return find_state(replica) == CS_OK && !is_stalled(replica) &&
+    return find_state(replica) == CS_OK && !health_is_stalled(replica) &&
            !is_catching_up(replica);
 }
 

@@ -141,6 +141,9 @@ static void write_warnings(const struct status_facts *facts, struct json *json)
     }
     json_close_array(json);
     buffer_fini(&texts);
+    struct error summary;
+    json_put_text(json, "health", summary_write(facts->replica, count, &summary));
+    json_put_text(json, "summary", summary.text);
 }
 
 static enum cs_status respond_status(const struct status_facts *facts,
@@ -184,11 +187,27 @@ static const char *member_role(const struct replica *replica,
     return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
 }
 
+/* A peer reports only its level, which is the minor number of its release. */
+static void write_version(const struct status_facts *facts,
+                          uint32_t seat,
+                          uint32_t level,
+                          struct json *json)
+{
+    char text[32];
+    (void)snprintf(text, sizeof text, LEVEL_RELEASE_FORMAT, level);
+    bool is_own = seat == replica_settings_of(facts->replica)->core.seat;
+    json_put_text(json, "version",
+                  is_own                ? facts->settings->version
+                  : level > LEVEL_FIRST ? text
+                                        : NULL);
+}
+
 static void
 write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
 {
     const struct replica *replica = facts->replica;
     const char *const *addresses = facts->settings->seat_addresses;
+    const char *const *urls = facts->settings->seat_urls;
     const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
     bool is_silent = !is_heard(replica, seat);
     bool is_known = member.is_known && !member.is_guest;
@@ -207,6 +226,8 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     json_put_u64_or_null(json, "round_trip_ms", member.is_answering,
                          member.round_trip_ms);
     json_put_u64_or_null(json, "level", is_known, member.level);
+    write_version(facts, seat, is_known ? member.level : 0, json);
+    json_put_text(json, "url", urls != NULL ? urls[seat] : NULL);
     json_close_object(json);
 }
 

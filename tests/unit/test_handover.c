@@ -91,10 +91,12 @@ static void members_show_what_this_node_knows(void **state)
     expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":null,\"durable\":0,\"decided\":0,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":4},"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":4,"
+           "\"version\":\"test\",\"url\":null},"
            "{\"name\":\"n2\",\"seat\":1,"
            "\"role\":null,\"address\":null,\"durable\":null,\"decided\":null,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null}");
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null,"
+           "\"version\":null,\"url\":null}");
     uint32_t leader = nodes_run_until_led(nodes);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
     nodes_run(nodes, 300);
@@ -103,8 +105,10 @@ static void members_show_what_this_node_knows(void **state)
         (void)snprintf(text, sizeof text,
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
                        "\"address\":null,\"durable\":1,\"decided\":1,\"behind\":0,"
-                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":4}",
-                       leader + 1, leader, seat == leader ? "null" : "1");
+                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":4,"
+                       "\"version\":\"%s\",",
+                       leader + 1, leader, seat == leader ? "null" : "1",
+                       seat == leader ? "test" : "0.4.0");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }
     nodes_kill(nodes, (leader + 1) % 3);

@@ -21,6 +21,15 @@ static void expect(struct nodes *nodes,
     }
 }
 
+#define EXPECT_SUMMARY(nodes, seat, health, ...)                                         \
+    do {                                                                                 \
+        struct error wanted = {"\"health\":\"" health "\",\"summary\":\""};              \
+        error_add(&wanted, __VA_ARGS__);                                                 \
+        expect(nodes, seat, OP_STATUS, CS_OK, wanted.text);                              \
+    } while (0)
+
+#define NO_RESERVE ": the cluster works, but cannot lose another node.\""
+
 static struct nodes *make_ready(uint32_t *out_leader)
 {
     struct nodes *nodes = nodes_new(3);
@@ -30,6 +39,8 @@ static struct nodes *make_ready(uint32_t *out_leader)
     for (uint32_t seat = 0; seat < 3; seat++) {
         expect(nodes, seat, OP_READY, CS_OK, "");
         expect(nodes, seat, OP_STATUS, CS_OK, "\"failures_tolerated\":1,\"warnings\":[]");
+        EXPECT_SUMMARY(nodes, seat, "ok",
+                       "All 3 nodes are healthy, and the cluster can lose 1.\"");
     }
     return nodes;
 }
@@ -75,6 +86,8 @@ static void a_learner_is_no_reserve(void **state)
         expect(nodes, seat, OP_READY, CS_OK, "");
         expect(nodes, seat, OP_STATUS, CS_OK, "\"failures_tolerated\":0");
         expect(nodes, seat, OP_STATUS, CS_OK, "does not vote");
+        EXPECT_SUMMARY(nodes, seat, "degraded", "n%u does not vote" NO_RESERVE,
+                       (leader + 1) % 3 + 1);
     }
     nodes_free(&nodes);
 }
@@ -91,6 +104,8 @@ static void a_leader_among_learners_is_not_ready_and_refuses_for_certain(void **
     assert_false(health_is_ready(nodes->node[leader].replica));
     nodes_run(nodes, 1500);
     expect(nodes, leader, OP_READY, CS_NO_QUORUM, "do not vote");
+    EXPECT_SUMMARY(nodes, leader, "down", "n%u has no quorum and cannot serve: n",
+                   leader + 1);
     uint64_t write = nodes_put(nodes, leader, "k", "w");
     assert_int_equal(nodes_await(nodes, write, 10)->reply.result.status, CS_NO_QUORUM);
     nodes_free(&nodes);
@@ -108,6 +123,7 @@ static void no_node_is_ready_while_most_disks_hang(void **state)
     for (uint32_t seat = 0; seat < 3; seat++) {
         expect(nodes, seat, OP_READY, CS_NO_QUORUM, "Check the disks");
         expect(nodes, seat, OP_STATUS, CS_OK, "Check the disks");
+        EXPECT_SUMMARY(nodes, seat, "down", "n%u cannot get its writes stored", seat + 1);
     }
     nodes->node[(leader + 1) % 3].is_disk_held = false;
     nodes->node[(leader + 2) % 3].is_disk_held = false;
@@ -129,6 +145,11 @@ static void a_follower_whose_disk_hangs_is_no_reserve(void **state)
     for (uint32_t seat = 0; seat < 3; seat++) {
         expect(nodes, seat, OP_STATUS, CS_OK,
                "\"failures_tolerated\":0,\"warnings\":[\"the log of n");
+        if (seat != (leader + 1) % 3) {
+            EXPECT_SUMMARY(nodes, seat, "degraded",
+                           "n%u has stopped storing writes" NO_RESERVE,
+                           (leader + 1) % 3 + 1);
+        }
     }
     nodes->node[(leader + 1) % 3].is_disk_held = false;
     nodes_run(nodes, 500);
@@ -181,10 +202,52 @@ static void a_follower_that_lags_is_not_ready(void **state)
     (void)nodes_put(nodes, leader, "k", "w");
     nodes_run(nodes, 1010);
     expect(nodes, late, OP_READY, CS_STARTING, "is catching up");
+    EXPECT_SUMMARY(nodes, late, "down", "n%u is catching up", late + 1);
     expect(nodes, leader, OP_READY, CS_OK, "");
     nodes->filter = NULL;
     nodes_run(nodes, 500);
     expect(nodes, late, OP_READY, CS_OK, "");
+    nodes_free(&nodes);
+}
+
+static void the_summary_counts_down_as_nodes_fail(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(5);
+    EXPECT_SUMMARY(nodes, 0, "down", "n1 is waiting for the cluster to form");
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 500);
+    EXPECT_SUMMARY(nodes, 0, "ok",
+                   "All 5 nodes are healthy, and the cluster can lose 2.");
+    nodes_kill(nodes, 4);
+    nodes_run(nodes, 2000);
+    EXPECT_SUMMARY(nodes, 0, "degraded",
+                   "n5 is unreachable: the cluster works, and can lose 1 more.\"");
+    nodes_kill(nodes, 3);
+    nodes_run(nodes, 2000);
+    EXPECT_SUMMARY(nodes, 0, "degraded", "n4 and n5 are unreachable" NO_RESERVE);
+    nodes_kill(nodes, 2);
+    nodes_run(nodes, 2000);
+    EXPECT_SUMMARY(nodes, 0, "down",
+                   "n1 has no quorum and cannot serve: n3, n4 and n5 are unreachable.\"");
+    nodes_free(&nodes);
+}
+
+static void a_small_cluster_is_healthy_only_without_warnings(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(1);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 500);
+    EXPECT_SUMMARY(nodes, 0, "ok",
+                   "The only node is healthy, and the cluster cannot lose it.\"");
+    nodes_free(&nodes);
+    nodes = nodes_new(2);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 500);
+    EXPECT_SUMMARY(
+        nodes, 0, "degraded",
+        "Both nodes are up, and the cluster cannot lose either; 1 warning needs attention.\"");
     nodes_free(&nodes);
 }
 
@@ -197,6 +260,8 @@ int main(void)
         cmocka_unit_test(a_follower_whose_disk_hangs_is_no_reserve),
         cmocka_unit_test(a_node_that_only_a_third_one_reaches_is_named_as_unreachable),
         cmocka_unit_test(a_follower_that_lags_is_not_ready),
+        cmocka_unit_test(the_summary_counts_down_as_nodes_fail),
+        cmocka_unit_test(a_small_cluster_is_healthy_only_without_warnings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

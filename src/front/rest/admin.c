@@ -49,6 +49,11 @@ bool admin_serve_status(struct exchange *exchange)
     json_open_array(&json, "warnings");
     json_put_text(&json, NULL, exchange->refusal.detail);
     json_close_array(&json);
+    struct error summary;
+    (void)error_set(&summary, "%s is loading its data and cannot serve yet.",
+                    exchange->labels.node);
+    json_put_text(&json, "health", "down");
+    json_put_text(&json, "summary", summary.text);
     return close_body(exchange, &json);
 }
 

@@ -1,0 +1,122 @@
+/* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
+#include "service/cluster.h"
+#include "service/health.h"
+
+/* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
+static void add_clause(const struct replica *replica,
+                       uint32_t seats,
+                       const char *of_one,
+                       const char *of_several,
+                       struct error *out)
+{
+    const char *separator = out->text[0] != '\0' ? ", and " : "";
+    for (uint32_t left = seats; left != 0; left &= left - 1) {
+        error_add(out, "%s%s", separator,
+                  replica_name(replica, (uint32_t)__builtin_ctz(left)));
+        separator = __builtin_popcount(left) == 2 ? " and " : ", ";
+    }
+    if (seats != 0) {
+        error_add(out, " %s", __builtin_popcount(seats) == 1 ? of_one : of_several);
+    }
+}
+
+/* Names the members that do not count as voters. */
+static struct error list_faults(const struct replica *replica)
+{
+    const struct paxos_view *view = replica_view(replica);
+    uint32_t all = (1u << replica_settings_of(replica)->core.member_count) - 1;
+    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
+    uint32_t heard = all & (view->heard_mask | own);
+    // A node that does not vote may not learn whether the others do.
+    uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
+    struct error faults = {0};
+    add_clause(replica, all & ~heard, "is unreachable", "are unreachable", &faults);
+    add_clause(replica, heard & ~voters, "does not vote", "do not vote", &faults);
+    add_clause(replica, heard & voters & replica_liveness_of(replica)->stuck_mask,
+               "has stopped storing writes", "have stopped storing writes", &faults);
+    return faults;
+}
+
+/* For a node that is not ready. The text follows its name. */
+static const char *find_obstacle(const struct replica *replica)
+{
+    const struct paxos_view *view = replica_view(replica);
+    if (replica_is_stopping(replica)) {
+        return "is shutting down";
+    }
+    if (paxos_config_of(replica_core(replica))->is_guest != 0) {
+        return "is a learner and cannot serve until it has caught up";
+    }
+    if (view->role == PAXOS_FORMING) {
+        return "is waiting for the cluster to form";
+    }
+    if (!replica_hears_quorum(replica)) {
+        return "has no quorum and cannot serve";
+    }
+    if (replica_is_behind(replica) || replica_is_receiving(replica) ||
+        view->lost_first != 0) {
+        return "is recovering its data and cannot serve yet";
+    }
+    if (view->role == PAXOS_GATED) {
+        return "is starting and cannot serve yet";
+    }
+    if (view->leader_seat == NO_SEAT || !view->happy) {
+        return "has no leader and cannot serve until one is elected";
+    }
+    return health_is_stalled(replica) ? "cannot get its writes stored by a quorum in time"
+                                      : "is catching up and cannot serve yet";
+}
+
+static void
+add_faulty(const struct replica *replica, const char *faults, struct error *out)
+{
+    uint32_t tolerated = health_count_tolerated(replica);
+    if (tolerated == 0) {
+        error_add(out, "%s: the cluster works, but cannot lose another node", faults);
+    } else {
+        error_add(out, "%s: the cluster works, and can lose %u more", faults, tolerated);
+    }
+}
+
+static void
+add_complete(const struct replica *replica, const char *state, struct error *out)
+{
+    uint32_t count = replica_settings_of(replica)->core.member_count;
+    if (count == 1) {
+        error_add(out, "The only node is %s, and the cluster cannot lose it", state);
+    } else if (count == 2) {
+        error_add(out, "Both nodes are %s, and the cluster cannot lose either", state);
+    } else {
+        error_add(out, "All %u nodes are %s, and the cluster can lose %u", count, state,
+                  health_count_tolerated(replica));
+    }
+}
+
+const char *
+summary_write(const struct replica *replica, uint32_t warning_count, struct error *out)
+{
+    const char *own = replica_own_name(replica);
+    const struct error faults = list_faults(replica);
+    bool has_faults = faults.text[0] != '\0';
+    if (!health_is_ready(replica)) {
+        (void)error_set(out, "%s %s%s%s.", own, find_obstacle(replica),
+                        has_faults ? ": " : "", faults.text);
+        return "down";
+    }
+    bool is_full = cluster_is_full(replica);
+    bool is_well = !has_faults && !is_full && warning_count == 0;
+    out->text[0] = '\0';
+    if (has_faults) {
+        add_faulty(replica, faults.text, out);
+    } else {
+        add_complete(replica, is_well ? "healthy" : "up", out);
+    }
+    if (is_full) {
+        error_add(out, "; %s rejects new values for lack of space", own);
+    } else if (!has_faults && warning_count > 0) {
+        error_add(out, "; %u %s attention", warning_count,
+                  warning_count == 1 ? "warning needs" : "warnings need");
+    }
+    error_add(out, ".");
+    return is_well ? "ok" : "degraded";
+}
