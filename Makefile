@@ -118,7 +118,7 @@ $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/proto/%.proto
 # ---- the program and libconsens -----------------------------------------------------------
 
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-OBJECTS := $(call objects,src/*/*.c src/*/*/*.c) $(B)/etcd.pb-c.o
+OBJECTS := $(call objects,src/*/*.c src/*/*/*.c) $(B)/etcd.pb-c.o $(B)/assets.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
 SONAME  := libconsens.so.0
@@ -141,6 +141,17 @@ $(B)/src/%.o: src/%.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -c $< -o $@
 $(B)/etcd.pb-c.o: $(GENERATED)/etcd.pb-c.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -w -c $< -o $@
+
+# The web page and openapi.json. The list is rewritten only when a file is added or removed.
+ASSETS := $(sort $(wildcard $(addprefix src/ui/*.,html css js svg) src/front/rest/openapi.json))
+$(B)/assets.list: FORCE
+	@mkdir -p $(@D)
+	@echo '$(ASSETS)' | cmp -s - $@ || echo '$(ASSETS)' >$@
+$(B)/assets.c: config/embed.sh $(ASSETS) $(B)/assets.list
+	@echo "GEN  $@"
+	@config/embed.sh $(ASSETS) >$@
+$(B)/assets.o: $(B)/assets.c $(B)/flags
+	@$(COMPILE) $(SHARED) -c $< -o $@
 -include $(OBJECTS:.o=.d) $(B)/src/main.d
 
 $(ARCHIVE): $(OBJECTS)

@@ -89,6 +89,7 @@ static void print_ready(const struct run *run)
                      node->name, node->port, node->port + MEMBERS_CLIENT_STEP,
                      (long)node->pid);
     }
+    (void)printf("\nIn a browser:\n\n  http://localhost:%u/-/ui/\n", dev->nodes[0].port);
     (void)printf("\nIn another terminal:\n\n"
                  "  curl -XPUT localhost:%u/mykey -d mydata\n"
                  "  curl -XGET localhost:%u/mykey\n"

@@ -4,16 +4,19 @@
 #include "base/socket.h"
 
 #include <errno.h>
+#include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
 #include <poll.h>
 #include <stdlib.h>
+#include <sys/ioctl.h>
 #include <unistd.h>
 
 enum {
     PIECE_BYTES = 4096,
-    SLICE_MS = 250, // how often a blocked call checks *is_ending
-    RESET_MS = 100, // a round trip to the client
+    SMALL_REPLY_BYTES = 4096, // fits the smallest send buffer
+    SLICE_MS = 250,           // how often a blocked call checks *is_ending
+    RESET_MS = 100,           // a round trip to the client
 };
 
 void connection_destroy(struct connection *connection)
@@ -22,6 +25,11 @@ void connection_destroy(struct connection *connection)
         connection->wait->destroy(connection->wait);
     }
     tls_destroy(connection->tls);
+    if (connection_is_sending(connection)) {
+        const struct linger reset = {.l_onoff = 1};
+        (void)setsockopt(connection->descriptor, SOL_SOCKET, SO_LINGER, &reset,
+                         sizeof reset);
+    }
     if (connection->descriptor >= 0) { // unless a channel has taken it
         (void)close(connection->descriptor);
     }
@@ -112,7 +120,7 @@ bool connection_has_input(const struct connection *connection)
 
 size_t connection_count_bytes(const struct connection *connection)
 {
-    size_t bytes = connection->input.capacity_bytes;
+    size_t bytes = connection->input.capacity_bytes + connection->reserved_bytes;
     if (connection->tls != NULL) {
         bytes += TLS_STATE_BYTES;
         bytes += tls_has_partial_input(connection->tls) ? TLS_PARTIAL_BYTES : 0;
@@ -202,6 +210,26 @@ ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes)
     return tls != NULL
                ? tls_send(tls, bytes)
                : send(descriptor, bytes.data, bytes.bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
+}
+
+void connection_reserve_output(struct connection *connection, size_t bytes)
+{
+    // The kernel counts its own overhead, and allocates only what is written.
+    const int room = 2 * HTTP_STRANGER_BODY_BYTES_MAX;
+    if (bytes > SMALL_REPLY_BYTES) {
+        connection->reserved_bytes = bytes;
+        (void)setsockopt(connection->descriptor, SOL_SOCKET, SO_SNDBUF, &room,
+                         sizeof room);
+        (void)setsockopt(connection->descriptor, IPPROTO_TCP, TCP_NOTSENT_LOWAT, &room,
+                         sizeof room);
+    }
+}
+
+bool connection_is_sending(const struct connection *connection)
+{
+    int queued = 0; // the FIN counts as one byte
+    return connection->reserved_bytes > 0 &&
+           ioctl(connection->descriptor, SIOCOUTQ, &queued) == 0 && queued > 1;
 }
 
 bool connection_write(const struct connection *connection,

@@ -35,6 +35,7 @@ struct connection {           // starts zeroed, except `descriptor`
     size_t scanned_bytes;   // of `input`, for the end of the head
     size_t taken_bytes;     // of `input` after the head, by the body
     size_t awaited_bytes;   // see connection_await_body(); or 0
+    size_t reserved_bytes;  // see connection_reserve_output(); or 0
     uint64_t replied_ms;    // 0: never
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
     char address[INET6_ADDRSTRLEN];
@@ -71,7 +72,7 @@ bool connection_receive_head(struct connection *connection);
 void connection_await_body(struct connection *connection, size_t body_bytes);
 /* Whether a part of the next request has arrived. */
 bool connection_has_input(const struct connection *connection);
-/* The memory that this part and the state of TLS occupy. */
+/* The memory that this part, the state of TLS and the reserved output occupy. */
 size_t connection_count_bytes(const struct connection *connection);
 
 /*
@@ -92,6 +93,14 @@ size_t connection_read(struct connection *connection,
                        size_t bytes,
                        uint64_t until_ms,
                        const atomic_bool *is_ending);
+
+/*
+ * Enlarges the socket's buffer, if necessary, so that it takes a last reply of this size at once.
+ * connection_destroy() then discards what the client has not taken, which the kernel would keep.
+ */
+void connection_reserve_output(struct connection *connection, size_t bytes);
+/* Whether the client has yet to acknowledge a part of the reserved output. */
+bool connection_is_sending(const struct connection *connection);
 
 /* False: the client has gone or does not read, or *is_ending became true while it waited. */
 bool connection_write(const struct connection *connection,

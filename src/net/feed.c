@@ -75,6 +75,7 @@ bool feed_write(const struct feed *feed, struct cs_view bytes)
 bool feed_write_at_once(const struct feed *feed, struct cs_view bytes)
 {
     static const atomic_bool is_too_late = true;
+    connection_reserve_output(feed->serving, bytes.bytes);
     return connection_write(feed->serving, bytes, &is_too_late);
 }
 

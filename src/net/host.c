@@ -129,16 +129,14 @@ static bool is_same_origin(const struct host_head *head)
            memcmp(origin.data + scheme_bytes, host.data, host.bytes) == 0;
 }
 
-bool host_check_post(const struct host_head *head, bool is_admin, struct refusal *refusal)
+bool host_check_origin(const struct host_head *head, struct refusal *refusal)
 {
-    if (!is_from_browser(head) || (!is_admin && is_same_origin(head))) {
+    if (!is_from_browser(head) || is_same_origin(head)) {
         return true;
     }
-    return refuse(
-        refusal, CS_FORBIDDEN,
-        is_admin
-            ? "web pages may not transfer leadership: use curl or consens leader NAME"
-            : "cross-site POST requests from web pages are not allowed");
+    return refuse(refusal, CS_FORBIDDEN,
+                  "cross-site POST requests and backup downloads from web pages are not "
+                  "allowed");
 }
 
 bool host_check_ambient(const struct host_head *head, struct refusal *refusal)

@@ -27,12 +27,10 @@ struct host_head host_head_of(const struct http_request *request);
 bool host_check(const struct host_head *head, const char *names, struct refusal *refusal);
 
 /*
- * Prevents cross-site request forgery: a browser sends a POST for any page without a preflight.
- * `is_admin`: refuse all pages, even those of this node. False: 403.
+ * Prevents cross-site request forgery: a browser sends a GET or a POST for any page without a
+ * preflight. Refuses the pages of all other origins (403).
  */
-bool host_check_post(const struct host_head *head,
-                     bool is_admin,
-                     struct refusal *refusal);
+bool host_check_origin(const struct host_head *head, struct refusal *refusal);
 
 /* For a credential that the browser attaches by itself: refuses every cross-site request (403). */
 bool host_check_ambient(const struct host_head *head, struct refusal *refusal);

@@ -23,9 +23,11 @@
 enum {
     HTTP_HEAD_BYTES_MAX = 16384,
     HTTP_KEPT_BYTES_MAX = 64 * 1024, // a worker frees larger buffers after each request
-    HTTP_EXIT_CONFIGURATION = 2,     // a certificate or key cannot be used
-    HTTP_EXIT_UNAVAILABLE = 69,      // EX_UNAVAILABLE: cannot listen on the address
-    HTTP_EXIT_OS_ERROR = 71,         // EX_OSERR: too few threads, files or sockets
+    HTTP_STRANGER_BODY_BYTES_MAX =
+        128 * 1024,              // fits a socket at the default net.core.wmem_max
+    HTTP_EXIT_CONFIGURATION = 2, // a certificate or key cannot be used
+    HTTP_EXIT_UNAVAILABLE = 69,  // EX_UNAVAILABLE: cannot listen on the address
+    HTTP_EXIT_OS_ERROR = 71,     // EX_OSERR: too few threads, files or sockets
 };
 
 struct http;
@@ -86,8 +88,10 @@ struct http_reply {
     struct http_stream *stream; // the server takes ownership, and replies through it
     struct http_wait *wait;     // the server takes ownership, and there is no reply yet
     bool must_close;
-    // The caller is not authenticated on a node that demands it. The server sends only as much as
-    // the socket takes at once, and closes the connection.
+    bool is_cacheable; // a cache may keep it, but must revalidate it before each use
+    // The caller is not authenticated on a node that demands it. The server hands the reply to the
+    // kernel without waiting, and closes the connection. A body above HTTP_STRANGER_BODY_BYTES_MAX
+    // may be cut off.
     bool is_stranger;
 };
 

@@ -35,6 +35,7 @@ enum state { // the order matters for find_oldest()
     // Others that can be closed at little cost:
     SILENT,
     HANDSHAKE,
+    SENDING, // as CLOSING, but the kernel holds a stranger's large reply
     CLOSING,
     STATES
 };
@@ -154,7 +155,7 @@ static void discard_input(struct listener *listener, struct connection *connecti
     ssize_t got = read(connection->descriptor, ignored, sizeof ignored);
     if (got > 0 || (got < 0 && errno == EAGAIN)) {
         await_input(listener, connection);
-    } else {
+    } else if (got < 0 || !connection_is_sending(connection)) { // it may still be reading
         close_held(listener, connection);
     }
 }
@@ -260,7 +261,7 @@ static void evict(struct listener *listener, struct connection *connection)
         tls_log_cause(&listener->log, connection->address,
                       is_late ? TLS_CAUSE_TIMEOUT : TLS_CAUSE_OVERLOAD);
         close_held(listener, connection);
-    } else if (connection->state != CLOSING && connection_receive_head(connection) &&
+    } else if (connection->state < SENDING && connection_receive_head(connection) &&
                connection->head_bytes > 0) {
         hand_over(listener, connection);
     } else {
@@ -308,6 +309,7 @@ static void enforce_limits(struct listener *listener)
     expire(listener, FIRST_HEAD, limits->first_head_ms);
     expire(listener, LATER_HEAD, limits->later_head_ms);
     expire(listener, HANDSHAKE, limits->handshake_ms);
+    expire(listener, SENDING, limits->idle_ms);
     expire(listener, CLOSING, limits->closing_ms);
     struct connection *stalled = handshakes_find_stalled(&listener->handshakes);
     if (stalled != NULL) {
@@ -319,6 +321,9 @@ static void enforce_limits(struct listener *listener)
     }
     while (bytes[LATER_HEAD] > limits->partial_bytes) {
         evict(listener, TAILQ_FIRST(&listener->held[LATER_HEAD]));
+    }
+    while (bytes[SENDING] > limits->partial_bytes) {
+        evict(listener, TAILQ_FIRST(&listener->held[SENDING]));
     }
 }
 
@@ -413,7 +418,7 @@ static void take_event(struct listener *listener, void *source)
         port->must_accept = true;
     } else if (source != &listener->handshakes) { // which only ends the wait
         struct connection *connection = source;
-        if (connection->state == CLOSING) {
+        if (connection->state >= SENDING) {
             discard_input(listener, connection);
         } else {
             receive(listener, connection);
@@ -576,5 +581,5 @@ void listener_keep(struct listener *listener, struct connection *connection)
 void listener_drain(struct listener *listener, struct connection *connection)
 {
     begin_closing(connection);
-    take_back(listener, connection, CLOSING);
+    take_back(listener, connection, connection->reserved_bytes > 0 ? SENDING : CLOSING);
 }

@@ -23,12 +23,12 @@ struct listener_limits {
     uint32_t handshakes;    // that have begun; further ones wait
     uint32_t stalled_ms;    // after which a handshake yields its place to a waiting one
     uint32_t handshake_ms;  // from its first byte to its end
-    uint32_t idle_ms;       // until the first byte of a request
+    uint32_t idle_ms;       // until the first byte of a request; to take reserved output
     uint32_t first_head_ms; // from there to the end of the head
     uint32_t later_head_ms; // the same on a reused connection
     uint32_t closing_ms;    // for the client to close after the last reply
     // The memory of strangers, except for handshakes. As much again for the incomplete heads of
-    // other connections. Beyond either, the oldest of that kind is closed.
+    // other connections, and for reserved output. Beyond each, the oldest of that kind is closed.
     size_t partial_bytes;
 };
 

@@ -12,6 +12,7 @@ static const struct {
 } reasons[] = {
     {200, "OK"},
     {201, "Created"},
+    {302, "Found"},
     {304, "Not Modified"},
     {400, "Bad Request"},
     {401, "Unauthorized"},
@@ -77,7 +78,8 @@ void render_reply(struct cs_buffer *out,
     text_append(out, " ");
     text_append(out, http_reason(reply->status));
     // A cache would keep serving a value after a write, labelled as linearizable.
-    text_append(out, "\r\nCache-Control: no-store\r\nDate: ");
+    text_append(out, reply->is_cacheable ? "\r\nCache-Control: no-cache\r\nDate: "
+                                         : "\r\nCache-Control: no-store\r\nDate: ");
     text_append(out, format_date(options->now_s));
     text_append(out, "\r\n");
     text_append(out, has_content ? reply->content_fields : "");

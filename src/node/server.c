@@ -10,6 +10,7 @@
 #include "base/clock.h"
 #include "base/log.h"
 #include "base/spare.h"
+#include "config/members.h"
 #include "config/outgoing.h"
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
@@ -86,6 +87,9 @@ static void announce_ready(const struct settings *settings, const char *version)
                 own->name, settings->node_count,
                 settings->keyring != NULL ? "https" : "http", own->http,
                 settings->data_directory);
+    char url[SETTINGS_TEXT_BYTES];
+    members_http_url(own, settings->keyring != NULL ? "https://" : "http://", url);
+    log_message("web page on %s/-/ui/", url);
     if (own->etcd[0] != '\0') {
         log_message("etcd's API on %s://%s", settings->keyring != NULL ? "https" : "http",
                     own->etcd);

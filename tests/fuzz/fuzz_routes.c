@@ -287,7 +287,8 @@ static struct answered take_answer(struct cs_view written)
         }
     }
     CHECK(answered.has_date);
-    CHECK(!answered.is_for_caches);
+    // Only the built-in files may be cached.
+    CHECK(!answered.is_for_caches || (engine.call_count == 0 && status < 400));
     answered.head_bytes = from + 2;
     return answered;
 }

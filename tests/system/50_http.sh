@@ -51,7 +51,7 @@ is_labelled() { # with the leader too: a node that has not heard it for a moment
 }
 until_true 10 is_labelled
 like "nosniff" '^X-Content-Type-Options: nosniff$' "$headers"
-like "sandbox" '^Content-Security-Policy: sandbox$' "$headers"
+like "sandbox" "^Content-Security-Policy: sandbox; frame-ancestors 'none'$" "$headers"
 like "revision label" '^Consens-Revision: [0-9]+$' "$headers"
 like "node label" '^Consens-Node: 127\.0\.0\.1' "$headers"
 like "leader label" '^Consens-Leader: 127\.0\.0\.1' "$headers"
@@ -81,6 +81,30 @@ is "the plain check of a load balancer" 200 "$(code -0 -XOPTIONS "$u/")"
 is "OPTIONS *" 200 "$(code -XOPTIONS --request-target '*' "$u/")"
 is "curl takes the node for a proxy" 2 "$(curl -s -x "$u" http://name.test/zero)"
 is "a page of another site writes" 403 "$(code -XPUT -H 'Host: site.test' -H 'Origin: http://site.test' "$u/zero" -d 3)"
+
+# The web page.
+for file in "$here"/../../src/ui/*.{html,css,js,svg}; do
+    curl -s "$u/-/ui/${file##*/}" | cmp - "$file"
+done >"$work/differences" 2>&1
+is "its files are those of src/ui" "" "$(cat "$work/differences")"
+is "a browser is led there" "200 $u/-/ui/ text/html; charset=utf-8" "$(curl -sL -o /dev/null \
+    -H 'Sec-Fetch-Mode: navigate' -w '%{http_code} %{url_effective} %{content_type}' "$u/")"
+like "curl still gets the list" '^/zero$' "$(curl -s "$u/")"
+headers=$(curl -s -D - -o /dev/null --etag-save "$work/etag" "$u/-/ui/" | tr -d '\r')
+for header in "Content-Security-Policy: default-src 'none'; script-src 'self';" 'Cache-Control: no-cache' \
+    'X-Content-Type-Options: nosniff' 'X-Frame-Options: DENY' 'Referrer-Policy: same-origin' \
+    Cross-Origin-{Opener,Resource}-Policy': same-origin'; do
+    like "the page has $header" "^$header" "$headers"
+done
+is "it is revalidated" 304 "$(code --etag-compare "$work/etag" "$u/-/ui/")"
+is "another file has another tag" 200 "$(code --etag-compare "$work/etag" "$u/-/ui/style.css")"
+is "a file that it lacks" 404 "$(code "$u/-/ui/README.md")"
+for target in '?limit=1' '%3Cscript%3E' '-/%3Cscript%3E' '-/status'; do
+    like "/$target cannot run as a page" '^Content-Security-Policy: sandbox;' "$(curl -sI "$u/$target")"
+done
+like "the node prints the address" "web page on $u/-/ui/" "$(cat "$work/node-0.log")"
+like "members have a release and a URL" "\"version\":\"[0-9.]+\",\"url\":\"$(url 1)\"" "$(curl -s "$u/-/members")"
+
 is "live" 200 "$(code "$u/-/live")"
 until_true 10 is_ready 0
 is "ready" 0 $?

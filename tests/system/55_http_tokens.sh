@@ -86,6 +86,9 @@ routes=(
     'any 400 GET /a/k body'
     'open 200 GET /-/live'
     'open 200 GET /-/ready'
+    'open 302 GET /-/ui'
+    'page 200 GET /-/ui/'
+    'page 200 GET /-/openapi.json'
 )
 
 # walk NAME TOKEN STATUS RIGHTS: one curl asks for the routes that need one of RIGHTS. STATUS "own" is the table's.
@@ -117,6 +120,9 @@ walk stranger-probe '' own open
 walk stranger-wrong-probe "$wrong" own open
 is "strangers learn only the node's name" "Consens-Node" \
     "$(grep -ohiE '^(consens-[a-z-]*|etag|allow)' stranger-*.head.* | sort -u)"
+walk visitor '' own page
+is "a stranger gets the whole of a large file" "" "$(cmp visitor.body.1 "$here/../../src/front/rest/openapi.json" 2>&1)"
+is "and is led to the page" 302 "$(code -H 'Sec-Fetch-Mode: navigate' "$node/")"
 walk none "$none" 403 'read write monitor admin'
 walk reader "$reader" 403 'write monitor admin'
 walk writer "$writer" 403 'monitor admin'

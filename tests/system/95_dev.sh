@@ -56,6 +56,7 @@ meanwhile() {
 
 dev 3 --pause 3 --every 4s
 is 'dev says when three nodes are ready' 0 $?
+like 'it prints the address of the web page' '^  http://localhost:[0-9]+/-/ui/$' "$(cat "$out")"
 is 'the first curl line puts' created "$(does 1)"
 is 'the second reads it from another node' mydata "$(does 2)"
 is 'and the third' mydata "$(does 3)"

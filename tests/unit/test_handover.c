@@ -92,7 +92,7 @@ static void members_show_what_this_node_knows(void **state)
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":null,\"durable\":0,\"decided\":0,"
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":4,"
-           "\"version\":\"test\",\"url\":null},"
+           "\"version\":\"0.0-test\",\"url\":null},"
            "{\"name\":\"n2\",\"seat\":1,"
            "\"role\":null,\"address\":null,\"durable\":null,\"decided\":null,"
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null,"
@@ -108,7 +108,7 @@ static void members_show_what_this_node_knows(void **state)
                        "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":4,"
                        "\"version\":\"%s\",",
                        leader + 1, leader, seat == leader ? "null" : "1",
-                       seat == leader ? "test" : "0.4.0");
+                       seat == leader ? "0.0-test" : "0.4.0");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }
     nodes_kill(nodes, (leader + 1) % 3);

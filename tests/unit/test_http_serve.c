@@ -110,7 +110,7 @@ static void a_get_gives_exactly_the_bytes(void **state)
     assert_memory_equal(response.body.data, "a\0\r\n\xff", 5);
     expect_field("Content-Type", "application/octet-stream");
     expect_field("X-Content-Type-Options", "nosniff");
-    expect_field("Content-Security-Policy", "sandbox");
+    expect_field("Content-Security-Policy", "sandbox; frame-ancestors 'none'");
     expect_field("ETag", "\"7\"");
     expect_field("Consens-Revision", "9");
     expect_field("Connection", "keep-alive");

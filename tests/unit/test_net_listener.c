@@ -4,8 +4,10 @@
 
 #include "base/clock.h"
 #include "net/channel.h"
+#include "net/feed.h"
 #include "net/listen.h"
 
+#include <errno.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <setjmp.h>
@@ -211,6 +213,49 @@ static void input_after_the_last_reply_is_discarded_for_a_while(void **state)
     assert_int_equal(atomic_load(&queue.count), 0);
 }
 
+// Sends a stranger's largest reply at once, to a client that has a small window and does not read.
+static int send_large_reply(void)
+{
+    static const uint8_t large[HTTP_STRANGER_BODY_BYTES_MAX];
+    const int small = 4096;
+    int client = socket(AF_INET, SOCK_STREAM, 0);
+    const struct sockaddr_in address = {.sin_family = AF_INET,
+                                        .sin_port = htons(port),
+                                        .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    clients[client_count++] = client;
+    assert_int_equal(setsockopt(client, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
+    assert_int_equal(connect(client, (const void *)&address, sizeof address), 0);
+    send_text(client, HEAD);
+    const struct feed feed = {.serving = expect_head(HEAD)};
+    // Loopback starts with a far larger buffer than a real network does.
+    assert_int_equal(
+        setsockopt(feed.serving->descriptor, SOL_SOCKET, SO_SNDBUF, &small, sizeof small),
+        0);
+    assert_true(feed_write_at_once(&feed, view_of(large, sizeof large)));
+    listener_drain(listener, feed.serving);
+    return client;
+}
+
+static void large_replies_to_strangers_arrive_whole_within_a_limit_of_memory(void **state)
+{
+    (void)state;
+    char part[4096];
+    limits.closing_ms = 0;
+    limits.partial_bytes = HTTP_STRANGER_BODY_BYTES_MAX;
+    start();
+    struct pollfd oldest = {.fd = send_large_reply()}; // poll() always reports a reset
+    int client = send_large_reply();
+    assert_int_equal(poll(&oldest, 1, SOON_MS), 1);
+    assert_int_equal(shutdown(client, SHUT_WR), 0);
+    expect_usable(connect_from(1, "")); // by now the listener has seen the shutdown
+    size_t bytes = 0;
+    for (ssize_t got = 1; got != 0; bytes += (size_t)got) {
+        got = recv(client, part, sizeof part, 0);
+        assert_return_code(got, errno);
+    }
+    assert_int_equal(bytes, HTTP_STRANGER_BODY_BYTES_MAX);
+}
+
 static void below_the_limit_an_address_may_exceed_its_share(void **state)
 {
     (void)state;
@@ -391,6 +436,7 @@ int main(void)
         TEST(the_first_head_has_a_deadline),
         TEST(a_later_head_has_a_deadline),
         TEST(input_after_the_last_reply_is_discarded_for_a_while),
+        TEST(large_replies_to_strangers_arrive_whole_within_a_limit_of_memory),
         TEST(below_the_limit_an_address_may_exceed_its_share),
         TEST(at_the_limit_an_address_above_its_share_loses_its_own),
         TEST(strangers_of_many_addresses_do_not_displace_an_idle_client),

@@ -10,8 +10,10 @@
 
 #include <cmocka.h>
 
-#define NOSNIFF "X-Content-Type-Options: nosniff\r\n"
-#define EVENTS  "text/event-stream"
+#define INERT                                                                            \
+    "Content-Security-Policy: sandbox; frame-ancestors 'none'\r\n"                       \
+    "X-Content-Type-Options: nosniff\r\n"
+#define EVENTS "text/event-stream"
 
 static struct engine_client {
     const struct response *responses;
@@ -168,8 +170,7 @@ static void a_value_has_all_its_labels(void **state)
     const struct http_reply *reply = ask("GET", "/k", "", "");
     assert_int_equal(reply->status, 200);
     assert_string_equal(reply->content_fields,
-                        "Content-Type: application/octet-stream\r\n"
-                        "Content-Security-Policy: sandbox\r\n" NOSNIFF);
+                        "Content-Type: application/octet-stream\r\n" INERT);
     expect(reply->fields, LABELS "Consens-Consistency: linearizable\r\n");
     expect(reply->body, "mydata");
     expect(ask("GET", "/k", "consistency=local", "")->fields,
@@ -187,7 +188,7 @@ static void an_error_says_when_and_how_to_retry(void **state)
     const struct http_reply *reply = ask("GET", "/k", "", "application/json");
     assert_int_equal(reply->status, 503);
     assert_string_equal(reply->content_fields,
-                        "Content-Type: application/problem+json\r\n" NOSNIFF);
+                        "Content-Type: application/problem+json\r\n" INERT);
     expect(reply->fields, "Consens-Node: n1\r\nRetry-After: 1\r\n");
     reply = ask("PUT", "/-/live", "", "");
     assert_int_equal(reply->status, 405);

@@ -222,6 +222,102 @@ static void other_sites_cannot_use_what_a_browser_attaches_by_itself(void **stat
     expect_only_own_pages();
 }
 
+static void only_the_own_origin_transfers_leadership_or_takes_a_backup(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *name;
+        const char *value;
+        int status;
+    } rows[] = {
+        {"Sec-Fetch-Site", "same-origin", 200},
+        {"Sec-Fetch-Site", "same-site", 403},
+        {"Sec-Fetch-Site", "cross-site", 403},
+        {"Origin", "http://localhost:3000", 200},
+        {"Origin", "https://localhost:3000", 200}, // a proxy has ended TLS
+        {"Origin", "http://localhost:4000", 403},
+        {"Origin", "null", 403},
+    };
+    set_mode(SETTINGS_OPEN);
+    next.is_tls = false;
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        next.field_count = 0;
+        add_field("Host", "localhost:3000");
+        add_field(rows[i].name, rows[i].value);
+        assert_int_equal(ask("POST", "/-/leader?to=n2"), rows[i].status);
+        assert_int_equal(ask("GET", "/-/snapshot"), rows[i].status);
+        assert_int_equal(engine.count, rows[i].status == 200);
+    }
+}
+
+/* ---- the web page ------------------------------------------------------------------ */
+
+static void every_built_in_file_is_open_to_strangers_while_the_node_starts(void **state)
+{
+    (void)state;
+    atomic_store(&progress.is_over, false);
+    authorize("Bearer " WRONG);
+    for (const struct asset *asset = assets; asset->path != NULL; asset++) {
+        assert_int_equal(ask("GET", asset->path), 200);
+        assert_true(plan.is_stranger && plan.pool == HTTP_POOL_NONE &&
+                    reply->is_stranger);
+        assert_true(reply->body.data == asset->data && engine.count == 0);
+        assert_in_range(reply->body.bytes, 1, HTTP_STRANGER_BODY_BYTES_MAX);
+        assert_non_null(strstr(reply->content_fields, "frame-ancestors 'none'"));
+        assert_false(has(reply->fields, "Durability"));
+    }
+    next.field_count = 0;
+    assert_int_equal(ask("GET", "/-/ui/"), 200);
+    assert_non_null(strstr(reply->content_fields, "text/html"));
+    expect_401("GET", "/-/ui/README.md", "requires a token");
+    expect_401("GET", "/-/ui/../status", "requires a token");
+    expect_401("PUT", "/-/ui/", "requires a token");
+}
+
+static void only_the_files_load_under_a_name_that_is_not_listed(void **state)
+{
+    (void)state;
+    set_mode(SETTINGS_OPEN);
+    next.is_tls = false;
+    add_field("Host", "kv.example");
+    add_field("Origin", "http://kv.example");
+    assert_int_equal(ask("GET", "/-/ui/"), 200);
+    assert_int_equal(ask("GET", "/-/status"), 403);
+    assert_int_equal(ask("GET", "/"), 403);
+}
+
+static void only_a_navigation_to_the_root_leads_to_the_page(void **state)
+{
+    (void)state;
+#define BROWSER "text/html,application/xhtml+xml,application/xml;q=0.9,*/*;q=0.8"
+    static const struct {
+        const char *target;
+        const char *mode;
+        const char *accept;
+        const char *fields; // NULL: no redirect
+    } rows[] = {
+#define FROM_ROOT "Location: -/ui/\r\n" ONLY_NODE "Vary: Accept, Sec-Fetch-Mode\r\n"
+        {"/", "navigate", "*/*", FROM_ROOT},
+        {"/", NULL, BROWSER, FROM_ROOT},
+        {"/-/ui", NULL, "*/*", "Location: ui/\r\n" ONLY_NODE},
+        {"/", "cors", BROWSER, NULL},
+        {"/", NULL, "*/*", NULL},
+        {"/", NULL, "text/html, image/gif, image/jpeg, *; q=.2, */*; q=.2", NULL}, // Java
+        {"/?count", "navigate", BROWSER, NULL},
+        {"/a/", "navigate", BROWSER, NULL},
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        next.field_count = 0;
+        add_field("Accept", rows[i].accept);
+        if (rows[i].mode != NULL) {
+            add_field("Sec-Fetch-Mode", rows[i].mode);
+        }
+        assert_int_equal(ask("GET", rows[i].target), rows[i].fields != NULL ? 302 : 401);
+        assert_true(rows[i].fields == NULL ||
+                    view_is_text(reply->fields, rows[i].fields));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -237,6 +333,10 @@ int main(void)
         TEST(an_applied_write_gets_its_result_although_the_certificate_is_lost),
         TEST(a_watch_keeps_its_caller_and_ends_with_the_revocation),
         TEST(other_sites_cannot_use_what_a_browser_attaches_by_itself),
+        TEST(only_the_own_origin_transfers_leadership_or_takes_a_backup),
+        TEST(every_built_in_file_is_open_to_strangers_while_the_node_starts),
+        TEST(only_the_files_load_under_a_name_that_is_not_listed),
+        TEST(only_a_navigation_to_the_root_leads_to_the_page),
     };
     return cmocka_run_group_tests(tests, open_node, close_node);
 }

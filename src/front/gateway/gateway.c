@@ -186,7 +186,7 @@ static bool check_head(struct worker *worker)
     return request->refusal == NULL &&
            host_check(&head, worker->gateway->settings->http_names, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
-           (exchange->target.page != NULL || host_check_post(&head, false, refusal));
+           (exchange->target.page != NULL || host_check_origin(&head, refusal));
 }
 
 // True if the call goes straight to the engine, and follows one of a known caller.

@@ -59,6 +59,11 @@ static bool is_ordinary(const struct exchange *exchange)
            exchange->options.request.wait_ms == 0;
 }
 
+static bool is_static(const struct exchange *exchange)
+{
+    return !exchange->is_refused && route_is_static(&exchange->route);
+}
+
 static bool is_health_check(const struct exchange *exchange)
 {
     enum route_kind kind = exchange->route.kind;
@@ -125,7 +130,7 @@ bool auth_check_head(struct exchange *exchange)
     }
     // The server's refusal of a head is the same on every node.
     if (security == SETTINGS_OPEN || request->refusal != NULL ||
-        is_health_check(exchange)) {
+        is_health_check(exchange) || is_static(exchange)) {
         return true;
     }
     struct refusal refusal = {.must_close = exchange->refusal.must_close};
@@ -164,7 +169,7 @@ void auth_review_refusal(struct exchange *exchange)
 void auth_review_reply(struct exchange *exchange)
 {
     struct labels *labels = &exchange->labels;
-    if (exchange->trust != TRUST_KNOWN) {
+    if (exchange->trust != TRUST_KNOWN && !is_static(exchange)) {
         *labels = (struct labels){.node = labels->node, .allow = labels->allow};
     }
     exchange->reply.is_stranger = auth_is_stranger(exchange);

@@ -24,6 +24,11 @@ bool admin_serve_report(struct exchange *exchange);
 bool admin_serve_leader(struct exchange *exchange);
 bool metrics_serve(struct exchange *exchange);
 
+/* Whether a person has opened `/` in a browser, as opposed to a program that lists all keys. */
+bool ui_is_entry(const struct exchange *exchange);
+bool ui_serve_redirect(struct exchange *exchange);
+bool ui_serve_asset(struct exchange *exchange);
+
 // Enough for the longest prefixes, with every byte as a JSON escape.
 enum { TOKENS_BODY_BYTES_MAX = 8 * LIMIT_USER_GRANTS * LIMIT_KEY_BYTES };
 bool tokens_serve_add(struct exchange *exchange);

@@ -6,7 +6,12 @@
 
 #include <stdio.h>
 
-#define TYPE(type)        "Content-Type: " type "\r\nX-Content-Type-Options: nosniff\r\n"
+// Any of these replies may hold users' bytes. They must never run as a page or a script of this
+// origin, where the web page keeps a token.
+#define TYPE(type)                                                                       \
+    "Content-Type: " type "\r\n"                                                         \
+    "Content-Security-Policy: sandbox; frame-ancestors 'none'\r\n"                       \
+    "X-Content-Type-Options: nosniff\r\n"
 #define CHALLENGE(scheme) "WWW-Authenticate: " scheme " realm=\"consens\"\r\n"
 // Without this field, nginx holds back up to 4 KiB.
 #define UNBUFFERED "X-Accel-Buffering: no\r\n"
@@ -14,8 +19,7 @@
 static const char *const content_fields[] = {
     [CONTENT_NONE] = NULL,
     [CONTENT_TEXT] = TYPE("text/plain; charset=utf-8"),
-    [CONTENT_VALUE] =
-        TYPE("application/octet-stream\r\nContent-Security-Policy: sandbox"),
+    [CONTENT_VALUE] = TYPE("application/octet-stream"),
     [CONTENT_JSON] = TYPE("application/json"),
     [CONTENT_LINES] = TYPE("application/x-ndjson"),
     [CONTENT_METRICS] = TYPE("text/plain; version=0.0.4; charset=utf-8"),
@@ -187,6 +191,7 @@ void reply_put_labels(struct http_reply *reply,
     }
     put_text(fields, "Consens-Durability: ", view_of_text(labels->durability), "\r\n");
     put_text(fields, "Allow: ", view_of_text(labels->allow), "\r\n");
+    put_text(fields, "Vary: ", view_of_text(labels->vary), "\r\n");
     if (reply->status == 401) {
         text_append(fields, CHALLENGE("Bearer"));
         text_append(fields, labels->offers_basic ? CHALLENGE("Basic") : "");

@@ -35,7 +35,7 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     bool is_replay; // repeats the first response to an idempotency key
     bool has_count;
     uint64_t count;          // of keys under a prefix
-    struct cs_view location; // of a key that the server has named
+    struct cs_view location; // of a key that the server has named, or of a redirect
     struct cs_view next;     // the path of a list's next page
     bool has_revision;
     uint64_t revision;
@@ -48,6 +48,7 @@ struct labels {            // header fields; zero, NULL or empty omits a field
     uint64_t lag_ms;        // with LABEL_LOCAL
     const char *durability; // NULL: sync
     const char *allow;
+    const char *vary;
     bool
         offers_basic; // in a 401; without TLS a browser would send the token in the clear
 };

@@ -70,13 +70,21 @@ static bool check_request(struct exchange *exchange)
     struct refusal *refusal = &exchange->refusal;
     struct head *head = &exchange->head;
     struct route *route = &exchange->route;
-    return head_read(request, head, refusal) &&
-           host_check(&head->host, exchange->worker->shared->settings->http_names,
-                      refusal) &&
-           route_find(request->method, request->path, request->query, route, refusal) &&
-           options_read(route, head, request->query, &exchange->options, refusal) &&
-           (!view_is_text(request->method, "POST") ||
-            host_check_post(&head->host, route->kind == ROUTE_LEADER, refusal));
+    const char *names = exchange->worker->shared->settings->http_names;
+    // The page loads under any name, so that it can show why its requests are refused.
+    if (!head_read(request, head, refusal) ||
+        (!route_is_ui(request->path) && !host_check(&head->host, names, refusal)) ||
+        !route_find(request->method, request->path, request->query, route, refusal)) {
+        return false;
+    }
+    if (ui_is_entry(exchange)) {
+        route->kind = ROUTE_REDIRECT;
+        route->operation = OP_STATUS;
+    }
+    bool needs_own_origin =
+        view_is_text(request->method, "POST") || route->kind == ROUTE_SNAPSHOT;
+    return options_read(route, head, request->query, &exchange->options, refusal) &&
+           (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
 
 static bool plan(void *state, const struct http_request *request, struct http_plan *out)
@@ -148,6 +156,10 @@ static bool dispatch(struct exchange *exchange)
     case ROUTE_TOKEN:
         return operation == OP_TOKEN_ADD ? tokens_serve_add(exchange)
                                          : tokens_serve_remove(exchange);
+    case ROUTE_ASSET:
+        return ui_serve_asset(exchange);
+    case ROUTE_REDIRECT:
+        return ui_serve_redirect(exchange);
     case ROUTE_METHODS:
         break;
     }

@@ -13,6 +13,7 @@
 #define SERVER_PREFIX  "/-/"
 #define KEY_PREFIX     "/-/kv/"
 #define TOKENS_PREFIX  "/-/tokens/"
+#define UI_PREFIX      "/-/ui/"
 
 static const struct rule {
     const char *method;   // NULL: the operation is not offered
@@ -44,6 +45,7 @@ static const struct {
     {"/-/txn", ROUTE_TXN, OP_TXN},
     {"/-/tokens", ROUTE_REPORT, OP_TOKENS},
     {"/-/whoami", ROUTE_REPORT, OP_WHOAMI},
+    {"/-/ui", ROUTE_REDIRECT, OP_STATUS},
 };
 
 enum {
@@ -76,8 +78,23 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
         CHECK(bytes < sizeof(pages));
     }
     return refuse(refusal, CS_NOT_FOUND,
-                  "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX "NAME",
+                  "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX
+                  "NAME, /-/openapi.json",
                   shown, pages);
+}
+
+static bool find_asset(struct cs_view path, struct route *route)
+{
+    path = view_is_text(path, UI_PREFIX) ? view_of_text(UI_PREFIX "index.html") : path;
+    for (const struct asset *asset = assets; asset->path != NULL; asset++) {
+        if (view_is_text(path, asset->path)) {
+            route->kind = ROUTE_ASSET;
+            route->allow = SERVER_METHODS;
+            route->asset = asset;
+            return true;
+        }
+    }
+    return false;
 }
 
 static bool find_page(struct cs_view path, struct route *route, struct refusal *refusal)
@@ -91,7 +108,7 @@ static bool find_page(struct cs_view path, struct route *route, struct refusal *
             return true;
         }
     }
-    return refuse_page(path, refusal);
+    return find_asset(path, route) || refuse_page(path, refusal);
 }
 
 static bool
@@ -315,6 +332,16 @@ bool route_is_data(const struct route *route)
 {
     return route->kind == ROUTE_KEY || route->kind == ROUTE_PREFIX ||
            route->kind == ROUTE_TXN;
+}
+
+bool route_is_static(const struct route *route)
+{
+    return route->kind == ROUTE_ASSET || route->kind == ROUTE_REDIRECT;
+}
+
+bool route_is_ui(struct cs_view path)
+{
+    return has_prefix(path, UI_PREFIX);
 }
 
 bool route_refuse_method(struct cs_view method, struct refusal *refusal)

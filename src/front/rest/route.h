@@ -12,6 +12,7 @@
 
 #include "api/ops.h"
 #include "base/limits.h"
+#include "front/rest/assets.h"
 #include "net/refusal.h"
 
 enum route_kind {
@@ -27,15 +28,18 @@ enum route_kind {
     ROUTE_REPORT, // the engine responds with the page
     ROUTE_LEADER,
     ROUTE_SNAPSHOT,
-    ROUTE_TOKEN,   // the key is its name
-    ROUTE_METHODS, // OPTIONS, for any path
+    ROUTE_TOKEN, // the key is its name
+    ROUTE_ASSET,
+    ROUTE_REDIRECT, // to the web page
+    ROUTE_METHODS,  // OPTIONS, for any path
 };
 
 struct route {
     enum route_kind kind;
     const char *allow;  // the methods of this path
     uint32_t operation; // enum op; OP_STATUS if the front responds without a request
-    size_t key_bytes;   // ROUTE_KEY: 1..LIMIT_KEY_BYTES; ROUTE_PREFIX: 0 for all keys
+    const struct asset *asset; // of ROUTE_ASSET
+    size_t key_bytes; // ROUTE_KEY: 1..LIMIT_KEY_BYTES; ROUTE_PREFIX: 0 for all keys
     uint8_t key[LIMIT_KEY_BYTES];
 };
 
@@ -51,6 +55,12 @@ const char *route_selector(uint32_t operation);
 
 /* Whether it accesses keys, as opposed to the node. */
 bool route_is_data(const struct route *route);
+
+/* Whether the reply is the same for every caller, and tells nothing about the cluster. */
+bool route_is_static(const struct route *route);
+
+/* Whether the path is that of the web page or of one of its files. */
+bool route_is_ui(struct cs_view path);
 
 /* 405, for a method that keys do not take. Returns false. */
 bool route_refuse_method(struct cs_view method, struct refusal *refusal);
