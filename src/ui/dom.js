@@ -106,6 +106,32 @@ export function update(parent, ...children) {
 }
 
 /**
+ * Like update(), but changes the existing nodes in place, so that a changing figure leaves its neighbours alone. The
+ * children must have no listeners.
+ * @param {Element} parent
+ * @param {...Child} children
+ */
+export function patch(parent, ...children) {
+  const wanted = present(children).map((child) => (typeof child === 'string' ? new Text(child) : child));
+  const existing = [...parent.childNodes];
+  for (const surplus of existing.slice(wanted.length)) surplus.remove();
+  wanted.forEach((next, index) => {
+    const old = existing[index];
+    if (!old) {
+      parent.append(next);
+    } else if (old instanceof Element && next instanceof Element && old.tagName === next.tagName) {
+      for (const name of old.getAttributeNames()) if (!next.hasAttribute(name)) old.removeAttribute(name);
+      for (const { name, value } of next.attributes) {
+        if (old.getAttribute(name) !== value) old.setAttribute(name, value);
+      }
+      patch(old, ...next.childNodes);
+    } else if (!old.isEqualNode(next)) {
+      old.replaceWith(next);
+    }
+  });
+}
+
+/**
  * @param {'ok' | 'warning' | 'error' | 'info'} kind
  * @param {...Child} children
  */
@@ -121,6 +147,27 @@ export function notice(kind, ...children) {
  */
 export function emptyState(name, title, ...children) {
   return h('div', { class: 'empty' }, icon(name), h('p', { class: 'empty-title' }, title), ...children);
+}
+
+/**
+ * A row of buttons, of which one is pressed.
+ * @template T
+ * @param {string} label
+ * @param {{value: T, content: Child, title?: string}[]} choices `title` names a button that has only an icon
+ * @param {T} initial
+ * @param {(value: T) => void} onChoice
+ */
+export function segmented(label, choices, initial, onChoice) {
+  /** @type {HTMLButtonElement[]} */
+  const buttons = choices.map(({ value, content, title }) => {
+    const button = h('button', { type: 'button', title, 'aria-pressed': String(value === initial) }, content);
+    button.addEventListener('click', () => {
+      for (const other of buttons) other.setAttribute('aria-pressed', String(other === button));
+      onChoice(value);
+    });
+    return button;
+  });
+  return h('div', { class: 'segmented', role: 'group', 'aria-label': label }, ...buttons);
 }
 
 /**

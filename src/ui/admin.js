@@ -1,0 +1,151 @@
+// The dialogs that hand over leadership and download a backup.
+
+import { ApiError, explain, receive, send } from './api.js';
+import { visible } from './bytes.js';
+import { curlBox } from './curl.js';
+import { fill, h, notice, openDialog, toast } from './dom.js';
+import { formatBytes } from './format.js';
+import { monitor } from './monitor.js';
+
+// A node may take 10 minutes to write the file before it responds.
+const BACKUP_TIMEOUT_MS = 11 * 60_000;
+// Chunks are moved into blobs of this size, which the browser may keep on disk.
+const BLOB_BYTES = 16 << 20;
+const BLOB_URL_MS = 60_000;
+
+/**
+ * @typedef {object} Action
+ * @property {string} title
+ * @property {string} verb the label of the button that confirms
+ * @property {import('./dom.js').Child[]} content
+ * @property {() => import('./curl.js').CurlRequest} request as the content's fields stand
+ * @property {(request: import('./api.js').ApiRequest, signal: AbortSignal, progress: HTMLElement) => Promise<string>}
+ *   run resolves to the message of success
+ * @property {(error: unknown) => string} consequence what a failure leaves behind
+ */
+
+/**
+ * Asks for confirmation, runs the action, and stays open if it fails. Closing the dialog aborts the request.
+ * @param {Action} action
+ */
+function confirmAction({ title, verb, content, request, run, consequence }) {
+  const closed = new AbortController();
+  const curl = h('div', {}, curlBox(request()));
+  const progress = h('span', { class: 'muted number spacer' });
+  const failure = h('div', { role: 'alert', hidden: true });
+  const fields = h('fieldset', { class: 'stack', onchange: () => fill(curl, curlBox(request())) }, ...content);
+  const confirm = h('button', { class: 'button primary' }, verb);
+
+  /** @param {boolean} isBusy */
+  function setBusy(isBusy) {
+    fields.disabled = isBusy;
+    // A disabled button would lose the focus.
+    confirm.setAttribute('aria-disabled', String(isBusy));
+    fill(progress, isBusy && 'Waiting for the node…');
+  }
+
+  /** @param {SubmitEvent} event */
+  async function submit(event) {
+    event.preventDefault();
+    if (fields.disabled) return;
+    confirm.focus();
+    failure.hidden = true;
+    setBusy(true);
+    try {
+      const message = await run(request(), closed.signal, progress);
+      dialog.close();
+      toast(message);
+    } catch (error) {
+      failure.hidden = false;
+      fill(failure, notice('error', `${explain(error)} ${consequence(error)}`));
+      setBusy(false);
+    }
+  }
+
+  const cancel = h('button', { type: 'button', class: 'button', onclick: () => dialog.close() }, 'Cancel');
+  const dialog = openDialog(title,
+    h('form', { class: 'stack', onsubmit: submit },
+      fields, curl, failure, h('div', { class: 'actions' }, progress, cancel, confirm)));
+  dialog.addEventListener('close', () => closed.abort());
+}
+
+/** The members that can become the leader. */
+export function findCandidates() {
+  return monitor.members.filter(({ role }) => role === 'follower');
+}
+
+export function openHandOver() {
+  const candidates = findCandidates();
+  if (candidates.length === 0) return;
+  let target = candidates[0].name;
+  const choices = candidates.map(({ name }) =>
+    h('label', { class: 'choice' },
+      h('input', { type: 'radio', name: 'to', checked: name === target, onchange: () => (target = name) }),
+      visible(name)));
+  confirmAction({
+    title: 'Hand over leadership',
+    verb: 'Hand over',
+    content: [
+      h('p', { class: 'muted' }, 'The leader becomes a follower. Requests wait a few milliseconds, and none fails.'),
+      h('div', { class: 'field', role: 'radiogroup', 'aria-label': 'New leader' },
+        'New leader', h('div', { class: 'row' }, ...choices)),
+    ],
+    request: () => ({ method: 'POST', path: `/-/leader?to=${encodeURIComponent(target)}` }),
+    run: async (request, signal) => {
+      await send(request, { signal });
+      return `${visible(target)} is now the leader.`;
+    },
+    consequence: (error) =>
+      error instanceof ApiError && error.applied === 'no' ? 'Nothing was changed.' : 'The leader may still change.',
+  });
+}
+
+/**
+ * Hands the file to the browser only after its last byte, so that a broken transfer leaves no file.
+ * @type {Action['run']}
+ */
+async function downloadBackup(request, signal, progress) {
+  /** @type {Blob[]} */
+  const blobs = [];
+  /** @type {Uint8Array[]} */
+  const chunks = [];
+  const flush = () => blobs.push(new Blob(/** @type {BlobPart[]} */ (chunks.splice(0))));
+  let bytes = 0;
+  const { headers } = await receive(request, (chunk) => {
+    chunks.push(chunk);
+    bytes += chunk.length;
+    if (bytes > (blobs.length + 1) * BLOB_BYTES) flush();
+    fill(progress, `Received ${formatBytes(bytes)}`);
+  }, { signal, timeoutMs: BACKUP_TIMEOUT_MS });
+  flush();
+  // Not every browser reports a body that ends early.
+  const announced = headers.has('Content-Encoding') ? null : headers.get('Content-Length');
+  if (announced !== null && Number(announced) !== bytes) throw new Error('The download is incomplete.');
+
+  const name = /filename="(.+?)"/.exec(headers.get('Content-Disposition') ?? '')?.[1] ?? 'consens.snapshot';
+  const url = URL.createObjectURL(new Blob(blobs, { type: 'application/octet-stream' }));
+  h('a', { href: url, download: name }).click();
+  setTimeout(() => URL.revokeObjectURL(url), BLOB_URL_MS);
+  return `Downloaded ${name} (${formatBytes(bytes)}).`;
+}
+
+export function openBackup() {
+  const local = h('input', { type: 'checkbox' });
+  confirmAction({
+    title: 'Download a backup',
+    verb: 'Download',
+    content: [
+      h('p', { class: 'muted' },
+        'The file holds all keys at one revision, and is not encrypted. The cluster keeps serving meanwhile.'),
+      monitor.status?.health === 'down' &&
+        h('label', { class: 'choice' }, local, 'Take this node’s own copy, which may lack acknowledged writes'),
+    ],
+    request: () => ({
+      path: `/-/snapshot${local.checked ? '?consistency=local' : ''}`,
+      flags: ['-fo', 'keys.new'],
+      after: '&& mv keys.new keys.snapshot',
+    }),
+    run: downloadBackup,
+    consequence: () => 'No file was saved.',
+  });
+}

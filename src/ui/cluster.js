@@ -1,0 +1,175 @@
+// The cluster view: health, nodes, warnings and plots.
+
+import { findCandidates, openBackup, openHandOver } from './admin.js';
+import { explain } from './api.js';
+import { visible } from './bytes.js';
+import { fill, h, icon, notice, patch, segmented } from './dom.js';
+import { formatBytes, formatCount, formatDuration, formatRounded, plural } from './format.js';
+import { HISTORY_MS, monitor, pageOf } from './monitor.js';
+import { createPlot } from './plot.js';
+
+/** @typedef {import('./monitor.js').Status} Status */
+/** @typedef {import('./monitor.js').Member} Member */
+
+const HEALTH_TONES = /** @type {const} */ ({ ok: 'ok', degraded: 'warning', down: 'error' });
+
+/** @type {Record<string, [label: string, tone: string] | undefined>} */
+const ROLES = {
+  leader: ['Leader', 'info'],
+  follower: ['Follower', 'neutral'],
+  preparing: ['Taking over', 'warning'],
+  starting: ['Starting', 'warning'],
+  forming: ['Forming', 'warning'],
+  gated: ['Not voting yet', 'warning'],
+  guest: ['Learner', 'warning'],
+  abstaining: ['Not voting', 'warning'],
+  unheard: ['Unreachable', 'error'],
+};
+
+/** @type {import('./plot.js').PlotSpec[]} */
+const PLOTS = [
+  {
+    title: 'Requests', note: () => 'per second', format: formatRounded, least: 10,
+    series: [['reads', 'Reads'], ['writes', 'Writes'], ['transactions', 'Transactions']],
+  },
+  {
+    title: 'Latency', note: () => 'of gets and puts', format: formatDuration, least: 1, idle: 'No gets or puts',
+    series: [['latency50', 'Median'], ['latency99', '99th percentile']],
+  },
+  {
+    title: 'Sync time', note: () => 'of one log block', format: formatDuration, least: 1, idle: 'No writes',
+    series: [['sync50', 'Median'], ['sync99', '99th percentile']],
+  },
+  {
+    title: 'Memory', note: () => '', format: formatBytes, least: 1 << 20, isBinary: true,
+    series: [['resident', 'Process'], ['data', 'Data']],
+  },
+  {
+    title: 'Disk', format: formatBytes, least: 1 << 20, isBinary: true,
+    note: (latest) => (typeof latest?.free === 'number' ? `${formatBytes(latest.free)} free` : ''),
+    series: [['log', 'Log'], ['snapshot', 'Snapshot']],
+  },
+];
+
+const SPANS = [60_000, 5 * 60_000, HISTORY_MS].map((value) => ({ value, content: `${value / 60_000} min` }));
+let spanMs = SPANS[0].value;
+
+/**
+ * @template T
+ * @param {string} label
+ * @param {T | null | undefined} value
+ * @param {(value: T) => string} format
+ * @param {string | false} [note]
+ */
+function fact(label, value, format, note) {
+  const isKnown = value !== null && value !== undefined;
+  return h('div', {},
+    h('dt', {}, label),
+    h('dd', {}, isKnown ? format(value) : '–', isKnown && note && h('span', { class: 'hint' }, ` ${note}`)));
+}
+
+/** @param {Status | null} status */
+function headline(status) {
+  const isKnown = status && !monitor.isStale;
+  const tone = isKnown ? HEALTH_TONES[status.health] : 'neutral';
+  const unknown = monitor.isStale ? 'The state of the cluster is unknown.' : 'Loading…';
+  return [
+    h('span', { class: `health-icon ${tone}` }, icon(tone === 'neutral' ? 'clock' : tone)),
+    h('div', {},
+      h('h1', {}, isKnown ? visible(status.summary) : unknown),
+      status && !isKnown &&
+        h('p', { class: 'muted' }, `The figures below are from ${monitor.updated.toLocaleTimeString()}.`)),
+  ];
+}
+
+/** @param {Status | null} status */
+function totals(status) {
+  const quota = status?.bytes_max;
+  return [
+    fact('Failures tolerated', status?.failures_tolerated, formatCount),
+    fact('Quorum', status?.quorum, formatCount, `of ${monitor.members.length}`),
+    fact('Keys', status?.keys, formatCount),
+    fact('Data', status?.bytes, formatBytes, typeof quota === 'number' && `of ${formatBytes(quota)}`),
+    fact('Revision', status?.revision, formatCount),
+  ];
+}
+
+/** @param {Member} member */
+function nodeCard(member) {
+  const [role, tone] = ROLES[member.role] ?? [member.role, 'neutral'];
+  const isOwn = member.name === monitor.status?.node;
+  const isAway = member.role === 'unheard';
+  const page = isOwn || isAway ? null : pageOf(member);
+  const address = visible(member.url?.replace(/^\w+:\/\//, '') ?? '');
+  return h('li', { class: `card node ${tone}`, 'aria-label': member.name },
+    h('div', { class: 'row' },
+      h('h3', {}, visible(member.name)),
+      h('span', { class: 'hint spacer' }, isOwn && 'this node'),
+      h('span', { class: 'badge' }, role)),
+    h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
+    h('dl', { class: 'facts number' },
+      fact('Lag', isAway ? null : member.behind, (slots) => (slots === 0 ? 'None' : plural(slots, 'slot'))),
+      isAway
+        ? fact('Silent for', member.unheard_ms, formatDuration)
+        : fact('Round trip', member.round_trip_ms, (ms) => (ms === 0 ? '< 1 ms' : formatDuration(ms))),
+      fact('Release', member.version, visible)));
+}
+
+/**
+ * A button that keeps the focus while it is unavailable.
+ * @param {import('./dom.js').IconName} name
+ * @param {string} label
+ * @param {() => void} open
+ */
+function actionButton(name, label, open) {
+  const button = h('button', { type: 'button', class: 'button' }, icon(name), label);
+  button.addEventListener('click', () => button.getAttribute('aria-disabled') !== 'true' && open());
+  return button;
+}
+
+/**
+ * @param {HTMLElement} root
+ * @param {import('./session.js').Context} context
+ */
+export function mount(root, { rights }) {
+  const health = h('div', { class: 'health', role: 'status' });
+  const figures = h('dl', { class: 'facts totals number live' });
+  const warnings = h('section', { class: 'warnings live', 'aria-label': 'Warnings' });
+  const nodes = h('ul', { class: 'nodes live' });
+  const plotsTitle = h('h2', { class: 'spacer' });
+  const plots = PLOTS.map(createPlot);
+  const handOver = actionButton('swap', 'Hand over leadership', openHandOver);
+  const backup = actionButton('download', 'Download backup', openBackup);
+
+  function render() {
+    const { status, members, points, isStale } = monitor;
+    patch(health, ...headline(status));
+    patch(figures, ...totals(status));
+    patch(warnings, ...(status?.warnings ?? []).map((text) => notice('warning', visible(explain(text)))));
+    warnings.hidden = !status?.warnings.length;
+    patch(nodes, ...members.map(nodeCard));
+    patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` of this node, ${visible(status.node)}`));
+    for (const plot of plots) plot.draw(points, performance.now(), spanMs);
+    handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
+    backup.setAttribute('aria-disabled', String(isStale));
+  }
+
+  const spans = segmented('Time span', SPANS, spanMs, (value) => {
+    spanMs = value;
+    render();
+  });
+  fill(root,
+    h('div', { class: 'cluster' },
+      h('section', { class: 'card' }, health, figures),
+      warnings,
+      h('section', {},
+        h('div', { class: 'row section-head' },
+          h('h2', { class: 'spacer' }, 'Nodes'), rights.admin && h('div', { class: 'row' }, handOver, backup)),
+        nodes),
+      h('section', {},
+        h('div', { class: 'row section-head' }, plotsTitle, spans),
+        h('div', { class: 'plots live' }, ...plots.map(({ element }) => element)))));
+  render();
+  monitor.addEventListener('change', render);
+  return () => monitor.removeEventListener('change', render);
+}

@@ -1,0 +1,88 @@
+// The header, the theme, and the banner that reports a node that does not answer.
+
+import { ApiError, explain } from './api.js';
+import { visible } from './bytes.js';
+import { h, icon, notice, patch, segmented } from './dom.js';
+import { monitor, pageOf } from './monitor.js';
+
+/**
+ * @typedef {object} FrameState
+ * @property {string} node the name of the page's node, or empty
+ * @property {string | null} user
+ * @property {{path: string, title: string}[]} views those that the user may open
+ * @property {string | undefined} path of the open view
+ * @property {unknown} failure of the last poll, or null
+ */
+
+const THEME_KEY = 'consens-theme';
+const THEMES = /** @type {const} */ (['system', 'light', 'dark']);
+
+function themeSwitch() {
+  const { dataset } = document.documentElement;
+  /** @type {Storage | undefined} */
+  let storage;
+  try {
+    storage = localStorage;
+  } catch {
+    // The browser blocks storage, so the choice lasts until a reload.
+  }
+  dataset.theme = storage?.getItem(THEME_KEY) ?? 'system';
+  const choices = THEMES.map((value) => ({ value, content: icon(value), title: `Use the ${value} theme` }));
+  return segmented('Theme', choices, dataset.theme, (theme) => {
+    dataset.theme = theme;
+    storage?.setItem(THEME_KEY, theme);
+  });
+}
+
+/** @param {FrameState} state */
+function outage({ node, failure }) {
+  const name = visible(node) || 'The node';
+  const isSilent = failure instanceof ApiError && failure.code === 'unreachable';
+  const links = monitor.members.flatMap((member) => {
+    const page = member.name === node ? null : pageOf(member);
+    return page ? h('a', { class: 'button small', href: page }, `Open ${visible(member.name)}`) : [];
+  });
+  return notice(isSilent ? 'error' : 'warning',
+    h('div', { class: 'row' },
+      h('p', { class: 'outage-text' },
+        h('strong', {}, isSilent ? `${name} is not answering. ` : `${name} cannot serve this page now. `),
+        !isSilent && `${explain(failure)} `,
+        'The page continues by itself when the node is back.'),
+      h('div', { class: 'row' }, ...links)));
+}
+
+/** @param {() => void} logOut */
+export function createFrame(logOut) {
+  const place = h('span', { class: 'place' });
+  const navigation = h('nav', { 'aria-label': 'Views' });
+  const userName = h('span', { class: 'user-name muted' });
+  const account = h('div', { class: 'account', hidden: true },
+    userName, h('button', { type: 'button', class: 'button small', onclick: logOut }, 'Log out'));
+  const banner = h('div', { class: 'banner', role: 'alert' });
+  const main = h('main', { tabindex: -1 });
+  document.body.prepend(
+    h('header', { class: 'top' },
+      h('div', { class: 'top-inner' },
+        h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, 'consens'), place),
+        navigation, account, themeSwitch())),
+    banner, main);
+  let cluster = '';
+
+  /** @param {FrameState} state */
+  function render(state) {
+    const { node, user, views, path, failure } = state;
+    cluster = monitor.status ? (monitor.status.name ?? cluster) : '';
+    const names = [cluster, node].filter(Boolean).map(visible);
+    patch(place, ...names.map((name) => h('span', {}, name)));
+    patch(navigation, ...views.map((view) =>
+      h('a', { href: `#${view.path}`, 'aria-current': view.path === path && 'page' }, view.title)));
+    patch(userName, user && visible(user));
+    account.hidden = user === null;
+    patch(banner, failure !== null && outage(state));
+    document.body.classList.toggle('offline', failure !== null);
+    const title = [views.find((view) => view.path === path)?.title, ...names, 'consens'].filter(Boolean).join(' · ');
+    if (document.title !== title) document.title = title;
+  }
+
+  return { main, render };
+}

@@ -1,0 +1,50 @@
+// The form that asks for a token on a secure cluster.
+
+import { explain } from './api.js';
+import { fill, h, icon, notice } from './dom.js';
+
+/**
+ * @param {HTMLElement} root
+ * @param {string} reason why the previous session ended, or empty
+ * @param {(credential: import('./api.js').Credential) => Promise<void>} logIn rejects if the node refuses
+ */
+export function showLogin(root, reason, logIn) {
+  const token = h('input', { class: 'input mono', type: 'password', required: true, autocomplete: 'off' });
+  const message = h('div', { role: 'alert', hidden: !reason }, reason && notice('warning', reason));
+
+  /** @param {import('./api.js').Credential} credential */
+  async function attempt(credential) {
+    try {
+      // A header cannot carry other characters.
+      if (!credential.certificate && !/^[!-~]+$/.test(credential.token ?? '')) {
+        throw new Error('This is not a token. Paste the whole line that "consens token add" printed.');
+      }
+      await logIn(credential);
+    } catch (error) {
+      message.hidden = false;
+      fill(message, notice('error', explain(error)));
+      token.focus();
+      token.select();
+    }
+  }
+
+  /** @param {SubmitEvent} event */
+  function submit(event) {
+    event.preventDefault();
+    attempt({ token: token.value.trim() });
+  }
+
+  fill(root,
+    h('form', { class: 'card stack login', onsubmit: submit },
+      h('span', { class: 'health-icon info' }, icon('lock')),
+      h('div', {},
+        h('h1', {}, 'Log in'),
+        h('p', { class: 'muted' }, 'This cluster requires a token. It stays in this tab until you close it.')),
+      message,
+      h('label', { class: 'field' }, 'Token', token),
+      h('button', { class: 'button primary' }, 'Log in'),
+      h('p', { class: 'hint' }, 'An administrator creates one with ', h('code', {}, 'consens token add'), '.'),
+      h('button', { type: 'button', class: 'button quiet', onclick: () => attempt({ certificate: true }) },
+        'Use a client certificate')));
+  token.focus();
+}

@@ -1,0 +1,156 @@
+// Starts the page: finds the user's rights, mounts the view that the address names, and polls the node.
+
+import { ApiError, connection, getCredential, send } from './api.js';
+import * as cluster from './cluster.js';
+import { emptyState, fill, h } from './dom.js';
+import { createFrame } from './frame.js';
+import * as keys from './keys.js';
+import { showLogin } from './login.js';
+import { PROBE, monitor } from './monitor.js';
+import { currentRoute, navigate } from './router.js';
+import { ALL_RIGHTS, fetchRights, restoreCredential, storeCredential } from './session.js';
+
+/** @typedef {import('./session.js').Rights} Rights */
+
+const POLL_MS = 1000;
+
+const VIEWS = [
+  { path: '/', title: 'Cluster', mount: cluster.mount, allows: (/** @type {Rights} */ { monitor }) => monitor },
+  { path: '/keys', title: 'Keys', mount: keys.mount, allows: (/** @type {Rights} */ { read }) => read.length > 0 },
+];
+
+/** @type {Rights | 'unknown' | 'logged out'} */
+let rights = 'unknown';
+/** Aborts when `rights` change, so that no answer to the previous user is shown. */
+let session = new AbortController();
+/** @type {{path: string, unmount: () => void} | null} */
+let mounted = null;
+let node = '';
+/** @type {unknown} */
+let failure = null;
+let wake = () => {};
+
+const frame = createFrame(() => logOut(''));
+
+function allowedViews() {
+  return VIEWS.filter((view) => typeof rights === 'object' && view.allows(rights));
+}
+
+function renderFrame() {
+  const user = typeof rights === 'object' ? rights.name : null;
+  frame.render({ node, user, views: allowedViews(), path: mounted?.path, failure });
+}
+
+function unmount() {
+  for (const dialog of document.querySelectorAll('dialog')) dialog.close();
+  mounted?.unmount();
+  mounted = null;
+  fill(frame.main);
+}
+
+function showRoute() {
+  if (typeof rights !== 'object') return;
+  const { path } = currentRoute();
+  const views = allowedViews();
+  const view = views.find((each) => each.path === path);
+  if (mounted?.path !== path) unmount();
+  if (view && !mounted) {
+    const life = new AbortController();
+    const stop = view.mount(frame.main, { rights, signal: life.signal });
+    mounted = { path, unmount: () => (life.abort(), stop()) };
+  } else if (views.length === 0) {
+    fill(frame.main, emptyState('lock', 'This token has no rights here',
+      h('p', {}, 'The page needs a token that may read a key prefix, or one with the monitor right.')));
+  } else if (!view) {
+    navigate(`#${views[0].path}`, { replace: true });
+  }
+  renderFrame();
+}
+
+/** @param {typeof rights} next */
+function setRights(next) {
+  session.abort();
+  session = new AbortController();
+  rights = next;
+  unmount();
+  monitor.clear();
+  showRoute();
+  renderFrame();
+  wake();
+}
+
+/** @param {string} reason */
+function logOut(reason) {
+  storeCredential({});
+  setRights('logged out');
+  showLogin(frame.main, reason, async (credential) => {
+    storeCredential(credential);
+    try {
+      setRights(await fetchRights());
+      frame.main.focus();
+    } catch (error) {
+      if (getCredential() === credential) storeCredential({});
+      throw error;
+    }
+  });
+}
+
+function hasCredential() {
+  return Object.keys(getCredential()).length > 0;
+}
+
+/** A node that shows its status without a credential grants everything else too. */
+async function identify() {
+  try {
+    if (hasCredential()) return await fetchRights();
+  } catch (error) {
+    // The cluster has no secret any more.
+    if (!(error instanceof ApiError && error.status === 403)) throw error;
+    storeCredential({});
+  }
+  await send({ path: '/-/status' }, PROBE);
+  return ALL_RIGHTS;
+}
+
+/** Also notices a revoked token, and a node that has died or returned. */
+async function poll() {
+  if (rights === 'unknown') setRights(await identify());
+  const { signal } = session;
+  if (typeof rights === 'object' && rights.monitor) {
+    await monitor.poll(signal);
+    node = monitor.status?.node ?? node;
+  } else if (rights !== 'logged out' || !node || !connection.online || failure !== null) {
+    const { headers } = await send({ path: rights === 'logged out' ? '/-/live' : '/-/whoami' }, { ...PROBE, signal });
+    node = headers.get('Consens-Node') ?? node;
+  }
+}
+
+async function pollForever() {
+  for (;;) {
+    const before = session;
+    if (!document.hidden) {
+      try {
+        await poll();
+        failure = null;
+      } catch (error) {
+        // A change of user aborts the poll, which says nothing about the node.
+        if (session !== before) continue;
+        failure = error;
+      }
+      renderFrame();
+    }
+    await new Promise((resolve) => {
+      wake = () => resolve(null);
+      if (!document.hidden) setTimeout(wake, POLL_MS);
+    });
+  }
+}
+
+connection.addEventListener('unauthorized', () => {
+  if (rights === 'logged out') return;
+  logOut(hasCredential() ? 'The cluster no longer accepts your credential. It may have been revoked.' : '');
+});
+document.addEventListener('visibilitychange', () => wake());
+window.addEventListener('hashchange', showRoute);
+restoreCredential();
+pollForever();
