@@ -1,0 +1,194 @@
+// One key: its value, revisions, TTL, owner and owned keys, kept current.
+
+import { ApiError, explain } from './api.js';
+import { curlBox } from './curl.js';
+import { emptyState, fill, h, icon, notice, update } from './dom.js';
+import { formatDuration, plural } from './format.js';
+import { openDelete, ownedList } from './keys_delete.js';
+import { openEditor } from './keys_editor.js';
+import { describeLock, hasEtcdLease, isQueued, readQueue } from './keys_locks.js';
+import { folderOf, keyLink, keyName, rootsOf } from './keys_names.js';
+import { durationText, ownedRequest, readKey, readOwned, readRequest } from './keys_requests.js';
+import { ValueView } from './keys_value.js';
+import { covers } from './session.js';
+
+/** @typedef {import('./keys_requests.js').Item} Item */
+/** @typedef {import('./dom.js').Child} Child */
+
+// A watch does not report a renewal, nor owned keys outside its prefix. So the key is also polled, without its value.
+const POLL_MS = 2000;
+const REFRESH_MS = 250;
+const TICK_MS = 250;
+// The node counts owned keys one by one. Each adds this time to the interval between two counts.
+const COUNT_MS_PER_KEY = 0.3;
+
+/**
+ * @param {string} name
+ * @param {...Child} children
+ */
+function fact(name, ...children) {
+  return h('div', {}, h('dt', {}, name), h('dd', {}, ...children));
+}
+
+export class Detail {
+  /** @type {Item | null | undefined} null if the key does not exist; undefined until it has been read */
+  #item = undefined;
+  /** @type {import('./keys_requests.js').Owned} */
+  #owned = { keys: [], count: 0 };
+  /** @type {import('./keys_locks.js').Queue | null} */
+  #queue = null;
+  /** @type {unknown} */
+  #error = null;
+  /** How the key was removed while it was shown. */
+  #removal = '';
+  #isOutdated = true;
+  #isReading = false;
+  #readAt = -Infinity;
+  #countAt = 0;
+
+  #actions = h('div', { class: 'row' });
+  #notices = h('div', { class: 'stack', role: 'status' });
+  #facts = h('dl', { class: 'facts number' });
+  #left = h('span', { role: 'timer' });
+  #meter = h('progress', { 'aria-hidden': 'true' });
+  #expiry = h('div', { class: 'expiry number' });
+  #expiryCause = h('span', { class: 'muted' });
+  #value = new ValueView('Value');
+  #ownedKeys = h('div', { class: 'value-view' });
+  #absent = h('div');
+  #context;
+
+  /**
+   * @param {Uint8Array} key
+   * @param {import('./session.js').Context} context of the view, whose dialogs outlast this pane
+   * @param {AbortSignal} signal ends this pane
+   */
+  constructor(key, context, signal) {
+    this.key = key;
+    this.signal = signal;
+    this.#context = context;
+    this.heading = h('h2', { tabindex: -1 }, keyName(key));
+    fill(this.#expiry, h('div', { class: 'row' }, icon('clock'), this.#left, this.#expiryCause), this.#meter);
+    this.element = h('div', { class: 'detail' },
+      h('div', { class: 'card-head' }, this.heading, this.#actions),
+      h('div', { class: 'card-body stack' },
+        this.#notices, this.#absent, this.#facts, this.#expiry, this.#value.element, this.#ownedKeys),
+      h('div', { class: 'keys-foot' }, curlBox(readRequest(key))));
+    const timer = setInterval(() => this.#tick(), TICK_MS);
+    signal.addEventListener('abort', () => clearInterval(timer));
+    this.#draw();
+    this.#tick();
+  }
+
+  /** @param {string} [reason] why the watch says that the key was removed */
+  outdate(reason) {
+    const removals = new Map([['expired', 'has expired'], ['owner', 'was deleted with its owner']]);
+    if (reason) this.#removal = removals.get(reason) ?? 'was deleted';
+    this.#isOutdated = true;
+    this.#tick();
+  }
+
+  #tick() {
+    this.#drawCountdown();
+    const isDue = performance.now() - this.#readAt >= (this.#isOutdated ? REFRESH_MS : POLL_MS);
+    if (isDue && !this.#isReading && !document.hidden) void this.#read();
+  }
+
+  async #read() {
+    const { key, signal } = this;
+    const { read } = this.#context.rights;
+    this.#isReading = true;
+    this.#isOutdated = false;
+    try {
+      const item = await readKey(key, this.#item ?? null, signal);
+      if (!item || item.owner) {
+        this.#owned = { keys: [], count: 0 };
+      } else if (performance.now() >= this.#countAt) {
+        this.#owned = await readOwned(key, rootsOf(read), signal);
+        this.#countAt = performance.now() + this.#owned.count * COUNT_MS_PER_KEY;
+      }
+      this.#queue = item && isQueued(item) && covers(read, folderOf(key)) ? await readQueue(key, signal) : null;
+      this.#item = item;
+      this.#error = null;
+    } catch (error) {
+      this.#error = error;
+    }
+    this.#isReading = false;
+    this.#readAt = performance.now();
+    if (!signal.aborted) this.#draw();
+  }
+
+  #draw() {
+    const item = this.#item;
+    const error = this.#error;
+    // The frame says so if the node is away.
+    const isWorthSaying = item !== undefined && error !== null && !(error instanceof ApiError && error.status === 0);
+    update(this.#notices,
+      isWorthSaying && notice('warning', 'This may be outdated. ', explain(error)),
+      item && describeLock(item, this.#queue));
+    update(this.#absent, !item && this.#describeAbsence());
+    this.#drawActions();
+    this.#facts.hidden = this.#value.element.hidden = !item;
+    this.#expiry.hidden = !item || item.expiresAt === null;
+    const { count } = this.#owned;
+    update(this.#ownedKeys, ...(count === 0 ? [] : [
+      h('h3', {}, `Owns ${plural(count, 'key')}`),
+      ownedList(this.#owned, keyLink),
+      curlBox(ownedRequest(this.key, rootsOf(this.#context.rights.read))),
+    ]));
+    if (!item) return;
+    const owner = item.owner && (covers(this.#context.rights.read, item.owner) ? keyLink : keyName)(item.owner);
+    update(this.#facts,
+      fact('Revision', String(item.revision)),
+      fact('Created at revision', String(item.created)),
+      fact('Version', String(item.version)),
+      item.ttlMs !== null && fact('TTL', durationText(item.ttlMs)),
+      owner && fact('Owner', owner));
+    update(this.#expiryCause, hasEtcdLease(item) ? 'with its etcd lease' : item.ttlMs === null && 'with its owner');
+    this.#value.show(item);
+    this.#drawCountdown();
+  }
+
+  #describeAbsence() {
+    if (this.#item === null) {
+      const text = h('p', {}, 'It appears here as soon as it is written.');
+      return emptyState('key', `This key ${this.#removal || 'does not exist'}`, text);
+    }
+    if (this.#error) return emptyState('error', 'The key could not be read', h('p', {}, explain(this.#error)));
+    return h('p', { class: 'empty' }, 'Loading…');
+  }
+
+  #drawActions() {
+    const { key } = this;
+    // The button that opened a dialog may be gone when it closes.
+    const keepFocus = () => document.activeElement === document.body && this.heading.focus();
+    const edit = () => {
+      openEditor({ key, item: this.#item ?? null }, this.#context).addEventListener('close', keepFocus);
+    };
+    const remove = () => this.#item && openDelete(this.#item, this.#context).addEventListener('close', keepFocus);
+    const hadFocus = this.#actions.contains(document.activeElement);
+    if (this.#item === undefined) {
+      update(this.#actions);
+    } else if (!covers(this.#context.rights.write, key)) {
+      update(this.#actions, h('span', { class: 'badge' }, 'read-only'));
+    } else if (this.#item === null) {
+      update(this.#actions, h('button', { class: 'button small', onclick: edit }, icon('plus'), 'Create'));
+    } else {
+      update(this.#actions,
+        h('button', { class: 'button small', onclick: edit }, icon('edit'), 'Edit'),
+        h('button', { class: 'button small danger', onclick: remove }, icon('trash'), 'Delete'));
+    }
+    if (hadFocus && !this.#actions.contains(document.activeElement)) this.heading.focus();
+  }
+
+  #drawCountdown() {
+    if (!this.#item || this.#item.expiresAt === null) return;
+    const leftMs = Math.max(0, this.#item.expiresAt - performance.now());
+    const seconds = Math.ceil(leftMs / 1000);
+    // Without a current answer, the key may have been renewed. A TTL also pauses while there is no quorum.
+    if (this.#error) update(this.#left, 'Time left unknown');
+    else update(this.#left, seconds > 0 ? `Expires in ${formatDuration(seconds * 1000)}` : 'Expires now');
+    this.#meter.hidden = this.#item.ttlMs === null || this.#error !== null;
+    this.#meter.value = leftMs / (this.#item.ttlMs ?? Infinity);
+  }
+}

@@ -1,0 +1,94 @@
+// Keys as names: their folders, their addresses, and how a person types them.
+
+import { compare, display, fromText, percentEncode, startsWith } from './bytes.js';
+import { h } from './dom.js';
+import { currentRoute, href } from './router.js';
+
+const SLASH = 0x2f;
+const ESCAPE = /(\\\\|\\x[0-9a-f]{2}|\\u\{(?:10|[0-9a-f])?[0-9a-f]{1,4}\})/i;
+
+/**
+ * @param {Uint8Array} a
+ * @param {Uint8Array} b
+ */
+export function isSame(a, b) {
+  return a.length === b.length && compare(a, b) === 0;
+}
+
+/**
+ * The key up to and including its last slash.
+ * @param {Uint8Array} key
+ */
+export function folderOf(key) {
+  return key.subarray(0, key.lastIndexOf(SLASH) + 1);
+}
+
+/**
+ * All prefixes of the key that end in a slash, shortest first.
+ * @param {Uint8Array} key
+ */
+export function foldersOf(key) {
+  return [...key].flatMap((byte, at) => (byte === SLASH ? [key.subarray(0, at + 1)] : []));
+}
+
+/**
+ * The prefixes that no other one covers, in order.
+ * @param {Uint8Array[]} prefixes
+ */
+export function rootsOf(prefixes) {
+  /** @type {Uint8Array[]} */
+  const roots = [];
+  for (const prefix of prefixes.toSorted(compare)) {
+    if (!roots.some((root) => startsWith(prefix, root))) roots.push(prefix);
+  }
+  return roots;
+}
+
+/**
+ * The inverse of display(). A backslash that starts no escape stands for itself.
+ * @param {string} text
+ */
+export function parseKey(text) {
+  const bytes = text.split(ESCAPE).flatMap((part, index) => {
+    if (index % 2 === 0) return [...fromText(part)];
+    if (part === '\\\\') return [...fromText('\\')];
+    if (part.endsWith('}')) return [...fromText(String.fromCodePoint(parseInt(part.slice(3), 16)))];
+    return [parseInt(part.slice(2), 16)];
+  });
+  return Uint8Array.from(bytes);
+}
+
+/**
+ * @param {Uint8Array} prefix
+ * @param {Uint8Array | null} [key]
+ */
+export function address(prefix, key) {
+  return href('/keys', { prefix: prefix.length > 0 ? prefix : null, key });
+}
+
+/**
+ * The address of a key. It keeps the current prefix if that covers the key.
+ * @param {Uint8Array} key
+ */
+export function keyAddress(key) {
+  const prefix = currentRoute().params.get('prefix') ?? new Uint8Array();
+  return address(startsWith(key, prefix) ? prefix : folderOf(key), key);
+}
+
+/** @param {Uint8Array} key */
+export function keyName(key) {
+  return h('span', { class: 'key-name', translate: 'no' }, display(key));
+}
+
+/** @param {Uint8Array} key */
+export function keyLink(key) {
+  return h('a', { href: keyAddress(key) }, keyName(key));
+}
+
+/**
+ * A string that identifies the bytes in a Map.
+ * @param {Uint8Array} bytes
+ */
+export function idOf(bytes) {
+  return percentEncode(bytes);
+}

@@ -1,0 +1,165 @@
+// Shows a value as text, indented JSON or hex. Only its beginning is shown, and a download has all of it.
+
+import { display, hex, toText, visible } from './bytes.js';
+import { fill, h, icon } from './dom.js';
+import { formatBytes } from './format.js';
+
+/** @typedef {{parts: (Node | string)[], isCut: boolean}} Rendered */
+/** @typedef {'Text' | 'JSON' | 'Hex'} Format */
+
+const SHOWN_CHARACTERS = 32_768;
+const SHOWN_HEX_BYTES = 4096;
+const HEX_LINE_BYTES = 16;
+const FILE_NAME_CHARACTERS = 100;
+const DOWNLOAD_MS = 60_000;
+const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s{}[\],:]+/g;
+
+/**
+ * Invisible characters become marked escapes, so that they differ from text that looks like one.
+ * @param {string} text
+ */
+function marked(text) {
+  return text.split(/([^\t\n -~]+)/).flatMap((run, index) => {
+    if (index % 2 === 0 || visible(run) === run) return run;
+    return [...run].map((each) => (visible(each) === each ? each : h('span', { class: 'escape' }, visible(each))));
+  });
+}
+
+/**
+ * @param {string} text
+ * @returns {Rendered}
+ */
+function renderText(text) {
+  return { parts: marked(text.slice(0, SHOWN_CHARACTERS)), isCut: text.length > SHOWN_CHARACTERS };
+}
+
+/**
+ * Indents the tokens as they are. Parsing would round large numbers and drop duplicate names.
+ * @param {string} text valid JSON
+ * @returns {Rendered}
+ */
+function renderJson(text) {
+  /** @type {(Node | string)[]} */
+  const parts = [];
+  let left = SHOWN_CHARACTERS;
+  let depth = 0;
+  const newline = () => `\n${'  '.repeat(depth)}`;
+  for (const { 0: token, index } of text.matchAll(JSON_TOKEN)) {
+    if (left <= 0) return { parts, isCut: true };
+    let shown = token;
+    let kind = '';
+    if (token === '{' || token === '[') {
+      depth++;
+      shown += newline();
+    } else if (token === '}' || token === ']') {
+      depth--;
+      shown = newline() + token;
+    } else if (token === ',') shown += newline();
+    else if (token === ':') shown += ' ';
+    else if (/^[{[]/.test(token)) shown = token.replace(/\s/g, '');
+    else if (!token.startsWith('"')) kind = 'json-literal';
+    else kind = /^\s*:/.test(text.slice(index + token.length)) ? 'json-name' : 'json-string';
+    parts.push(kind ? h('span', { class: kind }, ...marked(shown.slice(0, left))) : shown);
+    left -= shown.length;
+  }
+  return { parts, isCut: left < 0 };
+}
+
+/**
+ * @param {Uint8Array} bytes
+ * @returns {Rendered}
+ */
+function renderHex(bytes) {
+  const parts = [];
+  for (let at = 0; at < Math.min(bytes.length, SHOWN_HEX_BYTES); at += HEX_LINE_BYTES) {
+    const line = [...bytes.subarray(at, at + HEX_LINE_BYTES)];
+    const letters = line.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '·')).join('');
+    parts.push(
+      h('span', { class: 'muted' }, `${at.toString(16).padStart(4, '0')}  `),
+      line.map(hex).join(' ').padEnd(3 * HEX_LINE_BYTES),
+      h('span', { class: 'muted' }, ` ${letters}\n`),
+    );
+  }
+  return { parts, isCut: bytes.length > SHOWN_HEX_BYTES };
+}
+
+/** @param {string} text */
+function isJson(text) {
+  try {
+    JSON.parse(text);
+    return true;
+  } catch {
+    return false;
+  }
+}
+
+/**
+ * @param {Uint8Array} key
+ * @param {Uint8Array} value
+ */
+function download(key, value) {
+  const url = URL.createObjectURL(new Blob([/** @type {BlobPart} */ (value)], { type: 'application/octet-stream' }));
+  const name = display(key).split('/').findLast(Boolean) ?? 'value';
+  h('a', { href: url, download: name.slice(0, FILE_NAME_CHARACTERS) }).click();
+  setTimeout(() => URL.revokeObjectURL(url), DOWNLOAD_MS);
+}
+
+export class ValueView {
+  /** @type {Format | null} the user's choice, which outlasts a change of the value */
+  #chosen = null;
+  /** @type {{key: Uint8Array, value: Uint8Array} | null} */
+  #item = null;
+  #size = h('span', { class: 'muted number' });
+  #content = h('pre', { class: 'value', tabindex: 0, role: 'group', translate: 'no' });
+  #note = h('p', { class: 'hint' });
+  #buttons = /** @type {Format[]} */ (['Text', 'JSON', 'Hex']).map((format) => {
+    const onclick = () => {
+      this.#chosen = format;
+      this.#draw();
+    };
+    return { format, button: h('button', { type: 'button', onclick }, format) };
+  });
+
+  /** @param {string} title */
+  constructor(title) {
+    const save = () => this.#item && download(this.#item.key, this.#item.value);
+    const formats = this.#buttons.map(({ button }) => button);
+    this.#content.setAttribute('aria-label', title);
+    this.element = h('div', { class: 'value-view' },
+      h('div', { class: 'row' },
+        h('h3', {}, title), this.#size, h('span', { class: 'spacer' }),
+        h('div', { class: 'segmented', role: 'group', 'aria-label': 'Format' }, ...formats),
+        h('button', { type: 'button', class: 'button small quiet', title: 'Download', onclick: save },
+          icon('download'), h('span', { class: 'visually-hidden' }, 'Download'))),
+      this.#content,
+      this.#note);
+  }
+
+  /** @param {{key: Uint8Array, value: Uint8Array}} item */
+  show(item) {
+    const isChanged = item.value !== this.#item?.value;
+    this.#item = item;
+    if (isChanged) this.#draw();
+    return this;
+  }
+
+  #draw() {
+    const value = this.#item?.value ?? new Uint8Array();
+    const text = toText(value);
+    const possible = { Text: text !== null, JSON: text !== null && isJson(text), Hex: true };
+    /** @type {Format} */
+    let format = text === null || text.includes('\0') ? 'Hex' : 'Text';
+    if (possible.JSON && /^\s*[{[]/.test(text ?? '')) format = 'JSON';
+    if (this.#chosen && possible[this.#chosen]) format = this.#chosen;
+    for (const each of this.#buttons) {
+      each.button.disabled = !possible[each.format];
+      each.button.setAttribute('aria-pressed', String(each.format === format));
+    }
+    const render = format === 'JSON' ? renderJson : renderText;
+    const { parts, isCut } = format === 'Hex' ? renderHex(value) : render(text ?? '');
+    this.#content.classList.toggle('hex', format === 'Hex');
+    fill(this.#content, ...parts, value.length === 0 && h('span', { class: 'value-empty' }, 'The value is empty.'));
+    fill(this.#size, formatBytes(value.length));
+    fill(this.#note, isCut && 'This is only the beginning. Download the value to see all of it.');
+  }
+}
