@@ -147,7 +147,8 @@ export function mount(root, { rights }) {
     patch(figures, ...totals(status));
     patch(warnings, ...(status?.warnings ?? []).map((text) => notice('warning', visible(explain(text)))));
     warnings.hidden = !status?.warnings.length;
-    patch(nodes, ...members.map(nodeCard));
+    // A starting node reports no members, and those from before its restart are stale.
+    patch(nodes, ...(status?.quorum === undefined ? [] : members.map(nodeCard)));
     patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` of this node, ${visible(status.node)}`));
     for (const plot of plots) plot.draw(points, performance.now(), spanMs);
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));

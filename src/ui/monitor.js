@@ -81,6 +81,7 @@ class Monitor extends EventTarget {
     this.status = null;
     this.members = [];
     this.points = [];
+    this.isStale = false;
     this.#reading = null;
   }
 }
