@@ -38,6 +38,7 @@ struct call {
     bool is_orphan;  // its client has disconnected, so no response is sent
     RB_ENTRY(call) waiting;
     bool is_batch;
+    bool is_long_poll; // a request has `wait`, so the call's duration is not a latency
     uint32_t part_count;
     uint32_t open_count; // parts without a response
     uint64_t began_us;

@@ -189,6 +189,7 @@ static void submit(struct router *router,
         .held_bytes =
             command->op.key.bytes + command->op.value.bytes + command->branches.bytes,
     };
+    call->is_long_poll = call->is_long_poll || request->wait_ms > 0;
     part->held_bytes += index == 0 ? call->envelope.bytes : 0;
     call->client->load.bytes += part->held_bytes;
     router->clients.load.bytes += part->held_bytes;
@@ -263,6 +264,7 @@ static struct call *begin_call(struct router *router,
         return NULL;
     }
     call->is_batch = out_message->is_batch;
+    call->is_long_poll = false;
     call->began_us = router->arrival_us;
     buffer_append(&call->envelope, router->envelope.data, router->envelope.bytes);
     return call;

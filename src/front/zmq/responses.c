@@ -75,7 +75,9 @@ static void count_responses(struct traffic *traffic, const struct call *call)
     for (uint32_t i = 0; i < call->part_count; i++) {
         const struct part *part = &call->parts[i];
         traffic->answers[part->operation][part->status]++;
-        timings_add(&traffic->timings[part->operation], took_us);
+        if (!call->is_long_poll) {
+            timings_add(&traffic->timings[part->operation], took_us);
+        }
     }
 }
 
