@@ -1,7 +1,9 @@
 /*
  * cluster.c - `consens status`, `consens member ls` and `consens leader`.
  */
+#include "base/escape.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote.h"
@@ -11,12 +13,14 @@
 
 #include <stdio.h>
 #include <string.h>
+#include <unistd.h>
 
 /* ---- status, as indented lines ---- */
 
 enum { STEP = 2, INDENT_MAX = 64 };
 
 struct layout {
+    struct cs_buffer *out;
     int indent;
     bool has_output;
     bool is_line_open; // the current line is not empty
@@ -25,18 +29,18 @@ struct layout {
 
 static void put_char(struct layout *layout, char byte)
 {
-    if (!layout->is_line_open && layout->indent > 0) {
-        (void)printf("%*s", layout->indent, "");
+    for (int i = 0; !layout->is_line_open && i < layout->indent; i++) {
+        buffer_append(layout->out, " ", 1);
     }
     layout->is_line_open = true;
     layout->has_output = true;
-    (void)putchar(byte);
+    buffer_append(layout->out, &byte, 1);
 }
 
 static void end_line(struct layout *layout)
 {
     if (layout->is_line_open) {
-        (void)putchar('\n');
+        buffer_append(layout->out, "\n", 1);
         layout->is_line_open = false;
     }
 }
@@ -92,12 +96,11 @@ static void lay_out(struct layout *layout, char byte)
 }
 
 /* The JSON is reformatted without being interpreted, so fields of later releases appear too. */
-static void print_status(const struct remote *remote, const struct consens_answer *answer)
+static void lay_out_status(const struct consens_answer *answer, struct cs_buffer *out)
 {
-    struct layout layout = {.indent = -STEP};
+    struct layout layout = {.out = out, .indent = -STEP};
     const char *json = answer->value;
     size_t bytes = answer->value_bytes;
-    (void)remote;
     bool is_in_string = false;
     for (size_t i = 0; i < bytes; i++) {
         unsigned char byte = (unsigned char)json[i];
@@ -116,6 +119,15 @@ static void print_status(const struct remote *remote, const struct consens_answe
         }
     }
     end_line(&layout);
+}
+
+static void print_status(const struct remote *remote, const struct consens_answer *answer)
+{
+    struct cs_buffer lines = {0};
+    (void)remote;
+    lay_out_status(answer, &lines);
+    console_write(lines.data, lines.bytes);
+    buffer_fini(&lines);
 }
 
 /* ---- members, as a table ---- */
@@ -214,6 +226,16 @@ static int width_of(const struct rows *rows, uint32_t column)
     return widest;
 }
 
+static void print_rows(const struct rows *rows)
+{
+    for (uint32_t line = 0; line <= rows->count; line++) {
+        for (uint32_t column = 0; column + 1 < COLUMNS; column++) {
+            (void)printf("%-*s  ", width_of(rows, column), cell_at(rows, line, column));
+        }
+        (void)puts(cell_at(rows, line, COLUMNS - 1));
+    }
+}
+
 static void print_members(const struct remote *remote,
                           const struct consens_answer *answer)
 {
@@ -223,12 +245,144 @@ static void print_members(const struct remote *remote,
                     "unparsed",
                     remote->command);
     }
-    for (uint32_t line = 0; line <= rows.count; line++) {
-        for (uint32_t column = 0; column + 1 < COLUMNS; column++) {
-            (void)printf("%-*s  ", width_of(&rows, column), cell_at(&rows, line, column));
-        }
-        (void)puts(cell_at(&rows, line, COLUMNS - 1));
+    print_rows(&rows);
+}
+
+/* ---- status, on a terminal ---- */
+
+enum { TABLE_TIMEOUT_MS = 1000, STATUS_FIELDS_MAX = 1024, WARNINGS_MAX = 256 };
+
+struct headline { // lines, ready to print; empty if the status has none
+    struct cs_buffer summary;
+    struct cs_buffer warnings;
+};
+
+static void take_line(struct reader *reader, const char *label, struct cs_buffer *out)
+{
+    struct cs_view text = reader_take_bytes(reader, SIZE_MAX);
+    if (text.bytes > 0) {
+        text_append(out, label);
+        buffer_append(out, text.data, text.bytes);
+        escape_mask(out->data + out->bytes - text.bytes, text.bytes);
+        text_append(out, "\n");
     }
+}
+
+/* False: the JSON is malformed. Earlier releases send no summary. */
+static bool read_headline(struct cs_view json, struct headline *out)
+{
+    struct cs_buffer packed = {0};
+    char reason[IN_JSON_REASON_BYTES];
+    bool is_read = in_json_read(json, &packed, reason);
+    struct reader reader = reader_over(view_of_buffer(&packed), false);
+    uint32_t fields = is_read ? reader_take_map(&reader, STATUS_FIELDS_MAX) : 0;
+    for (uint32_t i = 0; i < fields; i++) {
+        struct cs_view field = reader_take_bytes(&reader, SIZE_MAX);
+        if (view_is_text(field, "summary")) {
+            take_line(&reader, "", &out->summary);
+        } else if (view_is_text(field, "warnings")) {
+            for (uint32_t left = reader_take_array(&reader, 0, WARNINGS_MAX); left > 0;
+                 left--) {
+                take_line(&reader, "warning: ", &out->warnings);
+            }
+        } else {
+            reader_skip(&reader);
+        }
+    }
+    is_read = is_read && reader_end(&reader);
+    buffer_fini(&packed);
+    return is_read;
+}
+
+static void print_paragraph(const struct cs_buffer *lines)
+{
+    if (lines->bytes > 0) {
+        console_write(lines->data, lines->bytes);
+        (void)putchar('\n');
+    }
+}
+
+/* False: the node is too old for the request, or has stopped responding. */
+static bool print_table(consens_client_t *client)
+{
+    struct rows rows = {0};
+    consens_request_t *request = request_of(OP_MEMBERS, NULL, 0, NULL, 0);
+    consens_request_set_timeout(request, TABLE_TIMEOUT_MS);
+    consens_future_t *future = consens_send(client, request);
+    consens_request_destroy(&request);
+    const struct consens_answer *answer = consens_future_get(future);
+    bool has_rows = answer->code == CONSENS_OK &&
+                    read_rows(view_of(answer->value, answer->value_bytes), &rows) &&
+                    rows.count > 0;
+    consens_future_destroy(&future);
+    if (has_rows) {
+        print_rows(&rows);
+        (void)putchar('\n');
+    }
+    return has_rows;
+}
+
+/* `omitted` has the beginnings of the fields to leave out with their items, and ends with NULL. */
+static void print_fields(const struct consens_answer *answer, const char *const *omitted)
+{
+    struct cs_buffer lines = {0};
+    bool is_omitted = false;
+    lay_out_status(answer, &lines);
+    for (size_t at = 0; at < lines.bytes;) {
+        uint8_t *line = lines.data + at;
+        const uint8_t *end = memchr(line, '\n', lines.bytes - at);
+        size_t bytes = (size_t)(end - line);
+        is_omitted = is_omitted && line[0] == ' ';
+        for (const char *const *field = omitted; *field != NULL; field++) {
+            is_omitted = is_omitted ||
+                         view_begins_with(view_of(line, bytes), view_of_text(*field));
+        }
+        escape_mask(line, bytes);
+        console_write(line, is_omitted ? 0 : bytes + 1);
+        at += bytes + 1;
+    }
+    buffer_fini(&lines);
+}
+
+/* The summary, the table and the warnings, and then the fields that these do not show. */
+static void print_overview(consens_client_t *client, const struct consens_answer *answer)
+{
+    struct headline headline = {0};
+    const char *omitted[4] = {0};
+    uint32_t count = 0;
+    if (read_headline(view_of(answer->value, answer->value_bytes), &headline)) {
+        omitted[count++] = "summary: ";
+        omitted[count++] = "warnings: ";
+    }
+    print_paragraph(&headline.summary);
+    if (print_table(client)) {
+        omitted[count] = "members: ";
+    }
+    print_paragraph(&headline.warnings);
+    print_fields(answer, omitted);
+    buffer_fini(&headline.summary);
+    buffer_fini(&headline.warnings);
+}
+
+/* Both requests use one client, so that the table is from the same node. */
+static int run_overview(const struct remote *remote, consens_request_t *request)
+{
+    consens_client_t *client = NULL;
+    int code =
+        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
+    if (code != CLI_OK) {
+        consens_request_destroy(&request);
+        return code;
+    }
+    consens_future_t *future = remote_call(remote, client, request);
+    code = remote_check(remote, consens_future_get(future));
+    if (code == CLI_OK) {
+        print_overview(client, consens_future_get(future));
+        code = console_flush(code);
+    }
+    consens_future_destroy(&future);
+    consens_client_destroy(&client);
+    return code;
 }
 
 /* ---- the commands ---- */
@@ -247,7 +401,9 @@ int cli_run_status(int argc, char **argv)
     if (!remote_parse(&remote, OP_STATUS, argc, argv, &code)) {
         return code;
     }
-    return remote_run(&remote, consens_request_status(), print_status, print_value);
+    return !remote.is_json && isatty(STDOUT_FILENO) != 0
+               ? run_overview(&remote, consens_request_status())
+               : remote_run(&remote, consens_request_status(), print_status, print_value);
 }
 
 int cli_run_member(int argc, char **argv)

@@ -210,7 +210,9 @@ static const struct cli_command COMMANDS[] = {
      .usage = "usage: consens status [OPTIONS]\n",
      .notes =
       "\n"
-      "Shows the status of the first endpoint that responds.\n",
+      "Shows the status of the first endpoint that responds. On a terminal it begins\n"
+      "with the cluster's health in one sentence, the members and the warnings. The\n"
+      "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
      .is_client = true,
      .operation = OP_STATUS,
      .run = cli_run_status},

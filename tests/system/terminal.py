@@ -1,14 +1,18 @@
 """terminal.py ctrl-c|ctrl-z|hang-up FILE COMMAND...
+terminal.py show COMMAND...
 
 Runs the command as the session leader of a new terminal. Once the command has written a process
 number to FILE, the user acts. Prints how the command ended: its exit code, or minus its signal.
 With ctrl-z a shell stands between, and `fg` and Ctrl-C follow once that process has stopped.
+
+With show the user only reads: this program passes on the command's output and its exit code.
 """
 import os
 import pty
 import signal
 import sys
 import time
+import tty
 
 PATIENCE_S = 20
 
@@ -24,6 +28,20 @@ def until(condition):
 def is_stopped(path):
     with open(path) as file, open(f"/proc/{int(file.read())}/stat") as stat:
         return stat.read().rsplit(") ", 1)[1][0] == "T"
+
+
+def show(*words):
+    pid, terminal = pty.fork()
+    if pid == 0:
+        tty.setraw(1)
+        os.execvp(words[0], words)
+    signal.alarm(PATIENCE_S)
+    try:
+        while output := os.read(terminal, 4096):
+            sys.stdout.buffer.write(output)
+    except OSError:  # the command has closed the terminal
+        pass
+    sys.exit(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 
 
 def main(action, path, *words):
@@ -48,4 +66,6 @@ def main(action, path, *words):
     print(os.waitstatus_to_exitcode(os.waitpid(pid, 0)[1]))
 
 
+if sys.argv[1] == "show":
+    show(*sys.argv[2:])
 main(*sys.argv[1:])

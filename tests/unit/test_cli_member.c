@@ -1,16 +1,22 @@
 /* `consens member ls`, `leader` and `status` against a node of the test's. */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): posix_openpt
 #include "cli/cli.h"
 #include "unit/support/fake_node.h"
 #include "unit/support/scratch.h"
 
+#include <fcntl.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
+#include <unistd.h>
 
 #include <cmocka.h>
 
 struct asking {
+    int (*main_function)(int argc, char **argv);
     const char *words[8];
     struct scratch_run run;
 };
@@ -18,8 +24,17 @@ struct asking {
 static void *ask(void *context)
 {
     struct asking *asking = context;
-    scratch_run(cli_main, asking->words, &asking->run);
+    scratch_run(asking->main_function, asking->words, &asking->run);
     return NULL;
+}
+
+static void respond(struct fake_node *node, const char *value) // NULL: the node refuses
+{
+    struct fake_call call = fake_node_take(node);
+    const struct response reply = {.result.status = value != NULL ? CS_OK : CS_MALFORMED,
+                                   .result.value = view_of_text(value)};
+    fake_node_answer(node, &call, &reply);
+    fake_call_fini(&call);
 }
 
 /* Runs `consens COMMAND WORD [MORE] --endpoints NODE`; the node answers with this value. */
@@ -31,13 +46,10 @@ run_with(const char *value, const char *command, const char *word, const char *m
     pthread_t thread;
     fake_node_open(&node);
     asking = (struct asking){
+        .main_function = cli_main,
         .words = {"consens", command, word, "--endpoints", node.endpoint, more}};
     assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
-    struct fake_call call = fake_node_take(&node);
-    const struct response reply = {.result.status = CS_OK,
-                                   .result.value = view_of_text(value)};
-    fake_node_answer(&node, &call, &reply);
-    fake_call_fini(&call);
+    respond(&node, value);
     assert_int_equal(pthread_join(thread, NULL), 0);
     fake_node_close(&node);
     return &asking.run;
@@ -88,12 +100,76 @@ static void a_status_has_the_disk_in_one_line(void **state)
                                   "quorum: 1\n");
 }
 
+/* Runs the command with a terminal as stdout, and then prints what that has shown. */
+static int run_on_terminal(int argc, char **argv)
+{
+    int screen = posix_openpt(O_RDWR | O_NOCTTY);
+    assert_int_equal(unlockpt(screen), 0);
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread opens a terminal
+    int terminal = open(ptsname(screen), O_WRONLY | O_NOCTTY);
+    int before = dup(STDOUT_FILENO);
+    assert_int_equal(dup2(terminal, STDOUT_FILENO), STDOUT_FILENO);
+    int code = cli_main(argc, argv);
+    assert_int_equal(dup2(before, STDOUT_FILENO), STDOUT_FILENO);
+    (void)close(terminal);
+    for (char byte = 0; read(screen, &byte, 1) == 1;) {
+        (void)fwrite(&byte, 1, byte != '\r', stdout);
+    }
+    (void)close(before);
+    (void)close(screen);
+    return code;
+}
+
+static const char *show_status(const char *status, const char *members)
+{
+    static struct asking asking;
+    struct fake_node node = {0};
+    pthread_t thread;
+    fake_node_open(&node);
+    asking =
+        (struct asking){.main_function = run_on_terminal,
+                        .words = {"consens", "status", "--endpoints", node.endpoint}};
+    assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
+    respond(&node, status);
+    respond(&node, members);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    fake_node_close(&node);
+    assert_int_equal(asking.run.code, 0);
+    assert_string_equal(asking.run.err, "");
+    return asking.run.out;
+}
+
+static void a_terminal_gets_the_summary_first_and_no_control_codes(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        show_status(
+            "{\"node\":\"\xc2\x9b\",\"members\":[{\"name\":\"n1\"}],\"quorum\":1,"
+            "\"warnings\":[\"a \\\"b\\\"\",\"c\\nd\"],\"summary\":\"\\u001b[2J.\"}",
+            "{\"members\":[{\"name\":\"\\u0007\"}]}"),
+        "?[2J.\n\n"
+        "NAME  ROLE  ADDRESS  DURABLE  DECIDED  BEHIND  UNHEARD\n"
+        "?     -     -        -        -        -       -\n\n"
+        "warning: a \"b\"\nwarning: c?d\n\n"
+        "node: ??\nquorum: 1\n");
+}
+
+static void a_terminal_needs_neither_the_summary_nor_the_table(void **state)
+{
+    (void)state;
+    assert_string_equal(
+        show_status("{\"members\":[{\"name\":\"n1\"}],\"warnings\":[]}", NULL),
+        "members: \n  - name n1\n");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_listed_in_columns),
         cmocka_unit_test(a_handover_prints_what_came_of_it),
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
+        cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),
+        cmocka_unit_test(a_terminal_needs_neither_the_summary_nor_the_table),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }
