@@ -13,7 +13,7 @@ check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-util
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
     lintian systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
-    postgresql'
+    postgresql promtool|prometheus'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
@@ -83,7 +83,7 @@ apt_get satisfy --no-install-recommends "$list" ||
 
 # Debian starts the servers that it installs. The tests run their own, so the new ones are stopped
 # and disabled. That may fail where no init system runs, and then nothing was started.
-for pair in etcd-server:etcd patroni:patroni postgresql-common:postgresql; do
+for pair in etcd-server:etcd patroni:patroni postgresql-common:postgresql prometheus:prometheus; do
     package=${pair%:*} service=${pair#*:}
     if ! printf '%s\n' "$installed" | grep -qxF "$package" &&
         [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ]; then

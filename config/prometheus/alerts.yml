@@ -1,0 +1,182 @@
+# Prometheus alert rules for consens. Load this file with `rule_files`, and scrape /-/metrics of every node.
+#
+# The name of the job must begin with "consens". The labels `job` and `cluster` identify a cluster: give each
+# cluster its own job, or its own `cluster` label. A critical alert means that requests fail.
+groups:
+  - name: consens-availability
+    rules:
+      - alert: ConsensNodeDown
+        expr: up{job=~"consens.*"} == 0
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot be scraped.'
+          description: >-
+            The node is down or unreachable, or it refuses the token of Prometheus. Check "systemctl status consens"
+            on its machine, and the error on the targets page of Prometheus.
+
+      - alert: ConsensNodeNotReady
+        expr: consens_ready == 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} cannot serve requests.'
+          description: >-
+            The node is starting, catching up or cut off from the quorum. Its /-/status gives the reason.
+
+      # A node is ready only under a working leader. Unlike consens_is_leader, that also holds if Prometheus cannot
+      # reach the leader, or if the leader has lost its quorum.
+      - alert: ConsensNoLeader
+        expr: max by (job, cluster) (consens_ready) == 0 or max by (job, cluster) (up{job=~"consens.*"}) == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ or $labels.cluster $labels.job }} has no working leader.'
+          description: >-
+            No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
+            the peer ports. If a majority of the disks is lost, see "Recover from failures" in the operations manual.
+
+      # A cluster of one or two nodes never tolerates a failure, so it does not alert.
+      - alert: ConsensNoFailureTolerated
+        expr: >-
+          max by (job, cluster) (consens_failures_tolerated and consens_is_leader == 1) == 0
+          and on (job, cluster) count without (peer) (consens_peer_heard) >= 2
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.cluster $labels.job }} cannot lose another node.'
+          description: >-
+            One more failure will make the cluster unavailable. Restart no healthy node; repair or replace the
+            members that "consens status" lists as neither leader nor follower.
+
+      - alert: ConsensPeerUnreachable
+        expr: count by (job, cluster, peer) (consens_peer_heard == 0)
+        for: 2m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $value }} of the nodes of {{ or $labels.cluster $labels.job }} cannot reach {{ $labels.peer }}.'
+          description: >-
+            Check that the member runs, and that its peer port is open to all other nodes.
+
+      # Only the leader's value is current, and only while it is in contact with the peer.
+      - alert: ConsensPeerLagging
+        expr: >-
+          max by (job, cluster, peer) (
+            consens_peer_lag_slots and consens_peer_heard == 1 and ignoring (peer) consens_is_leader == 1
+          ) > 5000
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.peer }} of {{ or $labels.cluster $labels.job }} lacks {{ $value }} committed slots.'
+          description: >-
+            The member's disk or network link is too slow for the write load. Speed them up, or write less.
+
+      - alert: ConsensWarnings
+        expr: consens_warnings > 0
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} reports a problem.'
+          description: >-
+            Run "consens status" for this node, or read its /-/status. Each warning says what to do.
+
+  - name: consens-capacity
+    rules:
+      - alert: ConsensDiskFull
+        expr: consens_disk_has_room == 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} has no disk space for its log.'
+          description: >-
+            The node rejects all new values, because its volume is too small or filled by other files. Enlarge the
+            volume or delete those files, but never files of the data directory.
+
+      # The next snapshot needs about the size of the data, and the log two more segments of 64 MiB.
+      - alert: ConsensDiskNearlyFull
+        expr: consens_disk_free_bytes < consens_state_bytes + 128 * 1024 * 1024
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space.'
+          description: >-
+            Enlarge the volume, or delete other files on it. A node needs three times the data size plus 350 MB.
+
+      - alert: ConsensQuotaNearlyFull
+        expr: max by (job, cluster) (consens_state_bytes / consens_state_bytes_max) > 0.8
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ or $labels.cluster $labels.job }} uses {{ $value | humanizePercentage }} of its quota.'
+          description: >-
+            At the quota, the cluster rejects new values. Delete keys, or add disk space or memory to the smallest node.
+
+  - name: consens-requests
+    rules:
+      - alert: ConsensSlowSyncs
+        expr: histogram_quantile(0.99, rate(consens_log_sync_duration_seconds_bucket[5m])) > 0.25
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '1% of the log syncs of {{ $labels.instance }} take over {{ $value | humanizeDuration }}.'
+          description: >-
+            Every write waits for the syncs of a quorum. Give the node its own disk, or a faster one.
+
+      - alert: ConsensSlowRequests
+        expr: histogram_quantile(0.99, rate(consens_request_duration_seconds_bucket[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: >-
+            1% of the {{ $labels.operation }}s on {{ $labels.instance }} take over {{ $value | humanizeDuration }}.
+          description: >-
+            Check the sync times, the processor load, and round_trip_ms in /-/members.
+
+      # Neither the mistakes of clients count, nor the readiness probes.
+      - alert: ConsensManyRefusals
+        expr: >-
+          sum without (operation, code) (
+            rate(consens_requests_total{operation!="ready",
+              code=~"overloaded|no_quorum|no_leader|timed_out|outcome_unknown|disk_full|memory_full"}[5m])
+            or rate(consens_http_refusals_total{code=~"overloaded|timed_out|outcome_unknown"}[5m])
+          ) / sum without (operation, code) (
+            rate(consens_requests_total{operation!="ready"}[5m]) or rate(consens_http_refusals_total[5m])
+          ) > 0.05
+        for: 10m
+        labels: {severity: critical}
+        annotations:
+          summary: '{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests.'
+          description: >-
+            The label "code" of consens_requests_total and consens_http_refusals_total gives the cause. For
+            "overloaded", reduce the number of concurrent requests; for the others, read the node's /-/status.
+
+  - name: consens-security
+    rules:
+      - alert: ConsensAccessRefused
+        expr: sum without (reason) (rate(consens_access_refused_total[5m])) > 1
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: '{{ $labels.instance }} denies access to {{ $value | humanize }} requests a second.'
+          description: >-
+            A client has no valid token, or lacks a right. The label "reason" of consens_access_refused_total and the
+            node's log have the details.
+
+      # Shorten the week for certificates that are renewed more often.
+      - alert: ConsensCertificateExpiring
+        expr: consens_certificate_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The certificate of {{ $labels.instance }} has less than a week left.'
+          description: >-
+            Replace the file of server/tls/certificate before HTTPS clients refuse it. The node needs no restart.
+
+      - alert: ConsensClientCaExpiring
+        expr: consens_client_ca_expiry_timestamp_seconds - time() < 7 * 86400
+        for: 10m
+        labels: {severity: warning}
+        annotations:
+          summary: 'A client CA of {{ $labels.instance }} has less than a week left.'
+          description: >-
+            Add its successor to the file of server/tls/client-ca, issue new client certificates, and remove the old CA.
