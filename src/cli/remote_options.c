@@ -32,7 +32,8 @@ struct row {
 #define OWN(field) OPTION_COUNT, offsetof(struct remote, field)
 static const struct row ROWS[] = {
     {"endpoints", "LIST", TAKES_NOTHING,
-     "client endpoints, the preferred one first:\n"
+     "nodes, the preferred one first: their URLs,\n"
+     "http[s]://HOST:PORT,..., or their client ports,\n"
      "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)",
      OWN(target.endpoints)},
     {"config", "FILE", TAKES_NOTHING,

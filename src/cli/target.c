@@ -4,6 +4,7 @@
 #include "base/log.h"
 #include "cli/commands.h"
 #include "cli/input.h"
+#include "cli/url.h"
 #include "client/client.h"
 #include "config/environment.h"
 #include "config/members.h"
@@ -131,7 +132,7 @@ static bool has_secure_port(const struct settings_node *node)
 }
 
 /* While a cluster is being secured, only `client-secure` speaks CURVE. True if some node has it,
- * with the port of `given` unless that is NULL. */
+ * with the port of `given` unless that is NULL or a URL. */
 static bool offers_secure_port(const struct settings *settings,
                                const struct endpoint *given)
 {
@@ -140,7 +141,8 @@ static bool offers_secure_port(const struct settings *settings,
         struct error ignored = {0};
         if (address_read("tcp://", settings->nodes[i].client_secure, &address,
                          &ignored) &&
-            (given == NULL || given->address.port == address.port)) {
+            (given == NULL || given->locate != NULL ||
+             given->address.port == address.port)) {
             return true;
         }
     }
@@ -293,7 +295,15 @@ static bool find_credential(const struct sources *sources,
                                           "token, or unset it to act as root")
                    : act_as_root(settings, &target->credential, out_error);
     }
-    // Whoever names a CA expects encryption.
+    // Whoever writes https:// or names a CA expects encryption.
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        if (url_is_https(&target->endpoints.items[i])) {
+            return error_set(out_error,
+                             "%s needs a token, but none was given; set CONSENS_TOKEN, "
+                             "or use --token-file or --config",
+                             target->endpoints.items[i].name);
+        }
+    }
     return sources->ca == NULL ||
            error_set(out_error,
                      "a CA file is given, but no token; set CONSENS_TOKEN or use "
@@ -302,19 +312,6 @@ static bool find_credential(const struct sources *sources,
 }
 
 /* ---- the endpoints ----------------------------------------------------------------- */
-
-static bool
-parse_endpoints(const char *text, struct endpoints *out, struct error *out_error)
-{
-    if (endpoints_parse(text, out, out_error)) {
-        return true;
-    }
-    if (text[0] != '\0' && strncmp(text, "tcp://", 6) != 0) {
-        error_add(out_error, "; use the client port, by default the HTTP port + 20000: "
-                             "tcp://localhost:23000");
-    }
-    return false;
-}
 
 /* Named endpoints need no file, so one that cannot be loaded then only yields no secret. */
 static bool read_named_endpoints(const struct sources *sources,
@@ -326,9 +323,9 @@ static bool read_named_endpoints(const struct sources *sources,
         !load_settings(sources->config, out_settings, out_error)) {
         *out_settings = (struct settings){0};
     }
-    return parse_endpoints(sources->endpoints != NULL ? sources->endpoints
-                                                      : CONSENS_DEFAULT_ENDPOINT,
-                           out_endpoints, out_error);
+    const char *text =
+        sources->endpoints != NULL ? sources->endpoints : CONSENS_DEFAULT_ENDPOINT;
+    return endpoints_parse_with(url_read_endpoint, text, out_endpoints, out_error);
 }
 
 static bool read_file_endpoints(const struct sources *sources,
@@ -343,8 +340,8 @@ static bool read_file_endpoints(const struct sources *sources,
     }
     if (!out_settings->is_file_cluster) {
         return error_set(out_error,
-                         "%s lists no nodes; pass their client endpoints with "
-                         "--endpoints tcp://HOST:PORT,...",
+                         "%s lists no nodes; pass their URLs with "
+                         "--endpoints http://HOST:PORT,...",
                          sources->config);
     }
     list_endpoints(out_settings,
@@ -359,7 +356,7 @@ static bool read_file_endpoints(const struct sources *sources,
                          "\"consens token root\" prints",
                          sources->config);
     }
-    return parse_endpoints(list, out_endpoints, out_error);
+    return endpoints_parse(list, out_endpoints, out_error);
 }
 
 int target_find(const char *command,
@@ -386,16 +383,16 @@ int target_find(const char *command,
 
 consens_client_t *target_connect(const struct target *target, uint32_t mask)
 {
-    char list[ENDPOINTS_BYTES] = "";
+    struct endpoints chosen = {0};
     struct error error = {0};
     for (uint32_t i = 0; i < target->endpoints.count; i++) {
-        size_t used = strlen(list);
         if ((mask >> i & 1u) != 0) {
-            (void)snprintf(list + used, sizeof list - used, "%s,",
-                           target->endpoints.items[i].name);
+            struct endpoint *endpoint = &chosen.items[chosen.count++];
+            *endpoint = target->endpoints.items[i];
+            endpoint->has_credential = target->credential.key_count > 0;
         }
     }
-    consens_client_t *client = client_new(list, &target->credential, &error);
+    consens_client_t *client = client_new(&chosen, &target->credential, &error);
     if (client == NULL) {
         (void)fail(target->command, CLI_USAGE, &error);
     }

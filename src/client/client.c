@@ -207,22 +207,17 @@ static bool start(struct consens_client *client,
            error_set(out_error, "%s", shortage);
 }
 
-consens_client_t *client_new(const char *endpoints,
+consens_client_t *client_new(const struct endpoints *endpoints,
                              const struct credential *credential,
                              struct error *out_error)
 {
-    struct endpoints list;
-    const char *text = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
-    if (!endpoints_parse(text, &list, out_error)) {
-        return NULL;
-    }
     // The client's threads start with all signals blocked, so that no handler runs on them.
     sigset_t all;
     sigset_t before;
     (void)sigfillset(&all);
     CHECK(pthread_sigmask(SIG_SETMASK, &all, &before) == 0);
     struct consens_client *client = has_resources(out_error) ? client_alloc() : NULL;
-    if (client != NULL && !start(client, &list, credential, out_error)) {
+    if (client != NULL && !start(client, endpoints, credential, out_error)) {
         calls_destroy(&client->calls);
         client_release(client);
         client = NULL;
@@ -231,12 +226,23 @@ consens_client_t *client_new(const char *endpoints,
     return client;
 }
 
+static consens_client_t *new_from_text(const char *endpoints,
+                                       const struct credential *credential,
+                                       struct error *out_error)
+{
+    struct endpoints list;
+    const char *text = endpoints != NULL ? endpoints : CONSENS_DEFAULT_ENDPOINT;
+    return endpoints_parse(text, &list, out_error)
+               ? client_new(&list, credential, out_error)
+               : NULL;
+}
+
 consens_client_t *
 consens_client_new(const char *endpoints, char *out_error, size_t error_bytes)
 {
     const struct credential none = {0};
     struct error error = {0};
-    consens_client_t *client = client_new(endpoints, &none, &error);
+    consens_client_t *client = new_from_text(endpoints, &none, &error);
     if (client == NULL) {
         (void)snprintf(out_error, error_bytes, "%s", error.text);
     }
@@ -252,7 +258,7 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
     struct credential credential;
     struct error error = {0};
     consens_client_t *client = credential_from_token(token, ca_file, &credential, &error)
-                                   ? client_new(endpoints, &credential, &error)
+                                   ? new_from_text(endpoints, &credential, &error)
                                    : NULL;
     credential_fini(&credential);
     if (client == NULL) {

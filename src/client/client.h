@@ -10,8 +10,8 @@
 
 #include "client/calls.h"
 
-/* Like consens_client_new(), with any credential, which is copied. Thread: any. */
-consens_client_t *client_new(const char *endpoints,
+/* Like consens_client_new(), with any credential. Both are copied. Thread: any. */
+consens_client_t *client_new(const struct endpoints *endpoints,
                              const struct credential *credential,
                              struct error *out_error);
 /* The key that a node proved last; zeros if no secure connection was made. Thread: any. */

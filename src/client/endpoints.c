@@ -7,8 +7,16 @@
 
 #define SEPARATORS ", \t\n"
 
-static bool
-parse_one(const char *text, size_t bytes, struct endpoints *out, struct error *out_error)
+static bool read_tcp(struct endpoint *endpoint, struct error *out_reason)
+{
+    return address_read("tcp://", endpoint->name, &endpoint->address, out_reason);
+}
+
+static bool parse_one(endpoint_reader *read_one,
+                      const char *text,
+                      size_t bytes,
+                      struct endpoints *out,
+                      struct error *out_error)
 {
     struct endpoint *endpoint = &out->items[out->count];
     struct error reason = {0};
@@ -18,7 +26,7 @@ parse_one(const char *text, size_t bytes, struct endpoints *out, struct error *o
     }
     memcpy(endpoint->name, text, bytes);
     endpoint->name[bytes] = '\0';
-    if (!address_read("tcp://", endpoint->name, &endpoint->address, &reason)) {
+    if (!read_one(endpoint, &reason)) {
         return error_set(out_error, "invalid endpoint \"%s\": %s", endpoint->name,
                          reason.text);
     }
@@ -50,6 +58,14 @@ bool endpoints_parse(const char *text,
                      struct endpoints *out_endpoints,
                      struct error *out_error)
 {
+    return endpoints_parse_with(read_tcp, text, out_endpoints, out_error);
+}
+
+bool endpoints_parse_with(endpoint_reader *read_one,
+                          const char *text,
+                          struct endpoints *out_endpoints,
+                          struct error *out_error)
+{
     *out_endpoints = (struct endpoints){0};
     uint32_t named_count = 0;
     text += strspn(text, SEPARATORS);
@@ -59,7 +75,7 @@ bool endpoints_parse(const char *text,
             return error_set(out_error, "more than %d endpoints are given",
                              CONSENS_ENDPOINTS_MAX);
         }
-        if (!parse_one(text, bytes, out_endpoints, out_error) &&
+        if (!parse_one(read_one, text, bytes, out_endpoints, out_error) &&
             is_malformed(text, bytes)) {
             return false;
         }
@@ -75,9 +91,15 @@ bool endpoints_parse(const char *text,
 /* ---- host names -------------------------------------------------------------------- */
 
 struct lookup {
-    struct address named;
+    struct endpoint endpoint;
     struct host host;
 };
+
+static void fail_lookup(struct host *host, const char *reason)
+{
+    (void)snprintf(host->error, sizeof host->error,
+                   "its host name cannot be looked up (%s)", reason);
+}
 
 static void add(struct lookup *lookup, const struct addrinfo *found)
 {
@@ -91,7 +113,7 @@ static void add(struct lookup *lookup, const struct addrinfo *found)
     }
     char *address = host->addresses[host->count];
     (void)snprintf(address, HOST_ADDRESS_BYTES, is_ipv6 ? "tcp://[%s]:%u" : "tcp://%s:%u",
-                   numeric, lookup->named.port);
+                   numeric, lookup->endpoint.address.port);
     for (uint32_t i = 0; i < host->count; i++) {
         if (strcmp(host->addresses[i], address) == 0) {
             return; // /etc/hosts may list it twice
@@ -100,16 +122,14 @@ static void add(struct lookup *lookup, const struct addrinfo *found)
     host->count++;
 }
 
-static void look_up(void *data)
+static void resolve(struct lookup *lookup)
 {
     static const int families[] = {AF_INET, AF_INET6}; // as the nodes prefer them
     const struct addrinfo hints = {.ai_family = AF_UNSPEC, .ai_socktype = SOCK_STREAM};
-    struct lookup *lookup = data;
     struct addrinfo *found = NULL;
-    lookup->host = (struct host){0};
-    int code = getaddrinfo(lookup->named.name, NULL, &hints, &found);
+    int code = getaddrinfo(lookup->endpoint.address.name, NULL, &hints, &found);
     if (code != 0) {
-        lookup->host.error = gai_strerror(code);
+        fail_lookup(&lookup->host, gai_strerror(code));
         return;
     }
     for (size_t i = 0; i < sizeof families / sizeof *families; i++) {
@@ -121,15 +141,32 @@ static void look_up(void *data)
     }
     freeaddrinfo(found);
     if (lookup->host.count == 0) {
-        lookup->host.error = "it has no address";
+        fail_lookup(&lookup->host, "it has no address");
     }
 }
 
-struct task *host_new(const struct address *named)
+static void look_up(void *data)
+{
+    struct lookup *lookup = data;
+    const struct endpoint *endpoint = &lookup->endpoint;
+    struct host *host = &lookup->host;
+    *host = (struct host){0};
+    if (endpoint->address.name[0] != '\0') {
+        resolve(lookup);
+    } else {
+        address_format("tcp://", &endpoint->address, host->addresses[host->count++],
+                       HOST_ADDRESS_BYTES);
+    }
+    if (endpoint->locate != NULL && host->count > 0) {
+        endpoint->locate(endpoint, host);
+    }
+}
+
+struct task *host_new(const struct endpoint *endpoint)
 {
     struct task *task = task_new(look_up, sizeof(struct lookup));
     struct lookup *lookup = task_data(task);
-    lookup->named = *named;
+    lookup->endpoint = *endpoint;
     return task;
 }
 
@@ -142,7 +179,7 @@ bool host_take(struct task *task, struct host *out_host)
     const struct lookup *lookup = task_data(task);
     *out_host = lookup->host;
     if (error != 0) {
-        out_host->error = "no thread could be started for it";
+        fail_lookup(out_host, "no thread could be started for it");
     }
     return true;
 }

@@ -14,9 +14,18 @@
 
 enum { ENDPOINT_BYTES = 300 }; // tcp://, a host of 255 characters, a port
 
+struct endpoint;
+struct host;
+
+/* Replaces the result of resolving `endpoint` by the client port of the node that responds at one
+ * of these addresses. Runs on a background thread, and may block. */
+typedef void endpoint_locator(const struct endpoint *endpoint, struct host *host);
+
 struct endpoint {
     char name[ENDPOINT_BYTES]; // as the caller wrote it
     struct address address;    // may be a host name
+    endpoint_locator *locate;  // NULL: `address` is the client port
+    bool has_credential;       // for `locate`: the port must speak CURVE
 };
 
 struct endpoints {
@@ -30,19 +39,29 @@ bool endpoints_parse(const char *text,
                      struct endpoints *out_endpoints,
                      struct error *out_error);
 
+/* Fills in an endpoint from its name. On failure it may remove secrets from the name. */
+typedef bool endpoint_reader(struct endpoint *endpoint, struct error *out_reason);
+/* Like endpoints_parse(), for a caller that accepts more than tcp://. */
+bool endpoints_parse_with(endpoint_reader *read_one,
+                          const char *text,
+                          struct endpoints *out_endpoints,
+                          struct error *out_error);
+
 enum {
+    HOST_ERROR_BYTES = 384,
     HOST_ADDRESSES_MAX = 16,
     HOST_ADDRESS_BYTES = 80, // tcp://[IPv6 address%interface]:port
 };
 
 struct host {
-    const char *error; // NULL: the name was resolved
+    char error[HOST_ERROR_BYTES]; // "": the name was resolved
+    bool is_down;                 // the error is that of a node, which may come back
     uint32_t count;
     char addresses[HOST_ADDRESSES_MAX][HOST_ADDRESS_BYTES]; // for ZeroMQ
 };
 
-/* Creates the task that resolves all addresses of the name. */
-struct task *host_new(const struct address *named);
+/* Creates the task that finds all addresses of the endpoint. */
+struct task *host_new(const struct endpoint *endpoint);
 /* Returns true once per start of the task, when its result is available. */
 bool host_take(struct task *task, struct host *out_host);
 

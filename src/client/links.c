@@ -11,6 +11,7 @@
 enum {
     FIRST_LOOKUP_MS = 500, // after that, requests wait for the name server
     LOOKUP_PAUSE_MS = 500,
+    URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
 };
 
 static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
@@ -43,10 +44,12 @@ bool links_init(struct links *links, const struct endpoints *endpoints)
     }
     links->endpoints = *endpoints;
     for (uint32_t i = 0; i < endpoints->count; i++) {
-        const struct address *address = &endpoints->items[i].address;
+        const struct endpoint *endpoint = &endpoints->items[i];
         struct name *name = &links->names[i];
-        bool is_name = address->name[0] != '\0';
-        name->task = is_name ? host_new(address) : NULL;
+        bool is_url = endpoint->locate != NULL;
+        bool is_name = is_url || endpoint->address.name[0] != '\0';
+        name->task = is_name ? host_new(endpoint) : NULL;
+        name->awaited_ms = is_url ? clock_now_ms() : 0;
         name->must_look_up = is_name;
         name->first = links->count;
         name->count = is_name ? HOST_ADDRESSES_MAX : 1;
@@ -168,8 +171,10 @@ bool links_take_names(struct links *links)
         }
         is_any = true;
         name->is_resolving = false;
-        name->error = host.error;
-        if (host.error == NULL) {
+        name->awaited_ms = 0;
+        name->is_down = host.is_down;
+        memcpy(name->error, host.error, sizeof name->error);
+        if (host.error[0] == '\0') {
             take_addresses(links, name, &host);
         } else {
             name->must_look_up = true; // the known addresses stay in use meanwhile
@@ -199,17 +204,29 @@ bool links_await_address(struct links *links, struct error *out_error)
             (void)poll(NULL, 0, 1);
         }
     }
-    if (links->address_count == 0) {
-        const struct endpoint *endpoint = &links->endpoints.items[0];
-        return error_set(out_error,
-                         "invalid endpoint \"%s\": its host name cannot be "
-                         "looked up (%s); check the name or write the IP address",
-                         endpoint->name, links->names[0].error);
+    bool is_usable = links->address_count > 0;
+    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+        is_usable = is_usable || links->names[i].is_down;
     }
-    return true;
+    const struct endpoint *endpoint = &links->endpoints.items[0];
+    return is_usable ||
+           error_set(out_error, "invalid endpoint \"%s\": %s%s", endpoint->name,
+                     links->names[0].error,
+                     endpoint->locate == NULL ? "; check the name or write the IP address"
+                                              : "");
 }
 
 /* ---- links ------------------------------------------------------------------------- */
+
+/* The index of the endpoint that the link belongs to. */
+static uint32_t endpoint_index_of(const struct links *links, uint32_t index)
+{
+    uint32_t found = 0;
+    while (index >= links->names[found].first + links->names[found].count) {
+        found++;
+    }
+    return found;
+}
 
 bool links_choose(struct links *links,
                   uint64_t failover_ms,
@@ -222,6 +239,12 @@ bool links_choose(struct links *links,
         uint32_t index = (links->preferred + i) % links->count;
         struct link *link = &links->items[index];
         if (link->address[0] == '\0') {
+            uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
+            uint64_t skip_ms = since_ms + earlier(failover_ms, URL_HEAD_START_MS);
+            if (since_ms != 0 && now_ms < skip_ms) {
+                *out_again_ms = earlier(*out_again_ms, skip_ms);
+                return false;
+            }
             continue;
         }
         if (link->state == LINK_CLOSED && now_ms >= link->due_ms) {
@@ -255,11 +278,8 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
     struct link *link = &links->items[index];
     link_fail(link, link->error, now_ms);
     link->failure_number = ++links->failure_count;
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
-        struct name *name = &links->names[i];
-        bool is_its = index >= name->first && index < name->first + name->count;
-        name->must_look_up = name->must_look_up || (is_its && name->task != NULL);
-    }
+    struct name *name = &links->names[endpoint_index_of(links, index)];
+    name->must_look_up = name->task != NULL;
 }
 
 bool links_are_denied(const struct links *links, uint64_t since)
@@ -311,19 +331,29 @@ static bool is_denial_repeated(const struct links *links, uint32_t index)
     return false;
 }
 
+/* True if a node responds at its URL, but not at the client port that it reports. */
+static bool is_blocked(const struct links *links, uint32_t index)
+{
+    const struct link *link = &links->items[index];
+    uint32_t endpoint = endpoint_index_of(links, index);
+    return link->error[0] != '\0' && link->denial == LINK_NOT_DENIED &&
+           links->endpoints.items[endpoint].locate != NULL &&
+           links->names[endpoint].error[0] == '\0';
+}
+
 void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
     for (uint32_t i = 0; i < links->endpoints.count; i++) {
         const struct name *name = &links->names[i];
-        const char *endpoint = links->endpoints.items[i].name;
-        if (name->error != NULL) {
-            error_add(message, "%s%s: its host name cannot be looked up (%s)", separator,
-                      endpoint, name->error);
+        const struct endpoint *endpoint = &links->endpoints.items[i];
+        if (name->error[0] != '\0') {
+            error_add(message, "%s%s: %s", separator, endpoint->name, name->error);
             separator = "; ";
         } else if (name->is_resolving) {
-            error_add(message, "%s%s: its host name is being looked up", separator,
-                      endpoint);
+            error_add(message, "%s%s: its %s is being looked up", separator,
+                      endpoint->name,
+                      endpoint->locate != NULL ? "client port" : "host name");
             separator = "; ";
         }
     }
@@ -332,6 +362,12 @@ void links_add_errors(const struct links *links, struct error *message)
         if (is_denial_repeated(links, i)) {
             error_add(message, "%s%s", separator, link->address);
             separator = ", ";
+        } else if (is_blocked(links, i)) {
+            error_add(message,
+                      "%s%s, the client port of %s: %s (open that port in the firewall, "
+                      "or pass a tcp:// address that reaches it)",
+                      separator, link->address, link->endpoint, link->error);
+            separator = "; ";
         } else if (link->error[0] != '\0') {
             error_add(message, "%s%s: %s", separator, link->address, link->error);
             separator = "; ";

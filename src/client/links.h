@@ -10,14 +10,16 @@
 
 enum { LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX };
 
-struct name {          // the host name of an endpoint
-    struct task *task; // resolves it; NULL: the address is numeric
-    uint32_t first;    // index of its first link
-    uint32_t count;    // one link per possible address
-    bool must_look_up; // a link has failed, or no address is known
-    bool is_resolving; // the task is running
-    uint64_t due_ms;   // of the next lookup
-    const char *error; // of the last lookup; NULL: none
+struct name {            // the host name or the URL of an endpoint
+    struct task *task;   // resolves it; NULL: it is a numeric client port
+    uint32_t first;      // index of its first link
+    uint32_t count;      // one link per possible address
+    bool must_look_up;   // a link has failed, or no address is known
+    bool is_resolving;   // the task is running
+    uint64_t due_ms;     // of the next lookup
+    uint64_t awaited_ms; // when the first lookup of a URL began; 0: none is running
+    char error[HOST_ERROR_BYTES]; // of the last lookup; "": none
+    bool is_down;                 // see struct host
 };
 
 struct links {
@@ -37,7 +39,7 @@ bool links_init(struct links *links, const struct endpoints *endpoints);
 void links_fini(struct links *links);
 
 /* Starts resolving the names and waits briefly for an address; after that, the requests wait for a
- * slow name server. Returns false and sets out_error if no endpoint can be resolved. */
+ * slow name server. Returns false and sets out_error if every endpoint is a mistake. */
 bool links_await_address(struct links *links, struct error *out_error);
 /* Collects the finished lookups. Returns true if there were any. */
 bool links_take_names(struct links *links);

@@ -16,7 +16,7 @@ export PATH=$work:$PATH
 sed -n '/^## Tokens/,/^## Rights/p' "$root/config/security.md" |
     sed -e "s/kv1.example.org:3000/127.0.0.1:${ports[0]}/g" \
         -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
-        -e "s/kv2.example.org:23000/127.0.0.1:$((ports[1] + 20000))/g" |
+        -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |
     awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
 is 'each example has its check below' '1. 2.sh 3.sh 4.python 5.js 6.python 7.c' "$(echo [0-9].*)"
 is 'no example has another address' '' "$(grep -l example.org [0-9].*)"

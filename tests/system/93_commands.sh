@@ -1,9 +1,10 @@
 #!/usr/bin/env bash
 # The commands that need no cluster, against one real node: lists, life times, txn, edit, lock,
-# export and import.
+# export and import, URLs as endpoints, and status.
 . "$(dirname "$0")/lib.sh"
 unset CONSENS_ENDPOINTS CONSENS_FENCE VISUAL EDITOR
 free_ports 1
+with_etcd
 start_all
 until_true 20 all_ready
 is 'the node is ready' 0 $?
@@ -50,6 +51,39 @@ is '... so that keys stand in order' 'first second' "$(for key in $("$consens" l
     "$consens" get "$key" && echo; done | xargs)"
 answers 'clear deletes what begins so' 0 2 clear jobs/
 answers 'clear wants a prefix' 2 '' clear
+
+# ---- URLs as endpoints
+read -r dead hung < <(/usr/bin/python3 -S "$here/ports.py" $$ 2 | xargs)
+/usr/bin/python3 -S -c 'import socket, sys, time
+listener = socket.create_server(("127.0.0.1", int(sys.argv[1])))
+print("listening", flush=True)
+time.sleep(600)' "$hung" >"$work/hung" &
+helpers+=($!)
+disown
+until_true 10 test -s "$work/hung"
+answers 'a URL is an endpoint' 0 v get late --endpoints "http://localhost:${ports[0]}/"
+CONSENS_ENDPOINTS="tcp://127.0.0.1:$dead,http://127.0.0.1:$dead,$(url 0)" \
+    answers '... also in the variable, after dead ones' 0 v get late
+began=$(now_ms)
+answers '... or after one that hangs' 0 v get late --endpoints "http://127.0.0.1:$hung,$(url 0)"
+below '... which is not awaited' 2000 $(($(now_ms) - began))
+answers 'a dead URL is 4' 4 '' get late --endpoints "http://127.0.0.1:$dead" --timeout 300ms
+like '... with advice' "refused .*pass its client port, by default tcp://127.0.0.1:$((dead + 20000))" "$err"
+mistake() { # URL, message, options
+    run get late --endpoints "$1" "${@:3}"
+    like "$1 is a mistake" "^2 .*$2" "$code $err"
+}
+mistake "http://$(etcd_address 0)" "port of etcd's API"
+mistake "http://127.0.0.1:$((ports[0] + 20000))" 'write tcp://'
+mistake "https://127.0.0.1:${ports[0]}" 'needs http://' --token-file <(printf 'cs1_%064d_%064d' 7 9)
+
+# ---- status
+on_terminal() { /usr/bin/python3 -S "$here/terminal.py" show "$consens" "$@"; }
+like 'on a terminal, status begins with the summary and the members' \
+    "^$(field 0 summary)\|\|NAME +ROLE [^|]*\|[^|]* leader [^|]*\|\|(warning: .*\|\|)?name: " \
+    "$(on_terminal status | tr '\n' '|')"
+like '... unless it prints JSON' '^\{"' "$(on_terminal status --json | head -n 1)"
+is '... or is piped' 0 "$("$consens" status | grep -c -e '^NAME' -e '^$')"
 
 # ---- ls
 for key in dir/a dir/b/1 dir/b/2 e; do "$consens" put $key "$key" --quiet; done

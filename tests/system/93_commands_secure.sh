@@ -78,6 +78,16 @@ gives 0 'n2' root leader n2
 gives 0 'revision' consens snapshot save backup --token-file ops.token
 gives 0 'local state' root snapshot save backup --local
 
+# ---- URLs as endpoints
+gives 0 'edited' with web consens get web/k --endpoints "${urls[1]}/"
+gives 0 'node: n3' root status --endpoints "${urls[2]}"
+gives 0 "local state of ${urls[0]}" root snapshot save backup --local --endpoints "${urls[0]}"
+gives 0 'NAME .*n1 .*n2 .*n3 .*security: secure' \
+    with ops /usr/bin/python3 -S "$here/terminal.py" show consens status --endpoints "${urls[*]}"
+gives 2 'write https://' with web consens get web/k --endpoints "${urls[0]/https/http}"
+gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.token)@${urls[0]#*//}"
+gives 6 'needs a token' consens get web/k --endpoints "${urls[0]}"
+
 # ---- missing rights
 gives 6 forbidden with web consens put shared/x 1
 gives 6 '"code":"forbidden"' with web consens get other --json
@@ -98,6 +108,7 @@ gives 6 'needs a token' consens get web/k
 gives 6 'unknown, revoked' with unknown consens put web/k 1
 gives 6 'HTTPS only' with browser consens get web/k
 gives 6 'token belongs to another cluster' with foreign consens get web/k
+gives 6 'token belongs to another cluster' with foreign consens get web/k --endpoints "${urls[0]}"
 gives 6 'server keys in the CA file' with web consens get web/k --ca other/ca.pem
 gives 6 'does not follow from the secret' consens status --config other/consens.cfg --endpoints "${endpoints[0]}"
 gives 6 'does not begin with cs1_' env CONSENS_TOKEN=password consens get web/k

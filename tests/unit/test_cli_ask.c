@@ -255,8 +255,8 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
          "the file \".\" cannot be read: Is a directory; to store the text "
          "\"@.\" literally, use --text"},
         {{"get", "k", "--endpoints", "localhost:3000"},
-         "invalid endpoint \"localhost:3000\": it does not begin with tcp://; "
-         "use the client port, by default the HTTP port + 20000: tcp://localhost:23000"},
+         "invalid endpoint \"localhost:3000\": it must begin with http:// or https:// "
+         "for an HTTP port, or with tcp:// for a client port"},
     };
     static struct scratch_run run;
     for (size_t i = 0; i < sizeof ROWS / sizeof ROWS[0]; i++) {

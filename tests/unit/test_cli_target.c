@@ -153,6 +153,9 @@ static void a_mixed_cluster_is_secure_only_at_client_secure(void **state)
     find((struct target_options){.config = "mixed.cfg",
                                  .endpoints = "tcp://127.0.0.1:20001"});
     assert_int_equal(target.credential.key_count, 0);
+    find((struct target_options){.config = "mixed.cfg",
+                                 .endpoints = "http://127.0.0.1:2"});
+    assert_int_equal(target.credential.key_count, 2);
     find((struct target_options){.config = "early.cfg"});
     assert_string_equal(target.endpoints.items[0].name, "tcp://127.0.0.1:20001");
     assert_int_equal(target.credential.key_count, 0);
@@ -182,6 +185,16 @@ static void a_credential_that_cannot_be_used_is_explained(void **state)
          6,
          "name of a file"},
         {{"consens", "get", "k", "--config=early.cfg", "--ca=ca.pem"}, 6, "but no token"},
+        {{"consens", "get", "k", "--endpoints=tcp://127.0.0.1:1,https://127.0.0.1:2",
+          "--timeout=1ms"},
+         6,
+         "https://127.0.0.1:2 needs a token"},
+        {{"consens", "get", "k", "--endpoints=https://a:" TOKEN("01") "@127.0.0.1:1"},
+         2,
+         "it has a user name"},
+        {{"consens", "get", "k", "--endpoints=http://127.0.0.1:1?token=" TOKEN("01")},
+         2,
+         "a path or a query"},
         {{"consens", "token", "ls", "--config=early.cfg"}, 2, "client-secure"},
         {{"consens", "get", "k", "--config=early.cfg", "--token-file=token"},
          2,

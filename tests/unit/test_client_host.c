@@ -58,7 +58,7 @@ static void assert_served(struct client_world *world, struct fake_node *node)
 static void a_name_has_all_its_addresses_once_and_ipv6_last(void **state)
 {
     (void)state;
-    const struct address named = {.port = 5, .name = MOVING_HOST};
+    const struct endpoint named = {.address = {.port = 5, .name = MOVING_HOST}};
     struct task *errand = host_new(&named);
     struct host host;
     uint64_t deadline_ms = clock_now_ms() + FAKE_PATIENCE_MS;
@@ -67,7 +67,7 @@ static void a_name_has_all_its_addresses_once_and_ipv6_last(void **state)
     while (!host_take(errand, &host) && clock_now_ms() < deadline_ms) {
         (void)poll(NULL, 0, 1);
     }
-    assert_null(host.error);
+    assert_string_equal(host.error, "");
     assert_int_equal(host.count, 3);
     assert_string_equal(host.addresses[0], "tcp://10.0.0.7:5");
     assert_string_equal(host.addresses[1], "tcp://10.0.0.8:5");

@@ -464,6 +464,9 @@ static void leadership_is_handed_over_by_post(void **state)
     assert_int_equal(response.status, 504);
 }
 
+static const char LIVE[] = "{\"live\":true,\"node\":\"n2\",\"http\":\"127.0.0.1:0\","
+                           "\"client\":\"\",\"client_secure\":null}\n";
+
 static void a_node_may_live_without_being_ready(void **state)
 {
     (void)state;
@@ -474,7 +477,7 @@ static void a_node_may_live_without_being_ready(void **state)
     assert_non_null(strstr(response_text(&response), "\"code\":\"no_quorum\""));
     ask("GET /-/live HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_int_equal(response.status, 200);
-    assert_string_equal(response_text(&response), "{\"live\":true,\"node\":\"n2\"}\n");
+    assert_string_equal(response_text(&response), LIVE);
     rig_set_silent(&rig, true);
     ask("GET /-/live?timeout=1ms HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_int_equal(response.status, 503);
@@ -487,7 +490,7 @@ static void a_node_that_starts_says_how_far_it_is(void **state)
     atomic_store(&rig.progress.is_over, false);
     ask("GET /-/live HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_int_equal(response.status, 200);
-    assert_string_equal(response_text(&response), "{\"live\":true,\"node\":\"n2\"}\n");
+    assert_string_equal(response_text(&response), LIVE);
     ask("GET /-/ready HTTP/1.1\r\nHost: x\r\n\r\n");
     assert_int_equal(response.status, 503);
     assert_non_null(strstr(response_text(&response), "\"starting\""));

@@ -28,12 +28,12 @@ static bool forward(struct exchange *exchange, uint32_t operation)
     return true;
 }
 
-static bool confirm(struct exchange *exchange, const char *name)
+static struct json open_confirmation(const struct exchange *exchange, const char *name)
 {
     struct json json = open_body(exchange);
     json_put_bool(&json, name, true);
     json_put_text(&json, "node", exchange->labels.node);
-    return close_body(exchange, &json);
+    return json;
 }
 
 bool admin_serve_status(struct exchange *exchange)
@@ -62,14 +62,28 @@ bool admin_serve_live(struct exchange *exchange)
 {
     struct request request = {.command = {.op.number = OP_READY}};
     struct response response;
-    return (!serve_check_start(exchange) || serve_call(exchange, &request, &response)) &&
-           confirm(exchange, "live");
+    if (serve_check_start(exchange) && !serve_call(exchange, &request, &response)) {
+        return false;
+    }
+    // The command line finds the client port of a URL by these addresses (cli/url.h).
+    const struct settings *settings = exchange->worker->shared->settings;
+    const struct settings_node *own = &settings->nodes[settings->node_index];
+    struct json json = open_confirmation(exchange, "live");
+    json_put_text(&json, "http", own->http);
+    json_put_text(&json, "client", own->client);
+    json_put_text(&json, "client_secure",
+                  own->client_secure[0] != '\0' ? own->client_secure : NULL);
+    return close_body(exchange, &json);
 }
 
 bool admin_serve_ready(struct exchange *exchange)
 {
     struct response response;
-    return serve_query_node(exchange, OP_READY, &response) && confirm(exchange, "ready");
+    if (!serve_query_node(exchange, OP_READY, &response)) {
+        return false;
+    }
+    struct json json = open_confirmation(exchange, "ready");
+    return close_body(exchange, &json);
 }
 
 bool admin_serve_version(struct exchange *exchange)

@@ -1,0 +1,118 @@
+/* URLs as endpoints: their syntax, and the client port that a response to /-/live leads to. */
+#include "cli/url.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+#define OK "HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n"
+#define LIVE(http, client, secure)                                                       \
+    OK "{\"live\":true,\"later\":[1],\"http\":\"" http "\",\"client\":\"tcp://" client   \
+       "\",\"client_secure\":" secure "}\n"
+
+static void urls_mix_with_client_ports(void **state)
+{
+    struct endpoints list;
+    struct error error = {0};
+    (void)state;
+    assert_true(endpoints_parse_with(
+        url_read_endpoint, "HTTP://a:1/,tcp://b:2 https://[::1]:3", &list, &error));
+    assert_int_equal(list.count, 3);
+    for (uint32_t i = 0; i < list.count; i++) {
+        assert_int_equal(list.items[i].address.port, i + 1);
+        assert_int_equal(list.items[i].locate != NULL, i != 1);
+        assert_int_equal(url_is_https(&list.items[i]), i == 2);
+    }
+}
+
+static void a_malformed_url_fails_the_whole_list(void **state)
+{
+    static const char *const ROWS[][2] = {
+        {"tcp://a:1,http://a", "no port; expected http://HOST:PORT"},
+        {"http://", "no port"},
+        {"http://a:1/-/ui/", "\"http://a:1\": a path"},
+        {"http://a:1//", "a path"},
+        {"http://a:1#", "a path"},
+        {"https://me:secret@a:1", "\"https://...\": it has a user name"},
+        {"http://::1:3000", "needs brackets"},
+        {"http://0.0.0.0:3000", "wildcard"},
+        {"ftp://a:1", "must begin with http://"},
+    };
+    struct endpoints list;
+    (void)state;
+    for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
+        struct error error = {0};
+        assert_false(endpoints_parse_with(url_read_endpoint, ROWS[i][0], &list, &error));
+        if (strstr(error.text, ROWS[i][1]) == NULL) {
+            fail_msg("%s: %s", ROWS[i][0], error.text);
+        }
+    }
+}
+
+static struct host take(const char *reached, const char *response, bool has_credential)
+{
+    const struct endpoint endpoint = {.has_credential = has_credential};
+    struct address address;
+    struct error error = {0};
+    struct host host;
+    assert_true(address_read("", reached, &address, &error));
+    url_take_response(&endpoint, &address, response, &host);
+    assert_int_equal(host.count, host.error[0] == '\0');
+    return host;
+}
+
+static void the_reported_port_is_used_at_the_address_that_responded(void **state)
+{
+    static const char *const ROWS[][4] = {
+        // reached, response, port without a credential, port with one
+        {"10.0.0.1:80", LIVE("0.0.0.0:80", "0.0.0.0:7", "null"), "tcp://10.0.0.1:7",
+         "tcp://10.0.0.1:7"},
+        {"10.0.0.1:80", LIVE("0.0.0.0:80", "10.0.0.1:7", "\"tcp://[::]:8\""),
+         "tcp://10.0.0.1:7", "tcp://10.0.0.1:8"},
+        {"[::1]:80", LIVE("[::]:80", "[::]:7", "null"), "tcp://[::1]:7", "tcp://[::1]:7"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
+        const struct host plain = take(ROWS[i][0], ROWS[i][1], false);
+        const struct host secure = take(ROWS[i][0], ROWS[i][1], true);
+        assert_string_equal(plain.addresses[0], ROWS[i][2]);
+        assert_string_equal(secure.addresses[0], ROWS[i][3]);
+    }
+}
+
+static void a_port_is_never_guessed(void **state)
+{
+    static const char *const ROWS[][3] = {
+        {"127.0.0.1:8000", LIVE("0.0.0.0:3000", "0.0.0.0:23000", "null"), "port mapping"},
+        {"10.0.0.1:80", LIVE("0.0.0.0:80", "127.0.0.1:7", "null"), "another address"},
+        {"[::1]:80", LIVE("[::]:80", "0.0.0.0:7", "null"), "another address"},
+        {"10.0.0.1:80", OK "{\"live\":true}", "by default tcp://10.0.0.1:20080"},
+        {"10.0.0.1:60000", OK "{\"live\":true}", "that port, tcp://HOST:PORT"},
+        {"10.0.0.1:80", OK "{\"live\":true,\"client\":7}", "like a consens node"},
+        {"10.0.0.1:80", OK "<html>", "like a consens node"},
+        {"10.0.0.1:80", "SSH-2.0", "like a consens node"},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
+        const struct host host = take(ROWS[i][0], ROWS[i][1], false);
+        assert_false(host.is_down);
+        if (strstr(host.error, ROWS[i][2]) == NULL) {
+            fail_msg("row %zu: %s", i, host.error);
+        }
+    }
+    assert_true(
+        take("10.0.0.1:80", "HTTP/1.1 503 \r\n\r\n{\"retryable\":true}", false).is_down);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(urls_mix_with_client_ports),
+        cmocka_unit_test(a_malformed_url_fails_the_whole_list),
+        cmocka_unit_test(the_reported_port_is_used_at_the_address_that_responded),
+        cmocka_unit_test(a_port_is_never_guessed),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
