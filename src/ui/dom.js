@@ -25,7 +25,6 @@ const ICONS = {
   arrow: 'M5 12h14M13 6l6 6l-6 6',
   pause: 'M9 5v14M15 5v14',
   play: 'M7 5l12 7l-12 7z',
-  link: 'M10 7l2-2a4.9 4.9 0 0 1 7 7l-2 2M14 17l-2 2a4.9 4.9 0 0 1-7-7l2-2M9.5 14.5l5-5',
   folder: 'M3 6h6l2 2h10v11h-18z',
   key: 'M8 12a4 4 0 1 0 0 8a4 4 0 1 0 0-8M11 13l9-9M16 8l3 3',
   lock: 'M5 11h14v9h-14zM8 11v-3a4 4 0 0 1 8 0v3',
