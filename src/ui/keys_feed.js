@@ -97,7 +97,8 @@ export class Feed {
    */
   #add(revision, change) {
     if (this.#pending.push({ time: Date.now(), revision, change }) > LINES_MAX) this.#pending.shift();
-    this.#timer ||= setTimeout(() => {
+    if (this.#timer !== 0) return;
+    this.#timer = setTimeout(() => {
       this.#timer = 0;
       this.#draw();
     }, DRAW_MS);

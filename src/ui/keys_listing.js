@@ -141,7 +141,8 @@ export class Listing {
   }
 
   #schedule() {
-    this.#timer ||= setTimeout(() => {
+    if (this.#timer !== 0) return;
+    this.#timer = setTimeout(() => {
       this.#timer = 0;
       if (performance.now() < this.#refreshAt) this.#schedule();
       else void this.#load();
