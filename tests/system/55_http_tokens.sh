@@ -133,6 +133,9 @@ walk writer "$writer" own 'read write'
 walk monitor "$monitor" own monitor
 walk admin "$admin" own 'read write monitor admin any open'
 
+is "responses fit their description in /-/openapi.json" "" \
+    "$(/usr/bin/python3 "$here/openapi.py" "$node" ca.pem "$admin" 2>&1)"
+
 # ---- connections ----
 
 again=(--next -sS -m 10 --cacert ca.pem -o /dev/null -w '%{http_code}/%{num_connects} ' "$node/a/x")
