@@ -134,7 +134,7 @@ walk monitor "$monitor" own monitor
 walk admin "$admin" own 'read write monitor admin any open'
 
 is "responses fit their description in /-/openapi.json" "" \
-    "$(/usr/bin/python3 "$here/openapi.py" "$node" ca.pem "$admin" 2>&1)"
+    "$(/usr/bin/python3 "$here/openapi.py" "${node#https://}" ca.pem "$admin" 2>&1)"
 
 # ---- connections ----
 

@@ -1,15 +1,14 @@
-"""openapi.py URL [CA TOKEN]: checks a node's responses against the description that it serves.
+"""openapi.py HOST:PORT CA TOKEN: checks a node's responses against the description that it serves.
 
-Prints a line for each difference. An object may have only the fields of its schema, so that a new
-field must be described. It writes keys under openapi/ and deletes them. With a token, it calls every
-described operation.
+Calls every described operation of a secure node with an admin's token, and prints a line for each
+difference. An object may have only the fields of its schema, so that a new field must be described.
+It writes keys under openapi/ and deletes them.
 """
 import http.client
 import json
 import re
 import ssl
 import sys
-import urllib.parse
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
 JSON, LINES = "application/json", "application/x-ndjson"
@@ -17,16 +16,13 @@ JSON, LINES = "application/json", "application/x-ndjson"
 GENERAL = re.compile(r"date|connection|cache-control|vary|transfer-encoding|content-(type|length|security-policy)"
                      r"|x-.*|cross-origin-.*|.*-policy|consens-(node|leader|durability)", re.I)
 
-url = urllib.parse.urlsplit(sys.argv[1])
-ca, token = sys.argv[2:] or (None, None)
-connection = (http.client.HTTPSConnection(url.netloc, timeout=15, context=ssl.create_default_context(cafile=ca))
-              if ca else http.client.HTTPConnection(url.netloc, timeout=15))
+address, ca, token = sys.argv[1:]
+connection = http.client.HTTPSConnection(address, timeout=15, context=ssl.create_default_context(cafile=ca))
 called = set()
 
 
 def send(method, target, body=None, headers=()):
-    credential = {"Authorization": "Bearer " + token} if token else {}
-    connection.request(method, target, body, {"Accept": JSON, **credential, **dict(headers)})
+    connection.request(method, target, body, {"Accept": JSON, "Authorization": "Bearer " + token, **dict(headers)})
     return connection.getresponse()
 
 
@@ -137,10 +133,11 @@ def check_prefixes():
 
 
 def check_pages():
-    for page in "live ready status members metrics version limits snapshot openapi.json ui/".split():
+    for page in "live ready status members metrics version limits whoami snapshot openapi.json ui/".split():
         check(200, "GET", "/-/" + page)
+    check(302, "GET", "/-/ui")
+    check(302, "GET", "/", "", None, {"Sec-Fetch-Mode": "navigate"})
     check(200, "POST", "/-/leader", "?to=" + json.load(send("GET", "/-/status"))["leader"])
-    check(200 if token else 403, "GET", "/-/whoami")
     check(400, "GET", "/{key}", "?none", None, {"Accept": "text/plain"})
     check(414, "GET", "/{key}", name="k" * 1025)
 
@@ -151,10 +148,6 @@ def check_tokens():
     check(200, "GET", "/-/tokens")
     check(200, "DELETE", "/-/tokens/{name}", name="openapi")
     check(401, "GET", "/-/status", "", None, {"Authorization": "Bearer none"})
-    for item in document["paths"].values():
-        for operation in item.values():
-            if isinstance(operation, dict) and operation["operationId"] not in called:
-                print(f"{operation['operationId']} is not called")
 
 
 document = json.load(send("GET", "/-/openapi.json"))
@@ -166,5 +159,8 @@ check_keys("/{key}")
 check_keys("/-/kv/{key}")
 check_prefixes()
 check_pages()
-if token:
-    check_tokens()
+check_tokens()
+for item in document["paths"].values():
+    for part in item.values():
+        if isinstance(part, dict) and part["operationId"] not in called:
+            print(part["operationId"], "is not called")

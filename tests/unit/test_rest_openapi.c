@@ -240,6 +240,26 @@ static void expect_parameters(const char *path,
     }
 }
 
+static void expect_known_statuses(const json_t *operation)
+{
+    const char *code = NULL;
+    json_t *response = NULL;
+    json_object_foreach(json_object_get(operation, "responses"), code, response)
+    {
+        uint64_t http = 0;
+        // Only the redirect to the web page has no row.
+        bool is_known = text_parse_u64(view_of_text(code), &http)
+                            ? http == 302
+                            : strcmp(code, "default") == 0;
+        for (enum cs_status status = 0; status < CS_STATUS_COUNT; status++) {
+            is_known = is_known || (uint64_t)status_http(status) == http;
+        }
+        if (!is_known) {
+            fail_msg("%s never returns %s", text_of(operation, "operationId"), code);
+        }
+    }
+}
+
 static void each_path_has_the_methods_and_options_that_it_takes(void **state)
 {
     (void)state;
@@ -260,6 +280,7 @@ static void each_path_has_the_methods_and_options_that_it_takes(void **state)
             }
             if (operation != NULL) {
                 expect_parameters(path, item, method, operation);
+                expect_known_statuses(operation);
             }
         }
     }
@@ -323,9 +344,11 @@ static void every_query_option_is_described(void **state)
 static void every_header_is_described_with_its_query_form(void **state)
 {
     (void)state;
-    // HTTP itself defines these.
-    bool is_described[HEAD_FIELDS] =
-        {[HEAD_HOST] = true, [HEAD_ACCEPT] = true, [HEAD_CONTENT_RANGE] = true};
+    // These are no options: HTTP and browsers define them.
+    bool is_described[HEAD_FIELDS] = {[HEAD_HOST] = true,
+                                      [HEAD_ACCEPT] = true,
+                                      [HEAD_CONTENT_RANGE] = true,
+                                      [HEAD_SEC_FETCH_MODE] = true};
     const char *component = NULL;
     json_t *parameter = NULL;
     assert_true(find_route("GET", "/k", ""));
