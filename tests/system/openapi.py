@@ -12,9 +12,9 @@ import sys
 
 TYPES = {"object": dict, "array": list, "string": str, "integer": int, "boolean": bool}
 JSON, LINES = "application/json", "application/x-ndjson"
-# HTTP and browsers define these, and the introduction has the last three.
+# Headers that HTTP and browsers define, and those that the introduction gives for all responses.
 GENERAL = re.compile(r"date|connection|cache-control|vary|transfer-encoding|content-(type|length|security-policy)"
-                     r"|x-.*|cross-origin-.*|.*-policy|consens-(node|leader|durability)", re.I)
+                     r"|x-.*|cross-origin-.*|.*-policy|consens-(node|leader|revision|consistency|durability)", re.I)
 
 address, ca, token = sys.argv[1:]
 connection = http.client.HTTPSConnection(address, timeout=15, context=ssl.create_default_context(cafile=ca))

@@ -9,6 +9,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -341,6 +342,25 @@ static void every_query_option_is_described(void **state)
     expect_each_named("the options are", expect_query_option);
 }
 
+// With the tests above, this finds a parameter that the code does not have.
+static void every_parameter_is_used(void **state)
+{
+    (void)state;
+    char *paths = json_dumps(json_object_get(document, "paths"), JSON_COMPACT);
+    const char *component = NULL;
+    json_t *parameter = NULL;
+    assert_non_null(paths);
+    json_object_foreach(components("parameters"), component, parameter)
+    {
+        struct text reference;
+        (void)snprintf(reference.text, TEXT_BYTES, "/parameters/%s\"", component);
+        if (strstr(paths, reference.text) == NULL) {
+            fail_msg("no operation takes %s", component);
+        }
+    }
+    free(paths);
+}
+
 static void every_header_is_described_with_its_query_form(void **state)
 {
     (void)state;
@@ -457,6 +477,7 @@ int main(void)
         cmocka_unit_test(each_path_has_the_methods_and_options_that_it_takes),
         cmocka_unit_test(every_operation_with_an_http_column_is_described),
         cmocka_unit_test(every_query_option_is_described),
+        cmocka_unit_test(every_parameter_is_used),
         cmocka_unit_test(every_header_is_described_with_its_query_form),
         cmocka_unit_test(the_options_of_a_step_are_described),
         cmocka_unit_test(every_error_code_is_described_with_its_http_status),
