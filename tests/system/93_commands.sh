@@ -4,7 +4,6 @@
 . "$(dirname "$0")/lib.sh"
 unset CONSENS_ENDPOINTS CONSENS_FENCE VISUAL EDITOR
 free_ports 1
-with_etcd
 start_all
 until_true 20 all_ready
 is 'the node is ready' 0 $?
@@ -73,7 +72,6 @@ mistake() { # URL, message, options
     run get late --endpoints "$1" "${@:3}"
     like "$1 is a mistake" "^2 .*$2" "$code $err"
 }
-mistake "http://$(etcd_address 0)" "port of etcd's API"
 mistake "http://127.0.0.1:$((ports[0] + 20000))" 'write tcp://'
 mistake "https://127.0.0.1:${ports[0]}" 'needs http://' --token-file <(printf 'cs1_%064d_%064d' 7 9)
 

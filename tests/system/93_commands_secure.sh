@@ -24,6 +24,7 @@ root() { consens "$@" --config consens.cfg; }
 with() { CONSENS_TOKEN=$(cat "$1.token") "${@:2}"; }
 
 secure_init 3
+with_etcd
 before=$(cat consens.cfg)
 gives 2 'not written by this command' timeout 20 consens dev 1 --data . --port "${ports[0]}"
 is '... which leaves the file of init alone' "$before" "$(cat consens.cfg)"
@@ -86,6 +87,7 @@ gives 0 'NAME .*n1 .*n2 .*n3 .*security: secure' \
     with ops /usr/bin/python3 -S "$here/terminal.py" show consens status --endpoints "${urls[*]}"
 gives 2 'write https://' with web consens get web/k --endpoints "${urls[0]/https/http}"
 gives 2 'has a user name' consens get web/k --endpoints "https://web:$(cat web.token)@${urls[0]#*//}"
+gives 2 "port of etcd's API" with web consens get web/k --endpoints "https://$(etcd_address 0)"
 gives 6 'needs a token' consens get web/k --endpoints "${urls[0]}"
 
 # ---- missing rights
