@@ -193,8 +193,8 @@ class KeysView {
     } else if (key) {
       fill(this.#pane, emptyState('lock', 'This token may not read this key', h('p', {}, keyName(key))));
     } else {
-      const help = h('p', {}, 'Its value, revisions, TTL and owner appear here. The arrow keys move through the tree.');
-      fill(this.#pane, emptyState('key', 'Select a key', help));
+      const help = h('p', {}, 'Select one in the tree to see its value, revisions, TTL and owner.');
+      fill(this.#pane, emptyState('key', 'No key selected', help));
     }
   }
 }

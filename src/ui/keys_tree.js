@@ -117,7 +117,7 @@ export class Tree {
       message = notice('warning', 'This list may be outdated. ', explain(error));
     } else if (isBare && !root.hasMore) {
       message = this.#prefix.length === 0
-        ? emptyState('key', 'No keys yet', h('p', {}, 'Keys appear here as soon as they are written.'))
+        ? emptyState('folder', 'No keys yet', h('p', {}, 'Keys appear here as soon as they are written.'))
         : emptyState('search', 'No key has this prefix', h('p', {}, 'The search matches the start of a key.'));
     }
     update(this.#message, message);

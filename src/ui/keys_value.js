@@ -9,7 +9,8 @@ import { formatBytes } from './format.js';
 
 const SHOWN_CHARACTERS = 32_768;
 const SHOWN_HEX_BYTES = 4096;
-const HEX_LINE_BYTES = 16;
+// A line of 16 bytes in hex would not fit.
+const NARROW = matchMedia('(max-width: 1100px)');
 const FILE_NAME_CHARACTERS = 100;
 const DOWNLOAD_MS = 60_000;
 const JSON_TOKEN = /"[^"\\]*(?:\\.[^"\\]*)*"|[{[]\s*[}\]]|[{}[\],:]|[^\s{}[\],:]+/g;
@@ -70,13 +71,14 @@ function renderJson(text) {
  * @returns {Rendered}
  */
 function renderHex(bytes) {
+  const lineBytes = NARROW.matches ? 8 : 16;
   const parts = [];
-  for (let at = 0; at < Math.min(bytes.length, SHOWN_HEX_BYTES); at += HEX_LINE_BYTES) {
-    const line = [...bytes.subarray(at, at + HEX_LINE_BYTES)];
+  for (let at = 0; at < Math.min(bytes.length, SHOWN_HEX_BYTES); at += lineBytes) {
+    const line = [...bytes.subarray(at, at + lineBytes)];
     const letters = line.map((byte) => (byte >= 0x20 && byte < 0x7f ? String.fromCharCode(byte) : '·')).join('');
     parts.push(
       h('span', { class: 'muted' }, `${at.toString(16).padStart(4, '0')}  `),
-      line.map(hex).join(' ').padEnd(3 * HEX_LINE_BYTES),
+      line.map(hex).join(' ').padEnd(3 * lineBytes),
       h('span', { class: 'muted' }, ` ${letters}\n`),
     );
   }
