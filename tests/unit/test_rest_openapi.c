@@ -261,6 +261,25 @@ static void expect_known_statuses(const json_t *operation)
     }
 }
 
+static void expect_methods(const char *path, const json_t *item)
+{
+    for (size_t i = 0; i < sizeof METHODS / sizeof *METHODS; i++) {
+        const json_t *operation = json_object_get(item, METHODS[i][0]);
+        const char *method = METHODS[i][1];
+        // The introduction says this once for all pages.
+        bool is_implied = strcmp(method, "HEAD") == 0 &&
+                          route_is_server(view_of_text(path)) &&
+                          json_object_get(item, "get") != NULL;
+        if ((operation != NULL || is_implied) != is_served(method, path, NULL)) {
+            fail_msg("%s %s is either served or described, not both", method, path);
+        }
+        if (operation != NULL) {
+            expect_parameters(path, item, method, operation);
+            expect_known_statuses(operation);
+        }
+    }
+}
+
 static void each_path_has_the_methods_and_options_that_it_takes(void **state)
 {
     (void)state;
@@ -269,21 +288,7 @@ static void each_path_has_the_methods_and_options_that_it_takes(void **state)
     json_object_foreach(json_object_get(document, "paths"), path, item)
     {
         assert_true(find_route("OPTIONS", path, ""));
-        for (size_t i = 0; i < sizeof METHODS / sizeof *METHODS; i++) {
-            const json_t *operation = json_object_get(item, METHODS[i][0]);
-            const char *method = METHODS[i][1];
-            // The introduction says this once for all pages.
-            bool is_implied = strcmp(method, "HEAD") == 0 &&
-                              route_is_server(view_of_text(path)) &&
-                              json_object_get(item, "get") != NULL;
-            if ((operation != NULL || is_implied) != is_served(method, path, NULL)) {
-                fail_msg("%s %s is either served or described, not both", method, path);
-            }
-            if (operation != NULL) {
-                expect_parameters(path, item, method, operation);
-                expect_known_statuses(operation);
-            }
-        }
+        expect_methods(path, item);
     }
 }
 
