@@ -188,6 +188,7 @@ export class Detail {
     // Without a current answer, the key may have been renewed. A TTL also pauses while there is no quorum.
     if (this.#error) update(this.#left, 'Time left unknown');
     else update(this.#left, seconds > 0 ? `Expires in ${formatDuration(seconds * 1000)}` : 'Expires now');
+    this.#expiryCause.hidden = this.#error !== null;
     this.#meter.hidden = this.#item.ttlMs === null || this.#error !== null;
     this.#meter.value = leftMs / (this.#item.ttlMs ?? Infinity);
   }
