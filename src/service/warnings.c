@@ -22,7 +22,10 @@ static bool add_unreachable(const struct replica *replica, struct error *out)
     if (errors_add_unreachable(replica, out) == 0) {
         return false;
     }
-    error_add(out, " cannot be reached from %s", replica_own_name(replica));
+    error_add(out,
+              " cannot be reached from %s. Start any node that is down; otherwise "
+              "check its log and the network",
+              replica_own_name(replica));
     return true;
 }
 

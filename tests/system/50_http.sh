@@ -100,7 +100,8 @@ is "it is revalidated" 304 "$(code --etag-compare "$work/etag" "$u/-/ui/")"
 is "another file has another tag" 200 "$(code --etag-compare "$work/etag" "$u/-/ui/style.css")"
 is "a file that it lacks" 404 "$(code "$u/-/ui/README.md")"
 for target in '?limit=1' '%3Cscript%3E' '-/%3Cscript%3E' '-/status'; do
-    like "/$target cannot run as a page" '^Content-Security-Policy: sandbox;' "$(curl -sI "$u/$target")"
+    like "/$target cannot run as a page" '^Content-Security-Policy: sandbox;' \
+        "$(curl -s -D - -o /dev/null "$u/$target")"
 done
 like "the node prints the address" "web page on $u/-/ui/" "$(cat "$work/node-0.log")"
 like "members have a release and a URL" "\"version\":\"[0-9.]+\",\"url\":\"$(url 1)\"" "$(curl -s "$u/-/members")"
