@@ -245,9 +245,9 @@ static void a_small_cluster_is_healthy_only_without_warnings(void **state)
     nodes = nodes_new(2);
     (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 500);
-    EXPECT_SUMMARY(
-        nodes, 0, "degraded",
-        "Both nodes are up, and the cluster cannot lose either; 1 warning needs attention.\"");
+    EXPECT_SUMMARY(nodes, 0, "degraded",
+                   "Both nodes are up, and the cluster cannot lose either; "
+                   "1 warning needs attention.\"");
     nodes_free(&nodes);
 }
 
