@@ -182,7 +182,8 @@ deps: ## install the Debian packages that building and running need
 	@config/deps.sh run
 
 # These goals install missing packages first. A plain `make` never installs anything.
-$(B)/has-headers $(GENERATED)/etcd.pb-c.h: | $(if $(filter run demo bench,$(MAKECMDGOALS)),deps)
+$(B)/has-headers $(GENERATED)/etcd.pb-c.h $(GENERATED)/etcd.pb-c.c: \
+    | $(if $(filter run demo bench,$(MAKECMDGOALS)),deps)
 
 run: deps all ## start three nodes on 3000, 4000 and 5000; Ctrl-C stops them
 	@build/consens dev 3
