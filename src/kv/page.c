@@ -200,14 +200,14 @@ static void add_old(struct page_scan *scan, const struct kv_item *item)
     const struct response_item entry = entry_of(scan, item);
     note_lease(scan, item);
     scan->page.count++;
+    struct old_entry *last = RB_MAX(old_tree, &scan->old);
     if (scan->page.has_more || is_covered(scan, entry.key) ||
-        (has_spare_old(scan) &&
-         view_compare(entry.key, entry_key(RB_MAX(old_tree, &scan->old))) >= 0)) {
+        (last != NULL && has_spare_old(scan) &&
+         view_compare(entry.key, entry_key(last)) >= 0)) {
         return;
     }
     insert_old(scan, &entry);
-    while (has_spare_old(scan)) {
-        struct old_entry *last = RB_MAX(old_tree, &scan->old);
+    while (has_spare_old(scan) && (last = RB_MAX(old_tree, &scan->old)) != NULL) {
         const struct old_entry *before = RB_PREV(old_tree, &scan->old, last);
         if (before == NULL ||
             !fills_page(scan, scan->old_count - 2,
