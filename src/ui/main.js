@@ -11,6 +11,7 @@ import { currentRoute, navigate } from './router.js';
 import { ALL_RIGHTS, fetchRights, restoreCredential, storeCredential } from './session.js';
 
 /** @typedef {import('./session.js').Rights} Rights */
+/** @typedef {Rights | 'unknown' | 'logged out'} Access */
 
 const POLL_MS = 1000;
 
@@ -19,7 +20,7 @@ const VIEWS = [
   { path: '/keys', title: 'Keys', mount: keys.mount, allows: (/** @type {Rights} */ { read }) => read.length > 0 },
 ];
 
-/** @type {Rights | 'unknown' | 'logged out'} */
+/** @type {Access} */
 let rights = 'unknown';
 /** Aborts when `rights` change, so that no answer to the previous user is shown. */
 let session = new AbortController();
@@ -67,7 +68,7 @@ function showRoute() {
   renderFrame();
 }
 
-/** @param {typeof rights} next */
+/** @param {Access} next */
 function setRights(next) {
   session.abort();
   session = new AbortController();
