@@ -86,7 +86,7 @@ export function openHandOver() {
     title: 'Hand over leadership',
     verb: 'Hand over',
     content: [
-      h('p', { class: 'muted' }, 'The leader becomes a follower. Requests wait a few milliseconds, and none fails.'),
+      h('p', { class: 'muted' }, 'Requests are delayed by a few milliseconds, but do not fail.'),
       h('div', { class: 'field', role: 'radiogroup', 'aria-label': 'New leader' },
         'New leader', h('div', { class: 'row' }, ...choices)),
     ],

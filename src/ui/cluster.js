@@ -99,16 +99,18 @@ function nodeCard(member) {
   const [role, tone] = ROLES[member.role] ?? [member.role, 'neutral'];
   const isOwn = member.name === monitor.status?.node;
   const isAway = member.role === 'unheard';
+  // A node that cannot serve does not know how far the others have got.
+  const isDown = isOwn && monitor.status?.health === 'down';
   const page = isOwn || isAway ? null : pageOf(member);
   const address = visible(member.url?.replace(/^\w+:\/\//, '') ?? '');
-  return h('li', { class: `card node ${tone}`, 'aria-label': member.name },
+  return h('li', { class: `card node ${isDown ? 'error' : tone}`, 'aria-label': member.name },
     h('div', { class: 'row' },
       h('h3', {}, visible(member.name)),
       h('span', { class: 'hint spacer' }, isOwn && 'this node'),
       h('span', { class: 'badge' }, role)),
     h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
-    h('dl', { class: 'facts number' },
-      fact('Lag', isAway ? null : member.behind, (slots) => (slots === 0 ? 'None' : plural(slots, 'slot'))),
+    h('dl', { class: 'number' },
+      fact('Lag', isAway || isDown ? null : member.behind, (slots) => (slots ? plural(slots, 'slot') : 'None')),
       isAway
         ? fact('Silent for', member.unheard_ms, formatDuration)
         : fact('Round trip', member.round_trip_ms, (ms) => (ms === 0 ? '< 1 ms' : formatDuration(ms))),
@@ -133,7 +135,7 @@ function actionButton(name, label, open) {
  */
 export function mount(root, { rights }) {
   const health = h('div', { class: 'health', role: 'status' });
-  const figures = h('dl', { class: 'facts totals number live' });
+  const figures = h('dl', { class: 'totals number live' });
   const warnings = h('section', { class: 'warnings live', 'aria-label': 'Warnings' });
   const nodes = h('ul', { class: 'nodes live' });
   const plotsTitle = h('h2', { class: 'spacer' });
@@ -149,7 +151,7 @@ export function mount(root, { rights }) {
     warnings.hidden = !status?.warnings.length;
     // A starting node reports no members, and those from before its restart are stale.
     patch(nodes, ...(status?.quorum === undefined ? [] : members.map(nodeCard)));
-    patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` of this node, ${visible(status.node)}`));
+    patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` on ${visible(status.node)}`));
     for (const plot of plots) plot.draw(points, performance.now(), spanMs);
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
     backup.setAttribute('aria-disabled', String(isStale));

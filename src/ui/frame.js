@@ -14,6 +14,8 @@ import { monitor, pageOf } from './monitor.js';
  * @property {unknown} failure of the last poll, or null
  */
 
+// Also the default name of a cluster, which the header does not repeat.
+const PRODUCT = 'consens';
 const THEME_KEY = 'consens-theme';
 const THEMES = /** @type {const} */ (['system', 'light', 'dark']);
 
@@ -63,7 +65,7 @@ export function createFrame(logOut) {
   document.body.prepend(
     h('header', { class: 'top' },
       h('div', { class: 'top-inner' },
-        h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, 'consens'), place),
+        h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, PRODUCT), place),
         navigation, account, themeSwitch())),
     banner, main);
   let cluster = '';
@@ -72,7 +74,7 @@ export function createFrame(logOut) {
   function render(state) {
     const { node, user, views, path, failure } = state;
     cluster = monitor.status ? (monitor.status.name ?? cluster) : '';
-    const names = [cluster, node].filter(Boolean).map(visible);
+    const names = [cluster === PRODUCT ? '' : cluster, node].filter(Boolean).map(visible);
     patch(place, ...names.map((name) => h('span', {}, name)));
     patch(navigation, ...views.map((view) =>
       h('a', { href: `#${view.path}`, 'aria-current': view.path === path && 'page' }, view.title)));
@@ -80,7 +82,7 @@ export function createFrame(logOut) {
     account.hidden = user === null;
     patch(banner, failure !== null && outage(state));
     document.body.classList.toggle('offline', failure !== null);
-    const title = [views.find((view) => view.path === path)?.title, ...names, 'consens'].filter(Boolean).join(' · ');
+    const title = [views.find((view) => view.path === path)?.title, ...names, PRODUCT].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
   }
 

@@ -3,6 +3,9 @@
 import { explain } from './api.js';
 import { fill, h, icon, notice } from './dom.js';
 
+// The node's advice on the Authorization header is meant for programmers.
+const HEADER_ADVICE = / Send a token over HTTPS.*/;
+
 /**
  * @param {HTMLElement} root
  * @param {string} reason why the previous session ended, or empty
@@ -22,7 +25,7 @@ export function showLogin(root, reason, logIn) {
       await logIn(credential);
     } catch (error) {
       message.hidden = false;
-      fill(message, notice('error', explain(error)));
+      fill(message, notice('error', explain(error).replace(HEADER_ADVICE, '')));
       token.focus();
       token.select();
     }
@@ -41,10 +44,11 @@ export function showLogin(root, reason, logIn) {
         h('h1', {}, 'Log in'),
         h('p', { class: 'muted' }, 'This cluster requires a token. It stays in this tab until you close it.')),
       message,
-      h('label', { class: 'field' }, 'Token', token),
+      h('div', { class: 'field' },
+        h('label', { class: 'field' }, 'Token', token),
+        h('p', { class: 'hint' }, 'Create one with ', h('code', {}, 'consens token add'), '.')),
       h('button', { class: 'button primary' }, 'Log in'),
-      h('p', { class: 'hint' }, 'An administrator creates one with ', h('code', {}, 'consens token add'), '.'),
-      h('button', { type: 'button', class: 'button quiet', onclick: () => attempt({ certificate: true }) },
+      h('button', { type: 'button', class: 'button', onclick: () => attempt({ certificate: true }) },
         'Use a client certificate')));
   token.focus();
 }

@@ -71,8 +71,8 @@ export function createPlot(spec) {
       const areas = series.map((run, i) => `M${x(run[0].time)} ${SIZE}L${traces[i]}V${SIZE}z`);
       return svg('g', { class: `series-${index}` },
         svg('path', { class: 'area', d: areas.join('') }),
-        // The empty segment at the end draws a lone point as a dot.
-        svg('path', { class: 'line', d: traces.map((trace) => `M${trace}h0`).join('') }));
+        svg('path', { class: 'line', d: traces.map((trace) => `M${trace}`).join('') }),
+        svg('path', { class: 'dots', d: traces.map((trace, i) => (series[i][1] ? '' : `M${trace}h0`)).join('') }));
     });
     const legend = spec.series.map(([figure, label], index) => {
       const value = picked?.[figure] ?? null;
