@@ -1,6 +1,6 @@
 // Starts the page: finds the user's rights, mounts the view that the address names, and polls the node.
 
-import { ApiError, connection, getCredential, send } from './api.js';
+import { ApiError, connection, getCredential, json, send } from './api.js';
 import * as cluster from './cluster.js';
 import { emptyState, fill, h } from './dom.js';
 import { createFrame } from './frame.js';
@@ -88,7 +88,7 @@ function logOut(reason) {
     storeCredential(credential);
     try {
       setRights(await fetchRights());
-      frame.main.focus();
+      frame.main.focus({ preventScroll: true });
     } catch (error) {
       if (getCredential() === credential) storeCredential({});
       throw error;
@@ -100,17 +100,28 @@ function hasCredential() {
   return Object.keys(getCredential()).length > 0;
 }
 
-/** A node that shows its status without a credential grants everything else too. */
+/** @param {unknown} error */
+function isForbidden(error) {
+  return error instanceof ApiError && error.status === 403;
+}
+
+/** Asks /-/whoami only if the node knows the caller: without a secret, it would answer 403. */
 async function identify() {
   try {
     if (hasCredential()) return await fetchRights();
   } catch (error) {
     // The cluster has no secret any more.
-    if (!(error instanceof ApiError && error.status === 403)) throw error;
+    if (!isForbidden(error)) throw error;
     storeCredential({});
   }
-  await send({ path: '/-/status' }, PROBE);
-  return ALL_RIGHTS;
+  try {
+    const { security } = /** @type {{security?: string}} */ (json(await send({ path: '/-/status' }, PROBE)));
+    // On a secure node, a client certificate or a proxy may have supplied the credential.
+    if (security !== 'secure') return ALL_RIGHTS;
+  } catch (error) {
+    if (!isForbidden(error)) throw error;
+  }
+  return fetchRights();
 }
 
 /** Also notices a revoked token, and a node that has died or returned. */

@@ -4,6 +4,7 @@ import { execFile } from 'node:child_process';
 import { once } from 'node:events';
 import fs from 'node:fs';
 import http from 'node:http';
+import os from 'node:os';
 import path from 'node:path';
 import { promisify } from 'node:util';
 import { screenshot, test, until } from './rig.mjs';
@@ -181,6 +182,30 @@ test('a secure cluster asks for a token, and offers only what its rights allow',
     assert.ok(!(await page.content()).includes(cluster.adminToken));
     await shell(cluster, line, { CONSENS_TOKEN: cluster.adminToken });
     assert.ok(fs.statSync(path.join(cluster.directory, 'keys.snapshot')).size > 0);
+});
+
+test('a client certificate replaces the token', async (rig) => {
+    const directory = fs.mkdtempSync(path.join(os.tmpdir(), 'consens-ui.'));
+    try {
+        const [certPath, keyPath] = ['client.pem', 'client.key'].map((name) => path.join(directory, name));
+        await shell({ directory }, `new='openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc'
+            $new -subj /CN=clients -keyout ca.key -out ca.pem
+            $new -subj /CN=alice -keyout client.key -out client.pem -CA ca.pem -CAkey ca.key \\
+                -addext basicConstraints=CA:FALSE`);
+        const settings = `server\n    tls\n        client-ca = "${directory}/ca.pem"`;
+        const cluster = await rig.cluster({ nodes: 1, secure: true, settings });
+        const [node] = cluster.nodes;
+        await cluster.addToken('alice', '--monitor');
+        const page = await rig.open(node, '', { clientCertificates: [{ origin: node.url, certPath, keyPath }] });
+        // Playwright presents the certificate on every connection, so the page starts logged in.
+        await button(page, 'Log out').click();
+        await button(page, 'Use a client certificate').click();
+        await heading(page, /node/);
+        await page.getByRole('banner').getByText('alice').waitFor();
+        assert.equal(await button(page, 'Download backup').count(), 0);
+    } finally {
+        fs.rmSync(directory, { recursive: true });
+    }
 });
 
 test('the page fits a phone, keeps its theme, copies on plain HTTP, and rests while hidden', async (rig) => {
