@@ -1,6 +1,5 @@
 #include "cli/url.h"
 
-#include "base/text.h"
 #include "config/members.h"
 #include "fs/files.h"
 #include "wire/in_json.h"
@@ -12,6 +11,7 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
+#include <strings.h>
 #include <sys/time.h>
 #include <unistd.h>
 
@@ -26,9 +26,14 @@ enum {
 #define HTTP  "http://"
 #define HTTPS "https://"
 
+static bool has_scheme(const struct endpoint *endpoint, const char *scheme)
+{
+    return strncasecmp(endpoint->name, scheme, strlen(scheme)) == 0;
+}
+
 bool url_is_https(const struct endpoint *endpoint)
 {
-    return text_starts_any_case(view_of_text(endpoint->name), HTTPS);
+    return has_scheme(endpoint, HTTPS);
 }
 
 /* ---- errors ------------------------------------------------------------------------ */
@@ -335,11 +340,10 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
 
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
 {
-    struct cs_view name = view_of_text(endpoint->name);
-    if (text_starts_any_case(name, "tcp://")) {
+    if (has_scheme(endpoint, "tcp://")) {
         return address_read("tcp://", endpoint->name, &endpoint->address, out_reason);
     }
-    if (url_is_https(endpoint) || text_starts_any_case(name, HTTP)) {
+    if (url_is_https(endpoint) || has_scheme(endpoint, HTTP)) {
         return read_url(endpoint, url_is_https(endpoint) ? HTTPS : HTTP, out_reason);
     }
     return error_set(out_reason, "it must begin with http:// or https:// for an HTTP "

@@ -2,8 +2,8 @@
  * url.h - lets an endpoint be a node's http:// or https:// URL.
  *
  * Commands speak the client protocol, so a URL only serves to find the client port: GET /-/live
- * returns the node's listen addresses. The client does that in the background, as it resolves a host
- * name (client/endpoints.h), and again after a connection has failed.
+ * returns the node's listen addresses. The client does that in the background, as it resolves a
+ * host name (client/endpoints.h), and again after a connection has failed.
  *
  * A port is never guessed, because another cluster may listen on it. The client connects to the IP
  * address that has responded, and only if the node's HTTP port is that of the URL and its client
