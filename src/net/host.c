@@ -135,8 +135,7 @@ bool host_check_origin(const struct host_head *head, struct refusal *refusal)
         return true;
     }
     return refuse(refusal, CS_FORBIDDEN,
-                  "cross-site POST requests and backup downloads from web pages are not "
-                  "allowed");
+                  "cross-site POST requests from web pages are not allowed");
 }
 
 bool host_check_ambient(const struct host_head *head, struct refusal *refusal)

@@ -27,7 +27,7 @@ test('origin: a stored value never runs, and another origin cannot act as an adm
     // Another node's port is another origin, and its list of keys is sandboxed.
     await page.goto(`${other.url}/origin/`);
     assert.equal(await page.evaluate(() => window.origin), 'null');
-    for (const [method, url] of [['POST', `${node.url}/-/leader?to=n2`], ['GET', `${node.url}/-/snapshot`]]) {
+    for (const [method, url] of [['POST', `${node.url}/-/leader?to=n2`], ['POST', `${node.url}/-/txn`]]) {
         const [response] = await Promise.all([page.waitForResponse(url), page.evaluate((request) => {
             fetch(request.url, { method: request.method, mode: 'no-cors' }).catch(() => {});
         }, { method, url })]);

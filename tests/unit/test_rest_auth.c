@@ -222,7 +222,7 @@ static void other_sites_cannot_use_what_a_browser_attaches_by_itself(void **stat
     expect_only_own_pages();
 }
 
-static void only_the_own_origin_transfers_leadership_or_takes_a_backup(void **state)
+static void only_the_own_origin_transfers_leadership(void **state)
 {
     (void)state;
     static const struct {
@@ -245,7 +245,6 @@ static void only_the_own_origin_transfers_leadership_or_takes_a_backup(void **st
         add_field("Host", "localhost:3000");
         add_field(rows[i].name, rows[i].value);
         assert_int_equal(ask("POST", "/-/leader?to=n2"), rows[i].status);
-        assert_int_equal(ask("GET", "/-/snapshot"), rows[i].status);
         assert_int_equal(engine.count, rows[i].status == 200);
     }
 }
@@ -333,7 +332,7 @@ int main(void)
         TEST(an_applied_write_gets_its_result_although_the_certificate_is_lost),
         TEST(a_watch_keeps_its_caller_and_ends_with_the_revocation),
         TEST(other_sites_cannot_use_what_a_browser_attaches_by_itself),
-        TEST(only_the_own_origin_transfers_leadership_or_takes_a_backup),
+        TEST(only_the_own_origin_transfers_leadership),
         TEST(every_built_in_file_is_open_to_strangers_while_the_node_starts),
         TEST(only_the_files_load_under_a_name_that_is_not_listed),
         TEST(only_a_navigation_to_the_root_leads_to_the_page),

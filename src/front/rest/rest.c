@@ -81,8 +81,7 @@ static bool check_request(struct exchange *exchange)
         route->kind = ROUTE_REDIRECT;
         route->operation = OP_STATUS;
     }
-    bool needs_own_origin =
-        view_is_text(request->method, "POST") || route->kind == ROUTE_SNAPSHOT;
+    bool needs_own_origin = view_is_text(request->method, "POST");
     return options_read(route, head, request->query, &exchange->options, refusal) &&
            (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
