@@ -15,7 +15,7 @@ import { monitor, pageOf } from './monitor.js';
  */
 
 // Also the default name of a cluster, which the header does not repeat.
-const PRODUCT = 'consens';
+const BRAND = 'consens';
 const THEME_KEY = 'consens-theme';
 const THEMES = /** @type {const} */ (['system', 'light', 'dark']);
 
@@ -65,7 +65,7 @@ export function createFrame(logOut) {
   document.body.prepend(
     h('header', { class: 'top' },
       h('div', { class: 'top-inner' },
-        h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, PRODUCT), place),
+        h('div', { class: 'brand' }, h('img', { src: 'icon.svg', alt: '' }), h('strong', {}, BRAND), place),
         navigation, account, themeSwitch())),
     banner, main);
   let cluster = '';
@@ -74,7 +74,7 @@ export function createFrame(logOut) {
   function render(state) {
     const { node, user, views, path, failure } = state;
     cluster = monitor.status ? (monitor.status.name ?? cluster) : '';
-    const names = [cluster === PRODUCT ? '' : cluster, node].filter(Boolean).map(visible);
+    const names = [cluster === BRAND ? '' : cluster, node].filter(Boolean).map(visible);
     patch(place, ...names.map((name) => h('span', {}, name)));
     patch(navigation, ...views.map((view) =>
       h('a', { href: `#${view.path}`, 'aria-current': view.path === path && 'page' }, view.title)));
@@ -82,7 +82,7 @@ export function createFrame(logOut) {
     account.hidden = user === null;
     patch(banner, failure !== null && outage(state));
     document.body.classList.toggle('offline', failure !== null);
-    const title = [views.find((view) => view.path === path)?.title, ...names, PRODUCT].filter(Boolean).join(' · ');
+    const title = [views.find((view) => view.path === path)?.title, ...names, BRAND].filter(Boolean).join(' · ');
     if (document.title !== title) document.title = title;
   }
 
