@@ -8,7 +8,7 @@
 static struct address address_of(const char *prefix, const char *text)
 {
     struct address address;
-    struct error unused;
+    struct error unused = {0};
     CHECK(address_read(prefix, text, &address, &unused));
     return address;
 }
@@ -46,7 +46,7 @@ void members_http_url(const struct settings_node *node,
                       char out_text[SETTINGS_TEXT_BYTES])
 {
     struct address address;
-    struct error unused;
+    struct error unused = {0};
     out_text[0] = '\0';
     if (address_read("", node->http, &address, &unused)) {
         reach_endpoint(node, address, scheme, out_text);

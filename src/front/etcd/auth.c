@@ -41,7 +41,7 @@ static struct failure read_password(struct etcd_call *call, struct cs_view passw
     struct login *login = call->state;
     enum settings_security security = call->etcd->security;
     struct token token;
-    struct error ignored;
+    struct error ignored = {0};
     if (security == SETTINGS_OPEN ||
         (security == SETTINGS_MIXED &&
          !view_begins_with(password, view_of_text(TOKEN_PREFIX)))) {

@@ -87,7 +87,7 @@ void call_refuse(struct etcd_call *call, const struct response *response)
     enum cs_status status = response->result.status;
     bool is_late = (status == CS_TIMED_OUT || status == CS_UNKNOWN) &&
                    call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
-    struct error storage;
+    struct error storage = {0};
     call_end(call, is_late ? FAILURE_DEADLINE
                            : failure_of(response, call->credential.kind, &storage));
 }
@@ -269,7 +269,7 @@ static struct failure read_credential(struct etcd_call *call,
 {
     bool is_secure = call->etcd->security == SETTINGS_SECURE;
     struct cs_view token = without_scheme(caller->token);
-    struct error ignored;
+    struct error ignored = {0};
     if (is_secure ? token.bytes > 0
                   : view_begins_with(token, view_of_text(TOKEN_PREFIX))) {
         if (!caller->is_tls) {

@@ -114,7 +114,7 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
         errors[reply.n_errors++] = copy_text(call, view_of_text(FAILURE_NO_LEADER.text));
     }
     if (report->is_full) {
-        struct error alarm;
+        struct error alarm = {0};
         (void)error_set(&alarm, "memberID:%llu alarm:NOSPACE ",
                         (unsigned long long)call->header.member_id);
         errors[reply.n_errors++] = copy_text(call, view_of_text(alarm.text));

@@ -210,7 +210,7 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         send_refusal(call, "rpc error: code = PermissionDenied desc = etcdserver: "
                            "permission denied");
     } else if (status == CS_OVERLOADED && !watch->is_created) {
-        struct error reason;
+        struct error reason = {0};
         (void)error_set(&reason,
                         "rpc error: code = ResourceExhausted desc = etcdserver: too many "
                         "requests: %.*s",

@@ -72,7 +72,7 @@ void relay_open(struct relay *relay,
 
 static void decode_request(struct relay *relay, struct cs_view *text)
 {
-    struct error error;
+    struct error error = {0};
     relay->request =
         json_take_message(relay->method->request, text, &relay->arena, &error);
     if (relay->request == NULL) {

@@ -290,7 +290,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
 {
     const struct etcd_method *method = stream->fields.method;
     struct arena arena = {0};
-    struct error error;
+    struct error error = {0};
     ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
     release_memory(stream);
     if (request == NULL) {
