@@ -141,7 +141,7 @@ static void write_warnings(const struct status_facts *facts, struct json *json)
     }
     json_close_array(json);
     buffer_fini(&texts);
-    struct error summary;
+    struct error summary = {0};
     json_put_text(json, "health", summary_write(facts->replica, count, &summary));
     json_put_text(json, "summary", summary.text);
 }

@@ -307,7 +307,7 @@ void write_path_finish(struct write_path *writes,
     } else {
         complete_single(response);
     }
-    struct error message;
+    struct error message = {0};
     if (response->trace.cause != CAUSE_NONE) {
         explain_cause(waiter->operation, response->trace, &message);
         response->detail = view_of_text(message.text);

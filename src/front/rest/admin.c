@@ -49,7 +49,7 @@ bool admin_serve_status(struct exchange *exchange)
     json_open_array(&json, "warnings");
     json_put_text(&json, NULL, exchange->refusal.detail);
     json_close_array(&json);
-    struct error summary;
+    struct error summary = {0};
     (void)error_set(&summary, "%s is loading its data and cannot serve yet.",
                     exchange->labels.node);
     json_put_text(&json, "health", "down");
