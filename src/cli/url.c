@@ -283,8 +283,10 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
     if (response[0] != '\0') {
         url_take_response(endpoint, address, response, out_host);
     } else if (is_plain) {
-        refuse(out_host, "it does not speak TLS; a node without a secret needs http://, "
-                         "and no token");
+        refuse(
+            out_host,
+            "it does not speak TLS; a client port needs tcp://, and a node without a secret needs http:// "
+            "and no token");
     } else {
         report_down(out_host, address, explain_errno(error, &reason));
     }
@@ -323,8 +325,9 @@ read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason
                                      "CONSENS_TOKEN or with --token-file");
     }
     if (authority[bytes] != '\0' && strcmp(authority + bytes, "/") != 0) {
-        authority[bytes] = '\0';
-        return error_set(out_reason, "a path or a query follows it; remove that");
+        (void)snprintf(authority + bytes, sizeof endpoint->name - strlen(scheme) - bytes,
+                       "/...");
+        return error_set(out_reason, "it has a path or a query; remove that");
     }
     memcpy(text, authority, bytes);
     if (!address_read("", text, &endpoint->address, out_reason)) {

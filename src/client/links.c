@@ -351,9 +351,9 @@ void links_add_errors(const struct links *links, struct error *message)
             error_add(message, "%s%s: %s", separator, endpoint->name, name->error);
             separator = "; ";
         } else if (name->is_resolving) {
-            error_add(message, "%s%s: its %s is being looked up", separator,
-                      endpoint->name,
-                      endpoint->locate != NULL ? "client port" : "host name");
+            error_add(message, "%s%s: %s", separator, endpoint->name,
+                      endpoint->locate != NULL ? "it has not responded"
+                                               : "its host name is being looked up");
             separator = "; ";
         }
     }

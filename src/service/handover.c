@@ -39,16 +39,23 @@ static uint64_t silent_ms(const struct replica *replica, uint32_t seat)
                : replica_now_ms(replica) - heard_ms;
 }
 
-/* Responds if the outcome is known. */
+/* Responds unless waiting may still help. A target that was asked can take over when it returns. */
 static void
-maybe_finish(struct handovers *handovers, struct waiter *waiter, const char *success)
+maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
 {
     struct error message = {0};
     const char *target = replica_name(handovers->replica, waiter->target);
     uint64_t silence_ms = silent_ms(handovers->replica, waiter->target);
     if (is_led_by(handovers->replica, waiter->target)) {
-        error_add(&message, "%s %s", target, success);
+        error_add(&message, "%s is %s the leader", target, was_asked ? "now" : "already");
         responder_finish_text(handovers->responder, waiter, CS_OK, message.text);
+    } else if (was_asked &&
+               (silence_ms > 0 || replica_lacks_quorum(handovers->replica))) {
+        error_add(&message,
+                  "%s has not taken over, as %s no longer reaches it or a quorum. It may "
+                  "still do so: check who leads",
+                  target, replica_own_name(handovers->replica));
+        responder_finish_text(handovers->responder, waiter, CS_UNKNOWN, message.text);
     } else if (replica_lacks_quorum(handovers->replica)) {
         responder_finish_error(handovers->responder, waiter, CS_NO_QUORUM);
     } else if (silence_ms > 0) {
@@ -80,7 +87,7 @@ void handover_add(struct handovers *handovers,
     }
     waiter_list_push(&handovers->waiting, waiter);
     handovers->ask_at_ms = replica_now_ms(handovers->replica);
-    maybe_finish(handovers, waiter, "is already the leader");
+    maybe_finish(handovers, waiter, false);
 }
 
 void handover_flush(struct handovers *handovers)
@@ -88,7 +95,7 @@ void handover_flush(struct handovers *handovers)
     struct waiter *waiter = handovers->waiting.first;
     while (waiter != NULL) {
         struct waiter *next = waiter->list_next;
-        maybe_finish(handovers, waiter, "is now the leader");
+        maybe_finish(handovers, waiter, true);
         waiter = next;
     }
     // The latest request wins: two requests with different targets must not alternate.

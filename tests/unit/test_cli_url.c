@@ -32,7 +32,7 @@ static void a_malformed_url_fails_the_whole_list(void **state)
     static const char *const ROWS[][2] = {
         {"tcp://a:1,http://a", "no port; expected http://HOST:PORT"},
         {"http://", "no port"},
-        {"http://a:1/-/ui/", "\"http://a:1\": a path"},
+        {"http://a:1/-/ui/", "\"http://a:1/...\": it has a path"},
         {"http://a:1//", "a path"},
         {"http://a:1#", "a path"},
         {"https://me:secret@a:1", "\"https://...\": it has a user name"},

@@ -74,6 +74,7 @@ static void what_cannot_be_done_is_said(void **state)
     expect(nodes, ask_for(nodes, silent, "n11"), CS_MALFORMED, "members are n1, n2, n3");
     (void)snprintf(name, sizeof name, "n%u", silent + 1);
     nodes_kill(nodes, silent);
+    expect(nodes, ask_for(nodes, leader, name), CS_UNKNOWN, "It may still do so");
     expect(nodes, ask_for(nodes, leader, name), CS_PRECONDITION,
            " for 1 s. Nothing was changed");
     assert_int_equal(nodes_run_until_led(nodes), leader);
