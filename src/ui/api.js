@@ -59,11 +59,19 @@ export function explain(error) {
 /** Emits "change" when `online` changes, and "unauthorized" when the node rejects the current credential. */
 class Connection extends EventTarget {
   online = true;
+  #period = new AbortController();
+
+  /** Aborts at the next change of `online`. A request that is under way then may wait on a dead connection. */
+  get unchanged() {
+    return this.#period.signal;
+  }
 
   /** @param {boolean} online */
   report(online) {
     if (online === this.online) return;
     this.online = online;
+    this.#period.abort(new ApiError(0, { code: 'unreachable', detail: 'The connection to the node failed.' }));
+    this.#period = new AbortController();
     this.dispatchEvent(new Event('change'));
   }
 }

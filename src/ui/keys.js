@@ -164,11 +164,18 @@ class KeysView {
     fill(this.#browser, tree.element,
       h('div', { class: 'keys-foot' }, curlBox(listRequest([{ prefix, limit: PAGE_ENTRIES }]))));
     fill(this.#feed, feed.element);
+    const reload = () => {
+      tree.listing.outdate();
+      this.#detail?.outdate();
+    };
     void watch(prefix, {
       onStart: () => {
         feed.onStart();
-        tree.listing.outdate();
-        this.#detail?.outdate();
+        reload();
+      },
+      onWait: () => {
+        feed.onWait();
+        reload();
       },
       onChanges: (revision, changes) => {
         feed.onChanges(revision, changes);

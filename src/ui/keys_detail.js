@@ -1,6 +1,6 @@
 // One key: its value, revisions, TTL, owner and owned keys, kept current.
 
-import { ApiError, explain } from './api.js';
+import { ApiError, connection, explain } from './api.js';
 import { curlBox } from './curl.js';
 import { emptyState, fill, h, icon, notice, update } from './dom.js';
 import { formatDuration, plural } from './format.js';
@@ -95,7 +95,8 @@ export class Detail {
   }
 
   async #read() {
-    const { key, signal } = this;
+    const { key } = this;
+    const signal = AbortSignal.any([this.signal, connection.unchanged]);
     const { read } = this.#context.rights;
     this.#isReading = true;
     this.#isOutdated = false;
@@ -111,11 +112,12 @@ export class Detail {
       this.#item = item;
       this.#error = null;
     } catch (error) {
+      if (signal.aborted) this.#isOutdated = true;
       this.#error = error;
     }
     this.#isReading = false;
     this.#readAt = performance.now();
-    if (!signal.aborted) this.#draw();
+    if (!this.signal.aborted) this.#draw();
   }
 
   #draw() {

@@ -7,12 +7,14 @@ import { emptyState, fill, h, icon, notice, update } from './dom.js';
 import { formatCount, plural } from './format.js';
 import { keyLink } from './keys_names.js';
 import { watchRequest } from './keys_requests.js';
+import { WATCHES_MAX } from './keys_turn.js';
 
 /** @typedef {import('./keys_requests.js').Listed} Listed */
 /** @typedef {{time: number, revision: number, change: Listed | null}} Line null: a gap after the revision */
 
 const LINES_MAX = 100;
 const DRAW_MS = 200;
+const TONES = { Connecting: 'neutral', Paused: 'neutral', Waiting: 'neutral', Live: 'ok', Reconnecting: 'warning' };
 const TIME = new Intl.DateTimeFormat('en', { timeStyle: 'medium', hourCycle: 'h23' });
 
 /** @param {Listed} change */
@@ -43,7 +45,7 @@ export class Feed {
   #gapCount = 0;
   #isPaused = false;
   #timer = 0;
-  /** @type {'Connecting' | 'Live' | 'Reconnecting'} */
+  /** @type {'Connecting' | 'Live' | 'Reconnecting' | 'Waiting'} */
   #state = 'Connecting';
 
   #badge = h('span', { role: 'status' });
@@ -73,6 +75,13 @@ export class Feed {
   onBreak(error) {
     this.#state = 'Reconnecting';
     update(this.#problem, error !== null && notice('warning', explain(error), ' The feed resumes by itself.'));
+    this.#draw();
+  }
+
+  onWait() {
+    this.#state = 'Waiting';
+    update(this.#problem, notice('info', `A browser has connections for only ${WATCHES_MAX} live pages of a node. `,
+      'The feed resumes when you close or hide another one. Until then, the keys are read every second.'));
     this.#draw();
   }
 
@@ -118,7 +127,7 @@ export class Feed {
     this.#lines.hidden = this.#lines.children.length === 0;
     this.#empty.hidden = !this.#lines.hidden;
     const state = this.#isPaused ? 'Paused' : this.#state;
-    const tone = { Connecting: 'neutral', Paused: 'neutral', Live: 'ok', Reconnecting: 'warning' }[state];
+    const tone = TONES[state];
     update(this.#badge, h('span', { class: `badge ${tone}` }, state));
     update(this.#pause, icon(this.#isPaused ? 'play' : 'pause'), this.#isPaused ? 'Resume' : 'Pause');
     const waiting = this.#count - this.#drawnCount;

@@ -1,7 +1,8 @@
 // The view's only watch. It delivers every change under a prefix, or says that it could not.
 
-import { ApiError, stream, whenOnline } from './api.js';
+import { ApiError, connection, stream, whenOnline } from './api.js';
 import { watchRequest } from './keys_requests.js';
+import { Turn } from './keys_turn.js';
 
 /** @typedef {import('./keys_requests.js').Listed} Listed */
 /** @typedef {{revision?: number, changes?: Listed[], more?: boolean, sync?: number}} Progress */
@@ -13,6 +14,7 @@ import { watchRequest } from './keys_requests.js';
  * @property {(revision: number, changes: Listed[]) => void} onChanges
  * @property {(after: number) => void} onGap changes after this revision were skipped
  * @property {(error: unknown) => void} onBreak the watch has ended, and starts again by itself
+ * @property {() => void} onWait other pages hold all watches; repeats every second, so that the view can poll
  */
 
 const RETRY_MS = 1000;
@@ -38,8 +40,8 @@ function pause(ms, signal) {
 }
 
 /**
- * Runs until the signal aborts. A hidden tab closes its watch and resumes it later, because all tabs share the
- * browser's six connections to the node.
+ * Runs until the signal aborts. The watch is closed, and resumed later, when the tab is hidden or loses its turn, and
+ * when any request gets no answer: the watch's own connection may then have died silently.
  * @param {Uint8Array} prefix
  * @param {Listener} listener
  * @param {AbortSignal} signal
@@ -49,6 +51,7 @@ export async function watch(prefix, listener, signal) {
   let position = null;
   let canResume = false;
   let isStarted = false;
+  const turn = new Turn(signal);
 
   /** @param {unknown} line */
   function onEvent(line) {
@@ -70,10 +73,12 @@ export async function watch(prefix, listener, signal) {
 
   while (!signal.aborted) {
     await whenOnline(signal);
-    if (!document.hidden) {
-      const hidden = new AbortController();
-      document.addEventListener('visibilitychange', () => hidden.abort(), { signal: hidden.signal });
-      const either = AbortSignal.any([signal, hidden.signal]);
+    if (!document.hidden && turn.isMine()) {
+      const open = new AbortController();
+      const close = () => open.abort();
+      document.addEventListener('visibilitychange', close, { signal: open.signal });
+      turn.addEventListener('lost', close, { signal: open.signal });
+      const either = AbortSignal.any([signal, open.signal, connection.unchanged]);
       isStarted = false;
       try {
         await stream(watchRequest(prefix, canResume ? (position ?? 0) : 0), onEvent, { signal: either });
@@ -81,10 +86,11 @@ export async function watch(prefix, listener, signal) {
       } catch (error) {
         const isLost = error instanceof ApiError && error.code === 'changes_lost';
         if (isLost) canResume = false;
-        if (!either.aborted) listener.onBreak(isLost ? null : error);
+        if (!signal.aborted && !open.signal.aborted) listener.onBreak(isLost ? null : error);
       }
-      hidden.abort();
+      close();
     }
+    if (!signal.aborted && !document.hidden && !turn.isMine()) listener.onWait();
     await pause(RETRY_MS, signal);
   }
 }

@@ -215,3 +215,30 @@ test('keys: a token sees only its prefixes, and may write only where it has the 
     await page.getByRole('link', { name: 'Back to the list' }).click();
     await hasLabels(page, ['a', 'b']);
 });
+
+test('keys: more pages than the browser has connections all stay current', async (rig) => {
+    const node = await sharedNode(rig);
+    await node.must('PUT', '/pages/k', { body: 'before' });
+    const pages = [await rig.open(node, '#/keys?prefix=pages/&key=pages/k')];
+    while (pages.length < 6) {
+        pages.push(await pages[0].context().newPage());
+        await pages.at(-1).goto(pages[0].url());
+        await pages.at(-1).getByText('Live', { exact: true }).waitFor();
+    }
+    await pages[1].getByText('Waiting', { exact: true }).waitFor();
+    await transact(node, [['put', 'pages/k', 'after'], ['put', 'pages/new', '']]);
+    for (const page of pages) await pane(page).getByText('after', { exact: true }).waitFor();
+    await row(pages[0], 'new').waitFor();
+    for (const page of pages.splice(4)) await page.close();
+    await pages[0].getByRole('region', { name: 'Changes' }).getByText('pages/new').waitFor();
+});
+
+test('keys: a failed request restarts the watch, whose connection may be dead too', async (rig) => {
+    const page = await rig.open(await sharedNode(rig), '#/keys?prefix=silent/');
+    rig.allow(/ERR_FAILED/);
+    await page.getByText('Live', { exact: true }).waitFor();
+    await page.route('**/-/status', (route) => route.abort());
+    await page.getByText('Reconnecting').waitFor();
+    await Promise.all([page.waitForRequest(/\?watch/), page.unroute('**/-/status')]);
+    await page.getByText('Live', { exact: true }).waitFor();
+});
