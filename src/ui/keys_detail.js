@@ -45,6 +45,8 @@ export class Detail {
   #isReading = false;
   #readAt = -Infinity;
   #countAt = 0;
+  /** @type {{action?: () => void} | null} from the user's own save until the key is read again, with a waiting click */
+  #save = null;
 
   #actions = h('div', { class: 'row' });
   #notices = h('div', { class: 'stack', role: 'status' });
@@ -98,6 +100,7 @@ export class Detail {
     const { key } = this;
     const signal = AbortSignal.any([this.signal, connection.unchanged]);
     const { read } = this.#context.rights;
+    const save = this.#save;
     this.#isReading = true;
     this.#isOutdated = false;
     try {
@@ -117,7 +120,20 @@ export class Detail {
     }
     this.#isReading = false;
     this.#readAt = performance.now();
-    if (!this.signal.aborted) this.#draw();
+    if (this.signal.aborted) return;
+    this.#draw();
+    if (!save || save !== this.#save) return;
+    this.#save = null;
+    save.action?.();
+  }
+
+  /**
+   * A dialog that started from the revision before the user's own save would conflict with that save.
+   * @param {() => void} action
+   */
+  #afterSave(action) {
+    if (this.#save) this.#save.action = action;
+    else action();
   }
 
   #draw() {
@@ -164,10 +180,16 @@ export class Detail {
     const { key } = this;
     // The button that opened a dialog may be gone when it closes.
     const keepFocus = () => document.activeElement === document.body && this.heading.focus();
-    const edit = () => {
-      openEditor({ key, item: this.#item ?? null }, this.#context).addEventListener('close', keepFocus);
+    const onSaved = () => {
+      this.#save = {};
+      this.outdate();
     };
-    const remove = () => this.#item && openDelete(this.#item, this.#context).addEventListener('close', keepFocus);
+    const edit = () => this.#afterSave(() => {
+      openEditor({ key, item: this.#item ?? null }, this.#context, onSaved).addEventListener('close', keepFocus);
+    });
+    const remove = () => this.#afterSave(() => {
+      if (this.#item) openDelete(this.#item, this.#context).addEventListener('close', keepFocus);
+    });
     const hadFocus = this.#actions.contains(document.activeElement);
     if (this.#item === undefined) {
       update(this.#actions);

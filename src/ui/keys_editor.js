@@ -32,8 +32,9 @@ function textField(label, value, hint) {
 /**
  * @param {{key: Uint8Array, item: Item | null}} start without an item, the key is only a suggestion
  * @param {import('./session.js').Context} context
+ * @param {() => void} [onSaved]
  */
-export function openEditor({ key, item }, { rights, signal }) {
+export function openEditor({ key, item }, { rights, signal }, onSaved) {
   /** The state of the key that the write replaces. */
   let base = item;
   const name = textField('Key', display(key), 'Slashes make folders. \\xff is any byte, and \\\\ a backslash.');
@@ -101,6 +102,7 @@ export function openEditor({ key, item }, { rights, signal }) {
   }
 
   function onDone() {
+    onSaved?.();
     toast(base ? 'Key saved' : 'Key created');
     if (!item) navigate(keyAddress(currentKey()));
   }

@@ -149,3 +149,19 @@ test('keys: a 504 is an unknown outcome until a retry settles it', async (rig) =
     await confirm(page, 'Send again');
     assert.equal((await node.must('GET', '/lost/k')).headers['consens-version'], '1');
 });
+
+test('keys: a deletion does not conflict with the save just before it', async (rig) => {
+    const node = await sharedNode(rig);
+    await node.must('PUT', '/own/k', { body: 'old' });
+    const page = await rig.open(node, '#/keys?prefix=own/&key=own/k');
+    rig.allow(/status of 404/);
+    await button(page, 'Edit').click();
+    let releaseReads;
+    const released = new Promise((resolve) => (releaseReads = resolve));
+    await page.route(`${node.url}/own/k`, (route) => released.then(() => route.continue()));
+    await confirm(page, 'Save');
+    await button(page, 'Delete').click();
+    releaseReads();
+    await confirm(page, 'Delete');
+    assert.equal(await stored(node, 'own/k'), null);
+});
