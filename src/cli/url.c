@@ -283,10 +283,9 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
     if (response[0] != '\0') {
         url_take_response(endpoint, address, response, out_host);
     } else if (is_plain) {
-        refuse(
-            out_host,
-            "it does not speak TLS; a client port needs tcp://, and a node without a secret needs http:// "
-            "and no token");
+        refuse(out_host, "it does not speak TLS; a client port needs tcp://, and a "
+                         "node without a secret needs http:// "
+                         "and no token");
     } else {
         report_down(out_host, address, explain_errno(error, &reason));
     }
