@@ -3,6 +3,7 @@
 // A change is never applied to a folder. It only outdates it, and outdated rows are listed again while they are on
 // the screen. So the cost depends on the size of the screen, and not on the number of keys or changes.
 
+import { connection } from './api.js';
 import { compare, fromJson, startsWith } from './bytes.js';
 import { idOf } from './keys_names.js';
 import { listRequest, resultsOf } from './keys_requests.js';
@@ -175,7 +176,7 @@ export class Listing {
       return { prefix, after: entries[from - 1]?.name, limit: PAGE_ENTRIES };
     });
     try {
-      const results = await resultsOf(listRequest(pages), this.#signal);
+      const results = await resultsOf(listRequest(pages), AbortSignal.any([this.#signal, connection.unchanged]));
       wanted.forEach(([folder, from], at) => merge(folder, from, results[at], listedAt));
       this.error = null;
     } catch (error) {

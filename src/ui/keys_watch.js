@@ -86,7 +86,7 @@ export async function watch(prefix, listener, signal) {
       } catch (error) {
         const isLost = error instanceof ApiError && error.code === 'changes_lost';
         if (isLost) canResume = false;
-        if (!signal.aborted && !open.signal.aborted) listener.onBreak(isLost ? null : error);
+        if (!signal.aborted) listener.onBreak(isLost || open.signal.aborted ? null : error);
       }
       close();
     }
