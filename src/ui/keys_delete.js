@@ -26,31 +26,53 @@ export function ownedList({ keys, count }, render) {
  */
 export function openDelete(item, { rights, signal }) {
   let base = item;
+  /** @type {string | null} identifies the owned keys on the screen; null if they could not be listed */
+  let shown = null;
+  let isWarned = false;
   const roots = rootsOf(rights.read);
   const values = h('div', { class: 'pair' });
   const consequence = h('div', { class: 'stack', role: 'status' });
   const write = new WriteDialog('Delete this key?', {
     request: (idempotencyKey) => deleteRequest(base, idempotencyKey),
     key: () => item.key,
+    check,
     onConflict,
     onDone: () => toast('Key deleted'),
   }, signal);
 
-  async function showOwned() {
-    write.submit.disabled = true;
-    fill(consequence, h('p', { class: 'muted' }, 'Looking for keys that it owns…'));
+  async function listOwned() {
     try {
       const owned = await readOwned(item.key, roots, signal);
+      shown = [owned.count, ...owned.keys].join(' ');
       const isPartial = roots.every((root) => root.length > 0) && !base.owner;
       const headline = h('strong', {}, `This also deletes the ${plural(owned.count, 'key')} that it owns:`);
       fill(consequence,
         owned.count > 0 && notice('warning', headline, ownedList(owned, keyName)),
         isPartial && h('p', { class: 'hint' }, 'If it owns keys that this token cannot read, they are deleted too.'));
     } catch (error) {
+      shown = null;
       const text = 'Any keys that it owns are deleted too, but cannot be listed. ';
       fill(consequence, notice('warning', text, explain(error)));
     }
+  }
+
+  async function showOwned() {
+    write.submit.disabled = true;
+    fill(consequence, h('p', { class: 'muted' }, 'Looking for keys that it owns…'));
+    await listOwned();
     write.submit.disabled = false;
+  }
+
+  /** An owner's revision does not cover its keys. It asks only once, or a busy owner could never be deleted. */
+  async function check() {
+    if (isWarned) return true;
+    const before = shown;
+    await listOwned();
+    if (shown === before) return true;
+    isWarned = true;
+    write.say('warning', `The keys that it owns ${shown === null ? 'may have' : 'have'} changed.`,
+      'Nothing was deleted. If you confirm again, all keys that it owns by then are deleted too.');
+    return false;
   }
 
   /** @param {Item | null} current */

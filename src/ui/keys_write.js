@@ -13,6 +13,7 @@ import { readKey } from './keys_requests.js';
  * @property {(idempotencyKey: string) => import('./api.js').ApiRequest} request throws if the input is invalid
  * @property {() => Uint8Array} key
  * @property {(current: Item | null) => void} onConflict nothing was written, because the key is now as given
+ * @property {() => Promise<boolean>} [check] runs before a new attempt; false leaves the user to confirm again
  * @property {() => void} onDone
  */
 
@@ -104,6 +105,11 @@ export class WriteDialog {
     }
     this.submit.focus();
     this.#setBusy(true);
+    if (this.#unsettledLabel === null && this.#form.check && !(await this.#form.check())) {
+      this.#setBusy(false);
+      this.#focusMessage();
+      return;
+    }
     try {
       await send(request);
     } catch (error) {
@@ -114,6 +120,12 @@ export class WriteDialog {
     }
     this.dialog.close();
     if (!this.#signal.aborted) this.#form.onDone();
+  }
+
+  /** A second press of Enter must not confirm what the user has not seen yet. */
+  #focusMessage() {
+    this.#message.tabIndex = -1;
+    this.#message.focus();
   }
 
   /** @param {boolean} isBusy */
@@ -146,9 +158,7 @@ export class WriteDialog {
     }
     try {
       this.#form.onConflict(await readKey(this.#form.key(), null, this.#signal));
-      // A second press of Enter must not confirm what the user has not seen yet.
-      this.#message.tabIndex = -1;
-      this.#message.focus();
+      this.#focusMessage();
     } catch (readError) {
       this.say('error', 'Nothing was changed: the key is not as expected, and cannot be read.', explain(readError));
     }

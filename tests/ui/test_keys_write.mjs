@@ -117,6 +117,12 @@ test('keys: a conflict shows both values, and only the user overwrites', async (
     await button(dialog(page), 'Delete').click();
     await dialog(page).getByText('newer').waitFor();
     assert.equal(await text(node, 'race/k'), 'newer');
+    await dialog(page).getByText('race/part').waitFor();
+    await node.must('PUT', '/race/late?owner=race/k');
+    await button(dialog(page), 'Delete anyway').click();
+    await dialog(page).getByText('The keys that it owns have changed').waitFor();
+    await dialog(page).getByText('race/late').waitFor();
+    assert.equal(await text(node, 'race/k'), 'newer');
     await confirm(page, 'Delete anyway');
     assert.equal(await stored(node, 'race/part'), null);
     await page.getByText('This key was deleted').waitFor();
