@@ -42,11 +42,12 @@ export class ValueInput {
 
   /** @type {Mode} */
   #mode = 'File';
-  #newline = '\n';
   /** A byte order mark is invisible, and would be lost by accident. */
   #mark = '';
   #file = h('input', { type: 'file', class: 'input', 'aria-label': 'File with the value' });
   #hint = h('p', { class: 'hint', role: 'status' });
+  #crlf = h('input', { type: 'checkbox' });
+  #endings = h('label', { class: 'row hint' }, this.#crlf, 'End lines with CRLF');
   #buttons = /** @type {Mode[]} */ (['Text', 'Hex', 'File']).map((mode) => {
     return { mode, button: h('button', { type: 'button', onclick: () => this.#switchTo(mode) }, mode) };
   });
@@ -63,7 +64,8 @@ export class ValueInput {
     this.element = h('div', { class: 'value-view' },
       h('div', { class: 'row' }, this.title, h('span', { class: 'spacer' }),
         h('div', { class: 'segmented', role: 'group', 'aria-label': 'Enter the value as' }, ...modes)),
-      this.area, this.#file, this.#hint);
+      this.area, this.#endings, this.#file, this.#hint);
+    this.#crlf.addEventListener('change', onInput);
     this.area.addEventListener('input', onInput);
     this.#file.addEventListener('change', () => void this.#readFile().then(onInput));
     if (asEditableText(bytes)) this.#switchTo('Text');
@@ -72,7 +74,8 @@ export class ValueInput {
 
   /** Throws if the input is invalid. */
   bytes() {
-    if (this.#mode === 'Text') return fromText(this.#mark + this.area.value.replaceAll('\n', this.#newline));
+    const newline = this.#crlf.checked ? '\r\n' : '\n';
+    if (this.#mode === 'Text') return fromText(this.#mark + this.area.value.replaceAll('\n', newline));
     return this.#mode === 'Hex' ? parseHex(this.area.value) : this.#bytes;
   }
 
@@ -102,6 +105,7 @@ export class ValueInput {
       fill(this.#hint, explain(error));
     }
     this.area.hidden = this.#mode === 'File';
+    this.#endings.hidden = this.#mode !== 'Text';
     this.#file.hidden = this.#mode !== 'File';
     for (const each of this.#buttons) each.button.setAttribute('aria-pressed', String(each.mode === this.#mode));
   }
@@ -127,10 +131,9 @@ export class ValueInput {
     }
     const editable = asEditableText(bytes);
     if (!editable) throw new Error('As text, this value would change: it is binary, or mixes line endings.');
-    this.#newline = editable.newline;
+    this.#crlf.checked = editable.newline === '\r\n';
     this.#mark = editable.text.startsWith('\ufeff') ? '\ufeff' : '';
     this.area.value = editable.text.slice(this.#mark.length);
-    const kept = [this.#mark && 'byte order mark', this.#newline === '\r\n' && 'CRLF line endings'].filter(Boolean);
-    return kept.length > 0 ? `The value keeps its ${kept.join(' and its ')}.` : '';
+    return this.#mark && 'The value keeps its byte order mark.';
   }
 }

@@ -83,6 +83,13 @@ test('keys: an edit keeps the TTL, the owner and every byte that it does not tou
     await page.getByText('Replace FILE with').waitFor();
     await confirm(page, 'Save');
     assert.ok(buffer.equals(await stored(node, 'bytes/2')));
+
+    await page.goto(`${node.url}/-/ui/#/keys?prefix=bytes/&key=bytes/0`);
+    await pane(page).getByRole('heading', { name: 'bytes/0' }).waitFor();
+    await button(page, 'Edit').click();
+    await page.getByLabel('End lines with CRLF').uncheck();
+    await confirm(page, 'Save');
+    assert.equal(await text(node, 'bytes/0'), '\ufeffa\nb\nc\n');
 });
 
 test('keys: a conflict shows both values, and only the user overwrites', async (rig) => {
