@@ -57,7 +57,8 @@ function confirmAction({ title, verb, content, request, run, consequence }) {
       toast(message);
     } catch (error) {
       failure.hidden = false;
-      fill(failure, notice('error', `${explain(error)} ${consequence(error)}`));
+      const [cause, result] = [explain(error), consequence(error)];
+      fill(failure, notice('error', cause, !cause.endsWith(result) && ` ${result}`));
       setBusy(false);
     }
   }
