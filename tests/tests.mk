@@ -188,7 +188,7 @@ lincheck: $(LINCHECK) ## the checker of histories, checked: SEED=1, 1,000 bad an
 mutants: $(SIM) $(SCENARIOS) $(TESTS) ## plant each mistake of tests/mutants: all must be found
 	@tests/tools/mutants.sh
 
-mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## one in 48; PART=0 to 47 chooses which
+mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## one in 96; PART=0 to 95 chooses which
 	@tests/tools/mutants.sh quick
 
 monitor-mutants: $(SIM) ## mistakes that tests/monitor must find, with no other judge

@@ -189,6 +189,7 @@ serves "a node is restarted" paid
 follow 3 '\Aconsens leader'
 is "leadership is handed over" "0 leader" "$? $(field 3 role)"
 like "the members are listed" 'n3 .*leader' "$(on 2 'consens member ls --config /etc/consens/consens.cfg')"
+like "the status sums up the cluster" '^summary' "$(on 2 'consens status --config /etc/consens/consens.cfg')"
 like "the settings are shown" 'data = "./consens-data"' "$(on 2 'consens config show')"
 scrape=$(block '\Ascrape_configs')
 targets=0
@@ -292,4 +293,4 @@ for i in 1 2 3; do on $i 'systemctl stop consens'; done
 # ---- nothing is left out
 is "every block of the page was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|recover|snapshot (save|restore))')"
+    grep -vxE 'consens (server|config check FILE|config show|member ls|recover|status|snapshot (save|restore))')"

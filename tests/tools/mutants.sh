@@ -20,7 +20,7 @@ jobs=${JOBS:-$(nproc)}
 limit_s=${MUTANT_TIMEOUT:-900}
 median_max=500
 monitor_max=1000
-share=48
+share=96
 only=" ${MUTANTS:-} "
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
