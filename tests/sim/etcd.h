@@ -22,7 +22,7 @@ enum {
     ETCD_BRANCHES_BYTES = 1536,
 };
 
-/* What a run must come through: X(NAME, name, meaning). */
+/* The situations that a run must reach: X(NAME, name, meaning). */
 #define ETCD_SIGHTS(X)                                                                   \
     X(PAST, "past", "a read showed an earlier revision")                                 \
     X(PAGE, "page", "a later page showed it after a write")                              \

@@ -136,7 +136,7 @@ int http_client_watch(struct http_client *client, bool is_long_poll)
     return -1;
 }
 
-/* ---- what the link can do ---- */
+/* ---- the scripted link ---- */
 
 static void succeed(void)
 {

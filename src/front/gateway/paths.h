@@ -1,5 +1,5 @@
 /*
- * paths.h - what a request asks for: a call, a health check, or a fixed page.
+ * paths.h - the target of a request: a call, a health check, or a fixed page.
  *
  * Thread: any.
  */

@@ -1,5 +1,5 @@
 /*
- * hub.h - what all sessions share: the link to the engine, and the queues of streams.
+ * hub.h - the shared state of sessions: the link to the engine, and the queues of streams.
  *
  * A turn is: receive input, hub_advance(), send the dirty sessions' output, hub_has_work().
  *
