@@ -24,6 +24,9 @@
 #include <unistd.h>
 
 enum { PIPE_BYTES = 4096, SAID_BYTES = 4 * LOG_AUDIT_BYTES, LINES = 5000 };
+enum {
+    WRITES_MAX = 3 * LOG_AUDIT_BYTES / 1024
+}; // lines of 1 KiB: more than both buffers hold
 
 struct reader { // of a pipe that takes the place of stderr
     int stderr_before;
@@ -156,7 +159,7 @@ static void read_all_until(const char *last)
 static uint32_t log_writes_until_behind(const char *text)
 {
     uint32_t count = 0;
-    for (; !log_is_behind() && count < 3 * LOG_AUDIT_BYTES / 1024; count++) {
+    for (; !log_is_behind() && count < WRITES_MAX; count++) {
         log_audit(LOG_SHARE_WRITES, text);
     }
     return count;
@@ -168,7 +171,7 @@ static void writes_displace_no_line_while_stderr_is_read(void **state)
     char text[1024] = "event=write";
     memset(text + strlen(text), 'x', 1000);
     uint32_t count = log_writes_until_behind(text);
-    assert_true(log_is_behind());
+    assert_true(count < WRITES_MAX);
     log_audit(LOG_SHARE_WRITES, text); // it was admitted earlier
     log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
     log_line(LOG_LEVEL_INFO, "event=last");
@@ -183,14 +186,13 @@ static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
     (void)state;
     char text[1024] = "event=write";
     memset(text + strlen(text), 'x', 1000);
-    (void)log_writes_until_behind(text);
-    while (log_is_behind()) {
+    // The log also stops being behind when the writer takes its first lines, before the stall.
+    while (log_writes_until_behind(text) < WRITES_MAX) {
         (void)poll(NULL, 0, 10);
     }
-    uint32_t count = log_writes_until_behind(text);
     log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
     read_all_until("stderr did not keep up\"\n");
-    assert_true(count_dropped() >= count / 2);
+    assert_true(count_dropped() >= WRITES_MAX / 2);
     assert_int_equal(count_of("event=token_rm"), 1);
 }
 
