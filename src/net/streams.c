@@ -312,6 +312,8 @@ static void destroy_ended(struct streams *all)
     while ((stream = LIST_FIRST(&all->ended)) != NULL) {
         LIST_REMOVE(stream, links);
         all->unsent_bytes -= stream->counted_bytes;
+        // close() is not enough: the worker may still have the connection's first descriptor.
+        (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         if (stream->is_source_polled) { // libzmq closes its descriptor later
             (void)poll_for(stream, EPOLL_CTL_DEL, stream->source->descriptor, 0);
         }

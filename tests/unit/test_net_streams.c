@@ -1,0 +1,89 @@
+// also under: tsan
+// The life of a stream's descriptor. test_http_watch.c tests streams through the server.
+#include "net/streams.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+#include <poll.h>
+#include <sys/eventfd.h>
+#include <sys/socket.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { PATIENCE_MS = 10000, DESCRIPTORS_MAX = 64 };
+
+static int destroyed; // eventfd
+
+static const struct http_reply *refuse_at_once(struct http_stream *stream,
+                                               uint64_t waited_ms)
+{
+    static const struct http_reply gone = {.status = 410};
+    (void)stream;
+    (void)waited_ms;
+    return &gone;
+}
+
+static void note_destroyed(struct http_stream *stream)
+{
+    (void)stream;
+    (void)eventfd_write(destroyed, 1);
+}
+
+// True if an epoll instance of this process has the socket, under any descriptor.
+static bool is_polled(int socket)
+{
+    struct stat status;
+    char wanted[64];
+    char line[256];
+    bool is_found = false;
+    assert_int_equal(fstat(socket, &status), 0);
+    (void)snprintf(wanted, sizeof wanted, " ino:%lx ", (unsigned long)status.st_ino);
+    for (int descriptor = 0; descriptor < DESCRIPTORS_MAX; descriptor++) {
+        (void)snprintf(line, sizeof line, "/proc/self/fdinfo/%d", descriptor);
+        FILE *file = fopen(line, "re");
+        if (file == NULL) {
+            continue;
+        }
+        while (fgets(line, sizeof line, file) != NULL) {
+            is_found = is_found || strstr(line, wanted) != NULL;
+        }
+        (void)fclose(file);
+    }
+    return is_found;
+}
+
+// Otherwise the client's disconnect would deliver an event for freed memory.
+static void a_stream_that_ends_before_its_worker_closes_is_no_longer_polled(void **state)
+{
+    (void)state;
+    int ends[2];
+    struct refusal refusal;
+    struct http_stream source = {.begin = refuse_at_once,
+                                 .destroy = note_destroyed,
+                                 .descriptor = -1};
+    struct streams *streams = streams_start(1);
+    destroyed = eventfd(0, EFD_CLOEXEC);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
+    struct connection connection = {.descriptor = ends[0]};
+    assert_true(streams_add(streams, &connection, &source, true, &refusal));
+    struct pollfd waited = {.fd = destroyed, .events = POLLIN};
+    assert_int_equal(poll(&waited, 1, PATIENCE_MS), 1);
+    assert_false(is_polled(ends[0]));
+    streams_stop(&streams);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+    (void)close(destroyed);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stream_that_ends_before_its_worker_closes_is_no_longer_polled),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
