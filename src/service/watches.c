@@ -16,9 +16,9 @@
 enum {
     TURN_WORK = 4000,          // takes about 0.4 ms
     RESYNC_WORK_PER_MS = 1000, // takes a tenth of the time
-    PERIOD_MS = 16,            // after PERIOD_WORK, events wait for the period's end
-    PERIOD_WORK = 32 * WATCH_MESSAGE_WORK, // 2,000 messages a second
-    SYNC_MS = 1000,                        // between syncs while the revision rises
+    PERIOD_MS = 2,             // after PERIOD_WORK, events wait for the period's end
+    PERIOD_WORK = 4 * WATCH_MESSAGE_WORK, // 2,000 messages a second
+    SYNC_MS = 1000,                       // between syncs while the revision rises
     ETCD_SYNC_MS = 5000,   // ... for etcd's API, as its progress notifications
     QUIET_SYNC_MS = 15000, // ... and while it does not
     SLOW_MS = 10,          // between checks of clients with too many unread messages

@@ -229,7 +229,7 @@ static void all_changes_of_a_revision_come_in_one_line(void **state)
 static void many_lines_leave_together_and_few_at_once(void **state)
 {
     (void)state;
-    enum { PUTS_PER_MS = 20, LOAD_MS = 48, LATE_MS = 16 };
+    enum { PUTS_PER_MS = 20, LOAD_MS = 48, LATE_MS = 2 };
     const struct copy *copy = watch(0, "k", &FROM_NOW_ON);
     const struct kv *kv = replica_state(nodes->node[0].replica);
     uint32_t sendings = 0;
