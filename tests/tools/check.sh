@@ -76,33 +76,38 @@ tier_check_full() {
 }
 
 tier_soak() {
+    local idle=(chrt --idle 0)
     be_strict
     limit_s=${STEP_TIMEOUT:-14400}
     echo "the same seeds again: make soak SEED=$seed"
-    step build plain "${make[@]}" programs explorers
-    step lint plain "${make[@]}" -j1 -k lint
+    step build plain "${make[@]}" programs explorers released
+    # The searches have no deadlines, so they get the processor time that the steps before `wait` leave.
+    {
+        step sim counts "${idle[@]}" "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
+        step sim-fixed counts "${idle[@]}" "${make[@]}" SEEDS=3000 sim
+        step client-sim counts "${idle[@]}" build/release/tests/unit/test_client_simulation "$seed" 2000
+        step lincheck counts "${idle[@]}" "${make[@]}" SEED="$seed" lincheck
+    } &
     step ui counts "${make[@]}" ui
-    step models counts "${make[@]}" models
-    step mutants counts "${make[@]}" mutants
-    step monitor-mutants counts "${make[@]}" monitor-mutants
-    step fuzz-mutants counts "${make[@]}" fuzz-mutants
-    step shrink counts "$tools/shrink.sh" 4 19
-    step hashes counts "$tools/hashes.sh" 40
-    step unit-asan counts "${make[@]}" VARIANT=asan unit
-    step sim-fixed counts "${make[@]}" SEEDS=3000 sim
-    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
-    step sim counts "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
-    step client-sim counts build/release/tests/unit/test_client_simulation "$seed" 2000
-    step lincheck counts "${make[@]}" SEED="$seed" lincheck
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step judge counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_etcd_judge.sh
-    step fuzz counts "${make[@]}" fuzz
-    step tsan counts "${make[@]}" VARIANT=tsan unit
     step packages counts "${make[@]}" -j1 packages
-    step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step chaos counts "${make[@]}" MINUTES=10 SEED="$seed" chaos
+    wait
+    step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
+    step mutants counts "${make[@]}" mutants
+    step monitor-mutants counts "${make[@]}" monitor-mutants
+    step models counts "${make[@]}" models
+    step shrink counts "$tools/shrink.sh" 4 19
+    step hashes counts "$tools/hashes.sh" 40
+    step unit-asan counts "${make[@]}" VARIANT=asan unit
+    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
+    step tsan counts "${make[@]}" VARIANT=tsan unit
+    step fuzz-mutants counts "${make[@]}" fuzz-mutants
+    step fuzz counts "${make[@]}" fuzz
+    step lint plain "${make[@]}" -j1 -k lint
 }
 
 # step NAME counts|plain COMMAND...: `counts` must close with `N passed, N failed`, N > 0.

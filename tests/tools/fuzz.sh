@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# fuzz.sh PROGRAM...: runs libFuzzer targets one after the other, FUZZ_SECONDS (60) each, on what the
+# fuzz.sh PROGRAM...: runs libFuzzer targets, one on each processor, FUZZ_SECONDS (60) each, on what the
 # repository keeps (tests/fuzz/corpus/NAME) and what earlier runs found (build/fuzz-corpus/NAME).
 # What a target refuses is kept under build/fuzz-artifacts; the line that replays it is printed.
 # Closes with `N passed, N failed`, one a target.
@@ -11,8 +11,9 @@ seconds=${FUZZ_SECONDS:-60}
 kept=tests/fuzz/corpus
 found=build/fuzz-corpus
 artifacts=build/fuzz-artifacts
-passed=0
-failed=0
+jobs=${JOBS:-$(nproc)}
+reports=$(mktemp -d)
+trap 'rm -rf "$reports"' EXIT
 mkdir -p $artifacts
 
 # Files named by-hand-... stay, whatever they cover. Some inputs are longer than what a run tries:
@@ -37,7 +38,7 @@ merge() {
         mv "$file" "$kept/$name/$(basename "$file" | cut -c1-12)"
     done
     rm -rf "$new" "$new.log"
-    echo "$name: $(find "$kept/$name" -type f | wc -l) files, $(du -sb "$kept/$name" | cut -f1) bytes"
+    echo "ok   $name: $(find "$kept/$name" -type f | wc -l) files, $(du -sb "$kept/$name" | cut -f1) bytes"
 }
 
 max_len() {
@@ -56,12 +57,10 @@ fuzz() {
         -artifact_prefix="$artifacts/$name-" "$found/$name" "$kept/$name" >"$log" 2>&1
     code=$?
     if [ $code -eq 0 ]; then
-        passed=$((passed + 1))
         echo "ok   $name: $(awk '/number_of_executed_units/ { print $2 }' "$log") inputs," \
             "$(grep -oE 'cov: [0-9]+' "$log" | tail -n 1)"
         return
     fi
-    failed=$((failed + 1))
     artifact=$(grep -o "$artifacts/$name-[a-z]*-[0-9a-f]*" "$log" | tail -n 1)
     echo "FAIL $name (code $code): $(grep -m 1 -E 'check_failed|ERROR: |runtime error' "$log")"
     grep -E '^ +#[0-9]+ ' "$log" | grep -v -e libc -e fuzzer:: -e /lib/ | head -n 8
@@ -73,8 +72,13 @@ action=fuzz
 for program in "$@"; do
     name=$(basename "$program")
     mkdir -p "$found/$name" "$kept/$name"
-    $action "$program" "$name" || failed=$((failed + 1))
+    while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do
+        wait -n
+    done
+    $action "$program" "$name" | tee "$reports/$name" &
 done
-[ $action = merge ] && exit $((failed > 0))
+wait
+passed=$(cat "$reports"/* | grep -c '^ok ')
+failed=$(($# - passed))
 echo "$passed passed, $failed failed"
-[ $failed -eq 0 ] && [ $passed -gt 0 ]
+[ $failed -eq 0 ] && [ "$passed" -gt 0 ]
