@@ -23,8 +23,11 @@ enum {
     AMPLE_THREADS_FACTOR = 8,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
-    // Above the buffer size of typical requests, so that only large values need new pages.
-    MMAP_THRESHOLD_BYTES = 256 * 1024,
+    // Above the buffer of the largest frame or slot: each page of a new mapping costs a fault.
+    MMAP_THRESHOLD_BYTES = 8 * 1024 * 1024,
+    // Free memory that may remain at the end of a heap. There are up to eight heaps per core, and
+    // malloc_trim() shortens only the first.
+    TRIM_THRESHOLD_BYTES = 2 * 1024 * 1024,
 };
 
 /* True if all thread limits visible to this process are far above `threads`. */
@@ -114,11 +117,13 @@ bool resources_try_threads(uint32_t threads, struct error *out_error)
     return true;
 }
 
-void resources_set_mmap_threshold(void)
+void resources_tune_allocator(void)
 {
-    // Setting the threshold also stops glibc from raising it dynamically.
-    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread has been started
+    // Setting the thresholds also stops glibc from raising them dynamically.
+    // NOLINTBEGIN(concurrency-mt-unsafe): no other thread allocates yet
     (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
+    (void)mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD_BYTES);
+    // NOLINTEND(concurrency-mt-unsafe)
 }
 
 void *

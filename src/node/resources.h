@@ -34,11 +34,10 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error);
 bool resources_try_threads(uint32_t threads, struct error *out_error);
 
 /*
- * Makes glibc return large allocations to the system when they are freed. By default it retains
- * megabytes for each thread that has handled a large value, so a node with one such value uses 135
- * MiB instead of 50.
+ * Makes glibc reuse the memory of large values instead of mapping new pages for each. trim.h
+ * returns that memory to the system once the node is idle.
  */
-void resources_set_mmap_threshold(void);
+void resources_tune_allocator(void);
 
 /*
  * Returns a ZeroMQ context that allows `sockets` sockets, or NULL with out_error set. Starts its

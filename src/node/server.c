@@ -174,21 +174,21 @@ static bool start_engine(struct run *run, int *out_exit_code, struct error *out_
     return error == 0;
 }
 
-// Meanwhile it follows the files that may change at run time, and releases memory after floods.
+// Meanwhile it follows the files that may change at run time, and releases unused memory.
 static int wait_for_signal(struct run *run)
 {
     const struct timespec pause = {.tv_nsec = KEYRING_POLL_MS * 1000L * 1000L};
     struct keyring *keyring = run->settings->keyring;
     int number = 0;
-    while ((number = sigtimedwait(&run->signals, NULL, keyring != NULL ? &pause : NULL)) <
-           0) {
+    while ((number = sigtimedwait(&run->signals, NULL, &pause)) < 0) {
+        struct trim_usage usage = trim_measure();
         if (keyring != NULL) {
             keyring_poll(keyring);
             http_refresh(run->http, run->progress.expiries);
-            (void)trim_maybe(&run->trim,
-                             http_count_strangers(run->http) + guard_count_strangers(),
-                             clock_now_ms());
+            usage.stranger_count =
+                http_count_strangers(run->http) + guard_count_strangers();
         }
+        (void)trim_maybe(&run->trim, &usage, clock_now_ms());
     }
     return number;
 }
@@ -295,7 +295,7 @@ static int serve(struct settings *settings, const char *version)
                             sizeof error.text);
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
-    resources_set_mmap_threshold();
+    resources_tune_allocator();
     void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {

@@ -1,6 +1,7 @@
 /*
- * trim.h - returns memory to the system after a flood. glibc keeps freed memory unless it lies at
- * the end of a heap, and one surviving connection can pin all that strangers have used.
+ * trim.h - returns free memory to the system after a flood of connections, and when the node
+ * becomes idle after it has grown. glibc keeps freed memory unless it lies at the end of a heap, so
+ * one surviving allocation can pin all that strangers or large values have used.
  *
  * Thread: main.
  */
@@ -12,18 +13,35 @@
 
 enum {
     TRIM_STRANGERS_MIN = 64, // fewer leave too little behind
-    TRIM_DELAY_MS = 2000, // for the rest to leave; also the least time between two trims
+    TRIM_DELAY_MS = 2000,    // for the rest to leave
+    TRIM_FAULTS_MIN =
+        4096,              // new pages since the last trim; fewer leave too little behind
+    TRIM_IDLE_MS = 500,    // the node is idle if within this time ...
+    TRIM_IDLE_CPU_MS = 50, // ... it uses no more CPU time than this
     // Trimming blocks the engine's allocations for up to 4 microseconds per hole in its heap. In a
     // process that has been larger, that could cost the leadership.
     TRIM_PROCESS_KIB_MAX = 512 * 1024,
 };
 
-struct trim {        // starts zeroed
-    uint32_t peak;   // of strangers, since the last trim
-    uint64_t due_ms; // 0: none is due
+struct trim_usage {
+    uint32_t stranger_count;
+    // Of the process, since its start.
+    uint64_t fault_count;
+    uint64_t cpu_ms;
+    uint64_t peak_kib;
 };
 
-/* Call several times a second. True: half of the strangers have left, so it has trimmed. */
-bool trim_maybe(struct trim *trim, uint32_t stranger_count, uint64_t now_ms);
+struct trim {             // starts zeroed
+    uint32_t peak;        // of strangers, since the last trim
+    uint64_t due_ms;      // after a flood; 0: no trim is due
+    uint64_t fault_count; // at the last trim
+    uint64_t busy_ms;     // when the node was last seen busy ...
+    uint64_t busy_cpu_ms; // ... and its CPU time then
+};
+
+/* The usage of this process, without strangers. */
+struct trim_usage trim_measure(void);
+/* Call several times a second. Returns true if it has trimmed. */
+bool trim_maybe(struct trim *trim, const struct trim_usage *usage, uint64_t now_ms);
 
 #endif

@@ -1,4 +1,4 @@
-// When the heap is trimmed. tests/flood shows that the memory is released.
+// When the heap is trimmed. tests/flood and tests/system/50_http.sh show that the memory is released.
 #include "node/trim.h"
 
 #include <setjmp.h>
@@ -9,26 +9,52 @@
 
 enum { MANY = 1000, LATE_MS = 1000000 };
 
+static bool trims_with(struct trim *trim, uint32_t stranger_count, uint64_t now_ms)
+{
+    const struct trim_usage usage = {.stranger_count = stranger_count};
+    return trim_maybe(trim, &usage, now_ms);
+}
+
 static void it_trims_once_after_half_of_the_strangers_have_left(void **state)
 {
     (void)state;
     struct trim trim = {0};
-    assert_false(trim_maybe(&trim, MANY, 0));
-    assert_false(trim_maybe(&trim, MANY / 2 + 1, 0));
-    assert_false(trim_maybe(&trim, MANY / 2, LATE_MS));
-    assert_false(trim_maybe(&trim, 0, LATE_MS + TRIM_DELAY_MS - 1));
-    assert_true(trim_maybe(&trim, 0, LATE_MS + TRIM_DELAY_MS));
-    assert_false(trim_maybe(&trim, 0, LATE_MS + TRIM_DELAY_MS));
-    assert_false(trim_maybe(&trim, 0, LATE_MS + LATE_MS));
+    assert_false(trims_with(&trim, MANY, 0));
+    assert_false(trims_with(&trim, MANY / 2 + 1, 0));
+    assert_false(trims_with(&trim, MANY / 2, LATE_MS));
+    assert_false(trims_with(&trim, 0, LATE_MS + TRIM_DELAY_MS - 1));
+    assert_true(trims_with(&trim, 0, LATE_MS + TRIM_DELAY_MS));
+    assert_false(trims_with(&trim, 0, LATE_MS + TRIM_DELAY_MS));
+    assert_false(trims_with(&trim, 0, LATE_MS + LATE_MS));
 }
 
 static void a_few_strangers_cause_no_trim(void **state)
 {
     (void)state;
     struct trim trim = {0};
-    assert_false(trim_maybe(&trim, TRIM_STRANGERS_MIN - 1, 0));
-    assert_false(trim_maybe(&trim, 0, 0));
-    assert_false(trim_maybe(&trim, 0, LATE_MS));
+    assert_false(trims_with(&trim, TRIM_STRANGERS_MIN - 1, 0));
+    assert_false(trims_with(&trim, 0, 0));
+    assert_false(trims_with(&trim, 0, LATE_MS));
+}
+
+static void it_trims_once_when_a_small_process_is_idle_after_growth(void **state)
+{
+    (void)state;
+    struct trim trim = {0};
+    struct trim_usage usage = {.fault_count = TRIM_FAULTS_MIN, .cpu_ms = MANY};
+    assert_false(trim_maybe(&trim, &usage, LATE_MS));
+    usage.cpu_ms += TRIM_IDLE_CPU_MS + 1;
+    assert_false(trim_maybe(&trim, &usage, LATE_MS + TRIM_IDLE_MS));
+    usage.cpu_ms += TRIM_IDLE_CPU_MS;
+    assert_false(trim_maybe(&trim, &usage, LATE_MS + 2 * TRIM_IDLE_MS - 1));
+    assert_true(trim_maybe(&trim, &usage, LATE_MS + 2 * TRIM_IDLE_MS));
+    usage.fault_count += TRIM_FAULTS_MIN - 1;
+    assert_false(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
+    usage.fault_count++;
+    usage.peak_kib = TRIM_PROCESS_KIB_MAX + 1;
+    assert_false(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
+    usage.peak_kib--;
+    assert_true(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
 }
 
 int main(void)
@@ -36,6 +62,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_trims_once_after_half_of_the_strangers_have_left),
         cmocka_unit_test(a_few_strangers_cause_no_trim),
+        cmocka_unit_test(it_trims_once_when_a_small_process_is_idle_after_growth),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
