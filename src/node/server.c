@@ -18,6 +18,7 @@
 #include "node/engine.h"
 #include "node/etcd_port.h"
 #include "node/notify.h"
+#include "node/pid_cache.h"
 #include "node/resources.h"
 #include "node/trim.h"
 
@@ -324,6 +325,7 @@ int server_run(const struct settings *settings, const char *version)
 {
     struct settings current = *settings;
     struct error error = {0};
+    pid_cache_start();
     log_set_level((enum log_level)settings->log_level);
     if (!open_keyring(&current, &error)) {
         return fail(&error, EXIT_CONFIGURATION);
