@@ -74,10 +74,14 @@ SANITIZE_cov  := --coverage
 BRANCHES_x86_64  := -fcf-protection
 BRANCHES_aarch64 := -mbranch-protection=standard
 
+# gcc would clear and copy structs of a few hundred bytes with `rep stos` and `rep movs`, which take
+# longer to start than libc takes to finish.
+COPIES_x86_64 := $(if $(IS_CLANG),,-mstringop-strategy=libcall)
+
 # Unoptimized or instrumented code hides ranges: the compiler then warns of impossible truncation.
 VARIANT_debug   := -O0 -g3 $(if $(IS_CLANG),,-Wno-format-truncation)
 VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
-    -fstack-clash-protection $(BRANCHES_$(MACHINE))
+    -fstack-clash-protection $(BRANCHES_$(MACHINE)) $(COPIES_$(MACHINE))
 VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation

@@ -8,6 +8,7 @@
 #define CONSENS_API_OPS_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 
 #include <stdbool.h>
 #include <stdint.h>
@@ -239,23 +240,66 @@ struct op_row {
     enum op_ownership ownership;
 };
 
-/* Returns NULL if no operation has that number. */
-const struct op_row *op_row_of(uint32_t number);
+extern const struct op_row OP_ROWS[OP_NUMBERS];
+
 /* Returns the number of the operation with that word, or 0. */
 uint32_t op_find(struct cs_view word);
 
-/* These accept any number. An unknown operation is no write, takes nothing and has no effect. */
-bool op_is_write(uint32_t number);
+/*
+ * The rest accept any number. An unknown operation has a row of zeros: it takes nothing and has no
+ * effect. It is no write either.
+ */
+static inline const struct op_row *op_row_of(uint32_t number)
+{
+    return &OP_ROWS[number < OP_NUMBERS ? number : 0];
+}
+
+static inline bool op_exists(uint32_t number)
+{
+    return op_row_of(number)->word != NULL;
+}
+
+static inline bool op_is_write(uint32_t number)
+{
+    return op_exists(number) && op_row_of(number)->kind == OP_IS_WRITE;
+}
+
 /* True for token_add and token_rm. */
-bool op_changes_users(uint32_t number);
-/* True for get, list and the operations that write keys: the steps of a transaction. */
-bool op_is_step(uint32_t number);
+static inline bool op_changes_users(uint32_t number)
+{
+    return number == OP_TOKEN_ADD || number == OP_TOKEN_RM;
+}
+
 /* True for the writes of ETCD_OPS. */
-bool op_changes_etcd(uint32_t number);
-bool op_takes(uint32_t number, uint32_t takes);
-enum op_effect op_effect(uint32_t number);
+static inline bool op_changes_etcd(uint32_t number)
+{
+    return number == OP_LEASE_GRANT || number == OP_LEASE_RENEW ||
+           number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE;
+}
+
+static inline bool op_takes(uint32_t number, uint32_t takes)
+{
+    return takes == TAKES_NOTHING ? op_exists(number)
+                                  : (op_row_of(number)->takes & takes) == takes;
+}
+
+static inline enum op_effect op_effect(uint32_t number)
+{
+    return op_row_of(number)->effect;
+}
+
+/* True for get, list and the operations that write keys: the steps of a transaction. */
+static inline bool op_is_step(uint32_t number)
+{
+    return number == OP_GET || number == OP_LIST || op_effect(number) != EFFECT_NONE;
+}
+
 /* The bytes that the operation adds to the given key; they count toward LIMIT_KEY_BYTES. */
-size_t op_suffix_bytes(uint32_t number);
+static inline size_t op_suffix_bytes(uint32_t number)
+{
+    return op_effect(number) == EFFECT_CREATES ? ADDED_NAME_BYTES : 0;
+}
+
 /* Whether the operation accepts a key of that length. */
 bool op_accepts_key(uint32_t number, size_t key_bytes);
 

@@ -49,7 +49,7 @@ static bool is_valid_operation(const struct operation *operation, uint32_t takes
 bool command_is_valid(const struct command *command)
 {
     const struct op_row *row = op_row_of(command->op.number);
-    if (row == NULL || command->once.bytes > LIMIT_ONCE_KEY_BYTES ||
+    if (!op_exists(command->op.number) || command->once.bytes > LIMIT_ONCE_KEY_BYTES ||
         !has_valid_session(command)) {
         return false;
     }

@@ -6,24 +6,19 @@
 
 enum { FIRST_CAPACITY_BYTES = 256 };
 
-uint8_t *buffer_extend(struct cs_buffer *buffer, size_t bytes)
+void buffer_grow(struct cs_buffer *buffer, size_t bytes)
 {
     size_t wanted = buffer->bytes + bytes;
     CHECK(wanted >= bytes);
-    if (wanted > buffer->capacity_bytes) {
-        size_t capacity = buffer->capacity_bytes;
-        capacity = capacity == 0 ? FIRST_CAPACITY_BYTES : capacity;
-        while (capacity < wanted) {
-            capacity *= 2;
-        }
-        uint8_t *data = realloc(buffer->data, capacity);
-        CHECK(data != NULL); // a node cannot continue without memory
-        buffer->data = data;
-        buffer->capacity_bytes = capacity;
+    size_t capacity = buffer->capacity_bytes;
+    capacity = capacity == 0 ? FIRST_CAPACITY_BYTES : capacity;
+    while (capacity < wanted) {
+        capacity *= 2;
     }
-    uint8_t *at = buffer->data + buffer->bytes;
-    buffer->bytes = wanted;
-    return at;
+    uint8_t *data = realloc(buffer->data, capacity);
+    CHECK(data != NULL); // a node cannot continue without memory
+    buffer->data = data;
+    buffer->capacity_bytes = capacity;
 }
 
 void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes)

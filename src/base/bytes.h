@@ -22,10 +22,28 @@ struct cs_buffer { // owned and growable; buffer_fini() frees it
     size_t capacity_bytes;
 };
 
-/* Appends `bytes` uninitialized bytes and returns their address. Aborts if out of memory. */
-uint8_t *buffer_extend(struct cs_buffer *buffer, size_t bytes);
-void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes);
+/* Reallocates so that `bytes` more fit. Aborts if out of memory. */
+void buffer_grow(struct cs_buffer *buffer, size_t bytes);
 void buffer_fini(struct cs_buffer *buffer);
+
+/* Returns the end of the contents, with space for `bytes` more. The size does not change. */
+static inline uint8_t *buffer_reserve(struct cs_buffer *buffer, size_t bytes)
+{
+    if (bytes > buffer->capacity_bytes - buffer->bytes) {
+        buffer_grow(buffer, bytes);
+    }
+    return buffer->data + buffer->bytes;
+}
+
+/* Appends `bytes` uninitialized bytes and returns their address. */
+static inline uint8_t *buffer_extend(struct cs_buffer *buffer, size_t bytes)
+{
+    uint8_t *at = buffer_reserve(buffer, bytes);
+    buffer->bytes += bytes;
+    return at;
+}
+
+void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes);
 
 static inline struct cs_view view_of(const void *data, size_t bytes)
 {

@@ -79,11 +79,46 @@ enum cs_status {
         CS_STATUS_COUNT
 };
 
+struct status_row {
+    const char *word;
+    const char *text;
+    unsigned word_bytes;
+    int http;
+    enum cs_applied applied;
+    bool is_retryable;
+};
+
+extern const struct status_row STATUS_ROWS[CS_STATUS_COUNT + 1];
+
 /* These accept any value. One that is not listed is "unknown_status" with HTTP 500. */
-const char *status_word(enum cs_status status);
-const char *status_text(enum cs_status status);
-int status_http(enum cs_status status);
-enum cs_applied status_applied(enum cs_status status);
-bool status_is_retryable(enum cs_status status);
+static inline const struct status_row *status_row_of(enum cs_status status)
+{
+    return &STATUS_ROWS[(unsigned)status < CS_STATUS_COUNT ? status : CS_STATUS_COUNT];
+}
+
+static inline const char *status_word(enum cs_status status)
+{
+    return status_row_of(status)->word;
+}
+
+static inline const char *status_text(enum cs_status status)
+{
+    return status_row_of(status)->text;
+}
+
+static inline int status_http(enum cs_status status)
+{
+    return status_row_of(status)->http;
+}
+
+static inline enum cs_applied status_applied(enum cs_status status)
+{
+    return status_row_of(status)->applied;
+}
+
+static inline bool status_is_retryable(enum cs_status status)
+{
+    return status_row_of(status)->is_retryable;
+}
 
 #endif

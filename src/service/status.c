@@ -371,7 +371,7 @@ static void write_requests(const struct traffic *traffic, struct cs_buffer *out)
         const struct op_row *row = op_row_of(operation);
         for (uint32_t status = 0; status < CS_STATUS_COUNT; status++) {
             const struct metric_label labels[] = {
-                {"operation", row != NULL ? row->word : "unreadable"},
+                {"operation", op_exists(operation) ? row->word : "unreadable"},
                 {"code", status_word((enum cs_status)status)},
                 {0},
             };

@@ -20,7 +20,7 @@ enum {
 
 void client_request_pack(struct cs_buffer *out, const struct request *request)
 {
-    CHECK(op_row_of(request->command.op.number) != NULL);
+    CHECK(op_exists(request->command.op.number));
     msgpack_packer packer = writer_over(out);
     writer_put_array(&packer, 2 + arguments_count(request->command.op.number));
     writer_put_u64(&packer, request->ticket);

@@ -20,17 +20,6 @@
 
 #include "base/check.h"
 
-struct reader reader_over(struct cs_view bytes, bool is_strict)
-{
-    struct reader reader = {.bytes = bytes, .is_strict = is_strict};
-    return reader;
-}
-
-static size_t bytes_left(const struct reader *reader)
-{
-    return reader->bytes.bytes - reader->at;
-}
-
 /* Returns 0, as every failed read does. */
 static uint64_t fail(struct reader *reader)
 {
@@ -40,7 +29,7 @@ static uint64_t fail(struct reader *reader)
 
 static bool take_first(struct reader *reader, uint8_t *out_first)
 {
-    if (reader->has_failed || bytes_left(reader) == 0) {
+    if (reader->has_failed || reader_bytes_left(reader) == 0) {
         (void)fail(reader);
         return false;
     }
@@ -49,22 +38,22 @@ static bool take_first(struct reader *reader, uint8_t *out_first)
     return true;
 }
 
-static uint64_t take_number(struct reader *reader, size_t width)
+static inline uint64_t take_number(struct reader *reader, size_t width)
 {
-    if (bytes_left(reader) < width) {
+    if (reader_bytes_left(reader) < width) {
         return fail(reader);
     }
     const uint8_t *from = reader->bytes.data + reader->at;
-    uint64_t value = 0;
-    for (size_t i = 0; i < width; i++) {
-        value = value << 8 | from[i];
-    }
     reader->at += width;
-    return value;
+    if (width <= 2) {
+        return width == 1 ? from[0] : (uint64_t)from[0] << 8 | from[1];
+    }
+    return width == 4 ? __builtin_bswap32(load_u32(from))
+                      : __builtin_bswap64(load_u64(from));
 }
 
 /* A strict reader rejects a number below `min`, which a shorter encoding could hold. */
-static uint64_t take_minimal(struct reader *reader, size_t width, uint64_t min)
+static inline uint64_t take_minimal(struct reader *reader, size_t width, uint64_t min)
 {
     uint64_t value = take_number(reader, width);
     return value < min && reader->is_strict ? fail(reader) : value;
@@ -99,7 +88,7 @@ static uint64_t take_float(struct reader *reader, uint8_t first)
     return is_exact && !reader->is_strict ? whole : fail(reader);
 }
 
-uint64_t reader_take_u64(struct reader *reader, uint64_t max)
+uint64_t reader_take_any_u64(struct reader *reader, uint64_t max)
 {
     uint8_t first = 0;
     uint64_t value = 0;
@@ -139,7 +128,7 @@ uint64_t reader_take_u64(struct reader *reader, uint64_t max)
 int64_t reader_take_i64(struct reader *reader)
 {
     CHECK(!reader->is_strict);
-    uint8_t first = bytes_left(reader) > 0 ? reader->bytes.data[reader->at] : 0;
+    uint8_t first = reader_bytes_left(reader) > 0 ? reader->bytes.data[reader->at] : 0;
     if (!reader->has_failed && (first == 0xca || first == 0xcb)) {
         reader->at++;
         double value = take_double(reader, first);
@@ -174,7 +163,7 @@ bool reader_take_bool(struct reader *reader)
 }
 
 /* The length that a bin or str announces. */
-static uint64_t take_length(struct reader *reader, uint8_t first)
+static inline uint64_t take_length(struct reader *reader, uint8_t first)
 {
     bool is_str = (first >= 0xa0 && first <= 0xbf) || (first >= 0xd9 && first <= 0xdb);
     if (is_str && reader->is_strict) {
@@ -195,11 +184,11 @@ static uint64_t take_length(struct reader *reader, uint8_t first)
     }
 }
 
-struct cs_view reader_take_bytes(struct reader *reader, size_t max_bytes)
+struct cs_view reader_take_any_bytes(struct reader *reader, size_t max_bytes)
 {
     uint8_t first = 0;
     uint64_t bytes = take_first(reader, &first) ? take_length(reader, first) : 0;
-    if (bytes > max_bytes || bytes > bytes_left(reader)) {
+    if (bytes > max_bytes || bytes > reader_bytes_left(reader)) {
         (void)fail(reader);
     }
     if (reader->has_failed) {
@@ -226,11 +215,11 @@ static uint64_t take_count(struct reader *reader, uint8_t small, uint8_t large)
     return first == large + 1 ? take_minimal(reader, 4, 0x10000) : fail(reader);
 }
 
-uint32_t reader_take_array(struct reader *reader, uint32_t min, uint32_t max)
+uint32_t reader_take_any_array(struct reader *reader, uint32_t min, uint32_t max)
 {
     uint64_t count = take_count(reader, 0x90, 0xdc);
     // Each element needs at least a byte: a false count of four billion fails here.
-    if (count < min || count > max || count > bytes_left(reader)) {
+    if (count < min || count > max || count > reader_bytes_left(reader)) {
         (void)fail(reader);
     }
     return reader->has_failed ? 0 : (uint32_t)count;
@@ -239,23 +228,10 @@ uint32_t reader_take_array(struct reader *reader, uint32_t min, uint32_t max)
 uint32_t reader_take_map(struct reader *reader, uint32_t max)
 {
     uint64_t count = take_count(reader, 0x80, 0xde);
-    if (count > max || count > bytes_left(reader) / 2) {
+    if (count > max || count > reader_bytes_left(reader) / 2) {
         (void)fail(reader);
     }
     return reader->has_failed ? 0 : (uint32_t)count;
-}
-
-bool reader_take_nil(struct reader *reader)
-{
-    bool is_nil = !reader->has_failed && bytes_left(reader) > 0 &&
-                  reader->bytes.data[reader->at] == 0xc0;
-    reader->at += is_nil ? 1 : 0;
-    return is_nil;
-}
-
-static bool is_array(uint8_t first)
-{
-    return (first & 0xf0U) == 0x90 || first == 0xdc || first == 0xdd;
 }
 
 /* The number of bytes after the first one, of a value without elements. */
@@ -284,18 +260,18 @@ static uint64_t take_body_bytes(struct reader *reader, uint8_t first)
 /* Skips one value's header and returns the number of its elements. */
 static uint64_t skip_one(struct reader *reader)
 {
-    uint8_t first = 0;
+    uint8_t first = reader_peek(reader);
+    if ((first & 0xf0U) == 0x80 || first == 0xde || first == 0xdf) {
+        return 2 * take_count(reader, 0x80, 0xde);
+    }
+    if (reader_is_at_array(reader)) {
+        return take_count(reader, 0x90, 0xdc);
+    }
     if (!take_first(reader, &first)) {
         return 0;
     }
-    bool is_map = (first & 0xf0U) == 0x80 || first == 0xde || first == 0xdf;
-    if (is_map || is_array(first)) {
-        reader->at -= 1;
-        return is_map ? 2 * take_count(reader, 0x80, 0xde)
-                      : take_count(reader, 0x90, 0xdc);
-    }
     uint64_t bytes = take_body_bytes(reader, first);
-    if (bytes > bytes_left(reader)) {
+    if (bytes > reader_bytes_left(reader)) {
         return fail(reader);
     }
     reader->at += (size_t)bytes;
@@ -311,21 +287,10 @@ void reader_skip(struct reader *reader)
     }
 }
 
-bool reader_is_at_array(const struct reader *reader)
-{
-    return !reader->has_failed && bytes_left(reader) > 0 &&
-           is_array(reader->bytes.data[reader->at]);
-}
-
 struct cs_view reader_since(const struct reader *reader, size_t from)
 {
     if (reader->has_failed || from > reader->at) {
         return view_of(NULL, 0);
     }
     return view_of(reader->bytes.data + from, reader->at - from);
-}
-
-bool reader_end(const struct reader *reader)
-{
-    return !reader->has_failed && reader->at == reader->bytes.bytes;
 }

@@ -23,28 +23,104 @@ struct reader {
     bool has_failed;
 };
 
-struct reader reader_over(struct cs_view bytes, bool is_strict);
+static inline struct reader reader_over(struct cs_view bytes, bool is_strict)
+{
+    struct reader reader = {.bytes = bytes, .is_strict = is_strict};
+    return reader;
+}
+
+static inline size_t reader_bytes_left(const struct reader *reader)
+{
+    return reader->bytes.bytes - reader->at;
+}
+
+enum { READER_NO_BYTE = 0xc1 }; // no msgpack value begins with it
+
+/* The first byte of the next value; READER_NO_BYTE at the end and after an error. */
+static inline uint8_t reader_peek(const struct reader *reader)
+{
+    bool has_byte = !reader->has_failed && reader->at < reader->bytes.bytes;
+    return has_byte ? reader->bytes.data[reader->at] : READER_NO_BYTE;
+}
+
+/*
+ * These read every encoding. The inline functions below, which have the same contracts, read a valid
+ * value in its short encoding themselves and leave all else to them, including every error.
+ */
+uint64_t reader_take_any_u64(struct reader *reader, uint64_t max);
+struct cs_view reader_take_any_bytes(struct reader *reader, size_t max_bytes);
+uint32_t reader_take_any_array(struct reader *reader, uint32_t min, uint32_t max);
 
 /* Unsigned integer <= max; fails otherwise. For lenient readers also a float with that value. */
-uint64_t reader_take_u64(struct reader *reader, uint64_t max);
+static inline uint64_t reader_take_u64(struct reader *reader, uint64_t max)
+{
+    uint8_t first = reader_peek(reader);
+    if (first >= 0x80 || first > max) {
+        return reader_take_any_u64(reader, max);
+    }
+    reader->at++;
+    return first;
+}
+
+/* A bin, for lenient readers also a str, of at most max_bytes. Valid as long as the input. */
+static inline struct cs_view reader_take_bytes(struct reader *reader, size_t max_bytes)
+{
+    uint8_t first = reader_peek(reader);
+    size_t from = reader->at + 1;
+    size_t bytes = first & 0x1fU;
+    if (first == 0xc4 && from < reader->bytes.bytes) {
+        bytes = reader->bytes.data[from++];
+    } else if ((first & 0xe0U) != 0xa0 || reader->is_strict) {
+        return reader_take_any_bytes(reader, max_bytes);
+    }
+    if (bytes > max_bytes || bytes > reader->bytes.bytes - from) {
+        return reader_take_any_bytes(reader, max_bytes);
+    }
+    reader->at = from + bytes;
+    return view_of(reader->bytes.data + from, bytes);
+}
+
+/* An array header with min..max elements; each needs at least one of the remaining bytes. */
+static inline uint32_t
+reader_take_array(struct reader *reader, uint32_t min, uint32_t max)
+{
+    uint32_t count = reader_peek(reader) - 0x90U;
+    if (count > 15 || count < min || count > max || count >= reader_bytes_left(reader)) {
+        return reader_take_any_array(reader, min, max);
+    }
+    reader->at++;
+    return count;
+}
+
+/* Consumes a nil and returns true. Any other value is left unread. */
+static inline bool reader_take_nil(struct reader *reader)
+{
+    bool is_nil = reader_peek(reader) == 0xc0;
+    reader->at += is_nil ? 1 : 0;
+    return is_nil;
+}
+
+/* True if the next value is an array. Consumes nothing. */
+static inline bool reader_is_at_array(const struct reader *reader)
+{
+    uint8_t first = reader_peek(reader);
+    return (first & 0xf0U) == 0x90 || first == 0xdc || first == 0xdd;
+}
+
 /* Any integer in its range, or a float with that value. For lenient readers. */
 int64_t reader_take_i64(struct reader *reader);
 bool reader_take_bool(struct reader *reader);
-/* A bin, for lenient readers also a str, of at most max_bytes. Valid as long as the input. */
-struct cs_view reader_take_bytes(struct reader *reader, size_t max_bytes);
-/* An array header with min..max elements; each needs at least one of the remaining bytes. */
-uint32_t reader_take_array(struct reader *reader, uint32_t min, uint32_t max);
 /* A map header with at most max pairs; each needs at least two of the remaining bytes. */
 uint32_t reader_take_map(struct reader *reader, uint32_t max);
-/* Consumes a nil and returns true. Any other value is left unread. */
-bool reader_take_nil(struct reader *reader);
 /* Skips one value of any kind with its elements. For lenient readers. */
 void reader_skip(struct reader *reader);
-/* True if the next value is an array. Consumes nothing. */
-bool reader_is_at_array(const struct reader *reader);
 /* The bytes consumed since `from` (a value of reader->at). */
 struct cs_view reader_since(const struct reader *reader, size_t from);
+
 /* True if nothing failed and all bytes were consumed. */
-bool reader_end(const struct reader *reader);
+static inline bool reader_end(const struct reader *reader)
+{
+    return !reader->has_failed && reader->at == reader->bytes.bytes;
+}
 
 #endif

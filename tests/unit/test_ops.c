@@ -29,7 +29,7 @@ static void each_operation_is_found_by_its_word(void **state)
     uint32_t count = 0;
     for (uint32_t number = 0; number < OP_NUMBERS; number++) {
         const struct op_row *row = op_row_of(number);
-        if (row != NULL) {
+        if (op_exists(number)) {
             count++;
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
@@ -46,7 +46,7 @@ static void a_number_without_a_row_takes_nothing(void **state)
     (void)state;
     static const uint32_t numbers[] = {0, OP_NUMBERS - 1, OP_NUMBERS, UINT32_MAX};
     for (size_t i = 0; i < sizeof numbers / sizeof *numbers; i++) {
-        assert_null(op_row_of(numbers[i]));
+        assert_false(op_exists(numbers[i]));
         assert_false(op_is_write(numbers[i]));
         assert_false(op_takes(numbers[i], TAKES_NOTHING));
     }

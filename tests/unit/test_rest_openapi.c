@@ -316,7 +316,7 @@ static void every_operation_with_an_http_column_is_described(void **state)
     for (uint32_t operation = 0; operation < OP_NUMBERS; operation++) {
         const struct op_row *row = op_row_of(operation);
         struct text step;
-        if (row == NULL) {
+        if (!op_exists(operation)) {
             continue;
         }
         if (HAS_HTTP[operation] != is_reached(operation)) {

@@ -79,7 +79,7 @@ static void every_operation_admits_exactly_its_callers(void **state)
     secure_add("monitor", "{'monitor':true}");
     secure_add("ops", "{'admin':true}");
     for (uint32_t number = 0; number < OP_NUMBERS; number++) {
-        if (op_row_of(number) != NULL && number != OP_CANCEL) { // that has no response
+        if (op_exists(number) && number != OP_CANCEL) { // that has no response
             try_all_callers(number);
         }
     }
