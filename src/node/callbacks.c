@@ -57,7 +57,7 @@ static void set_base(void *context, const struct wal_base *base)
     poll_set_ask(&engine->input.set, engine->input.log);
 }
 
-static void respond(void *context, uint64_t client, const struct response *response)
+static void respond(void *context, uint64_t client, struct response *response)
 {
     struct engine *engine = context;
     uint32_t number = router_number_of(client);

@@ -6,7 +6,7 @@
 
 #include <string.h>
 
-static void on_request(void *context, uint64_t client, const struct request *request)
+static void on_request(void *context, uint64_t client, struct request *request)
 {
     struct engine *engine = context;
     const struct router *router = engine->routers[router_number_of(client)];

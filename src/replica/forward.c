@@ -202,7 +202,7 @@ static void take_commands(struct replica *replica, const struct wire_forward *fo
             add_refused(replica, origin.request_id);
             continue;
         }
-        struct write_item *item = write_item_new(&origin, &command);
+        struct write_item *item = write_item_new(&replica->writes, &origin, &command);
         item->is_foreign = true;
         item->sequence = forward->sequence;
         write_queue_push(&replica->writes, item);
@@ -275,7 +275,7 @@ void forward_refuse_all(struct replica *replica)
             }
             add_refused(replica, origin->request_id);
             write_queue_remove(&replica->writes, item);
-            write_item_destroy(&item);
+            write_item_destroy(&replica->writes, &item);
         }
         item = next;
     }

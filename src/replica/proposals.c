@@ -12,19 +12,16 @@ enum {
     UNLOGGED_MS = 500,   // a new leader loses this plus a round: under 1 s (K2)
 };
 
-struct write_item *replica_new_write(const struct replica *replica,
+struct write_item *replica_new_write(struct replica *replica,
                                      const struct command *command,
-                                     uint64_t request_id,
-                                     uint32_t rank)
+                                     uint64_t request_id)
 {
     const struct command_origin origin = {
         .seat = replica->settings.core.seat,
         .boot = replica->settings.core.boot,
         .request_id = request_id,
     };
-    struct write_item *item = write_item_new(&origin, command);
-    item->rank = rank;
-    return item;
+    return write_item_new(&replica->writes, &origin, command);
 }
 
 void replica_submit(struct replica *replica, struct write_item *item)
@@ -41,6 +38,12 @@ void replica_withdraw(struct replica *replica, struct write_item *item)
     }
 }
 
+void replica_end_write(struct replica *replica, struct write_item **item)
+{
+    replica_withdraw(replica, *item);
+    write_item_destroy(&replica->writes, item);
+}
+
 bool replica_has_queued_writes(const struct replica *replica)
 {
     return replica->writes.own_count > 0;
@@ -55,7 +58,7 @@ static void note_proposed(struct replica *replica, uint32_t count)
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         write_queue_remove(&replica->writes, item);
         if (item->is_foreign) {
-            write_item_destroy(&item);
+            write_item_destroy(&replica->writes, &item);
         } else {
             settle_add(&replica->settling, item, WRITE_PROPOSED, replica->view.promised);
         }

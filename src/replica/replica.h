@@ -178,16 +178,17 @@ enum cs_status replica_check_space(struct replica *replica,
                                    const struct command *command);
 /*
  * Copies the command. `request_id` is unique and not 0. Writes that a lost leader has left
- * undecided are resubmitted in the order of their `rank`.
+ * undecided are resubmitted in the order of their ids.
  */
-struct write_item *replica_new_write(const struct replica *replica,
+struct write_item *replica_new_write(struct replica *replica,
                                      const struct command *command,
-                                     uint64_t request_id,
-                                     uint32_t rank);
+                                     uint64_t request_id);
 /* Queues the write. It is applied at most once for each call. */
 void replica_submit(struct replica *replica, struct write_item *item);
 /* Stops tracking the write, if it is submitted. One that is in flight may still be applied. */
 void replica_withdraw(struct replica *replica, struct write_item *item);
+/* Withdraws the write and frees it. */
+void replica_end_write(struct replica *replica, struct write_item **item);
 bool replica_has_queued_writes(const struct replica *replica);
 
 /* The views point into the item. */
@@ -195,8 +196,6 @@ struct command write_item_command(const struct write_item *item);
 uint32_t write_item_bytes(const struct write_item *item);
 /* True if the write is proposed or forwarded: its outcome is unknown until it is applied. */
 bool write_item_is_in_flight(const struct write_item *item);
-/* The write must not be submitted. */
-void write_item_destroy(struct write_item **item);
 
 /* ---- snapshots for backups ---- */
 

@@ -98,11 +98,11 @@ void settle_note_step(struct settling *settling,
     }
 }
 
-static int compare_ranks(const void *left, const void *right)
+static int compare_ids(const void *left, const void *right)
 {
-    uint32_t left_rank = (*(const struct write_item *const *)left)->rank;
-    uint32_t right_rank = (*(const struct write_item *const *)right)->rank;
-    return (left_rank > right_rank) - (left_rank < right_rank);
+    uint64_t left_id = (*(const struct write_item *const *)left)->origin.request_id;
+    uint64_t right_id = (*(const struct write_item *const *)right)->origin.request_id;
+    return (left_id > right_id) - (left_id < right_id);
 }
 
 void settle_requeue(struct settling *settling, struct write_queue *queue)
@@ -124,7 +124,7 @@ void settle_requeue(struct settling *settling, struct write_queue *queue)
             }
         }
     }
-    qsort(lost, count, sizeof(struct write_item *), compare_ranks);
+    qsort(lost, count, sizeof(struct write_item *), compare_ids);
     for (size_t i = 0; i < count; i++) {
         settle_forget(settling, lost[i]);
         write_queue_push(queue, lost[i]);

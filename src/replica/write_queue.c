@@ -4,13 +4,36 @@
 
 #include <stdlib.h>
 
-struct write_item *write_item_new(const struct command_origin *origin,
+enum {
+    SMALL_ITEM_BYTES = 512,
+// AddressSanitizer finds a use after free only if the item is really freed.
+#ifdef __SANITIZE_ADDRESS__
+    SPARE_ITEMS_MAX = 1,
+#else
+    SPARE_ITEMS_MAX = 4096,
+#endif
+};
+
+static struct write_item *take_spare(struct write_queue *queue)
+{
+    struct write_item *item = queue->spare;
+    queue->spare = item->next_spare;
+    queue->spare_count--;
+    return item;
+}
+
+struct write_item *write_item_new(struct write_queue *queue,
+                                  const struct command_origin *origin,
                                   const struct command *command)
 {
     size_t bytes_max = command_bytes_max(command);
-    struct write_item *item = malloc(sizeof *item + bytes_max);
+    size_t item_bytes = sizeof(struct write_item) + bytes_max;
+    bool is_small = item_bytes <= SMALL_ITEM_BYTES;
+    struct write_item *item = is_small && queue->spare != NULL
+                                  ? take_spare(queue)
+                                  : malloc(is_small ? SMALL_ITEM_BYTES : item_bytes);
     CHECK(item != NULL);
-    *item = (struct write_item){.origin = *origin};
+    *item = (struct write_item){.origin = *origin, .is_small = is_small};
     struct cs_buffer packed = {.data = item->command, .capacity_bytes = bytes_max};
     command_pack(&packed, command);
     CHECK(packed.data == item->command); // a full buffer would have been reallocated
@@ -37,9 +60,16 @@ bool write_item_is_in_flight(const struct write_item *item)
     return item->state == WRITE_SENT || item->state == WRITE_PROPOSED;
 }
 
-void write_item_destroy(struct write_item **item)
+void write_item_destroy(struct write_queue *queue, struct write_item **item)
 {
-    free(*item);
+    CHECK((*item)->state == WRITE_IDLE);
+    if ((*item)->is_small && queue->spare_count < SPARE_ITEMS_MAX) {
+        (*item)->next_spare = queue->spare;
+        queue->spare = *item;
+        queue->spare_count++;
+    } else {
+        free(*item);
+    }
     *item = NULL;
 }
 
@@ -54,8 +84,11 @@ void write_queue_fini(struct write_queue *queue)
     struct write_item *item = TAILQ_FIRST(&queue->items);
     while (item != NULL) {
         struct write_item *next = TAILQ_NEXT(item, in_queue);
-        write_item_destroy(&item);
+        free(item);
         item = next;
+    }
+    while (queue->spare != NULL) {
+        free(take_spare(queue));
     }
     batch_fini(&queue->builder);
 }

@@ -23,15 +23,18 @@ enum write_state {
 };
 
 struct write_item {
-    TAILQ_ENTRY(write_item) in_queue;
-    LIST_ENTRY(write_item) in_flight; // SENT, PROPOSED: see settle.h
+    union {
+        TAILQ_ENTRY(write_item) in_queue;
+        LIST_ENTRY(write_item) in_flight; // SENT, PROPOSED: see settle.h
+        struct write_item *next_spare;
+    };
     enum write_state state;
-    bool is_foreign; // the queue owns it
-    struct command_origin origin;
-    uint64_t sequence;          // SENT or foreign: of its FORWARD frame
+    bool is_foreign;            // the queue owns it
+    bool is_small;              // it has the size of a spare item
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that received it
-    uint32_t rank;              // see replica_new_write()
     uint32_t command_bytes;
+    struct command_origin origin;
+    uint64_t sequence; // SENT or foreign: of its FORWARD frame
     uint8_t command[]; // command_pack()
 };
 
@@ -42,11 +45,17 @@ struct write_queue {
     uint32_t foreign_count;
     uint64_t foreign_bytes;
     struct batch_builder builder; // of write_queue_pack()
+    // Small items are reused: a slot frees more of them at once than malloc() caches.
+    struct write_item *spare;
+    uint32_t spare_count;
 };
 
 /* Packs the command into an idle item. */
-struct write_item *write_item_new(const struct command_origin *origin,
+struct write_item *write_item_new(struct write_queue *queue,
+                                  const struct command_origin *origin,
                                   const struct command *command);
+/* The item must be idle. */
+void write_item_destroy(struct write_queue *queue, struct write_item **item);
 
 void write_queue_init(struct write_queue *queue);
 /* Frees all items. */

@@ -37,7 +37,7 @@ void long_polls_begin(struct long_polls *polls, struct waiter *waiter);
 /* Returns NULL if the request has ended. */
 struct waiter *
 long_polls_find(const struct long_polls *polls, uint64_t client, uint64_t ticket);
-/* Call for every request that ends. */
+/* Call when a request that has begun here ends. */
 void long_polls_end(struct long_polls *polls, struct waiter *waiter);
 
 void long_polls_hold_read(struct long_polls *polls,

@@ -56,10 +56,12 @@ static bool is_anonymous(const struct waiter *waiter)
 void responder_forget(struct responder *responder, struct waiter *waiter)
 {
     if (waiter->item != NULL) {
-        replica_withdraw(responder->replica, waiter->item);
-        write_item_destroy(&waiter->item);
+        replica_end_write(responder->replica, &waiter->item);
     }
-    long_polls_end(responder->polls, waiter);
+    waiter_list_remove(waiter);
+    if (waiter->is_cancellable) {
+        long_polls_end(responder->polls, waiter);
+    }
     responder->waiters.anonymous_count -= is_anonymous(waiter);
     waiters_remove(&responder->waiters, waiter);
 }
@@ -71,7 +73,9 @@ finish(struct responder *responder, struct waiter *waiter, struct response *resp
     // Only the state knows whose a lease is (N2).
     responder->callers->denials[DENIAL_FORBIDDEN] +=
         response->result.status == CS_FORBIDDEN;
-    audit_finish(responder->audit, waiter->audit_entry, response->result.status);
+    if (waiter->audit_entry != NULL) {
+        audit_finish(responder->audit, waiter->audit_entry, response->result.status);
+    }
     deliver(responder, waiter->client, &waiter->identity, response);
     responder_forget(responder, waiter);
 }
@@ -160,16 +164,16 @@ struct waiter *responder_await(struct responder *responder,
                                const struct request *request)
 {
     struct replica *replica = responder->replica;
-    enum cs_status refusal = replica_is_stopping(replica) ? CS_STOPPING : CS_OK;
-    if (refusal == CS_OK && waiters_is_full(&responder->waiters, request)) {
-        refusal = CS_OVERLOADED;
-    }
-    if (refusal != CS_OK) {
-        responder_refuse(responder, client, request->ticket, refusal);
+    if (replica_is_stopping(replica)) {
+        responder_refuse(responder, client, request->ticket, CS_STOPPING);
         return NULL;
     }
     struct waiter *waiter =
         waiters_add(&responder->waiters, client, request, replica_now_ms(replica));
+    if (waiter == NULL) {
+        responder_refuse(responder, client, request->ticket, CS_OVERLOADED);
+        return NULL;
+    }
     waiter->identity = responder->identity;
     waiter->audit_entry = responder->audit_entry;
     responder->audit_entry = NULL;
@@ -178,7 +182,7 @@ struct waiter *responder_await(struct responder *responder,
         responder->waiters.held_bytes += waiter->audit_entry->bytes;
     }
     responder->waiters.anonymous_count += is_anonymous(waiter);
-    if (request_needs_client(request)) {
+    if (waiter->is_cancellable) {
         long_polls_begin(responder->polls, waiter);
     }
     return waiter;

@@ -27,8 +27,11 @@ static void command_applied(void *context,
 {
     struct service *service = context;
     long_polls_note_applied(&service->polls, command);
+    if (request_id == 0) {
+        return; // another node responds
+    }
     struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
-    if (waiter != NULL) { // otherwise it is another node's, or has timed out
+    if (waiter != NULL) { // otherwise it has timed out
         write_path_finish(&service->writes, waiter, response);
     }
 }
@@ -292,6 +295,7 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
         return;
     }
     service->responder.identity.is_etcd = request->is_etcd;
+    request->command.is_patient = request->wait_ms > 0;
     if (request->command.op.number == OP_ANNOUNCE) {
         responder_refuse_text(
             &service->responder, client, request->ticket, CS_FORBIDDEN,
@@ -305,7 +309,7 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
 
 void service_on_request(struct service *service,
                         uint64_t client,
-                        const struct request *request,
+                        struct request *request,
                         uint64_t now_ms)
 {
     replica_set_time(service->replica, now_ms);
@@ -315,8 +319,7 @@ void service_on_request(struct service *service,
     if (request->command.op.number == OP_CANCEL) {
         cancel(service, client, request->ticket);
     } else if (announcer_check(&service->announcer, client, request)) {
-        struct request own = *request;
-        check_and_serve(service, client, &own);
+        check_and_serve(service, client, request);
     }
 }
 

@@ -24,7 +24,8 @@ struct traffic;
 /* The interface to the front ends. Views are valid only during the call. */
 struct service_callbacks {
     void *context;
-    void (*respond)(void *context, uint64_t client, const struct response *response);
+    // The front end may complete the response in place.
+    void (*respond)(void *context, uint64_t client, struct response *response);
     // Sends a watch event. Returns false, and sends nothing, if the client has too many unread
     // ones. May be NULL if there are no watches.
     bool (*send_event)(void *context, uint64_t client, const struct response *response);
@@ -78,11 +79,11 @@ void service_destroy(struct service **service);
 
 /*
  * `client` is passed back with the response. A CANCEL has no response: it ends the request with the
- * same client and ticket.
+ * same client and ticket. The service sets `user` and `is_patient` of the command in place.
  */
 void service_on_request(struct service *service,
                         uint64_t client,
-                        const struct request *request,
+                        struct request *request,
                         uint64_t now_ms);
 
 /* ---- credentials ---- */

@@ -6,9 +6,12 @@
 
 #include <stdlib.h>
 
-enum { TIMEOUT_MAX_MS = 3600 * 1000 }; // of one request
+enum {
+    TIMEOUT_MAX_MS = 3600 * 1000, // of one request
+    KEPT_KEY_BYTES_MAX = 256,     // a larger buffer is freed when its request ends
+};
 
-uint32_t waiters_index_of(const struct waiters *waiters, const struct waiter *waiter)
+static uint32_t index_of(const struct waiters *waiters, const struct waiter *waiter)
 {
     return (uint32_t)(waiter - waiters->table);
 }
@@ -29,10 +32,13 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
     }
     // calloc() maps large blocks from the kernel, which cost nothing until they are used.
     waiters->chains = calloc(waiters->mask, sizeof(struct waiter *));
-    waiters->table = calloc(capacity, sizeof *waiters->table);
+    waiters->memory = calloc((size_t)capacity + 1, sizeof *waiters->table);
     CHECK(waiters->chains != NULL);
-    CHECK(waiters->table != NULL);
+    CHECK(waiters->memory != NULL);
+    size_t gap_bytes = -(uintptr_t)waiters->memory % WAITER_ALIGN_BYTES;
+    waiters->table = (void *)((uint8_t *)waiters->memory + gap_bytes);
     waiters->mask--;
+    TAILQ_INIT(&waiters->in_order);
     heap_init(&waiters->deadlines, capacity);
     heap_init(&waiters->revisions, capacity);
 }
@@ -45,15 +51,8 @@ void waiters_fini(struct waiters *waiters)
     heap_fini(&waiters->deadlines);
     heap_fini(&waiters->revisions);
     free(waiters->chains);
-    free(waiters->table);
+    free(waiters->memory);
     *waiters = (struct waiters){0};
-}
-
-bool waiters_is_full(const struct waiters *waiters, const struct request *request)
-{
-    return waiters->count == waiters->capacity ||
-           waiters->held_bytes + command_bytes_max(&request->command) >
-               waiters->held_bytes_max;
 }
 
 static struct waiter *take_free(struct waiters *waiters)
@@ -67,41 +66,76 @@ static struct waiter *take_free(struct waiters *waiters)
     return &waiters->table[waiters->used++];
 }
 
+static void add_deadline(struct waiters *waiters, struct waiter *waiter, uint64_t at_ms)
+{
+    const struct waiter *last = TAILQ_LAST(&waiters->in_order, waiter_order);
+    waiter->deadline_ms = at_ms;
+    // One long wait at the end of the list would send all later requests to the heap.
+    waiter->is_in_order =
+        waiter->state != WAITER_HELD && (last == NULL || last->deadline_ms <= at_ms);
+    if (waiter->is_in_order) {
+        TAILQ_INSERT_TAIL(&waiters->in_order, waiter, by_deadline);
+    } else {
+        heap_add(&waiters->deadlines, index_of(waiters, waiter), at_ms);
+    }
+}
+
+static void remove_deadline(struct waiters *waiters, struct waiter *waiter)
+{
+    if (waiter->is_in_order) {
+        TAILQ_REMOVE(&waiters->in_order, waiter, by_deadline);
+    } else {
+        heap_remove(&waiters->deadlines, index_of(waiters, waiter));
+    }
+}
+
 struct waiter *waiters_add(struct waiters *waiters,
                            uint64_t client,
                            const struct request *request,
                            uint64_t now_ms)
 {
+    uint32_t operation = request->command.op.number;
+    uint64_t held_bytes = command_bytes_max(&request->command);
+    if (waiters->count == waiters->capacity ||
+        waiters->held_bytes + held_bytes > waiters->held_bytes_max) {
+        return NULL;
+    }
     uint64_t timeout_ms = request->timeout_ms;
     timeout_ms = timeout_ms < TIMEOUT_MAX_MS ? timeout_ms : TIMEOUT_MAX_MS;
     struct waiter *waiter = take_free(waiters);
-    *waiter = (struct waiter){
-        .id = ++waiters->last_id,
-        .client = client,
-        .ticket = request->ticket,
-        .min_revision = request->min_revision,
-        .connection = request->connection,
-        .descriptor = request->descriptor,
-        .timeout_ms = timeout_ms,
-        .wait_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms,
-        .has_unless_revision = request->has_unless_revision,
-        .unless_revision = request->unless_revision,
-        .operation = request->command.op.number,
-        .held_bytes = (uint32_t)command_bytes_max(&request->command),
-    };
-    waiters->held_bytes += waiter->held_bytes;
+    waiter->id = ++waiters->last_id;
+    waiter->client = client;
+    waiter->ticket = request->ticket;
+    waiter->operation = operation;
+    waiter->held_bytes = (uint32_t)held_bytes;
+    waiter->is_cancellable = request_needs_client(request);
+    // A transaction may be served as a read.
+    waiter->is_plain_write =
+        op_is_write(operation) && operation != OP_TXN && !waiter->is_cancellable;
+    if (!waiter->is_plain_write) {
+        waiter->timeout_ms = timeout_ms;
+        waiter->min_revision = request->min_revision;
+        waiter->connection = request->connection;
+    }
+    if (waiter->is_cancellable) {
+        waiter->wait_until_ms = request->wait_ms == 0 ? 0 : now_ms + request->wait_ms;
+        waiter->descriptor = request->descriptor;
+        waiter->has_unless_revision = request->has_unless_revision;
+        waiter->unless_revision = request->unless_revision;
+    }
+    waiters->held_bytes += held_bytes;
     waiters->count++;
     struct waiter **chain = chain_of(waiters, waiter->id);
     waiter->next = *chain;
     *chain = waiter;
-    heap_add(&waiters->deadlines, waiters_index_of(waiters, waiter), now_ms + timeout_ms);
+    add_deadline(waiters, waiter, now_ms + timeout_ms);
     return waiter;
 }
 
 void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64_t at_ms)
 {
-    heap_remove(&waiters->deadlines, waiters_index_of(waiters, waiter));
-    heap_add(&waiters->deadlines, waiters_index_of(waiters, waiter), at_ms);
+    remove_deadline(waiters, waiter);
+    add_deadline(waiters, waiter, at_ms);
 }
 
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id)
@@ -113,34 +147,44 @@ struct waiter *waiters_find(const struct waiters *waiters, uint64_t id)
     return waiter;
 }
 
+/* Releases and clears the parts that a plain write does not use. */
+static void clear_rest(struct waiters *waiters, struct waiter *waiter)
+{
+    const size_t from = offsetof(struct waiter, key) + sizeof waiter->key;
+    size_t end = waiter->is_cancellable ? sizeof *waiter : offsetof(struct waiter, name);
+    heap_remove(&waiters->revisions, index_of(waiters, waiter));
+    waiter->key.bytes = 0;
+    if (waiter->key.capacity_bytes > KEPT_KEY_BYTES_MAX) {
+        buffer_fini(&waiter->key);
+    }
+    page_scan_destroy(&waiter->scan);
+    buffer_fini(&waiter->page);
+    memset((uint8_t *)waiter + from, 0, end - from);
+}
+
 void waiters_remove(struct waiters *waiters, struct waiter *waiter)
 {
     CHECK(waiter->item == NULL);
     CHECK(waiter->list == NULL);
-    heap_remove(&waiters->deadlines, waiters_index_of(waiters, waiter));
-    heap_remove(&waiters->revisions, waiters_index_of(waiters, waiter));
+    remove_deadline(waiters, waiter);
     struct waiter **at = chain_of(waiters, waiter->id);
     while (*at != waiter) {
         CHECK(*at != NULL);
         at = &(*at)->next;
     }
     *at = waiter->next;
-    buffer_fini(&waiter->key);
-    page_scan_destroy(&waiter->scan);
-    buffer_fini(&waiter->page);
-    free(waiter->audit_entry);
+    if (!waiter->is_plain_write) {
+        clear_rest(waiters, waiter);
+    }
+    if (waiter->audit_entry != NULL) {
+        free(waiter->audit_entry);
+        waiter->audit_entry = NULL;
+    }
     waiters->held_bytes -= waiter->held_bytes;
     waiters->count--;
-    *waiter = (struct waiter){.next = waiters->free_first};
+    waiter->state = WAITER_FREE;
+    waiter->next = waiters->free_first;
     waiters->free_first = waiter;
-}
-
-uint64_t waiters_next_deadline(const struct waiters *waiters)
-{
-    uint32_t member = 0;
-    uint64_t deadline_ms = UINT64_MAX;
-    (void)heap_first(&waiters->deadlines, &member, &deadline_ms);
-    return deadline_ms;
 }
 
 /* The waiter with the smallest key in the heap, if that key is at most `limit`. */
@@ -153,30 +197,45 @@ first_up_to(const struct waiters *waiters, const struct heap *heap, uint64_t lim
     return is_reached ? &waiters->table[member] : NULL;
 }
 
+/* NULL: there is no waiter. */
+static struct waiter *find_earliest(const struct waiters *waiters)
+{
+    struct waiter *first = TAILQ_FIRST(&waiters->in_order);
+    struct waiter *other = first_up_to(waiters, &waiters->deadlines,
+                                       first != NULL ? first->deadline_ms : UINT64_MAX);
+    return other != NULL ? other : first;
+}
+
+uint64_t waiters_next_deadline(const struct waiters *waiters)
+{
+    const struct waiter *waiter = find_earliest(waiters);
+    return waiter != NULL ? waiter->deadline_ms : UINT64_MAX;
+}
+
 struct waiter *waiters_first_due(const struct waiters *waiters, uint64_t now_ms)
 {
-    return first_up_to(waiters, &waiters->deadlines, now_ms);
+    struct waiter *waiter = find_earliest(waiters);
+    return waiter != NULL && waiter->deadline_ms <= now_ms ? waiter : NULL;
 }
 
 void waiters_await_revision(struct waiters *waiters, struct waiter *waiter)
 {
     waiter->state = WAITER_REVISION;
-    heap_add(&waiters->revisions, waiters_index_of(waiters, waiter),
-             waiter->min_revision);
+    heap_add(&waiters->revisions, index_of(waiters, waiter), waiter->min_revision);
 }
 
 struct waiter *waiters_take_reached(struct waiters *waiters, uint64_t revision)
 {
     struct waiter *waiter = first_up_to(waiters, &waiters->revisions, revision);
     if (waiter != NULL) {
-        heap_remove(&waiters->revisions, waiters_index_of(waiters, waiter));
+        heap_remove(&waiters->revisions, index_of(waiters, waiter));
     }
     return waiter;
 }
 
 void waiter_list_push(struct waiter_list *list, struct waiter *waiter)
 {
-    CHECK(waiter->list == NULL);
+    CHECK(waiter->list == NULL && !waiter->is_plain_write);
     waiter->list = list;
     waiter->list_next = NULL;
     waiter->list_previous = list->last;

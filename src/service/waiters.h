@@ -40,6 +40,8 @@ enum waiter_state {
     WAITER_BACKUP,
 };
 
+enum { WAITER_ALIGN_BYTES = 64 }; // a cache line
+
 struct request_name { // identifies a request for cancellation
     uint64_t client;
     uint64_t ticket;
@@ -50,24 +52,53 @@ struct waiter_list { // first in, first out; a waiter is in at most one
     struct waiter *last;
 };
 
+/*
+ * The parts are ordered by how many requests use them. A request sets and clears only the parts that
+ * it needs, and the others stay zero, so a put touches two cache lines of its waiter.
+ */
 struct waiter {
-    uint64_t id;     // increases by one with each request
-    uint64_t client; // as given to service_on_request()
-    uint64_t ticket; // the client's id of the request
+    // Every request
+    _Alignas(WAITER_ALIGN_BYTES) uint64_t id; // increases by one with each request
+    uint64_t client;                          // as given to service_on_request()
+    uint64_t ticket;                          // the client's id of the request
     struct identity identity;
     struct audit_entry *audit_entry; // audit_begin(); NULL: the request is not logged
-    uint64_t min_revision;           // reads; 0: any
-    uint64_t read_id;                // ASKED
-    cs_slot slot;                    // CONFIRMED: served once this slot is applied
-                                     // BACKUP: of the snapshot; 0: none yet
-    uint64_t connection;             // reads and backups: as in the request
-    cs_slot min_slot;                // BACKUP: the snapshot must include this slot
-    uint64_t offset;                 // BACKUP: of the part
     struct write_item *item;         // writes
+    struct waiter *next;             // in its hash chain, or in the free list
+    struct waiter_list *list;        // NULL: in none
+    TAILQ_ENTRY(waiter) by_deadline;
+    uint64_t deadline_ms;
+    uint32_t state;     // enum waiter_state
+    uint32_t operation; // enum op
+    uint32_t held_bytes;
+    bool is_in_order;    // its deadline is in the list, not in the heap
+    bool is_plain_write; // a write of one operation that is not cancellable
+    bool is_cancellable; // request_needs_client(); only such a request can be held
+
+    // All but plain writes
+    // Reads: the bytes of the views in `read`. Writes: the key of their queue. A small buffer is
+    // kept for the next request.
+    struct cs_buffer key;
+    struct waiter *list_next;
+    struct waiter *list_previous;
     uint64_t timeout_ms;
-    uint64_t wait_until_ms;              // end of the long poll; 0: it cannot be held
+    uint64_t wait_until_ms; // end of the long poll; 0: it cannot be held
+    uint64_t min_revision;  // reads; 0: any
+    uint64_t connection;    // reads and backups: as in the request
+    uint64_t read_id;       // ASKED
+    cs_slot slot;           // CONFIRMED: served once this slot is applied
+                            // BACKUP: of the snapshot; 0: none yet
+    cs_slot min_slot;       // BACKUP: the snapshot must include this slot
+    uint64_t offset;        // BACKUP: of the part
+    uint32_t target;        // HANDOVER: member index
+    struct read read;
+    struct page_scan *scan; // READY reads; NULL: none is in progress
+    uint64_t scan_revision;
+    struct cs_buffer page; // the scan's items
+
+    // Cancellable requests
+    struct subscription name;            // by client and ticket
     struct subscription subscription;    // HELD reads: by key
-    struct subscription name;            // if cancellable: by client and ticket
     struct subscription idempotency_key; // HELD writes
     struct group *group;                 // HELD writes: see queues.h
     RB_ENTRY(waiter) by_place;
@@ -78,23 +109,10 @@ struct waiter {
     bool waits_for_prefix;
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
-    // Reads: the bytes of the views in `read`. Writes: the key of their queue.
-    struct cs_buffer key;
-    struct read read;
-    struct page_scan *scan; // READY reads; NULL: none is in progress
-    uint64_t scan_revision;
-    struct cs_buffer page;    // the scan's items
-    struct waiter *next;      // in its hash chain, or in the free list
-    uint32_t target;          // HANDOVER: member index
-    struct waiter_list *list; // NULL: in none
-    struct waiter *list_next;
-    struct waiter *list_previous;
-    uint32_t state;     // enum waiter_state
-    uint32_t operation; // enum op
-    uint32_t held_bytes;
 };
 
 struct waiters {
+    void *memory; // of the table, which is aligned within it
     struct waiter *table;
     uint32_t capacity;
     uint32_t count;
@@ -106,6 +124,9 @@ struct waiters {
     uint64_t last_id;
     uint64_t held_bytes; // keys and commands of all waiters
     uint64_t held_bytes_max;
+    // Most requests have the same timeout, so their deadlines arrive in order and form a list. The
+    // heap has the other deadlines.
+    TAILQ_HEAD(waiter_order, waiter) in_order;
     struct heap deadlines;
     struct heap revisions; // of waiters in state REVISION
 };
@@ -114,9 +135,7 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
 /* Frees the keys, not the items. */
 void waiters_fini(struct waiters *waiters);
 
-/* True if the table has no capacity for this request, which is then refused with 429. */
-bool waiters_is_full(const struct waiters *waiters, const struct request *request);
-/* Adds a waiter with the next id and the request's deadline. The table must not be full. */
+/* Adds a waiter with the next id and the request's deadline. NULL: the table has no capacity. */
 struct waiter *waiters_add(struct waiters *waiters,
                            uint64_t client,
                            const struct request *request,
@@ -124,8 +143,7 @@ struct waiter *waiters_add(struct waiters *waiters,
 void waiters_set_deadline(struct waiters *waiters, struct waiter *waiter, uint64_t at_ms);
 /* Returns NULL if the request has ended or belongs to an earlier run. */
 struct waiter *waiters_find(const struct waiters *waiters, uint64_t id);
-uint32_t waiters_index_of(const struct waiters *waiters, const struct waiter *waiter);
-/* The waiter must be in no list and hold no item. Frees its key, scan and audit entry. */
+/* The waiter must be in no list and hold no item. Frees its scan and audit entry. */
 void waiters_remove(struct waiters *waiters, struct waiter *waiter);
 
 /* UINT64_MAX: none. */

@@ -190,12 +190,8 @@ void write_path_add(struct write_path *writes,
     if (waiter == NULL) {
         return;
     }
-    struct command command = request->command;
-    command.is_patient = request->wait_ms > 0;
     waiter->state = WAITER_SUBMITTED;
-    waiter->item =
-        replica_new_write(writes->replica, &command, waiter->id,
-                          waiters_index_of(&writes->responder->waiters, waiter));
+    waiter->item = replica_new_write(writes->replica, &request->command, waiter->id);
     if (request->wait_ms == 0 || !join_queue(writes, waiter)) {
         replica_submit(writes->replica, waiter->item);
     }
@@ -307,10 +303,9 @@ void write_path_finish(struct write_path *writes,
     } else {
         complete_single(response);
     }
-    struct error message = {0};
     if (response->trace.cause != CAUSE_NONE) {
-        explain_cause(waiter->operation, response->trace, &message);
-        response->detail = view_of_text(message.text);
+        explain_cause(waiter->operation, response->trace, &writes->failure.message);
+        response->detail = view_of_text(writes->failure.message.text);
     } else if (status == CS_PRECONDITION) {
         explain_failure(writes, waiter, response);
     }

@@ -11,7 +11,7 @@
 #include "service/barrier.h"
 #include "service/places.h"
 
-struct failure { // backs the views of the latest 412 response
+struct failure { // backs the views of the latest failed write's response
     struct error message;
     struct cs_buffer found;   // the values that a txn's conditions found
     struct cs_buffer results; // the part of `found` that the client may see

@@ -18,12 +18,17 @@ enum { NUMBER_BYTES = 32 };
 
 void timings_add(struct timings *timings, uint64_t took_us)
 {
+    timings_add_many(timings, took_us, 1);
+}
+
+void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count)
+{
     uint32_t index = 0;
     while (index < TIMINGS_BOUNDS && took_us > BOUNDS[index].us) {
         index++;
     }
-    timings->counts[index]++;
-    timings->sum_us += took_us;
+    timings->counts[index] += count;
+    timings->sum_us += took_us * count;
 }
 
 static void append(struct cs_buffer *out, const char *text)

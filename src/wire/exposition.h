@@ -19,6 +19,8 @@ struct timings { // a histogram of durations
 };
 
 void timings_add(struct timings *timings, uint64_t took_us);
+/* Adds `count` equal durations. */
+void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count);
 
 struct metric {
     struct cs_buffer *out;

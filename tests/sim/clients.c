@@ -255,7 +255,7 @@ static void maybe_ask_for_leader(struct world *world, struct node *node, uint32_
     char name[8];
     uint32_t heir = index / LEADER_ASK_EVERY % world->swarm.node_count;
     int bytes = snprintf(name, sizeof name, "n%u", heir);
-    const struct request request = {
+    struct request request = {
         .command = {.op.number = OP_LEADER, .op.key = view_of(name, (size_t)bytes)},
         .timeout_ms = LEADER_ASK_MS};
     TRACE(world, node, "n%u is asked for as the leader", heir);
@@ -315,7 +315,7 @@ void clients_deliver(struct world *world, struct node *node, uint32_t index)
 
 void clients_cancel(struct world *world, struct node *node, uint32_t index)
 {
-    const struct request request = {.ticket = index, .command = {.op.number = OP_CANCEL}};
+    struct request request = {.ticket = index, .command = {.op.number = OP_CANCEL}};
     TRACE(world, node, "cancel #%u", index);
     world->stats->workload.asks[ASK_CANCELLED] +=
         !world->history.operations[index].is_answered;

@@ -373,16 +373,16 @@ void etcd_deliver(struct world *world, struct node *node, uint64_t client)
 {
     struct etcd_call *call = &world->etcd.calls[client - ETCD_FIRST_CLIENT];
     const struct request cancel = {.ticket = client, .command.op.number = OP_CANCEL};
-    const struct request *request = call->is_delivered ? &cancel : &call->request;
-    const struct operation *op = &request->command.op;
+    struct request request = call->is_delivered ? cancel : call->request;
+    const struct operation *op = &request.command.op;
     call->is_delivered = true;
     call->delivered_ms = clock_own_ms(world, node);
     TRACE(world, node, "call %llu: %s %.*s..%.*s etcd=%d local=%u revision=%llu",
           (unsigned long long)(client - ETCD_FIRST_CLIENT), op_row_of(op->number)->word,
           (int)op->key.bytes, op->key.bytes > 0 ? (const char *)op->key.data : "",
           (int)op->end.bytes, op->end.bytes > 0 ? (const char *)op->end.data : "",
-          request->is_etcd, request->consistency,
-          (unsigned long long)(request->past.revision + request->past.preferred +
-                               request->watching.since));
-    service_on_request(node->service, client, request, call->delivered_ms);
+          request.is_etcd, request.consistency,
+          (unsigned long long)(request.past.revision + request.past.preferred +
+                               request.watching.since));
+    service_on_request(node->service, client, &request, call->delivered_ms);
 }

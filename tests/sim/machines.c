@@ -96,7 +96,7 @@ static void set_base(void *context, const struct wal_base *base)
     ((struct machine *)context)->next_base = *base;
 }
 
-static void answer(void *context, uint64_t client, const struct response *reply)
+static void answer(void *context, uint64_t client, struct response *reply)
 {
     const struct machine *machine = context;
     (void)client;

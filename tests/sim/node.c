@@ -14,7 +14,7 @@ static void read_log(void *context,
                      uint64_t cookie);
 static void order_snapshot(void *context, const struct snapshot_order *order);
 static void set_base(void *context, const struct wal_base *base);
-static void answer(void *context, uint64_t client, const struct response *reply);
+static void answer(void *context, uint64_t client, struct response *reply);
 static bool tell(void *context, uint64_t client, const struct response *reply);
 static void trace(void *context, const struct paxos_trace *trace);
 static bool
@@ -577,7 +577,7 @@ static void set_base(void *context, const struct wal_base *base)
     logging_set_base(port->world, port->node, base);
 }
 
-static void answer(void *context, uint64_t client, const struct response *reply)
+static void answer(void *context, uint64_t client, struct response *reply)
 {
     const struct port_context *port = context;
     clients_answer(port->world, port->node, client, reply);

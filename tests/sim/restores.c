@@ -215,11 +215,11 @@ static void send_write(struct restores *self, struct machine *machine)
         return;
     }
     uint32_t ticket = ++self->write_count;
-    const struct request request = {.ticket = ticket,
-                                    .command = {.op.number = OP_PUT,
-                                                .op.key = key_of(ticket, key),
-                                                .op.value = view_of_text("v")},
-                                    .timeout_ms = 1000};
+    struct request request = {.ticket = ticket,
+                              .command = {.op.number = OP_PUT,
+                                          .op.key = key_of(ticket, key),
+                                          .op.value = view_of_text("v")},
+                              .timeout_ms = 1000};
     self->writes[ticket] = (struct write){.sent_us = self->world->now_us};
     service_on_request(machine->service, 1, &request, self->world->now_us / MS);
 }

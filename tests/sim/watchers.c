@@ -100,7 +100,7 @@ void watchers_deliver(struct world *world, struct node *node, uint32_t index)
 {
     struct sim_watcher *watcher = &world->watchers[index];
     watcher->asked_ms = clock_own_ms(world, node);
-    const struct request request = {
+    struct request request = {
         .timeout_ms = TIMEOUT_MS,
         .ticket = watcher->number,
         .command = {.op.number = OP_WATCH,
@@ -119,8 +119,8 @@ void watchers_deliver(struct world *world, struct node *node, uint32_t index)
 
 void watchers_cancel(struct world *world, struct node *node, uint32_t index)
 {
-    const struct request request = {.ticket = world->watchers[index].number,
-                                    .command = {.op.number = OP_CANCEL}};
+    struct request request = {.ticket = world->watchers[index].number,
+                              .command = {.op.number = OP_CANCEL}};
     service_on_request(node->service, FIRST_CLIENT + index, &request,
                        clock_own_ms(world, node));
 }

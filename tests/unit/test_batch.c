@@ -18,7 +18,7 @@ push(struct write_queue *queue, uint32_t seat, uint64_t request_id, const char *
         .op.key = view_of("k", 1),
         .op.value = view_of_text(value),
     };
-    struct write_item *item = write_item_new(&origin, &command);
+    struct write_item *item = write_item_new(queue, &origin, &command);
     item->is_foreign = seat != 0;
     write_queue_push(queue, item);
     return item;
@@ -105,9 +105,10 @@ static void queue_removes_from_any_place(void **state)
     assert_null(TAILQ_FIRST(&queue.items));
 
     for (int i = 0; i < 3; i++) {
-        write_item_destroy(&items[i]);
+        write_item_destroy(&queue, &items[i]);
         assert_null(items[i]);
     }
+    write_queue_fini(&queue);
 }
 
 int main(void)

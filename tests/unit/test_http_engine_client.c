@@ -69,7 +69,7 @@ static struct router *open_port(void)
     return port;
 }
 
-static void take(void *taken_pointer, uint64_t client, const struct request *request)
+static void take(void *taken_pointer, uint64_t client, struct request *request)
 {
     struct taken *taken = taken_pointer;
     struct cs_view key = request->command.op.key;
@@ -95,10 +95,10 @@ static bool receive(struct router *port, struct taken *taken)
 
 static void answer(struct router *port, const struct taken *taken, uint64_t revision)
 {
-    const struct response reply = {.id = taken->ticket,
-                                   .result.status = CS_OK,
-                                   .revision = revision,
-                                   .result.value = view_of_text(taken->key)};
+    struct response reply = {.id = taken->ticket,
+                             .result.status = CS_OK,
+                             .revision = revision,
+                             .result.value = view_of_text(taken->key)};
     router_respond(port, taken->client, &reply);
 }
 
@@ -279,9 +279,8 @@ static void *answer_with_much(void *port)
     if (!receive(port, &taken)) {
         return NULL;
     }
-    const struct response reply = {.id = taken.ticket,
-                                   .result.value =
-                                       view_of(large_value, sizeof large_value)};
+    struct response reply = {.id = taken.ticket,
+                             .result.value = view_of(large_value, sizeof large_value)};
     router_respond(port, taken.client, &reply);
     return port;
 }

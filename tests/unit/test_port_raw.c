@@ -49,7 +49,7 @@ struct world {
     struct cs_view value; // with this
 };
 
-static void take(void *context, uint64_t client, const struct request *request)
+static void take(void *context, uint64_t client, struct request *request)
 {
     struct world *world = context;
     struct response reply = {.id = request->ticket,

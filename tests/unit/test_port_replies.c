@@ -125,9 +125,9 @@ static void a_full_batch_drops_the_reads_of_further_txns(void **state)
                                          .has_value = true,
                                          .value = view_of(value, sizeof value)});
     for (int i = 0; i < 4; i++) {
-        const struct response reply = {.id = rig->taken[i].ticket,
-                                       .result.status = CS_OK,
-                                       .results = view_of_buffer(&results)};
+        struct response reply = {.id = rig->taken[i].ticket,
+                                 .result.status = CS_OK,
+                                 .results = view_of_buffer(&results)};
         router_respond(rig->port, rig->taken[i].client, &reply);
     }
     buffer_fini(&results);

@@ -5,7 +5,7 @@
 
 enum { REQUESTS = CLIENT_BATCH_REQUESTS_MAX };
 
-static void take(void *context, uint64_t client, const struct request *request)
+static void take(void *context, uint64_t client, struct request *request)
 {
     struct port_rig *rig = context;
     rig->taken[rig->taken_count++] =

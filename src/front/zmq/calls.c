@@ -83,10 +83,11 @@ struct call *calls_begin(struct calls *calls, struct client *client, uint32_t pa
     client->call_count++;
     call->part_count = call->open_count = part_count;
     if (part_count > 1) {
-        call->parts = calloc(part_count, sizeof *call->parts);
+        call->parts = malloc(part_count * sizeof *call->parts);
         CHECK(call->parts != NULL);
     }
     call->is_orphan = false;
+    call->is_in_order = true;
     call->envelope.bytes = 0;
     call->bytes.bytes = 0;
     return call;

@@ -39,13 +39,14 @@ struct call {
     RB_ENTRY(call) waiting;
     bool is_batch;
     bool is_long_poll; // a request has `wait`, so the call's duration is not a latency
+    bool is_in_order;  // the responses have come in the order of the requests
     uint32_t part_count;
     uint32_t open_count; // parts without a response
     uint64_t began_us;
     struct part *parts; // &one, or an allocation for a batch
     struct part one;
     struct cs_buffer envelope; // sent back before the response (envelope.h)
-    struct cs_buffer bytes;    // packed responses, in order of completion
+    struct cs_buffer bytes;    // the header of a batch, then the responses as they come
     struct call *free_next;
 };
 

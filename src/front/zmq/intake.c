@@ -21,27 +21,14 @@ enum {
     REPORT_WORK = 1000, // of a query about the node, such as its status
     PART_BYTES_MIN = 8, // roughly, of a condition or an operation
     SCANNED_BYTES = 64, // bytes of a message validated per unit of work
-    OTHERS_TEXT_BYTES = 96,
 };
 
 /* The error message if the client has used up its share; otherwise NULL. */
-static const char *find_overload(struct router *router, const struct client *client)
+static const char *find_overload(const struct router *router, const struct client *client)
 {
     if (!clients_may_request(&router->clients, client)) {
-        const struct client_load *own = &client->load;
-        const struct client_load *all = &router->clients.load;
-        char others[OTHERS_TEXT_BYTES] = "";
-        if (!router_is_curve(router)) { // a user needs the right `monitor` for that
-            (void)snprintf(
-                others, sizeof others, "; all clients: %llu requests, %llu bytes",
-                (unsigned long long)all->requests, (unsigned long long)all->bytes);
-        }
-        (void)snprintf(router->error, sizeof router->error,
-                       "this client has used up its share with %llu pending requests "
-                       "(%llu bytes%s): read responses before sending more",
-                       (unsigned long long)own->requests, (unsigned long long)own->bytes,
-                       others);
-        return router->error;
+        return "this client has used up its share of pending requests or of their bytes: "
+               "read responses before sending more";
     }
     // A request is admitted only if the largest value would fit.
     uint64_t bytes = router->settings.value_bytes_max;

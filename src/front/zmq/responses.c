@@ -57,7 +57,7 @@ static void trim_scratch(struct router *router)
 }
 
 /* Packs the responses of a batch in the order of its requests. */
-static struct cs_view pack_batch(struct router *router, const struct call *call)
+static struct cs_view sort_batch(struct router *router, const struct call *call)
 {
     struct cs_buffer *out = &router->scratch;
     out->bytes = 0;
@@ -72,11 +72,15 @@ static struct cs_view pack_batch(struct router *router, const struct call *call)
 static void count_responses(struct traffic *traffic, const struct call *call)
 {
     uint64_t took_us = clock_now_us() - call->began_us;
+    uint32_t run_count = 0; // of adjacent parts with the same operation
     for (uint32_t i = 0; i < call->part_count; i++) {
         const struct part *part = &call->parts[i];
         traffic->answers[part->operation][part->status]++;
-        if (!call->is_long_poll) {
-            timings_add(&traffic->timings[part->operation], took_us);
+        run_count++;
+        if (!call->is_long_poll &&
+            (i + 1 == call->part_count || part[1].operation != part->operation)) {
+            timings_add_many(&traffic->timings[part->operation], took_us, run_count);
+            run_count = 0;
         }
     }
 }
@@ -91,7 +95,7 @@ static void finish(struct router *router, struct call *call)
     router->clients.load.response_bytes -= call->bytes.bytes;
     if (!call->is_orphan) {
         struct cs_view bytes =
-            call->is_batch ? pack_batch(router, call) : view_of_buffer(&call->bytes);
+            call->is_in_order ? view_of_buffer(&call->bytes) : sort_batch(router, call);
         send_response(router, call->client, view_of_buffer(&call->envelope), bytes);
     }
     trim_scratch(router);
@@ -137,14 +141,19 @@ static void finish_part(struct router *router,
                         struct response *response)
 {
     struct part *part = &call->parts[index];
+    size_t bytes_before = call->bytes.bytes;
+    if (call->is_batch && bytes_before == 0) {
+        response_pack_batch(&call->bytes, call->part_count);
+    }
+    call->is_in_order &= index == call->part_count - call->open_count;
     part->at = call->bytes.bytes;
     pack(router, part, response, &call->bytes);
     part->bytes = call->bytes.bytes - part->at;
     part->status = (uint8_t)response->result.status;
     CHECK(call->open_count > 0);
     responses_release_share(router, call, part);
-    call->client->load.response_bytes += part->bytes;
-    router->clients.load.response_bytes += part->bytes;
+    call->client->load.response_bytes += call->bytes.bytes - bytes_before;
+    router->clients.load.response_bytes += call->bytes.bytes - bytes_before;
     call->open_count--;
     if (call->open_count == 0) {
         finish(router, call);
@@ -222,41 +231,38 @@ static void blame_fence(struct response *sent)
     }
 }
 
-void router_respond(struct router *router,
-                    uint64_t client,
-                    const struct response *response)
+void router_respond(struct router *router, uint64_t client, struct response *response)
 {
     struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
     CHECK(call != NULL); // a call lasts until all its requests have responses
     CHECK(response->id < call->part_count);
     const struct part *part = &call->parts[response->id];
-    struct response sent = *response;
-    sent.result.has_value = response->result.has_value ||
-                            (response->result.status == CS_OK && part->wants_value);
-    sent.sends_lag = part->is_local && (response->result.status == CS_OK ||
-                                        response->result.status == CS_NOT_FOUND);
+    response->result.has_value = response->result.has_value ||
+                                 (response->result.status == CS_OK && part->wants_value);
+    response->sends_lag = part->is_local && (response->result.status == CS_OK ||
+                                             response->result.status == CS_NOT_FOUND);
     if (response->result.status == CS_PRECONDITION && part->has_fence &&
         part->operation == OP_TXN) {
-        blame_fence(&sent);
+        blame_fence(response);
     } else if (response->result.status == CS_OK && part->operation == OP_WATCH &&
                router_is_rebinding(router)) {
-        withhold(&sent, CS_STOPPING, ROUTER_KEY_CHANGES);
+        withhold(response, CS_STOPPING, ROUTER_KEY_CHANGES);
     } else if (response->result.status == CS_OK && part->has_unless_revision &&
                part->unless_revision == response->result.item_revision) {
-        sent.result.status = CS_NOT_MODIFIED;
-        sent.result.has_value = false;
-    } else if (sent.result.has_value && exceeds_batch(call, response)) {
+        response->result.status = CS_NOT_MODIFIED;
+        response->result.has_value = false;
+    } else if (response->result.has_value && exceeds_batch(call, response)) {
         static const char error[] =
             "the values of this batch are too large for one response: "
             "request this key separately";
-        withhold(&sent, CS_TOO_LARGE, error);
-        sent.limit = LIMIT_CLIENT_ANSWER_BYTES;
-        sent.actual = call->bytes.bytes + response->result.value.bytes;
-    } else if (sent.result.has_value && exceeds_share(router, call, response)) {
-        withhold(&sent, CS_OVERLOADED, RESPONSES_UNREAD);
+        withhold(response, CS_TOO_LARGE, error);
+        response->limit = LIMIT_CLIENT_ANSWER_BYTES;
+        response->actual = call->bytes.bytes + response->result.value.bytes;
+    } else if (response->result.has_value && exceeds_share(router, call, response)) {
+        withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
     }
-    maybe_drop_reads(router, call, &sent);
-    finish_part(router, call, (uint32_t)response->id, &sent);
+    maybe_drop_reads(router, call, response);
+    finish_part(router, call, (uint32_t)response->id, response);
 }
 
 bool router_send_event(struct router *router,

@@ -27,8 +27,8 @@ enum { ROUTERS_MAX = 3 }; // of one engine
 
 struct router_handler {
     void *context;
-    // Takes a request. router_respond() takes `client`, and the ticket as the response's id.
-    void (*take)(void *context, uint64_t client, const struct request *request);
+    // Takes a request, and may change it. router_respond() takes `client`, and the ticket as the response's id.
+    void (*take)(void *context, uint64_t client, struct request *request);
     // For CURVE: judges a key, with the `mark` of its handshake (zap.h). Without a mark it asks
     // whether an admitted key is still valid.
     enum zap_verdict (*identify)(void *context,
@@ -105,10 +105,9 @@ uint64_t router_arrival_us(const struct router *router);
 uint32_t router_number_of(uint64_t client);
 /*
  * Call this once for each request. It never blocks, and drops the response to a closed connection.
+ * It completes the response in place, which the caller must not use again.
  */
-void router_respond(struct router *router,
-                    uint64_t client,
-                    const struct response *response);
+void router_respond(struct router *router, uint64_t client, struct response *response);
 /*
  * Sends a watch event, which does not end the request. False: the client has too many unread bytes,
  * and nothing was sent.

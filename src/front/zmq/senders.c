@@ -79,7 +79,7 @@ void senders_cancel(struct router *router,
                     struct call *call,
                     const struct router_handler *handler)
 {
-    const struct request request = {.command = {.op.number = OP_CANCEL}};
+    struct request request = {.command = {.op.number = OP_CANCEL}};
     handler->take(handler->context, handle_of(router, call), &request);
 }
 

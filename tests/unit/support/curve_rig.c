@@ -35,7 +35,7 @@ identify(void *context, const struct caller *caller, uint64_t *mark)
     return user >= 0 ? rig->verdicts[user] : ZAP_REFUSE;
 }
 
-static void take(void *context, uint64_t client, const struct request *request)
+static void take(void *context, uint64_t client, struct request *request)
 {
     struct curve_rig *rig = context;
     struct cs_view address = request->caller.address;

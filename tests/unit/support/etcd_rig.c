@@ -32,7 +32,7 @@ static bool is_routed(uint64_t client)
     return router_number_of(client) == 1;
 }
 
-static void take(void *context, uint64_t client, const struct request *request)
+static void take(void *context, uint64_t client, struct request *request)
 {
     (void)context;
     etcd_rig.request_count += request->command.op.number != OP_CANCEL ? 1 : 0;
@@ -43,7 +43,7 @@ static void take(void *context, uint64_t client, const struct request *request)
                        etcd_rig.nodes->now_ms);
 }
 
-static void respond(void *context, uint64_t client, const struct response *response)
+static void respond(void *context, uint64_t client, struct response *response)
 {
     if (is_routed(client)) {
         router_respond(etcd_rig.router, client, response);

@@ -23,7 +23,7 @@ enum { ENGINE_POLL_MS = 20 };
 
 static void *run_engine(void *rig_pointer);
 static void open_port(struct rig *rig);
-static void take_one(void *context, uint64_t client, const struct request *request);
+static void take_one(void *context, uint64_t client, struct request *request);
 static void tell_line(struct rig *rig);
 static void note_seen(struct rig *rig, const struct request *request);
 static size_t receive_some(int connection, void *to, size_t room);
@@ -253,7 +253,7 @@ static void *run_engine(void *rig_pointer)
     return NULL;
 }
 
-static void take_one(void *context, uint64_t client, const struct request *request)
+static void take_one(void *context, uint64_t client, struct request *request)
 {
     struct rig *rig = context;
     (void)pthread_mutex_lock(&rig->lock);
@@ -283,7 +283,8 @@ static void tell_line(struct rig *rig)
     if (rig->line != NULL && rig->line->event != WATCH_EVENT_NONE) {
         rig->is_line_taken = router_send_event(rig->port, rig->watcher, rig->line);
     } else if (rig->line != NULL) {
-        router_respond(rig->port, rig->watcher, rig->line);
+        struct response last = *rig->line;
+        router_respond(rig->port, rig->watcher, &last);
         rig->is_line_taken = true;
     }
     rig->line = NULL;

@@ -142,7 +142,7 @@ static void set_base(void *context, const struct wal_base *base)
     node->keeper->base = *base;
 }
 
-static void answer(void *context, uint64_t client, const struct response *reply)
+static void answer(void *context, uint64_t client, struct response *reply)
 {
     struct nodes_node *node = context;
     struct nodes *nodes = node->nodes;
@@ -477,7 +477,8 @@ void nodes_flush(struct nodes *nodes, uint32_t seat)
 
 void nodes_request(struct nodes *nodes, uint32_t seat, const struct request *request)
 {
-    service_on_request(nodes->node[seat].service, 77, request, nodes->now_ms);
+    struct request own = *request;
+    service_on_request(nodes->node[seat].service, 77, &own, nodes->now_ms);
 }
 
 static uint64_t write(struct nodes *nodes, uint32_t seat, const struct command *command)

@@ -18,7 +18,7 @@ void port_rig_answer(struct port_rig *rig,
     router_respond(rig->port, taken->client, &reply);
 }
 
-static void take(void *context, uint64_t client, const struct request *request)
+static void take(void *context, uint64_t client, struct request *request)
 {
     struct port_rig *rig = context;
     struct port_rig_taken taken = {.client = client,
