@@ -29,6 +29,12 @@ bool driver_result_is_unknown(uint32_t result)
                : status_applied((enum cs_status)result) == CS_APPLIED_UNKNOWN;
 }
 
+bool driver_result_is_refusal(uint32_t result)
+{
+    return !driver_result_is_answer(result) && !driver_result_is_unknown(result) &&
+           result != DRIVER_NOT_SENT;
+}
+
 void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes)
 {
     static const char digits[] = "0123456789abcdef";
@@ -52,16 +58,19 @@ uint64_t driver_read_value(struct cs_view bytes)
     if (bytes.bytes < STAMP_DIGITS) {
         return DRIVER_NO_VALUE;
     }
-    for (size_t i = 0; i < bytes.bytes; i++) {
-        int digit = i < STAMP_DIGITS ? digit_of(bytes.data[i]) : 0;
-        if (digit < 0 || (i >= STAMP_DIGITS && bytes.data[i] != '.')) {
+    for (size_t i = 0; i < STAMP_DIGITS; i++) {
+        int digit = digit_of(bytes.data[i]);
+        if (digit < 0) {
             return DRIVER_NO_VALUE;
         }
-        if (i < STAMP_DIGITS) {
-            value = value << 4 | (uint64_t)digit;
-        }
+        value = value << 4 | (uint64_t)digit;
     }
-    return value;
+    // The filling is all dots if its first byte is one, and each byte equals the next.
+    const uint8_t *filling = bytes.data + STAMP_DIGITS;
+    size_t count = bytes.bytes - STAMP_DIGITS;
+    bool is_filled =
+        count == 0 || (filling[0] == '.' && memcmp(filling, filling + 1, count - 1) == 0);
+    return is_filled ? value : DRIVER_NO_VALUE;
 }
 
 bool driver_resolve(const struct plan_endpoint *endpoint, struct address *out_address)

@@ -77,6 +77,8 @@ const char *driver_result_name(uint32_t result);
 bool driver_result_is_answer(uint32_t result);
 /* May the operation have been applied, or be applied later, though nobody says so? */
 bool driver_result_is_unknown(uint32_t result);
+/* Did the server respond that it has not carried out the operation? */
+bool driver_result_is_refusal(uint32_t result);
 
 /* A value: 16 hexadecimal digits that name it, then filling. And back. */
 void driver_put_value(uint8_t *to, uint64_t value, uint32_t value_bytes);

@@ -22,6 +22,7 @@ static void add_counts(struct worker_counts *into, const struct worker_counts *f
             histogram_merge(into->all, from->latency[i]);
         }
     }
+    histogram_merge(into->refusals, from->refusals);
     for (uint32_t i = 0; i < from->moment_count; i++) {
         histogram_merge(into->moments[i].latency, from->moments[i].latency);
         into->moments[i].failed += from->moments[i].failed;

@@ -32,10 +32,13 @@ void http_put_number(struct cs_buffer *out, uint64_t number)
  * -----------------------------------------------------------------------------
  */
 
-static bool starts_with(struct cs_view view, const char *text)
+/* Ignores case. Most headers begin alike, so the last byte is compared first. */
+static inline bool starts_with(struct cs_view view, const char *text)
 {
     size_t bytes = strlen(text);
-    return view.bytes >= bytes && strncasecmp((const char *)view.data, text, bytes) == 0;
+    return view.bytes >= bytes &&
+           (view.data[bytes - 1] | 0x20) == (text[bytes - 1] | 0x20) &&
+           strncasecmp((const char *)view.data, text, bytes) == 0;
 }
 
 /* The first number in the text; UINT64_MAX: none. */

@@ -11,35 +11,38 @@
 #include "wire/client_request.h"
 #include "wire/reader.h"
 
-enum { NIL = 0xc0, ANSWER_FIELDS = 8, WORD_BYTES_MAX = 64 };
+enum {
+    ANSWER_FIELDS = 8,
+    WORD_BYTES_MAX = 64,
+    REQUEST_BYTES_MAX = MESSAGE_KEY_BYTES_MAX + 64, // without its value
+};
 
-static void
-put_big_endian(struct cs_buffer *out, uint8_t form, uint64_t value, size_t width)
+/* The put_ functions write at `to`, and return the end of what they wrote. */
+
+static uint8_t *put_big_endian(uint8_t *to, uint8_t form, uint64_t value, size_t width)
 {
-    uint8_t *to = buffer_extend(out, 1 + width);
     to[0] = form;
-    for (size_t i = 0; i < width; i++) {
-        to[1 + i] = (uint8_t)(value >> (8 * (width - 1 - i)));
+    for (size_t i = width; i > 0; i--) {
+        to[i] = (uint8_t)value;
+        value >>= 8;
     }
+    return to + 1 + width;
 }
 
-static void put_text(struct cs_buffer *out, const char *text)
+static uint8_t *put_text(uint8_t *to, const char *text)
 {
-    size_t bytes = strlen(text); // a str of at most 31 bytes
-    *buffer_extend(out, 1) = (uint8_t)(0xa0 | bytes);
-    buffer_append(out, text, bytes);
+    uint8_t *form = to++; // a str of at most 31 bytes
+    for (*form = 0xa0; *text != '\0'; (*form)++) {
+        *to++ = (uint8_t)*text++;
+    }
+    return to;
 }
 
-static uint8_t *put_bytes(struct cs_buffer *out, size_t bytes)
+static uint8_t *put_bin_head(uint8_t *to, size_t bytes)
 {
-    if (bytes < 0x100) {
-        put_big_endian(out, 0xc4, bytes, 1);
-    } else if (bytes < 0x10000) {
-        put_big_endian(out, 0xc5, bytes, 2);
-    } else {
-        put_big_endian(out, 0xc6, bytes, 4);
-    }
-    return buffer_extend(out, bytes);
+    return bytes < 0x100     ? put_big_endian(to, 0xc4, bytes, 1)
+           : bytes < 0x10000 ? put_big_endian(to, 0xc5, bytes, 2)
+                             : put_big_endian(to, 0xc6, bytes, 4);
 }
 
 size_t
@@ -65,22 +68,20 @@ message_print_key(char out_key[MESSAGE_KEY_BYTES_MAX], const char *prefix, uint6
 
 void message_put_batch(struct cs_buffer *out, uint32_t count)
 {
-    put_big_endian(out, 0xdc, count, 2);
+    (void)put_big_endian(buffer_extend(out, 3), 0xdc, count, 2);
 }
 
-static void put_option(struct cs_buffer *out, const struct driver_operation *operation)
+static uint8_t *put_option(uint8_t *to, const struct driver_operation *operation)
 {
-    *buffer_extend(out, 1) = 0x81;
+    *to++ = 0x81;
     if (operation->kind == OPERATION_LOCAL) {
-        put_text(out, "consistency");
-        put_text(out, "local");
-    } else if (operation->condition_revision == 0) {
-        put_text(out, "if_absent");
-        *buffer_extend(out, 1) = 0xc3;
-    } else {
-        put_text(out, "if_revision");
-        put_big_endian(out, 0xcf, operation->condition_revision, 8);
+        return put_text(put_text(to, "consistency"), "local");
     }
+    if (operation->condition_revision == 0) {
+        return put_big_endian(put_text(to, "if_absent"), 0xc3, 0, 0); // true
+    }
+    return put_big_endian(put_text(to, "if_revision"), 0xcf,
+                          operation->condition_revision, 8);
 }
 
 void message_put_request(struct cs_buffer *out,
@@ -89,22 +90,23 @@ void message_put_request(struct cs_buffer *out,
                          const char *prefix)
 {
     static const char *const words[] = {"put", "get", "get", "delete", "put"};
-    char key[MESSAGE_KEY_BYTES_MAX];
-    size_t key_bytes = message_print_key(key, prefix, operation->key);
     enum operation_kind kind = operation->kind;
     bool has_value = kind == OPERATION_PUT || kind == OPERATION_CAS;
     bool has_option = kind == OPERATION_LOCAL || kind == OPERATION_CAS;
-    *buffer_extend(out, 1) = (uint8_t)(0x93 + has_value + has_option);
-    put_big_endian(out, 0xcf, id, 8);
-    put_text(out, words[kind]);
-    memcpy(put_bytes(out, key_bytes), key, key_bytes);
+    uint8_t *to = buffer_extend(out, (size_t)REQUEST_BYTES_MAX + operation->value_bytes);
+    *to++ = (uint8_t)(0x93 + has_value + has_option);
+    to = put_text(put_big_endian(to, 0xcf, id, 8), words[kind]);
+    size_t key_bytes = message_print_key((char *)to + 2, prefix, operation->key);
+    to = put_big_endian(to, 0xc4, key_bytes, 1) + key_bytes;
     if (has_value) {
-        driver_put_value(put_bytes(out, operation->value_bytes), operation->value,
-                         operation->value_bytes);
+        to = put_bin_head(to, operation->value_bytes);
+        driver_put_value(to, operation->value, operation->value_bytes);
+        to += operation->value_bytes;
     }
     if (has_option) {
-        put_option(out, operation);
+        to = put_option(to, operation);
     }
+    out->bytes = (size_t)(to - out->data);
 }
 
 bool message_open(struct cs_view bytes, struct message_answers *out_answers)
@@ -120,41 +122,15 @@ bool message_open(struct cs_view bytes, struct message_answers *out_answers)
     return !probe.has_failed;
 }
 
-static bool is_at_nil(const struct reader *reader)
-{
-    return !reader->has_failed && reader->at < reader->bytes.bytes &&
-           reader->bytes.data[reader->at] == NIL;
-}
-
 static uint32_t take_code(struct reader *reader)
 {
     struct cs_view word = reader_take_bytes(reader, WORD_BYTES_MAX);
     for (uint32_t i = 0; i < CS_STATUS_COUNT && !reader->has_failed; i++) {
-        const char *name = status_word((enum cs_status)i);
-        if (strlen(name) == word.bytes && memcmp(name, word.data, word.bytes) == 0) {
+        if (view_is_text(word, status_word((enum cs_status)i))) {
             return i;
         }
     }
     return DRIVER_GARBLED;
-}
-
-/* What `info` holds: words with strings, numbers or booleans. */
-static void skip_info(struct reader *reader)
-{
-    enum { PAIRS_MAX = 32, TEXT_BYTES_MAX = 4096 };
-    uint32_t pairs = reader_take_map(reader, PAIRS_MAX);
-    for (uint32_t i = 0; i < pairs && !reader->has_failed; i++) {
-        (void)reader_take_bytes(reader, WORD_BYTES_MAX);
-        bool is_there = !reader->has_failed && reader->at < reader->bytes.bytes;
-        uint8_t first = is_there ? reader->bytes.data[reader->at] : NIL; // which fails
-        if (first == 0xc2 || first == 0xc3) {
-            (void)reader_take_bool(reader);
-        } else if (first < 0x80 || (first >= 0xcc && first <= 0xd3)) {
-            (void)reader_take_u64(reader, UINT64_MAX);
-        } else {
-            (void)reader_take_bytes(reader, TEXT_BYTES_MAX);
-        }
-    }
 }
 
 bool message_take(struct message_answers *answers,
@@ -172,18 +148,14 @@ bool message_take(struct message_answers *answers,
     out_answer->version = reader_take_u64(&reader, UINT64_MAX);
     bool is_read =
         out_answer->kind == OPERATION_GET || out_answer->kind == OPERATION_LOCAL;
-    if (is_at_nil(&reader)) {
-        reader.at++;
-    } else {
+    if (!reader_take_nil(&reader)) {
         struct cs_view value = reader_take_bytes(&reader, SIZE_MAX);
         if (is_read && !reader.has_failed) {
             out_answer->value = driver_read_value(value);
         }
     }
-    if (is_at_nil(&reader)) {
-        reader.at++;
-    } else {
-        skip_info(&reader);
+    if (!reader_take_nil(&reader)) {
+        reader_skip(&reader); // info
     }
     answers->at = reader.at;
     return !reader.has_failed;

@@ -158,6 +158,7 @@ void report_print_text(FILE *out, const struct report *report)
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         print_latencies(out, operation_kind_name(i), report->counts->latency[i]);
     }
+    print_latencies(out, "refused", report->counts->refusals);
     print_results(out, report->counts);
     print_servers(out, report);
     for (uint32_t i = 0; i < report->fault_count; i++) {
@@ -256,7 +257,10 @@ static void put_latencies(FILE *out, const struct worker_counts *counts)
             put_latency(out, operation_kind_name(i), counts->latency[i]);
         }
     }
-    (void)fputs("},\"results\":{", out);
+    (void)fputs("},", out);
+    put_latency(out, "refusals", counts->refusals);
+    (void)fprintf(out, ",\"completed_with_warmup\":%" PRIu64 ",\"results\":{",
+                  atomic_load(&counts->seen));
     const char *comma = "";
     for (uint32_t i = 0; i < DRIVER_RESULTS; i++) {
         uint64_t count = atomic_load(&counts->results[i]);

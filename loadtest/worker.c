@@ -6,7 +6,7 @@
 
 enum {
     SCAN_MS = 10,      // resolution of timeouts
-    PAUSE_MS = 10,     // after a failure, to avoid a retry storm
+    PAUSE_MS = 10,     // closed loop: after a failure, to avoid a retry storm
     WAIT_MS_MAX = 100, // latest time to notice an interruption
     MOMENT_MS_MIN = 100,
 };
@@ -31,6 +31,7 @@ void worker_counts_init(struct worker_counts *counts, const struct plan *plan)
     counts->moment_ns = moment_ms * NS_PER_MS;
     counts->moment_count = (uint32_t)((plan->duration_ms + moment_ms - 1) / moment_ms);
     counts->all = histogram_new(HISTOGRAM_FINE_BITS);
+    counts->refusals = histogram_new(HISTOGRAM_FINE_BITS);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         counts->latency[i] = plan->mix[i] > 0 ? histogram_new(HISTOGRAM_FINE_BITS) : NULL;
     }
@@ -42,6 +43,7 @@ void worker_counts_init(struct worker_counts *counts, const struct plan *plan)
 void worker_counts_fini(struct worker_counts *counts)
 {
     histogram_destroy(&counts->all);
+    histogram_destroy(&counts->refusals);
     for (uint32_t i = 0; i < OPERATION_KINDS; i++) {
         histogram_destroy(&counts->latency[i]);
     }
@@ -195,8 +197,18 @@ static bool has_more(const struct worker *worker)
     return !worker->is_preload || worker->preload_next < worker->preload_end;
 }
 
+/* Under overload, the backlog of the warm-up would otherwise fill the whole measurement. */
+static void drop_warm_up_backlog(struct worker *worker, uint64_t now)
+{
+    if (is_open_loop(worker) && now >= worker->measure_ns &&
+        schedule_due_ns(&worker->schedule, worker->sent) < worker->measure_ns) {
+        worker->sent = schedule_count_before(&worker->schedule, worker->measure_ns);
+    }
+}
+
 static void start_due(struct worker *worker, uint64_t now)
 {
+    drop_warm_up_backlog(worker, now);
     for (uint32_t left = worker->idle_count; left > 0 && has_more(worker); left--) {
         uint64_t due_ns = 0;
         if (is_open_loop(worker)) {
@@ -217,11 +229,9 @@ static void start_due(struct worker *worker, uint64_t now)
 static uint64_t next_wake(const struct worker *worker, uint64_t now)
 {
     uint64_t wake = now + WAIT_MS_MAX * NS_PER_MS;
-    if (worker->idle_count > 0 && is_open_loop(worker)) {
-        wake = schedule_due_ns(&worker->schedule, worker->sent);
-    }
-    if (worker->idle_count > 0 && (!is_open_loop(worker) || wake <= now)) {
-        wake = now + PAUSE_MS * NS_PER_MS; // they pause after failures
+    if (worker->idle_count > 0) { // in a closed loop, idle clients pause after a failure
+        wake = is_open_loop(worker) ? schedule_due_ns(&worker->schedule, worker->sent)
+                                    : now + PAUSE_MS * NS_PER_MS;
     }
     if (worker->idle_count < worker->client_count && wake > worker->scan_ns) {
         wake = worker->scan_ns;
@@ -232,51 +242,48 @@ static uint64_t next_wake(const struct worker *worker, uint64_t now)
 /* ---- completion -------------------------------------------------------------------- */
 
 /* One writer: no need for a locked instruction. */
-static void add_one(_Atomic uint64_t *counter)
+static void add(_Atomic uint64_t *counter, uint32_t count)
 {
     atomic_store_explicit(counter,
-                          atomic_load_explicit(counter, memory_order_relaxed) + 1,
+                          atomic_load_explicit(counter, memory_order_relaxed) + count,
                           memory_order_relaxed);
 }
 
-/* An open loop measures operations that are due in the period, a closed loop those that end in
- * it. */
-static bool is_measured(const struct worker *worker, uint64_t due_ns, uint64_t now)
-{
-    return is_open_loop(worker) ? due_ns >= worker->measure_ns
-                                : now >= worker->measure_ns && now < worker->end_ns;
-}
-
-static void count_answer(struct worker *worker,
-                         const struct driver_operation *operation,
-                         const struct client *client,
-                         uint64_t now)
+/* Counts `count` operations of the client's message that have the same kind and result. */
+static void count_results(struct worker *worker,
+                          const struct client *client,
+                          const struct driver_operation *operation,
+                          uint32_t count,
+                          uint64_t now)
 {
     struct worker_counts *counts = &worker->counts;
+    bool is_answer = driver_result_is_answer(operation->result);
+    bool is_in_time = now >= worker->measure_ns && now < worker->end_ns;
     if (worker->is_cut) {
         return;
     }
-    add_one(&counts->seen);
-    if (!is_measured(worker, client->due_ns, now)) {
+    add(&counts->seen, count);
+    counts->answered_in_time += is_answer && is_in_time ? count : 0;
+    // An open loop measures the operations that are due in the period, however late they end.
+    if (is_open_loop(worker) ? client->due_ns < worker->measure_ns : !is_in_time) {
         return;
     }
     uint64_t moment = (now - worker->measure_ns) / counts->moment_ns;
     struct worker_moment *at =
         moment < counts->moment_count ? &counts->moments[moment] : NULL;
-    add_one(&counts->results[operation->result]);
-    if (!driver_result_is_answer(operation->result)) {
-        if (at != NULL) {
-            add_one(&at->failed);
-        }
+    add(&counts->results[operation->result], count);
+    if (driver_result_is_refusal(operation->result)) {
+        histogram_add(counts->refusals, now - client->started_ns, count);
+    }
+    if (!is_answer && at != NULL) {
+        add(&at->failed, count);
+    }
+    if (!is_answer || worker->is_preload) {
         return;
     }
-    if (worker->is_preload) {
-        return;
-    }
-    counts->answered_in_time += now < worker->end_ns ? 1U : 0U;
-    histogram_add(counts->latency[operation->kind], now - client->due_ns, 1);
+    histogram_add(counts->latency[operation->kind], now - client->due_ns, count);
     if (at != NULL) {
-        histogram_add(at->latency, now - client->due_ns, 1);
+        histogram_add(at->latency, now - client->due_ns, count);
     }
 }
 
@@ -308,16 +315,23 @@ static void finish(void *context, uint32_t index)
     struct worker *worker = context;
     struct client *client = &worker->clients[index];
     uint64_t now = now_ns();
+    uint32_t batch = worker->plan->batch;
+    uint32_t counted = 0;
     bool has_failed = false;
-    for (uint32_t i = 0; i < worker->plan->batch; i++) {
+    for (uint32_t i = 0; i < batch; i++) {
         const struct driver_operation *operation = &client->operations[i];
-        has_failed = has_failed || !driver_result_is_answer(operation->result);
-        count_answer(worker, operation, client, now);
+        if (i + 1 == batch || operation[1].kind != operation->kind ||
+            operation[1].result != operation->result) {
+            has_failed = has_failed || !driver_result_is_answer(operation->result);
+            count_results(worker, client, operation, i + 1 - counted, now);
+            counted = i + 1;
+        }
         note_revision(worker, operation);
         note(worker, index, operation, now);
     }
     client->is_busy = false;
-    client->idle_until_ns = has_failed ? now + PAUSE_MS * NS_PER_MS : 0;
+    client->idle_until_ns =
+        has_failed && !is_open_loop(worker) ? now + PAUSE_MS * NS_PER_MS : 0;
     push_idle(worker, index);
 }
 

@@ -26,12 +26,13 @@ struct worker_moment {         // one interval of the measurement
 struct worker_counts {                          // of one thread, or of all together
     struct histogram *latency[OPERATION_KINDS]; // of responses; NULL: not in the mix
     struct histogram *all;
+    struct histogram *refusals; // their latency from the time of sending
     struct worker_moment moments[WORKER_MOMENTS_MAX];
     uint32_t moment_count;
     uint64_t moment_ns;
     _Atomic uint64_t results[DRIVER_RESULTS];
     uint64_t measured_ns; // of all together: less than planned if the run was interrupted
-    uint64_t answered_in_time; // that is, before the end: the throughput
+    uint64_t answered_in_time; // during the measurement: the throughput
     uint64_t unsent;           // open loop: due before the end and not sent by then
     uint64_t unsent_wait_ns;   // of the oldest
     _Atomic uint64_t seen;     // answered or failed, warm-up included

@@ -208,8 +208,9 @@ static void receive_all(struct zeromq *zeromq, struct lane *lane)
 {
     zmq_msg_t message;
     (void)zmq_msg_init(&message);
+    uint64_t now = now_ns();
     while (zmq_msg_recv(&message, lane->socket, ZMQ_DONTWAIT) >= 0) {
-        lane->heard_ns = now_ns();
+        lane->heard_ns = now;
         receive(zeromq, view_of(zmq_msg_data(&message), zmq_msg_size(&message)));
     }
     (void)zmq_msg_close(&message);
@@ -246,15 +247,11 @@ static void zeromq_wait(void *state, uint64_t until_ns)
     uint64_t now = now_ns();
     uint64_t left_ns = until_ns > now ? until_ns - now : 0;
     uint64_t left_ms = (left_ns + NS_PER_MS - 1) / NS_PER_MS;
-    bool needs_timer = left_ns > 0 && left_ms <= 10; // below that milliseconds are coarse
-    if (needs_timer) {
+    // Milliseconds are too coarse for a schedule. Setting the timer also clears its last expiry.
+    if (zeromq->setup.plan->rate > 0 && left_ns > 0) {
         set_timer(zeromq, until_ns);
     }
     poll_set_wait(&zeromq->set, left_ms);
-    uint64_t ticks = 0; // read, so that the timer is no longer ready
-    if (needs_timer && read(zeromq->timer, &ticks, sizeof ticks) < 0) {
-        set_timer(zeromq, 0); // something else came first
-    }
     for (uint32_t i = 0; i < zeromq->lane_count; i++) {
         if (poll_set_is_ready(&zeromq->set, i)) {
             receive_all(zeromq, &zeromq->lanes[i]);

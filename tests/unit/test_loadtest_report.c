@@ -37,6 +37,8 @@ static void count(struct worker_counts *counts, uint64_t measured_ms)
         histogram_add(counts->all, i * NS_PER_MS, 1);
         histogram_add(counts->moments[i / 20].latency, i * NS_PER_MS, 1);
     }
+    histogram_add(counts->refusals, 2000, 3);
+    counts->seen = 120;
     counts->results[CS_CREATED] = 100;
     counts->results[DRIVER_TIMED_OUT] = 10;
     counts->moments[2].failed = 10;
@@ -127,6 +129,8 @@ static void json_says_the_same(void **state)
     must_have(text, "\"throughput\":100.0,\"failed\":10,\"unsent\":390");
     must_have(text, "\"results\":{\"created\":100,\"no_answer\":10}");
     must_have(text, "{\"kind\":\"pause\",\"node\":2,\"from_s\":0.250,\"to_s\":0.750}");
+    must_have(text, "\"refusals\":{\"count\":3,\"mean_us\":2.0");
+    must_have(text, "\"completed_with_warmup\":120");
     must_have(text, "\"max_us\":100000.0");
     must_have(text, "\"put\":{\"count\":100");
     must_have(text, "\"label\":\"\\u003c/script>\\u0022\\u005c\\u000a\"");

@@ -20,6 +20,7 @@ struct fake {
     uint32_t waiting_count;
     uint64_t stall_at_ns;    // 0: never
     bool is_mute;            // answers nothing
+    bool is_overloaded;      // refuses the second half of each batch
     uint64_t started_count;  // without those before the stall
     uint64_t end_at_started; // the run ends with so many; 0: when its time is over
     uint64_t
@@ -73,7 +74,9 @@ static void fake_wait(void *state, uint64_t until_ns)
     while (fake->waiting_count > 0 && !fake->is_mute) {
         uint32_t client = fake->waiting[--fake->waiting_count];
         for (uint32_t i = 0; i < fake->setup.plan->batch; i++) {
-            fake->setup.clients[client].operations[i].result = CS_UPDATED;
+            bool is_refused = fake->is_overloaded && i >= fake->setup.plan->batch / 2;
+            fake->setup.clients[client].operations[i].result =
+                is_refused ? CS_OVERLOADED : CS_UPDATED;
         }
         fake->setup.finish(fake->setup.context, client);
     }
@@ -123,9 +126,10 @@ static void run(struct worker *worker,
     worker_init(worker, plan, NULL, 0);
     uint64_t start_ns = now_ns();
     worker->driver = &fake_driver;
-    worker->measure_ns = start_ns;
-    worker->end_ns =
-        started_count > 0 ? UINT64_MAX : start_ns + plan->duration_ms * NS_PER_MS;
+    worker->measure_ns = start_ns + plan->warmup_ms * NS_PER_MS;
+    worker->end_ns = started_count > 0
+                         ? UINT64_MAX
+                         : worker->measure_ns + plan->duration_ms * NS_PER_MS;
     worker->schedule = (struct schedule){.start_ns = start_ns,
                                          .rate = plan->rate,
                                          .batch = plan->batch,
@@ -177,14 +181,30 @@ static void a_closed_loop_sees_a_stall_once_a_client(void **state)
     worker_fini(&worker);
 }
 
-static void a_rate_that_is_not_reached_is_told(void **state)
+/* The backlog of the warm-up alone would take longer to send than the whole run. */
+static void under_overload_each_due_operation_is_served_refused_or_unsent(void **state)
 {
     (void)state;
     struct worker worker;
     struct plan plan = plan_of(50 * 1000 * 1000);
+    plan.batch = 4;
+    plan.warmup_ms = 100;
+    plan.duration_ms = 500;
+    the_fake.is_overloaded = true;
     run(&worker, &plan, false, 0);
-    assert_true(worker.counts.unsent > 1000);
-    assert_true(worker.counts.unsent_wait_ns > 0);
+    the_fake.is_overloaded = false;
+    const struct worker_counts *counts = &worker.counts;
+    uint64_t served = histogram_total(counts->latency[OPERATION_PUT]);
+    assert_true(counts->answered_in_time > 0);
+    assert_true(served > 0);
+    assert_int_equal(histogram_total(counts->refusals), served);
+    assert_int_equal(worker_counts_failed(counts), served);
+    assert_int_equal(2 * served + counts->unsent, plan.rate / 2);
+    assert_true(counts->unsent_wait_ns > 0);
+    // A refusal is timed from its sending, a response from when its request was due.
+    assert_true(histogram_mean(counts->refusals) <
+                histogram_mean(counts->latency[OPERATION_PUT]));
+    assert_int_equal(worker.clients[0].idle_until_ns, 0); // a pause would lower the rate
     worker_fini(&worker);
 }
 
@@ -247,7 +267,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stall_counts_for_all_that_was_due_meanwhile),
         cmocka_unit_test(a_closed_loop_sees_a_stall_once_a_client),
-        cmocka_unit_test(a_rate_that_is_not_reached_is_told),
+        cmocka_unit_test(under_overload_each_due_operation_is_served_refused_or_unsent),
         cmocka_unit_test(what_is_not_answered_in_time_has_failed),
         cmocka_unit_test(what_an_interruption_cuts_has_not_failed),
         cmocka_unit_test(due_moments_follow_from_the_rate_without_drift),
