@@ -2,14 +2,13 @@
  * A region of 2 MiB has 32 slabs of 64 KiB. The cells of a slab have one size. An empty slab can
  * take another size, so no memory is tied to sizes that are no longer used.
  */
-#define _DEFAULT_SOURCE 1 // NOLINT: madvise
 #include "kv/cells.h"
 
 #include "base/check.h"
+#include "kv/huge.h"
 
 #include <stdbool.h>
 #include <stdlib.h>
-#include <sys/mman.h>
 
 #if defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 enum { USES_CELLS = false }; // the sanitizers check only malloc()
@@ -17,7 +16,7 @@ enum { USES_CELLS = false }; // the sanitizers check only malloc()
 enum { USES_CELLS = true };
 #endif
 
-enum { SLAB_BYTES = 64 * 1024, REGION_BYTES = 2 * 1024 * 1024 };
+enum { SLAB_BYTES = 64 * 1024, REGION_BYTES = HUGE_PAGE_BYTES };
 
 struct cell { // a free one
     struct cell *next;
@@ -52,11 +51,8 @@ static void add_region(struct cells *cells)
 {
     struct region *region = malloc(sizeof *region);
     CHECK(region != NULL);
-    region->slabs = aligned_alloc(REGION_BYTES, REGION_BYTES);
-    CHECK(region->slabs != NULL); // a node cannot continue without memory
-    if (cells->regions != NULL) {
-        (void)madvise(region->slabs, REGION_BYTES, MADV_HUGEPAGE);
-    }
+    region->slabs =
+        huge_allocate(REGION_BYTES, cells->regions == NULL ? REGION_BYTES : 0);
     region->next = cells->regions;
     cells->regions = region;
     for (size_t at = REGION_BYTES; at > 0; at -= SLAB_BYTES) {

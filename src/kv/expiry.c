@@ -51,11 +51,6 @@ struct expiry *expiries_next(struct expiry *expiry)
 
 /* ---- owners -------------------------------------------------------------------------- */
 
-struct cs_view owner_key(const struct owner *owner)
-{
-    return view_of(owner->key, owner->key_bytes);
-}
-
 struct owner *expiries_find_owner(const struct expiries *expiries, struct cs_view key)
 {
     return owner_tree_find(&expiries->owners, key);

@@ -71,7 +71,11 @@ struct expiry *expiries_next(struct expiry *expiry);
 
 /* NULL: the key owns no others. */
 struct owner *expiries_find_owner(const struct expiries *expiries, struct cs_view key);
-struct cs_view owner_key(const struct owner *owner);
+
+static inline struct cs_view owner_key(const struct owner *owner)
+{
+    return view_of(owner->key, owner->key_bytes);
+}
 
 /*
  * Notes that the key was deleted, so the keys that it owns are deleted at the end of the request.

@@ -12,6 +12,7 @@
 #include "kv/history.h"
 
 #include "base/check.h"
+#include "kv/huge.h"
 
 #include <stdlib.h>
 
@@ -80,10 +81,10 @@ void history_resize(struct history *history, uint64_t bytes, uint64_t revision)
     history->ring_bytes =
         (bytes - index_bytes - history->values_bytes) / ALIGN_BYTES * ALIGN_BYTES;
     // They are not initialized, so the system provides their pages only as they are used.
-    history->ring = malloc(history->ring_bytes);
-    history->index = malloc(index_bytes);
-    history->values = malloc(history->values_bytes);
-    CHECK(history->ring != NULL && history->index != NULL && history->values != NULL);
+    history->ring = huge_allocate(history->ring_bytes, HUGE_PAGE_BYTES);
+    history->index = huge_allocate(index_bytes, HUGE_PAGE_BYTES);
+    history->values = huge_allocate(history->values_bytes, HUGE_PAGE_BYTES);
+    history->values_head_bytes = history->values_end % history->values_bytes;
     history_forget(history, revision);
 }
 
@@ -143,7 +144,7 @@ static uint8_t *put_view(uint8_t *to, struct cs_view view)
     return to + view.bytes;
 }
 
-static void put_extras(uint8_t *to, const struct kv_item *item)
+static inline void put_extras(uint8_t *to, const struct kv_item *item)
 {
     if (extras_bytes(item) > 0) {
         const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
@@ -151,65 +152,72 @@ static void put_extras(uint8_t *to, const struct kv_item *item)
     }
 }
 
-/* The offset of an old value that was appended at `at`. */
-static size_t value_offset(const struct history *history, uint64_t at, size_t bytes)
+/* The offset of an old value that was appended when the newest one ended at `head_bytes`. */
+static size_t value_offset(const struct history *history, size_t head_bytes, size_t bytes)
 {
-    size_t offset = at % history->values_bytes;
-    return bytes <= history->values_bytes - offset ? offset : 0;
+    return bytes <= history->values_bytes - head_bytes ? head_bytes : 0;
+}
+
+/* Divides only once in each lap of the ring. */
+static void advance_values(struct history *history, size_t bytes)
+{
+    history->values_end += bytes;
+    history->values_head_bytes += bytes;
+    if (history->values_head_bytes >= history->values_bytes) {
+        history->values_head_bytes %= history->values_bytes;
+    }
 }
 
 /* Returns the bytes copied. A revision that has lost an old value copies no more of them. */
 static size_t append_old_value(struct history *history, const struct kv_item *old)
 {
     const size_t bytes = old->value.bytes + extras_bytes(old);
-    const uint64_t at = history->values_end;
+    const size_t head_bytes = history->values_head_bytes;
     if (bytes == 0) {
         return 0;
     }
     if (bytes > history->values_bytes ||
-        at - history->revision_values > history->values_bytes) {
-        history->values_end += history->values_bytes + 1;
+        history->values_end - history->revision_values > history->values_bytes) {
+        advance_values(history, history->values_bytes + 1);
         return 0;
     }
-    size_t offset = value_offset(history, at, bytes);
-    size_t gap_bytes = offset == at % history->values_bytes
-                           ? 0
-                           : history->values_bytes - at % history->values_bytes;
+    size_t offset = value_offset(history, head_bytes, bytes);
+    size_t gap_bytes = offset == head_bytes ? 0 : history->values_bytes - head_bytes;
     put_extras(put_view(history->values + offset, old->value), old);
-    history->values_end += gap_bytes + bytes;
+    advance_values(history, gap_bytes + bytes);
     return bytes;
 }
 
-size_t history_append(struct history *history, const struct history_record *record)
+size_t history_append(struct history *history, const struct history_change *change)
 {
-    const struct kv_item *item = &record->item;
-    const struct kv_item *old = &record->old;
+    const struct kv_item *item = change->item;
+    const struct kv_item *old = change->old;
     size_t bytes =
         sizeof(struct header) + item->key.bytes + item->value.bytes + extras_bytes(item);
     bytes = (bytes + ALIGN_BYTES - 1) / ALIGN_BYTES * ALIGN_BYTES;
     // A revision that has lost a record is of no use, so it copies at most one ring.
-    if (bytes > history->ring_bytes || record->revision <= history->floor) {
+    if (bytes > history->ring_bytes || change->revision <= history->floor) {
         history->end++;
-        history_forget(history, record->revision);
+        history_forget(history, change->revision);
         return 0;
     }
-    if (record->revision != history->last_revision) {
-        history->last_revision = record->revision;
+    if (change->revision != history->last_revision) {
+        history->last_revision = change->revision;
         history->revision_values = history->values_end;
     }
     uint8_t *to = allocate(history, bytes);
     *(struct header *)(void *)to = (struct header){
-        .revision = record->revision,
+        .revision = change->revision,
         .old_created = old->created_revision,
         .old_modified =
-            old->version > 0 ? old->modified_revision : record->deleted_revision,
+            old->version > 0 ? old->modified_revision : change->deleted_revision,
         .old_version = old->version,
         .old_value_at = history->values_end,
         .value_bytes = (uint32_t)item->value.bytes,
         .old_value_bytes = (uint32_t)old->value.bytes,
         .key_bytes = (uint16_t)item->key.bytes,
-        .reason = (uint8_t)record->reason,
-        .deleted_reason = (uint8_t)record->deleted_reason,
+        .reason = (uint8_t)change->reason,
+        .deleted_reason = (uint8_t)change->deleted_reason,
         .has_extras = extras_bytes(item) > 0,
         .old_extras_bytes = (uint16_t)extras_bytes(old),
     };
@@ -323,7 +331,8 @@ struct history_record history_read(const struct history *history, uint64_t posit
     record.is_old_value_lost =
         old_bytes > 0 && !has_old_value(header, values_start(history));
     if (old_bytes > 0 && !record.is_old_value_lost) {
-        at = history->values + value_offset(history, header->old_value_at, old_bytes);
+        size_t head_bytes = header->old_value_at % history->values_bytes;
+        at = history->values + value_offset(history, head_bytes, old_bytes);
         record.old.value = take_view(&at, header->old_value_bytes);
         if (header->old_extras_bytes > 0) {
             take_extras(&at, &record.old);

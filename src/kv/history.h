@@ -29,6 +29,7 @@ struct history {
     uint8_t *values; // the ring of old values
     size_t values_bytes;
     uint64_t values_end;      // the bytes that have ever passed through it
+    size_t values_head_bytes; // values_end modulo values_bytes
     uint64_t last_revision;   // of the newest record
     uint64_t revision_values; // values_end when that revision began
 };
@@ -45,6 +46,16 @@ struct history_record {
     enum change_reason deleted_reason;
 };
 
+/* The input of history_append(). The fields are those of a record, with the items borrowed. */
+struct history_change {
+    uint64_t revision;
+    const struct kv_item *item;
+    const struct kv_item *old;
+    uint64_t deleted_revision;
+    enum change_reason reason;
+    enum change_reason deleted_reason;
+};
+
 /* An empty history that keeps nothing. */
 void history_init(struct history *history);
 void history_fini(struct history *history);
@@ -57,7 +68,7 @@ void history_forget(struct history *history, uint64_t revision);
  * Appends a change at the position `end`, and returns the bytes that it copied. A record or a
  * revision that is larger than the ring only raises the floor; its positions are used up anyway.
  */
-size_t history_append(struct history *history, const struct history_record *record);
+size_t history_append(struct history *history, const struct history_change *change);
 
 /* The oldest revision after which the history has all changes and their old values. */
 uint64_t history_oldest_readable(const struct history *history);

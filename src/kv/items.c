@@ -1,6 +1,6 @@
 /*
- * Items form a red-black tree. An item is one allocation with its key and value; when the value's
- * length changes, a new allocation takes its place in the tree.
+ * Items form a red-black tree for ranges, and a hash index for single keys. An item is one
+ * allocation with its key and value; when the value's length changes, a new one takes its place.
  *
  * The digest of an item is the XXH3-128 of these numbers, 8 bytes each, little endian:
  *   key bytes, value bytes, created, modified, version, H(key), H(value)
@@ -19,7 +19,7 @@
 
 enum {
     ALLOCATION_BYTES = 8, // for rounding (cells.c) or a header (malloc)
-    ITEM_BYTES = sizeof(struct item) + ALLOCATION_BYTES,
+    ITEM_BYTES = ITEM_HEAD_BYTES + ALLOCATION_BYTES,
     PLAIN_WORDS = 9,              // of an item's digest
     EXPIRY_WORDS = 5,             // added by a TTL or an owner
     LARGE_BYTES = 1024,           // a larger value is hashed once
@@ -35,6 +35,7 @@ void items_init(struct items *items)
 {
     *items = (struct items){0};
     RB_INIT(&items->tree);
+    hash_index_init(&items->index);
     expiries_init(&items->expiries);
 }
 
@@ -80,14 +81,14 @@ void items_fini(struct items *items)
     expiries_fini(&items->expiries);
     leases_fini(&items->leases);
     cells_fini(&items->cells);
-    items_init(items);
+    hash_index_fini(&items->index);
 }
 
 /* ---- lookups ----------------------------------------------------------------------- */
 
 struct item *items_find(const struct items *items, struct cs_view key)
 {
-    struct item *item = item_tree_find(&items->tree, key);
+    struct item *item = hash_index_find(&items->index, key);
     return item != NULL && item_is_marked(item) ? NULL : item;
 }
 
@@ -144,25 +145,6 @@ struct item *items_next(struct item *item)
     return RB_NEXT(item_tree, unused, item);
 }
 
-struct kv_item item_view(const struct item *item)
-{
-    struct kv_item view = {
-        .key = item_key(item),
-        .value = view_of(item->bytes + item->key_bytes, item->value_bytes),
-        .created_revision = item->created_revision,
-        .modified_revision = item->modified_revision,
-        .version = item->version,
-    };
-    if (item->has_expiry) {
-        const struct expiry *expiry = (const struct expiry *)item - 1;
-        view.ttl_ms = expiry->ttl_ms;
-        view.deadline_ms = expiry->deadline_ms;
-        view.owner = expiry->owner == NULL ? view.owner : owner_key(expiry->owner);
-        view.lease = item_lease(item);
-    }
-    return view;
-}
-
 struct key_result item_result(enum cs_status status, const struct item *item)
 {
     struct key_result result = {.status = status};
@@ -176,51 +158,56 @@ struct key_result item_result(enum cs_status status, const struct item *item)
 
 /* ---- accounting: bytes, items and the sum of their digests ------------------------- */
 
-/* `value`: H(value). */
-static struct cs_digest digest_with(const struct kv_item *item, struct cs_digest value)
+static struct cs_digest hash(struct cs_view bytes)
 {
-    struct cs_digest key = digest_128(item->key.data, item->key.bytes, 0);
-    uint64_t words[PLAIN_WORDS + EXPIRY_WORDS] = {item->key.bytes,
-                                                  item->value.bytes,
-                                                  item->created_revision,
-                                                  item->modified_revision,
-                                                  item->version,
-                                                  key.high,
-                                                  key.low,
-                                                  value.high,
-                                                  value.low};
-    if (!item_needs_expiry(item)) {
-        return digest_words(words, PLAIN_WORDS);
-    }
+    return digest_128(bytes.data, bytes.bytes, 0);
+}
+
+/* `key` and `value`: H(key) and H(value). */
+static inline struct cs_digest
+digest_with(const struct kv_item *item, struct cs_digest key, struct cs_digest value)
+{
+    uint64_t words[PLAIN_WORDS + EXPIRY_WORDS];
+    size_t count = 0;
+    words[count++] = item->key.bytes;
+    words[count++] = item->value.bytes;
+    words[count++] = item->created_revision;
+    words[count++] = item->modified_revision;
+    words[count++] = item->version;
+    words[count++] = key.high;
+    words[count++] = key.low;
+    words[count++] = value.high;
+    words[count++] = value.low;
     if (item->lease != 0) {
-        words[PLAIN_WORDS] = item->lease;
-        return digest_words(words, PLAIN_WORDS + 1);
+        words[count++] = item->lease;
+    } else if (item_needs_expiry(item)) {
+        struct cs_digest owner = hash(item->owner);
+        words[count++] = item->ttl_ms;
+        words[count++] = item->deadline_ms;
+        words[count++] = item->owner.bytes;
+        words[count++] = owner.high;
+        words[count++] = owner.low;
     }
-    struct cs_digest owner = digest_128(item->owner.data, item->owner.bytes, 0);
-    words[PLAIN_WORDS] = item->ttl_ms;
-    words[PLAIN_WORDS + 1] = item->deadline_ms;
-    words[PLAIN_WORDS + 2] = item->owner.bytes;
-    words[PLAIN_WORDS + 3] = owner.high;
-    words[PLAIN_WORDS + 4] = owner.low;
-    return digest_words(words, PLAIN_WORDS + EXPIRY_WORDS);
+    return digest_words(words, count);
 }
 
 /* Computed from the bytes every time, so it detects bit flips in memory. */
 struct cs_digest item_digest(const struct kv_item *item)
 {
-    return digest_with(item, digest_128(item->value.data, item->value.bytes, 0));
+    return digest_with(item, hash(item->key), hash(item->value));
 }
 
 /* Uses the stored hash of a large value. The next snapshot detects bit flips in such a value. */
-static struct cs_digest digest_quickly(const struct item *item)
+static struct cs_digest digest_quickly(const struct item *item, struct cs_digest key)
 {
-    struct kv_item view = item_view(item);
     struct cs_digest value;
     if (item->value_bytes <= LARGE_BYTES) {
-        return item_digest(&view);
+        value = hash(item_value(item));
+    } else {
+        memcpy(&value, item->bytes + item->key_bytes + item->value_bytes, sizeof value);
     }
-    memcpy(&value, view.value.data + view.value.bytes, sizeof value);
-    return digest_with(&view, value);
+    const struct kv_item view = item_view(item);
+    return digest_with(&view, key, value);
 }
 
 uint64_t items_count_bytes(uint64_t count, uint64_t bytes)
@@ -234,18 +221,21 @@ static uint64_t count_bytes(const struct item *item)
            (item->has_expiry ? sizeof(struct expiry) : 0);
 }
 
-static void count_in(struct items *items, const struct item *item)
+static void count_in(struct items *items, const struct item *item, struct cs_digest key)
 {
-    digest_add(&items->sum, digest_quickly(item));
+    digest_add(&items->sum, digest_quickly(item, key));
     items->count += 1;
     items->bytes += count_bytes(item);
 }
 
-static void count_out(struct items *items, const struct item *item)
+/* Returns H(key), for count_in(). */
+static struct cs_digest count_out(struct items *items, const struct item *item)
 {
-    digest_subtract(&items->sum, digest_quickly(item));
+    struct cs_digest key = hash(item_key(item));
+    digest_subtract(&items->sum, digest_quickly(item, key));
     items->count -= 1;
     items->bytes -= count_bytes(item);
+    return key;
 }
 
 /* ---- changes ----------------------------------------------------------------------- */
@@ -320,13 +310,15 @@ struct item *items_create(struct items *items, const struct kv_item *item)
     const struct item *twin = RB_INSERT(item_tree, &items->tree, created);
     CHECK(twin == NULL); // the caller looked the key up
     link_expiry(items, created, item->owner);
-    count_in(items, created);
+    hash_index_add(&items->index, created);
+    count_in(items, created, hash(item->key));
     return created;
 }
 
-/* Puts the new item into the old one's place in the tree, and frees the old one. */
+/* Puts the new item into the old one's place in the tree and the index, and frees the old one. */
 static void take_place(struct items *items, struct item *old, struct item *item)
 {
+    hash_index_replace(&items->index, old, item);
     item->links = old->links;
     struct item *parent = RB_PARENT(old, links);
     if (parent == NULL) {
@@ -360,14 +352,14 @@ struct item *items_update(struct items *items,
                           uint64_t revision)
 {
     CHECK(!item->has_expiry);
-    count_out(items, item);
+    struct cs_digest key = count_out(items, item);
     if (value.bytes != item->value_bytes) {
         item = resize(items, item, value.bytes);
     }
     set_value(item, value);
     item->modified_revision = revision;
     item->version++;
-    count_in(items, item);
+    count_in(items, item, key);
     return item;
 }
 
@@ -379,11 +371,11 @@ items_replace(struct items *items, struct item *old, const struct kv_item *to)
         memcpy(owner, to->owner.data, to->owner.bytes);
     }
     struct item *item = copy(items, to);
-    count_out(items, old);
+    struct cs_digest key = count_out(items, old);
     unlink_expiry(items, old);
     link_expiry(items, item, view_of(owner, to->owner.bytes));
     take_place(items, old, item);
-    count_in(items, item);
+    count_in(items, item, key);
     return item;
 }
 
@@ -392,20 +384,21 @@ struct item *items_renew(struct items *items, struct item *item, const struct kv
     if (expiry_bytes(item->value_bytes, item->has_expiry) == 0) {
         return items_replace(items, item, to);
     }
-    count_out(items, item);
+    struct cs_digest key = count_out(items, item);
     if (!item->has_expiry) {
         item->has_expiry = true;
         *item_expiry(item) = (struct expiry){0};
     }
     expiries_renew(&items->expiries, item_expiry(item), to->ttl_ms, to->deadline_ms);
-    count_in(items, item);
+    count_in(items, item, key);
     return item;
 }
 
 void items_remove(struct items *items, struct item *item)
 {
-    count_out(items, item);
+    (void)count_out(items, item);
     unlink_expiry(items, item);
+    hash_index_remove(&items->index, item);
     (void)RB_REMOVE(item_tree, &items->tree, item);
     release(items, item);
 }
@@ -438,6 +431,16 @@ bool items_load(struct items *items, const struct kv_item *item, struct item **l
     }
     link_expiry(items, loaded, item->owner);
     *last = loaded;
-    count_in(items, loaded);
+    count_in(items, loaded, hash(item->key));
     return true;
+}
+
+/* Only now is the number of items known to be true, so the index is sized once. */
+void items_finish_load(struct items *items)
+{
+    hash_index_reserve(&items->index, items->count);
+    for (struct item *item = RB_MIN(item_tree, &items->tree); item != NULL;
+         item = items_next(item)) {
+        hash_index_add(&items->index, item);
+    }
 }

@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "kv/cells.h"
 #include "kv/expiry.h"
+#include "kv/hash_index.h"
 #include "kv/kv.h"
 #include "kv/leases.h"
 
@@ -18,18 +19,24 @@ struct item {
     uint64_t created_revision;
     uint64_t modified_revision;
     uint64_t version;
+    RB_ENTRY(item) links; // a search reads only from here on
+    struct item *next_in_bucket;
     uint32_t value_bytes;
-    uint16_t key_bytes; // a search reads only from here on: two cache lines
-    bool has_expiry;    // a struct expiry precedes the item
-    uint8_t removal;    // enum change_reason; not 0: marked (pace.h)
-    RB_ENTRY(item) links;
+    uint16_t key_bytes;
+    bool has_expiry; // a struct expiry precedes the item
+    uint8_t removal; // enum change_reason; not 0: marked (pace.h)
     uint8_t bytes[]; // of the key, then of the value
 };
+
+// An item's size without the index. kv_bytes() uses it, so that a state fits the same memory limit
+// in every release.
+enum { ITEM_HEAD_BYTES = sizeof(struct item) - sizeof(struct item *) };
 
 RB_HEAD(item_tree, item);
 
 struct items {
     struct item_tree tree;
+    struct hash_index index;
     uint64_t count;
     uint64_t bytes;       // memory of all items
     struct cs_digest sum; // of their digests
@@ -69,6 +76,11 @@ static inline struct cs_view item_key(const struct item *item)
     return view_of(item->bytes, item->key_bytes);
 }
 
+static inline struct cs_view item_value(const struct item *item)
+{
+    return view_of(item->bytes + item->key_bytes, item->value_bytes);
+}
+
 static inline bool item_is_marked(const struct item *item)
 {
     return item->removal != REASON_WRITTEN;
@@ -97,7 +109,24 @@ uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t 
 struct item *items_next(struct item *item);
 
 /* Valid until the item is changed or removed. */
-struct kv_item item_view(const struct item *item);
+static inline struct kv_item item_view(const struct item *item)
+{
+    static const struct expiry NONE = {0};
+    const struct expiry *expiry =
+        item->has_expiry ? (const struct expiry *)item - 1 : &NONE;
+    return (struct kv_item){
+        .key = item_key(item),
+        .value = item_value(item),
+        .created_revision = item->created_revision,
+        .modified_revision = item->modified_revision,
+        .version = item->version,
+        .ttl_ms = expiry->ttl_ms,
+        .deadline_ms = expiry->deadline_ms,
+        .owner = expiry->owner == NULL ? view_of(NULL, 0) : owner_key(expiry->owner),
+        .lease = expiry->owner == NULL ? expiry->lease : 0,
+    };
+}
+
 /* A result with the revisions of the item, which may be NULL. */
 struct key_result item_result(enum cs_status status, const struct item *item);
 struct cs_digest item_digest(const struct kv_item *item);
@@ -126,5 +155,7 @@ void items_remove(struct items *items, struct item *item);
  * NULL. Updates *last. False: the key exists.
  */
 bool items_load(struct items *items, const struct kv_item *item, struct item **last);
+/* Indexes the loaded items. Until then, items_find() does not find them. */
+void items_finish_load(struct items *items);
 
 #endif

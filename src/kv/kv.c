@@ -334,6 +334,11 @@ uint64_t kv_next_deadline(const struct kv *kv)
                                                            : next_ms;
 }
 
+void kv_prefetch(const struct kv *kv, const struct cs_view *keys, size_t count)
+{
+    hash_index_prefetch(&kv->items.index, keys, count);
+}
+
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item)
 {
     const struct item *item = items_find(&kv->items, key);

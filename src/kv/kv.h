@@ -149,6 +149,13 @@ void kv_raise_level(struct kv *kv, uint32_t level);
 /* The level that the log must have reached before it may hold this write. */
 uint32_t kv_level_needed(const struct kv *kv, const struct command *command);
 
+enum { KV_PREFETCH_KEYS = 32 };
+
+/*
+ * Loads the items of at most KV_PREFETCH_KEYS keys into the processor's cache, so that their cache
+ * misses overlap. Call it just before reading or writing them. It has no other effect.
+ */
+void kv_prefetch(const struct kv *kv, const struct cs_view *keys, size_t count);
 /* CS_OK or CS_NOT_FOUND. */
 enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *out_item);
 /*

@@ -191,6 +191,8 @@ const char *kv_load_end(struct kv_load **load, struct kv **out_kv)
     }
     if (refusal != NULL) {
         kv_destroy(&(*load)->kv);
+    } else {
+        items_finish_load(&(*load)->kv->items);
     }
     if (refusal == NULL && !(*load)->has_deletions) { // saved at LEVEL_PLAIN
         deletions_forget(&(*load)->kv->deletions, (*load)->kv->revision);

@@ -48,7 +48,7 @@ static enum kv_cause
 add_amount(const struct item *item, const struct operation *operation, int64_t *out_sum)
 {
     int64_t number = 0;
-    if (item != NULL && !operation_read_number(item_view(item).value, &number)) {
+    if (item != NULL && !operation_read_number(item_value(item), &number)) {
         return CAUSE_NO_NUMBER;
     }
     return __builtin_add_overflow(number, operation->amount, out_sum) ? CAUSE_OVERFLOW
@@ -123,7 +123,7 @@ static void return_previous(struct change *change)
     return_item(change, change->item);
     if (change->item != NULL && (change->operation->flags & OPERATION_PREV) != 0) {
         change->has_value = true;
-        change->value = keep_text(change->texts, item_view(change->item).value);
+        change->value = keep_text(change->texts, item_value(change->item));
     }
 }
 
@@ -152,9 +152,8 @@ static enum cs_status apply_put(struct kv *kv, struct change *change)
     return_previous(change);
     if (change->item != NULL && (operation->flags & OPERATION_KEEPS_VALUE) != 0) {
         // A copy, because the write may move the item. `prev` has made one already.
-        to.value = change->has_value
-                       ? change->value
-                       : keep_text(change->texts, item_view(change->item).value);
+        to.value = change->has_value ? change->value
+                                     : keep_text(change->texts, item_value(change->item));
     }
     if (operation_keeps_owner(operation, change->item)) {
         struct kv_item old = item_view(change->item);

@@ -144,7 +144,7 @@ static bool append_items(struct kv *kv, size_t bytes)
     struct item *last = NULL;
     struct item *item = items_find_after(&kv->items, view_of(save->key, save->key_bytes));
     for (size_t seen_bytes = 0; item != NULL && seen_bytes < bytes;) {
-        seen_bytes += sizeof(*item); // skipped items take time too
+        seen_bytes += ITEM_HEAD_BYTES; // skipped items take time too
         if (is_unsaved(kv, item)) {
             append_item(save, item);
             seen_bytes += (size_t)item->key_bytes + item->value_bytes;

@@ -5,6 +5,8 @@
 #include "kv/pace.h"
 #include "kv/page.h"
 
+static const struct kv_item NO_ITEM = {0};
+
 bool state_decode(const struct kv *kv,
                   const struct command *command,
                   struct branches *out_branches)
@@ -29,15 +31,16 @@ static void count_work(struct kv *kv, size_t bytes)
 }
 
 /* Call it before the change, as the old item must be intact. */
-static void remember(struct kv *kv, const struct history_record *record)
+static void remember(struct kv *kv, const struct history_change *change)
 {
     if (!LIST_EMPTY(&kv->scratch->scans)) {
-        kv->work += page_note_change(kv, &record->old);
+        kv->work += page_note_change(kv, change->old);
     }
-    kv->work += history_append(&kv->history, record) / WORK_COPIED_BYTES;
+    kv->work += history_append(&kv->history, change) / WORK_COPIED_BYTES;
 }
 
-static void notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
+static inline void
+notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
 {
     if (kv->changed != NULL) {
         const struct kv_change change = {.revision = kv->revision,
@@ -60,15 +63,19 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
 {
     count_work(kv,
                to->key.bytes + to->value.bytes + (item == NULL ? 0 : item->value_bytes));
-    struct history_record record = {.revision = kv->revision, .item = *to};
     if (item == NULL) {
-        record.deleted_revision =
-            deletions_drop(&kv->deletions, to->key, &record.deleted_reason);
-        remember(kv, &record);
+        struct history_change change = {.revision = kv->revision,
+                                        .item = to,
+                                        .old = &NO_ITEM};
+        change.deleted_revision =
+            deletions_drop(&kv->deletions, to->key, &change.deleted_reason);
+        remember(kv, &change);
         item = items_create(&kv->items, to);
     } else {
-        record.old = item_view(item);
-        remember(kv, &record);
+        const struct kv_item old = item_view(item);
+        remember(
+            kv,
+            &(struct history_change){.revision = kv->revision, .item = to, .old = &old});
         // Freeing a value of 1 MiB takes a tenth of a millisecond or more.
         kv->items.cells.is_deferring = kv->work >= kv->mark_at_work;
         item = overwrite(kv, item, to);
@@ -94,12 +101,13 @@ struct item *state_renew(struct kv *kv, struct item *item, const struct kv_item 
 static void free_item(struct kv *kv, struct item *item, enum change_reason reason)
 {
     const struct kv_item deleted = {.key = item_key(item)};
+    const struct kv_item old = item_view(item);
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     save_before_change(kv, item);
-    remember(kv, &(struct history_record){.revision = kv->revision,
+    remember(kv, &(struct history_change){.revision = kv->revision,
                                           .reason = reason,
-                                          .item = deleted,
-                                          .old = item_view(item)});
+                                          .item = &deleted,
+                                          .old = &old});
     deletions_add(&kv->deletions, deleted.key, kv->revision, reason);
     notify(kv, deleted, reason);
     items_remove(&kv->items, item);

@@ -76,13 +76,13 @@ static void begin_slot(struct replica *replica)
 static void note_command(struct replica *replica, struct slot_run *run)
 {
     const struct paxos_settings *self = &replica->settings.core;
-    size_t bytes = run->command.branches.bytes + run->response.results.bytes;
+    size_t bytes = run->command->branches.bytes + run->response.results.bytes;
     replica->backlog.work -= WORK_OF_STEP + (int64_t)(bytes / WORK_COPIED_BYTES);
     replica->stats.writes_applied++;
-    bool is_own = run->origin.seat == self->seat && run->origin.boot == self->boot;
-    replica->observer.command_applied(replica->observer.context, &run->command,
+    bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
+    replica->observer.command_applied(replica->observer.context, run->command,
                                       &run->response,
-                                      is_own ? run->origin.request_id : 0);
+                                      is_own ? run->origin->request_id : 0);
 }
 
 static void end_slot(struct replica *replica)

@@ -10,7 +10,10 @@ void slot_begin(struct slot_run *run,
                 struct cs_view payload)
 {
     uint32_t level = 0;
-    *run = (struct slot_run){.kv = kv, .time_ms = entry->time_ms};
+    run->kv = kv; // the group is large, and needs no clearing
+    run->time_ms = entry->time_ms;
+    run->reader = (struct reader){0};
+    run->left_count = run->group_count = run->applied_count = 0;
     if (!level_unpack(payload, &level)) {
         (void)batch_open(payload, &run->reader, &run->left_count);
     }
@@ -24,29 +27,57 @@ void slot_begin(struct slot_run *run,
     }
 }
 
-bool slot_prepare(const struct slot_run *run, uint64_t work)
+/* The commands before one that cannot be decoded are still applied. */
+static void decode_group(struct slot_run *run)
 {
-    if (run->left_count == 0 || !kv_is_saving(run->kv)) {
-        return false;
+    struct cs_view keys[KV_PREFETCH_KEYS];
+    uint32_t count = 0;
+    while (
+        count < KV_PREFETCH_KEYS && count < run->left_count && !run->reader.has_failed &&
+        batch_take(&run->reader, &run->group[count].origin, &run->group[count].command)) {
+        keys[count] = run->group[count].command.op.key;
+        count++;
     }
-    struct reader reader = run->reader;
-    struct command_origin origin;
-    struct command command;
-    return batch_take(&reader, &origin, &command) &&
-           kv_save_ahead(run->kv, &command, work);
+    run->left_count -= count;
+    run->group_count = count;
+    run->applied_count = 0;
+    if (count > 0) {
+        kv_prefetch(run->kv, keys, count);
+    }
+}
+
+/* NULL: none is left. */
+static const struct slot_command *peek(struct slot_run *run)
+{
+    if (run->applied_count == run->group_count) {
+        decode_group(run);
+    }
+    return run->applied_count < run->group_count ? &run->group[run->applied_count] : NULL;
+}
+
+bool slot_prepare(struct slot_run *run, uint64_t work)
+{
+    const struct slot_command *next = kv_is_saving(run->kv) ? peek(run) : NULL;
+    return next != NULL && kv_save_ahead(run->kv, &next->command, work);
 }
 
 bool slot_next(struct slot_run *run)
 {
-    if (run->left_count == 0 || run->reader.has_failed ||
-        !batch_take(&run->reader, &run->origin, &run->command)) {
+    const struct slot_command *next = peek(run);
+    if (next == NULL) {
         return false;
     }
-    run->left_count--;
-    kv_apply(run->kv, &run->command, run->time_ms, &run->response);
+    run->applied_count++;
+    run->origin = &next->origin;
+    run->command = &next->command;
+    kv_apply(run->kv, run->command, run->time_ms, &run->response);
     // A node of a later release has applied it: skipping it would lose a write.
-    run->reader.has_failed = run->response.result.status == CS_OLD_RELEASE;
-    return !run->reader.has_failed;
+    if (run->response.result.status == CS_OLD_RELEASE) {
+        run->reader.has_failed = true;
+        run->group_count = run->applied_count;
+        return false;
+    }
+    return true;
 }
 
 bool slot_end(const struct slot_run *run)

@@ -12,15 +12,24 @@
 
 #include <consens/paxos.h>
 
+struct slot_command { // its views point into the payload
+    struct command_origin origin;
+    struct command command;
+};
+
 struct slot_run {
     struct kv *kv;
     uint64_t time_ms;
     struct reader reader;
-    uint32_t left_count;   // commands that are not applied yet
+    uint32_t left_count;   // commands that are not decoded yet
     uint32_t needed_level; // a level of the slot that this release lacks; else 0
-    // The command that slot_next() applied last. Its views point into the payload.
-    struct command_origin origin;
-    struct command command;
+    // Commands are decoded in groups, so that their keys can be prefetched together.
+    uint32_t group_count;
+    uint32_t applied_count; // of the group
+    struct slot_command group[KV_PREFETCH_KEYS];
+    // The command that slot_next() applied last.
+    const struct command_origin *origin;
+    const struct command *command;
     struct response response;
 };
 
@@ -30,7 +39,7 @@ void slot_begin(struct slot_run *run,
                 const struct paxos_entry *entry,
                 struct cs_view payload);
 /* Prepares the next command (kv_save_ahead()). True: `work` is spent, so call it again. */
-bool slot_prepare(const struct slot_run *run, uint64_t work);
+bool slot_prepare(struct slot_run *run, uint64_t work);
 /* Applies the next command. False: none is left, or this release cannot apply it. */
 bool slot_next(struct slot_run *run);
 /* False: this release cannot apply the slot, and the state may hold a part of it. */

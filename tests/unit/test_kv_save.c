@@ -204,7 +204,7 @@ static void fill(struct kv *kv, uint32_t count, const char *value)
 static void a_slice_is_bounded_also_where_nothing_is_left_to_save(void **state)
 {
     (void)state;
-    enum { ITEMS = 1000, SLICE_BYTES = 10 * sizeof(struct item) };
+    enum { ITEMS = 1000, SLICE_BYTES = 10 * ITEM_HEAD_BYTES };
     struct kv *kv = kv_new();
     struct cs_buffer out = {0};
     fill(kv, ITEMS, "old");
