@@ -5,10 +5,10 @@
 #include "base/socket.h"
 #include "node/routers.h"
 
-static void send_peer(void *context, uint32_t seat, struct cs_view frame)
+static void send_peer(void *context, uint32_t seat, struct cs_buffer *frame)
 {
     struct engine *engine = context;
-    peers_send(engine->peers, seat, frame);
+    peers_send_buffer(engine->peers, seat, frame);
 }
 
 static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
@@ -17,10 +17,10 @@ static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
     peers_send_urgent(engine->peers, seat, frame);
 }
 
-static void append_log(void *context, struct cs_view records)
+static void append_log(void *context, struct queued_record **record)
 {
     struct engine *engine = context;
-    wal_thread_append(engine->wal_thread, records);
+    wal_thread_append(engine->wal_thread, record);
     poll_set_ask(&engine->input.set, engine->input.log);
 }
 

@@ -269,7 +269,9 @@ static void drain_frames(struct engine *engine)
             return;
         }
         bytes += frame.bytes;
-        replica_on_frame(engine->replica, frame, now_ms);
+        struct shared *owner = peers_share_frame(engine->peers);
+        replica_on_frame(engine->replica, frame, owner, now_ms);
+        shared_release(&owner);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
 }

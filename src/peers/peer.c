@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "base/tsan.h"
 #include "peers/dialing.h"
 #include "peers/lookup.h"
 
@@ -252,6 +253,29 @@ const struct address *peer_address(const struct peer *peer)
 void peer_send(struct peer *peer, struct cs_view frame)
 {
     (void)zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
+}
+
+/* Runs on any thread. */
+static void free_frame(void *data, void *hint)
+{
+    (void)hint;
+    TSAN_TAKE_OVER(data);
+    free(data);
+}
+
+void peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
+{
+    if (frame->bytes < PEER_LARGE_FRAME_BYTES) {
+        peer_send(peer, view_of_buffer(frame));
+        return;
+    }
+    zmq_msg_t message;
+    CHECK(zmq_msg_init_data(&message, frame->data, frame->bytes, free_frame, NULL) == 0);
+    TSAN_HAND_OVER(frame->data);
+    *frame = (struct cs_buffer){0};
+    if (zmq_msg_send(&message, peer->dealer, ZMQ_DONTWAIT) < 0) {
+        CHECK(zmq_msg_close(&message) == 0);
+    }
 }
 
 void peer_send_urgent(struct peer *peer, struct cs_view frame)

@@ -17,6 +17,10 @@
 // Follows the name in the response of a node that accepts only CURVE.
 #define PEER_SECURE_SUFFIX " secure"
 
+// From this size on a frame changes its owner instead of being copied. libzmq gives a received
+// frame its own memory only if it exceeds the read buffer of 8 KiB.
+enum { PEER_LARGE_FRAME_BYTES = 16 * 1024 };
+
 struct peer;
 
 struct peer_settings {
@@ -44,6 +48,8 @@ void *peer_monitor(const struct peer *peer);
 
 /* Drops the frame if there is no connection, or if its queue is full. */
 void peer_send(struct peer *peer, struct cs_view frame);
+/* Like peer_send(), but takes the memory of a large frame and leaves its buffer zeroed. */
+void peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
 /* Sends on the second connection, which bypasses the first one's queue; falls back to the first. */
 void peer_send_urgent(struct peer *peer, struct cs_view frame);
 

@@ -240,6 +240,26 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
     return false;
 }
 
+/* Runs on any thread. */
+static void free_message(void *message)
+{
+    CHECK(zmq_msg_close(message) == 0);
+    free(message);
+}
+
+struct shared *peer_port_share_frame(struct peer_port *port)
+{
+    if (zmq_msg_size(&port->frame) < PEER_LARGE_FRAME_BYTES) {
+        return NULL;
+    }
+    zmq_msg_t *message = malloc(sizeof *message);
+    CHECK(message != NULL);
+    CHECK(zmq_msg_init(message) == 0);
+    CHECK(zmq_msg_copy(message, &port->frame) == 0); // shares the bytes
+    return shared_adopt(view_of(zmq_msg_data(message), zmq_msg_size(message)),
+                        free_message, message);
+}
+
 void peer_port_send_name(struct peer_port *port)
 {
     const struct peer_port_settings *settings = &port->settings;

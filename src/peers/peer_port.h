@@ -9,8 +9,8 @@
 #ifndef CONSENS_PEERS_PEER_PORT_H
 #define CONSENS_PEERS_PEER_PORT_H
 
-#include "base/bytes.h"
 #include "base/error.h"
+#include "base/shared.h"
 #include "handshake/zap.h"
 #include "peers/keys.h"
 
@@ -39,6 +39,8 @@ void *peer_port_socket(const struct peer_port *port);
  * from the node that it names as its sender. An empty frame asks for peer_port_send_name().
  */
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
+/* A reference to the memory of the last frame, or NULL if that is small. */
+struct shared *peer_port_share_frame(struct peer_port *port);
 /* Responds to the last frame. Its sender asks again if the response is lost. */
 void peer_port_send_name(struct peer_port *port);
 

@@ -167,6 +167,13 @@ void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
     }
 }
 
+void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame)
+{
+    if (may_send(peers, seat, view_of_buffer(frame))) {
+        peer_send_buffer(peers->others[seat], frame);
+    }
+}
+
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
 {
     if (may_send(peers, seat, frame)) {
@@ -186,6 +193,11 @@ bool peers_receive(struct peers *peers, struct cs_view *out_frame)
         peer_port_send_name(peers->port);
     }
     return false;
+}
+
+struct shared *peers_share_frame(struct peers *peers)
+{
+    return peer_port_share_frame(peers->port);
 }
 
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat)

@@ -10,9 +10,9 @@
 #ifndef CONSENS_PEERS_PEERS_H
 #define CONSENS_PEERS_PEERS_H
 
-#include "base/bytes.h"
 #include "base/error.h"
 #include "base/fault_switch.h"
+#include "base/shared.h"
 #include "peers/keys.h"
 
 #include <stdbool.h>
@@ -49,10 +49,14 @@ void peers_close(struct peers **peers);
 uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX]);
 
 void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame);
+/* Takes the memory of a large frame instead of copying it, and leaves its buffer zeroed. */
+void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
 /* For a small frame that must not queue behind large ones: it uses a separate connection. */
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);
 /* Returns false if no frame is pending. The frame is valid until the next call. */
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
+/* A reference that keeps that frame valid for longer, or NULL if it is small enough to copy. */
+struct shared *peers_share_frame(struct peers *peers);
 /* Returns true if a connection to `out_seat` has closed; it may already be back. */
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat);
 /*

@@ -18,8 +18,7 @@ enum { BACKLOG_WINDOWS = 4 }; // of the core; a larger backlog ignores the work 
 struct decided_slot {
     STAILQ_ENTRY(decided_slot) links;
     struct paxos_entry entry;
-    size_t bytes;
-    uint8_t payload[];
+    struct shared *payload;
 };
 
 void apply_init(struct replica *replica)
@@ -29,18 +28,15 @@ void apply_init(struct replica *replica)
 }
 
 static void
-push(struct backlog *backlog, const struct paxos_entry *entry, struct cs_view payload)
+push(struct backlog *backlog, const struct paxos_entry *entry, struct shared *payload)
 {
-    struct decided_slot *slot = malloc(sizeof *slot + payload.bytes);
+    struct decided_slot *slot = malloc(sizeof *slot);
     CHECK(slot != NULL);
     slot->entry = *entry;
-    slot->bytes = payload.bytes;
-    if (payload.bytes > 0) {
-        memcpy(slot->payload, payload.data, payload.bytes);
-    }
+    slot->payload = shared_retain(payload);
     STAILQ_INSERT_TAIL(&backlog->slots, slot, links);
     backlog->count++;
-    backlog->bytes += sizeof *slot + slot->bytes;
+    backlog->bytes += sizeof *slot + shared_view(payload).bytes;
 }
 
 static void pop(struct backlog *backlog)
@@ -48,7 +44,8 @@ static void pop(struct backlog *backlog)
     struct decided_slot *slot = STAILQ_FIRST(&backlog->slots);
     STAILQ_REMOVE_HEAD(&backlog->slots, links);
     backlog->count--;
-    backlog->bytes -= sizeof *slot + slot->bytes;
+    backlog->bytes -= sizeof *slot + shared_view(slot->payload).bytes;
+    shared_release(&slot->payload);
     free(slot);
 }
 
@@ -69,8 +66,7 @@ static void begin_slot(struct replica *replica)
     backlog->is_begun = true;
     backlog->spans_turns = false;
     backlog->digest_before = kv_digest(replica->kv);
-    slot_begin(&backlog->run, replica->kv, &slot->entry,
-               view_of(slot->payload, slot->bytes));
+    slot_begin(&backlog->run, replica->kv, &slot->entry, shared_view(slot->payload));
 }
 
 static void note_command(struct replica *replica, struct slot_run *run)
@@ -135,7 +131,9 @@ bool apply_entry(struct replica *replica,
                  struct cs_view payload)
 {
     CHECK(replica->backlog.count == 0);
-    push(&replica->backlog, entry, payload);
+    struct shared *copy = shared_copy(payload);
+    push(&replica->backlog, entry, copy);
+    shared_release(&copy);
     while (replica->backlog.count > 0 && replica->halt == PAXOS_HALT_NONE) {
         take_step(replica);
     }

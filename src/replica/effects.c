@@ -15,13 +15,14 @@ static const struct paxos_digest *digest_in_log(const struct replica *replica,
 
 static void keep_payloads(struct replica *replica,
                           const struct paxos_event *event,
-                          const struct cs_view *payloads)
+                          const struct event_payloads *given)
 {
     const struct paxos_effects *effects = &replica->effects;
     if (event->type == PAXOS_EVENT_PROPOSE && effects->proposed_slot != 0) {
         const struct paxos_entry *entry =
             paxos_entry_at(replica->core, effects->proposed_slot);
-        payloads_put(&replica->payloads, entry, payloads[0], &entry->digest);
+        struct shared *payload = shared_keep_part(given->owner, given->views[0]);
+        payloads_put(&replica->payloads, entry, &payload, &entry->digest);
         return;
     }
     for (uint32_t i = 0; i < effects->taken_count; i++) {
@@ -29,7 +30,8 @@ static void keep_payloads(struct replica *replica,
         uint32_t at = effects->taken_first + i;
         const struct paxos_entry *entry = &event->message->entries[at];
         const struct paxos_digest *in_log = digest_in_log(replica, entry->slot);
-        payloads_put(&replica->payloads, entry, payloads[at], in_log);
+        struct shared *payload = shared_keep_part(given->owner, given->views[at]);
+        payloads_put(&replica->payloads, entry, &payload, in_log);
     }
 }
 
@@ -90,7 +92,7 @@ static void trace_and_halt(struct replica *replica)
 
 void effects_step(struct replica *replica,
                   const struct paxos_event *event,
-                  const struct cs_view *payloads)
+                  const struct event_payloads *payloads)
 {
     struct paxos_effects *effects = &replica->effects;
     if (replica->halt != PAXOS_HALT_NONE) {
@@ -135,8 +137,10 @@ void effects_step(struct replica *replica,
     trace_and_halt(replica);
 }
 
-cs_slot effects_propose(struct replica *replica, struct cs_view payload, uint32_t seats)
+cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t seats)
 {
+    struct shared *owner = shared_take_buffer(batch);
+    const struct cs_view payload = shared_view(owner);
     CHECK(payload.bytes <= LIMIT_ENTRY_BYTES);
     const struct paxos_event event = {
         .type = PAXOS_EVENT_PROPOSE,
@@ -146,6 +150,7 @@ cs_slot effects_propose(struct replica *replica, struct cs_view payload, uint32_
                   .payload_bytes = (uint32_t)payload.bytes,
                   .digest = wire_digest_payload(payload)},
     };
-    effects_step(replica, &event, &payload);
+    effects_step(replica, &event, &(struct event_payloads){&payload, owner});
+    shared_release(&owner);
     return replica->effects.proposed_slot;
 }

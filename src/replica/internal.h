@@ -85,12 +85,20 @@ void log_repair_note_compacted(struct replica *replica);
 
 /* ---- effects.c: steps of the core ---- */
 
-/* Passes an event to the core and carries out its effects. `payloads`: of the event's entries. */
+struct event_payloads {
+    const struct cs_view *views; // one for each entry of the event
+    struct shared *owner;        // of their memory; NULL: they must be copied
+};
+
+/* Passes an event to the core and carries out its effects. `payloads`: NULL without entries. */
 void effects_step(struct replica *replica,
                   const struct paxos_event *event,
-                  const struct cs_view *payloads);
-/* Returns the payload's slot, or 0 if the core accepts none now. `seats` wait for the decision. */
-cs_slot effects_propose(struct replica *replica, struct cs_view payload, uint32_t seats);
+                  const struct event_payloads *payloads);
+/*
+ * Takes the memory of `batch`. Returns its slot, or 0 if the core accepts none now. `seats` wait
+ * for the decision.
+ */
+cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t seats);
 
 /* ---- serve.c: log slots for peers ---- */
 
@@ -119,7 +127,7 @@ void serve_slice(struct replica *replica, uint64_t cookie, const struct wal_slic
 
 STAILQ_HEAD(decided_slots, decided_slot);
 
-/* The decided slots after `applied`. They are copies, as the core may drop them at any step. */
+/* The decided slots after `applied`. Each retains its payload, which the core may drop. */
 struct backlog {
     struct decided_slots slots;
     cs_slot count;
@@ -358,9 +366,9 @@ struct output {
     struct noted_watermarks noted;
     // Scratch.
     struct paxos_entry *entries; // ring_entries of them, or LIMIT_MESSAGE_ENTRIES if more
-    struct cs_view *payloads;    // as many
+    struct shared **payloads;    // as many
+    struct cs_view views[LIMIT_MESSAGE_ENTRIES];
     struct cs_buffer frame;
-    struct cs_buffer record;
 };
 
 void output_init(struct output *output, const struct paxos_settings *settings);

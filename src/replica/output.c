@@ -19,7 +19,7 @@ void output_init(struct output *output, const struct paxos_settings *settings)
     count = count < LIMIT_MESSAGE_ENTRIES ? LIMIT_MESSAGE_ENTRIES : count;
     output->held = calloc(HELD_FRAMES_MAX, sizeof *output->held);
     output->entries = calloc(count, sizeof *output->entries);
-    output->payloads = calloc(count, sizeof *output->payloads);
+    output->payloads = calloc(count, sizeof(struct shared *));
     CHECK(output->held != NULL);
     CHECK(output->entries != NULL);
     CHECK(output->payloads != NULL);
@@ -31,7 +31,6 @@ void output_fini(struct output *output)
         buffer_fini(&output->held[i].bytes);
     }
     buffer_fini(&output->frame);
-    buffer_fini(&output->record);
     free(output->held);
     free(output->entries);
     free(output->payloads);
@@ -52,7 +51,7 @@ static void collect(struct replica *replica, cs_slot first, uint32_t count)
 void output_send_frame(struct replica *replica, uint32_t seat)
 {
     replica->callbacks.send_peer(replica->callbacks.context, seat,
-                                 view_of_buffer(&replica->output.frame));
+                                 &replica->output.frame);
 }
 
 /* The slot that the message's entries follow. */
@@ -68,20 +67,24 @@ static cs_slot entries_follow(const struct paxos_message *message)
     return message->entry_count == 0 ? 0 : message->log.from;
 }
 
-static void pack(struct replica *replica, const struct paxos_message *message)
+static void
+pack(struct replica *replica, const struct paxos_message *message, struct cs_buffer *out)
 {
     struct output *output = &replica->output;
     CHECK(message->to != replica->settings.core.seat);
     CHECK(message->to < replica->settings.core.member_count);
     CHECK(message->entry_count <= LIMIT_MESSAGE_ENTRIES);
     collect(replica, entries_follow(message) + 1, message->entry_count);
-    wire_pack_core(&output->frame, message, output->entries, output->payloads);
+    for (uint32_t i = 0; i < message->entry_count; i++) {
+        output->views[i] = shared_view(output->payloads[i]);
+    }
+    wire_pack_core(out, message, output->entries, output->views);
 }
 
 void output_send(struct replica *replica, const struct paxos_message *message)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
-    pack(replica, message);
+    pack(replica, message, &replica->output.frame);
     if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
         callbacks->send_urgent(callbacks->context, message->to,
                                view_of_buffer(&replica->output.frame));
@@ -115,11 +118,9 @@ void output_hold(struct replica *replica,
     }
     uint32_t at = (output->held_first + output->held_count) % HELD_FRAMES_MAX;
     struct held_frame *held = &output->held[at];
-    pack(replica, message);
+    pack(replica, message, &held->bytes);
     held->token = token;
     held->seat = message->to;
-    held->bytes.bytes = 0;
-    buffer_append(&held->bytes, output->frame.data, output->frame.bytes);
     output->held_count++;
 }
 
@@ -127,12 +128,12 @@ void output_send_held(struct replica *replica)
 {
     struct output *output = &replica->output;
     while (output->held_count > 0) {
-        const struct held_frame *held = &output->held[output->held_first];
+        struct held_frame *held = &output->held[output->held_first];
         if (held->token > replica->view.durable_token) {
             return;
         }
         replica->callbacks.send_peer(replica->callbacks.context, held->seat,
-                                     view_of_buffer(&held->bytes));
+                                     &held->bytes);
         output->held_first = (output->held_first + 1) % HELD_FRAMES_MAX;
         output->held_count--;
     }
@@ -145,11 +146,21 @@ void output_drop_held(struct replica *replica)
 
 /* ---- records ---- */
 
+/* The record's payloads are in output.payloads. */
+static void append(struct replica *replica,
+                   const struct paxos_persist *record,
+                   const struct paxos_entry *entries)
+{
+    struct queued_record *queued = queued_record_new(
+        record, entries, replica->output.payloads, paxos_config_of(replica->core),
+        paxos_watermarks_of(replica->core));
+    replica->callbacks.append_log(replica->callbacks.context, &queued);
+}
+
 void output_append(struct replica *replica, const struct paxos_persist *record)
 {
     collect(replica, record->first_slot, record->entry_count);
-    output_append_slots(replica, record, replica->output.entries,
-                        replica->output.payloads);
+    append(replica, record, replica->output.entries);
 }
 
 void output_append_slots(struct replica *replica,
@@ -157,11 +168,14 @@ void output_append_slots(struct replica *replica,
                          const struct paxos_entry *entries,
                          const struct cs_view *payloads)
 {
-    struct cs_buffer *bytes = &replica->output.record;
-    bytes->bytes = 0;
-    wal_pack_record(bytes, record, entries, payloads, paxos_config_of(replica->core),
-                    paxos_watermarks_of(replica->core));
-    replica->callbacks.append_log(replica->callbacks.context, view_of_buffer(bytes));
+    CHECK(record->entry_count <= LIMIT_MESSAGE_ENTRIES);
+    for (uint32_t i = 0; i < record->entry_count; i++) {
+        replica->output.payloads[i] = shared_copy(payloads[i]);
+    }
+    append(replica, record, entries);
+    for (uint32_t i = 0; i < record->entry_count; i++) {
+        shared_release(&replica->output.payloads[i]);
+    }
 }
 
 void output_note_watermarks(struct replica *replica)
@@ -178,5 +192,5 @@ void output_note_watermarks(struct replica *replica)
     }
     noted->at_ms = replica->now_ms;
     memcpy(noted->seats, now, sizeof noted->seats);
-    output_append_slots(replica, &RECORD, NULL, NULL);
+    output_append(replica, &RECORD);
 }

@@ -9,8 +9,7 @@ struct stored_payload {
     struct stored_payload *next;
     cs_slot slot;
     struct paxos_digest digest;
-    size_t bytes;
-    uint8_t data[];
+    struct shared *payload;
 };
 
 static struct stored_payload **chain_of(const struct payloads *payloads, cs_slot slot)
@@ -36,8 +35,9 @@ static void unlink_body(struct payloads *payloads, struct stored_payload *stored
         at = &(*at)->next;
     }
     *at = stored->next;
-    payloads->bytes -= stored->bytes;
+    payloads->bytes -= shared_view(stored->payload).bytes;
     payloads->count--;
+    shared_release(&stored->payload);
     free(stored);
 }
 
@@ -84,39 +84,38 @@ void payloads_fini(struct payloads *payloads)
 
 void payloads_put(struct payloads *payloads,
                   const struct paxos_entry *entry,
-                  struct cs_view payload,
+                  struct shared **payload,
                   const struct paxos_digest *in_log)
 {
     if (entry->slot <= payloads->base) {
+        shared_release(payload);
         return;
     }
     struct stored_payload *old = find(payloads, entry->slot, entry->digest);
     if (old != NULL) {
         unlink_body(payloads, old);
     }
-    struct stored_payload *stored = malloc(sizeof *stored + payload.bytes);
+    struct stored_payload *stored = malloc(sizeof *stored);
     CHECK(stored != NULL);
     stored->slot = entry->slot;
     stored->digest = entry->digest;
-    stored->bytes = payload.bytes;
-    if (payload.bytes > 0) {
-        memcpy(stored->data, payload.data, payload.bytes);
-    }
+    stored->payload = *payload;
+    *payload = NULL;
     struct stored_payload **chain = chain_of(payloads, entry->slot);
     stored->next = *chain;
     *chain = stored;
-    payloads->bytes += stored->bytes;
+    payloads->bytes += shared_view(stored->payload).bytes;
     payloads->count++;
     prune(payloads, entry->slot, in_log);
 }
 
-struct cs_view payloads_get(const struct payloads *payloads,
+struct shared *payloads_get(const struct payloads *payloads,
                             const struct paxos_entry *entry)
 {
     const struct stored_payload *stored = find(payloads, entry->slot, entry->digest);
     CHECK(stored != NULL);
-    CHECK(stored->bytes == entry->payload_bytes);
-    return view_of(stored->data, stored->bytes);
+    CHECK(shared_view(stored->payload).bytes == entry->payload_bytes);
+    return stored->payload;
 }
 
 bool payloads_has(const struct payloads *payloads, const struct paxos_entry *entry)

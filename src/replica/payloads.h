@@ -11,7 +11,7 @@
 #ifndef CONSENS_REPLICA_PAYLOADS_H
 #define CONSENS_REPLICA_PAYLOADS_H
 
-#include "base/bytes.h"
+#include "base/shared.h"
 
 #include <consens/paxos.h>
 
@@ -31,14 +31,14 @@ struct payloads {
 void payloads_init(struct payloads *payloads, uint64_t capacity, cs_slot base);
 void payloads_fini(struct payloads *payloads);
 
-/* Copies `payload`. `in_log`: the digest that the log has at this slot, or NULL. */
+/* Takes `payload`. `in_log`: the digest that the log has at this slot, or NULL. */
 void payloads_put(struct payloads *payloads,
                   const struct paxos_entry *entry,
-                  struct cs_view payload,
+                  struct shared **payload,
                   const struct paxos_digest *in_log);
 
-/* The payload must exist. The view is valid until the payload is dropped. */
-struct cs_view payloads_get(const struct payloads *payloads,
+/* The payload must exist. It is borrowed: retain it to use it after it is dropped. */
+struct shared *payloads_get(const struct payloads *payloads,
                             const struct paxos_entry *entry);
 bool payloads_has(const struct payloads *payloads, const struct paxos_entry *entry);
 

@@ -69,7 +69,7 @@ static void note_proposed(struct replica *replica, uint32_t count)
 static bool propose_batch(struct replica *replica)
 {
     struct write_pack pack = write_queue_pack(&replica->writes, &replica->settings);
-    cs_slot slot = effects_propose(replica, pack.payload,
+    cs_slot slot = effects_propose(replica, &replica->writes.builder.bytes,
                                    pack.seats_mask | replica->settling.slot_seats);
     if (slot == 0) {
         return false;
@@ -137,8 +137,7 @@ static void maybe_raise_level(struct replica *replica)
     }
     struct cs_buffer payload = {0};
     level_pack(&payload, level);
-    replica->levels.proposed_slot = effects_propose(replica, view_of_buffer(&payload), 0);
-    buffer_fini(&payload);
+    replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
 }
 
 /* ---- end of a turn ---- */

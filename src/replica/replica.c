@@ -131,7 +131,8 @@ bool replica_replay(struct replica *replica,
     if (is_next && !apply_entry(replica, entry, payload)) {
         return false;
     }
-    payloads_put(&replica->payloads, entry, payload, NULL);
+    struct shared *copy = shared_copy(payload);
+    payloads_put(&replica->payloads, entry, &copy, NULL);
     return true;
 }
 
@@ -163,7 +164,7 @@ static bool is_for_us(const struct replica *replica,
            from < replica->settings.core.member_count;
 }
 
-static void receive_core(struct replica *replica)
+static void receive_core(struct replica *replica, struct shared *owner)
 {
     struct paxos_message *message = &replica->frame.core;
     struct paxos_event event = {
@@ -175,13 +176,17 @@ static void receive_core(struct replica *replica)
         is_for_us(replica, message->from, message->to, message->cluster_id)) {
         saves_hold_for_fetch(replica, message->from);
     }
-    effects_step(replica, &event, replica->frame.payloads);
+    const struct event_payloads payloads = {replica->frame.payloads, owner};
+    effects_step(replica, &event, &payloads);
     if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
         log_repair_receive(replica, message, replica->frame.payloads);
     }
 }
 
-void replica_on_frame(struct replica *replica, struct cs_view bytes, uint64_t now_ms)
+void replica_on_frame(struct replica *replica,
+                      struct cs_view bytes,
+                      struct shared *owner,
+                      uint64_t now_ms)
 {
     replica->now_ms = now_ms;
     struct wire_frame *frame = &replica->frame;
@@ -199,7 +204,7 @@ void replica_on_frame(struct replica *replica, struct cs_view bytes, uint64_t no
         return;
     }
     if (frame->kind == WIRE_CORE) {
-        receive_core(replica);
+        receive_core(replica, owner);
         return;
     }
     const struct wire_forward *forward = &frame->forward;

@@ -15,6 +15,7 @@
 
 #include "replica/inspect.h"
 #include "snapshot/worker.h"
+#include "wal/queued.h"
 
 struct write_item;
 
@@ -31,12 +32,12 @@ struct replica_callbacks {
                     const struct paxos_event *event,
                     const struct paxos_effects *effects,
                     const struct paxos_view *view);
-    // The frame may be lost.
-    void (*send_peer)(void *context, uint32_t seat, struct cs_view frame);
+    // The frame may be lost. The callee may take its memory and leave the buffer zeroed.
+    void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
     // Sends a heartbeat, which should overtake other frames (E9). NULL: send_peer is used.
     void (*send_urgent)(void *context, uint32_t seat, struct cs_view frame);
     // Completed by replica_on_durable().
-    void (*append_log)(void *context, struct cs_view record);
+    void (*append_log)(void *context, struct queued_record **record);
     // Completed by replica_on_slice() with the same cookie.
     void (*read_log)(void *context,
                      cs_slot first,
@@ -116,7 +117,11 @@ cs_slot replica_replay_past(struct replica *replica, const struct wal_fault *fau
 
 /* ---- events of the network and the disk ---- */
 
-void replica_on_frame(struct replica *replica, struct cs_view bytes, uint64_t now_ms);
+/* `owner` holds the bytes, and the replica may retain it. NULL: the replica copies what it keeps. */
+void replica_on_frame(struct replica *replica,
+                      struct cs_view bytes,
+                      struct shared *owner,
+                      uint64_t now_ms);
 void replica_on_peer_lost(struct replica *replica, uint32_t seat, uint64_t now_ms);
 /* The record with this token and all earlier ones are durable. */
 void replica_on_durable(struct replica *replica,

@@ -127,6 +127,10 @@ struct write_pack write_queue_pack(struct write_queue *queue,
     struct batch_builder *builder = &queue->builder;
     struct write_pack pack = {0};
     batch_start(builder);
+    // Growing step by step would copy large commands again.
+    (void)buffer_reserve(&builder->bytes, queue->bytes < limits->batch_bytes_max
+                                              ? queue->bytes
+                                              : limits->batch_bytes_max);
     const struct write_item *item = NULL;
     TAILQ_FOREACH(item, &queue->items, in_queue)
     {

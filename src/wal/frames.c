@@ -1,5 +1,7 @@
 #include "wal/frames.h"
 
+#include "base/tsan.h"
+
 #include <stddef.h>
 #include <stdlib.h>
 
@@ -24,6 +26,22 @@ void frame_unpack(const struct frame *frame, void *out, size_t bytes)
 {
     CHECK(frame->body.bytes == bytes);
     memcpy(out, frame->body.data, bytes);
+}
+
+void frame_send_record(void *socket, struct queued_record **record)
+{
+    void *address = *record;
+    *record = NULL;
+    TSAN_HAND_OVER(address);
+    frame_send(socket, FRAME_RECORD, view_of(&address, sizeof address));
+}
+
+struct queued_record *frame_take_record(const struct frame *frame)
+{
+    void *address = NULL;
+    frame_unpack(frame, &address, sizeof address);
+    TSAN_TAKE_OVER(address);
+    return address;
 }
 
 /* ---- completions ------------------------------------------------------------------- */

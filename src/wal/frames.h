@@ -2,7 +2,7 @@
  * frames.h - the messages between the engine, the log thread and the helper. They never leave the
  * process, so structs are copied as they are. A frame is one byte of enum frame_kind and a body:
  *
- *   to the log thread    RECORDS     packed records (record.c)
+ *   to the log thread    RECORD      the address of a struct queued_record, with its ownership
  *                        READ        struct frame_read
  *                        BASE        struct wal_base
  *                        LIMIT       struct wal_limit
@@ -24,7 +24,7 @@
 #include "base/socket.h"
 
 enum frame_kind {
-    FRAME_RECORDS = 1,
+    FRAME_RECORD = 1,
     FRAME_READ,
     FRAME_BASE,
     FRAME_LIMIT,
@@ -58,6 +58,10 @@ void frame_send(void *socket, uint8_t kind, struct cs_view body);
 bool frame_receive(void *socket, zmq_msg_t *message, struct frame *out_frame);
 /* Copies a body that is a struct of `bytes`. */
 void frame_unpack(const struct frame *frame, void *out, size_t bytes);
+
+void frame_send_record(void *socket, struct queued_record **record);
+/* The caller owns the record. */
+struct queued_record *frame_take_record(const struct frame *frame);
 
 /* The caller still owns the completion's slice. */
 void frame_send_completion(void *socket, const struct wal_completion *completion);

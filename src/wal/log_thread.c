@@ -80,44 +80,6 @@ static void report_end_of_slow(const struct log_thread *log, uint64_t sync_us)
 
 /* ---- blocks ------------------------------------------------------------------------ */
 
-static size_t pending_bytes(const struct log_thread *log)
-{
-    return log->pending.bytes - log->pending_at;
-}
-
-/* The complete records for the next block. */
-static struct cs_view next_block(const struct log_thread *log)
-{
-    size_t body_max = wal_block_body_max(&log->settings);
-    struct cs_view all = view_of(log->pending.data + log->pending_at, pending_bytes(log));
-    if (all.bytes <= body_max) {
-        return all;
-    }
-    size_t taken = 0;
-    while (taken < all.bytes) {
-        size_t bytes = wal_record_bytes(view_of(all.data + taken, all.bytes - taken));
-        if (taken > 0 && taken + bytes > body_max) {
-            break;
-        }
-        taken += bytes;
-    }
-    return view_of(all.data, taken);
-}
-
-static void drop_pending(struct log_thread *log, size_t bytes)
-{
-    log->pending_at += bytes;
-    if (log->pending_at < log->pending.bytes) {
-        return;
-    }
-    log->pending_at = 0;
-    log->pending.bytes = 0;
-    // Frees the memory that a burst needed.
-    if (log->pending.capacity_bytes > WAL_BLOCK_BODY_MAX) {
-        buffer_fini(&log->pending);
-    }
-}
-
 static void begin_sync(struct log_thread *log)
 {
     atomic_store(log->sync_started_us, clock_now_us());
@@ -158,7 +120,8 @@ static void wait_for_segment(struct log_thread *log)
 
 static void commit(struct log_thread *log)
 {
-    struct cs_view records = next_block(log);
+    struct cs_view records = record_queue_pack(&log->pending, wal_block_body(log->wal),
+                                               wal_block_body_max(&log->settings));
     struct wal_commit done = {0};
     begin_sync(log);
     enum wal_status status = wal_commit(log->wal, records, &done);
@@ -176,7 +139,7 @@ static void commit(struct log_thread *log)
     log->has_waited = false;
     report_durable(log, sync_us);
     log->durable.bytes = 0; // counted once
-    drop_pending(log, records.bytes);
+    record_queue_drop(&log->pending, records.bytes);
     plan_after_commit(log);
     report_space(log);
 }
@@ -391,12 +354,14 @@ static void take_segment(struct log_thread *log, const struct frame_prepared *pr
 
 static void take_request(struct log_thread *log, const struct frame *frame)
 {
+    struct queued_record *record = NULL;
     struct frame_read read = {0};
     struct wal_base base = {0};
     struct wal_limit limit = {0};
     switch ((enum frame_kind)frame->kind) {
-    case FRAME_RECORDS:
-        buffer_append(&log->pending, frame->body.data, frame->body.bytes);
+    case FRAME_RECORD:
+        record = frame_take_record(frame);
+        record_queue_push(&log->pending, &record);
         break;
     case FRAME_READ:
         frame_unpack(frame, &read, sizeof read);
@@ -430,7 +395,7 @@ static void drain_engine(struct log_thread *log)
     struct frame frame = {0};
     CHECK(zmq_msg_init(&message) == 0);
     for (int i = 0; i < DRAIN_MAX && !log->is_stopping; i++) {
-        bool is_enough = pending_bytes(log) >= body_max && !log->is_waiting;
+        bool is_enough = log->pending.bytes >= body_max && !log->is_waiting;
         if (is_enough || !frame_receive(log->engine, &message, &frame)) {
             break;
         }
@@ -465,7 +430,7 @@ static bool is_due(uint64_t at_ms)
 static bool do_next(struct log_thread *log)
 {
     if (log->has_failed) {
-        drop_pending(log, pending_bytes(log));
+        record_queue_drop(&log->pending, log->pending.bytes);
         if (log->read_count > 0) {
             serve_read(log);
             return true;
@@ -487,7 +452,7 @@ static bool do_next(struct log_thread *log)
     if (has_old_files) {
         remove_old_file(log); // one at a time: this may take long
     }
-    bool can_commit = pending_bytes(log) > 0 && !log->is_waiting;
+    bool can_commit = log->pending.bytes > 0 && !log->is_waiting;
     bool must_seal = !can_commit && wal_wants_seal(log->wal) && is_due(log->seal_at_ms);
     if (can_commit) {
         commit(log);
@@ -590,7 +555,7 @@ void *log_thread_run(void *context)
     }
     stop_helper(log);
     finish(log);
-    buffer_fini(&log->pending);
+    record_queue_drop(&log->pending, log->pending.bytes);
     (void)zmq_close(log->engine);
     (void)zmq_close(log->helper);
     return NULL;

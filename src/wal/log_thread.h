@@ -28,8 +28,7 @@ struct log_thread {
     struct wal_limit limit;
     char shortage[160]; // why the disk is too small for the limit, or ""
 
-    struct cs_buffer pending; // records to commit, from pending_at on
-    size_t pending_at;
+    struct record_queue pending;                   // records to commit
     struct frame_read reads[LOG_THREAD_READS_MAX]; // a ring
     uint32_t read_first;
     uint32_t read_count;

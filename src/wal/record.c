@@ -100,25 +100,29 @@ static uint8_t *put_entry(uint8_t *at, const struct paxos_entry *entry)
     return at;
 }
 
-void wal_pack_record(struct cs_buffer *out,
-                     const struct paxos_persist *persist,
-                     const struct paxos_entry *entries,
-                     const struct cs_view *payloads,
-                     const struct paxos_config *config,
-                     const struct paxos_watermark *watermarks)
+size_t record_prefix_bytes(const struct paxos_persist *persist)
+{
+    return RECORD_HEAD_BYTES + (size_t)persist->entry_count * RECORD_ENTRY_BYTES +
+           (record_has_state(persist->kind) ? (size_t)RECORD_STATE_BYTES : 0);
+}
+
+size_t record_pack_prefix(uint8_t *to,
+                          const struct paxos_persist *persist,
+                          const struct paxos_entry *entries,
+                          const struct paxos_config *config,
+                          const struct paxos_watermark *watermarks)
 {
     bool has_state = record_has_state(persist->kind);
     CHECK(has_state || record_writes_slots(persist->kind));
     CHECK(persist->entry_count == 0 || record_writes_slots(persist->kind));
-    size_t exact = RECORD_HEAD_BYTES + (has_state ? (size_t)RECORD_STATE_BYTES : 0);
+    size_t exact = record_prefix_bytes(persist);
     for (uint32_t i = 0; i < persist->entry_count; i++) {
         CHECK(entries[i].slot == persist->first_slot + i);
-        CHECK(entries[i].payload_bytes == payloads[i].bytes);
-        exact += RECORD_ENTRY_BYTES + payloads[i].bytes;
+        exact += entries[i].payload_bytes;
     }
     size_t bytes = aligned(exact);
     CHECK(bytes <= UINT32_MAX);
-    uint8_t *at = put_head(buffer_extend(out, bytes), persist, bytes);
+    uint8_t *at = put_head(to, persist, bytes);
     if (has_state) {
         record_pack_state(at, config, watermarks);
         at += RECORD_STATE_BYTES;
@@ -126,13 +130,25 @@ void wal_pack_record(struct cs_buffer *out,
     for (uint32_t i = 0; i < persist->entry_count; i++) {
         at = put_entry(at, &entries[i]);
     }
+    return bytes;
+}
+
+void wal_pack_record(struct cs_buffer *out,
+                     const struct paxos_persist *persist,
+                     const struct paxos_entry *entries,
+                     const struct cs_view *payloads,
+                     const struct paxos_config *config,
+                     const struct paxos_watermark *watermarks)
+{
+    size_t start = out->bytes;
+    uint8_t *prefix = buffer_extend(out, record_prefix_bytes(persist));
+    size_t end = start + record_pack_prefix(prefix, persist, entries, config, watermarks);
     for (uint32_t i = 0; i < persist->entry_count; i++) {
-        if (payloads[i].bytes > 0) {
-            memcpy(at, payloads[i].data, payloads[i].bytes);
-            at += payloads[i].bytes;
-        }
+        CHECK(entries[i].payload_bytes == payloads[i].bytes);
+        buffer_append(out, payloads[i].data, payloads[i].bytes);
     }
-    memset(at, 0, bytes - exact);
+    size_t padding_bytes = end - out->bytes;
+    memset(buffer_extend(out, padding_bytes), 0, padding_bytes);
 }
 
 /*

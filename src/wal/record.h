@@ -1,6 +1,6 @@
 /*
  * record.h - a record: one change that the core asked to persist, with its entries.
- * wal_pack_record() (wal.h) packs it. record.c begins with the byte layout.
+ * queued.h and wal_pack_record() pack it. record.c begins with the byte layout.
  *
  * Thread: any.
  */
@@ -28,6 +28,15 @@ struct record { // views into the bytes it was unpacked from
     struct cs_view entries;
     struct cs_view payloads;
 };
+
+/* The size of a record without its payloads and padding. */
+size_t record_prefix_bytes(const struct paxos_persist *persist);
+/* Packs that part, and returns the size of the whole record. */
+size_t record_pack_prefix(uint8_t *to,
+                          const struct paxos_persist *persist,
+                          const struct paxos_entry *entries,
+                          const struct paxos_config *config,
+                          const struct paxos_watermark *watermarks);
 
 /* Unpacks the first record of `bytes`. Returns false if it is invalid. */
 bool record_unpack(struct cs_view bytes, struct record *out_record);

@@ -153,10 +153,9 @@ void *wal_thread_socket(struct wal_thread *thread)
     return thread->socket;
 }
 
-void wal_thread_append(struct wal_thread *thread, struct cs_view records)
+void wal_thread_append(struct wal_thread *thread, struct queued_record **record)
 {
-    CHECK(records.bytes > 0);
-    frame_send(thread->socket, FRAME_RECORDS, records);
+    frame_send_record(thread->socket, record);
 }
 
 void wal_thread_read(struct wal_thread *thread,

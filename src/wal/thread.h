@@ -2,15 +2,15 @@
  * thread.h - runs the log on its own thread: the engine sends records and receives completions.
  *
  * The log thread writes all queued records as one block with one sync (group commit) and sends one
- * completion for them. A helper thread preallocates segments. Only bytes cross between the threads;
- * frames.h lists the messages.
+ * completion for them. A helper thread preallocates segments. frames.h lists the messages between
+ * the threads.
  *
  * Thread: wal_thread_* by the engine only.
  */
 #ifndef CONSENS_WAL_THREAD_H
 #define CONSENS_WAL_THREAD_H
 
-#include "base/bytes.h"
+#include "wal/queued.h"
 #include "wal/wal.h"
 
 struct wal_thread;
@@ -65,10 +65,10 @@ struct wal_thread *wal_thread_start(void *zmq_context,
 /* The ZeroMQ socket to poll for completions. */
 void *wal_thread_socket(struct wal_thread *thread);
 /*
- * Queues packed records, each of at most wal_block_body_max() bytes. Never blocks. The queue needs
+ * Queues a record of at most wal_block_body_max() bytes. Never blocks. The queue needs
  * no limit: the core stops proposing when the disk lags (A7).
  */
-void wal_thread_append(struct wal_thread *thread, struct cs_view records);
+void wal_thread_append(struct wal_thread *thread, struct queued_record **record);
 /* Requests a slice (wal_read()). The completion carries the same cookie. */
 void wal_thread_read(struct wal_thread *thread,
                      cs_slot first,

@@ -18,13 +18,9 @@ size_t wal_block_body_max(const struct wal_settings *settings)
     return half < WAL_BLOCK_BODY_MAX ? (size_t)half : (size_t)WAL_BLOCK_BODY_MAX;
 }
 
-size_t wal_record_bytes(struct cs_view records)
+uint8_t *wal_block_body(struct wal *wal)
 {
-    CHECK(records.bytes >= RECORD_HEAD_BYTES);
-    size_t bytes = load_u32(records.data);
-    CHECK(bytes >= RECORD_HEAD_BYTES);
-    CHECK(bytes <= records.bytes);
-    return bytes;
+    return wal->buffer + BLOCK_HEADER_BYTES;
 }
 
 /* ---- segments ---------------------------------------------------------------------- */
@@ -411,7 +407,9 @@ wal_commit(struct wal *wal, struct cs_view records, struct wal_commit *out_commi
     bool needs_superblock = false;
     struct wal_block_plan plan = plan_records(records, &after, &needs_superblock);
     plan.is_durable = wal->settings.durability == WAL_SYNC;
-    memcpy(wal->buffer + BLOCK_HEADER_BYTES, records.data, records.bytes);
+    if (records.data != wal_block_body(wal)) {
+        memcpy(wal_block_body(wal), records.data, records.bytes);
+    }
     enum wal_status status = wal_write_block(wal, &plan, &after);
     wal->cannot_begin = status == WAL_FULL && wal->ready_count > 0;
     if (wal->cannot_begin) {

@@ -192,13 +192,15 @@ void wal_pack_record(struct cs_buffer *out,
                      const struct paxos_config *config,
                      const struct paxos_watermark *watermarks);
 
-/* The size of the first of these packed records. */
-size_t wal_record_bytes(struct cs_view records);
-
 enum { WAL_BLOCK_BODY_MAX = 24 * 1024 * 1024 };
 
 /* The maximum size of the records of one commit. */
 size_t wal_block_body_max(const struct wal_settings *settings);
+/*
+ * Space for that many bytes. wal_commit() does not copy records that are packed here. Any other
+ * call that writes may change its content.
+ */
+uint8_t *wal_block_body(struct wal *wal);
 
 struct wal_commit {
     uint64_t token; // of the last record

@@ -70,7 +70,7 @@ static void check_record(const struct record *record, struct cs_view rest)
     static struct cs_buffer packed;
     CHECK(record->bytes >= RECORD_HEAD_BYTES);
     CHECK(record->bytes <= rest.bytes);
-    CHECK(wal_record_bytes(rest) == record->bytes);
+    CHECK(load_u32(rest.data) == record->bytes);
     packed.bytes = 0;
     pack_again(record, &packed);
     CHECK(packed.bytes == record->bytes);

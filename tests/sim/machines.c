@@ -39,7 +39,7 @@ struct paxos_id machines_draw_id(struct machines *machines)
 
 /* ---- the replica's callbacks ---- */
 
-static void send_peer(void *context, uint32_t seat, struct cs_view bytes)
+static void send_peer(void *context, uint32_t seat, struct cs_buffer *bytes)
 {
     struct machines *machines = ((struct machine *)context)->machines;
     struct machine *to = &machines->at[seat];
@@ -53,15 +53,18 @@ static void send_peer(void *context, uint32_t seat, struct cs_view bytes)
         struct machine_frame *frame = &to->frames[to->frame_count++];
         frame->at_us = machines->world->now_us + delay_us;
         frame->bytes.bytes = 0;
-        buffer_append(&frame->bytes, bytes.data, bytes.bytes);
+        buffer_append(&frame->bytes, bytes->data, bytes->bytes);
     }
 }
 
-static void append_log(void *context, struct cs_view record)
+static void append_log(void *context, struct queued_record **queued)
 {
     struct machine *machine = context;
-    report_hash_bytes(machine->machines->world, record);
-    buffer_append(&machine->records, record.data, record.bytes);
+    size_t bytes = queued_record_bytes(*queued);
+    uint8_t *record = buffer_extend(&machine->records, bytes);
+    queued_record_pack(*queued, record);
+    queued_record_destroy(queued);
+    report_hash_bytes(machine->machines->world, view_of(record, bytes));
 }
 
 static void read_log(void *context,
@@ -278,7 +281,7 @@ static void deliver_frames(struct machine *machine)
             machine->frames[i] = machine->frames[kept];
             machine->frames[kept++] = frame;
         } else if (machine->replica != NULL) {
-            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes),
+            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), NULL,
                              now_ms(machine));
         }
     }

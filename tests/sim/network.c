@@ -238,9 +238,10 @@ send(const struct port_context *port, uint32_t to, bool is_urgent, struct cs_vie
     maybe_double(world, index, trouble == TROUBLE_DOUBLED);
 }
 
-void network_send(void *context, uint32_t to, struct cs_view bytes)
+void network_send(void *context, uint32_t to, struct cs_buffer *frame)
 {
-    send(context, to, false, bytes);
+    send(context, to, false, view_of_buffer(frame));
+    buffer_fini(frame); // as a server takes a large one
 }
 
 void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)

@@ -5,7 +5,7 @@
 
 #include <stdlib.h>
 
-static void append_log(void *context, struct cs_view records);
+static void append_log(void *context, struct queued_record **queued);
 static void read_log(void *context,
                      cs_slot first,
                      cs_slot last,
@@ -438,6 +438,15 @@ static void take_slice(struct node *node, uint32_t index, uint64_t now_ms)
     *read = (struct log_read){0};
 }
 
+/* The replica may retain every frame, as it does large ones in a server. */
+static void
+take_frame(struct replica *replica, const struct cs_buffer *bytes, uint64_t now_ms)
+{
+    struct shared *frame = shared_copy(view_of_buffer(bytes));
+    replica_on_frame(replica, shared_view(frame), frame, now_ms);
+    shared_release(&frame);
+}
+
 static void take_item(struct world *world,
                       struct node *node,
                       const struct inbox_item *item,
@@ -446,8 +455,7 @@ static void take_item(struct world *world,
     struct replica *replica = node->replica;
     switch ((enum inbox_kind)item->kind) {
     case INBOX_FRAME:
-        replica_on_frame(
-            replica, view_of_buffer(&world->network.frames[item->index].bytes), now_ms);
+        take_frame(replica, &world->network.frames[item->index].bytes, now_ms);
         network_release(&world->network, item->index);
         return;
     case INBOX_DURABLE:
@@ -537,8 +545,12 @@ void node_turn(struct world *world, struct node *node)
 
 /* ---- callbacks ---- */
 
-static void append_log(void *context, struct cs_view records)
+static void append_log(void *context, struct queued_record **queued)
 {
+    struct cs_buffer packed = {0};
+    queued_record_pack(*queued, buffer_extend(&packed, queued_record_bytes(*queued)));
+    queued_record_destroy(queued);
+    struct cs_view records = view_of_buffer(&packed);
     const struct port_context *port = context;
     report_hash_bytes(port->world, records);
     struct record record = {0};
@@ -547,6 +559,7 @@ static void append_log(void *context, struct cs_view records)
         judge_append(port->world, port->node);
     }
     logging_append(port->world, port->node, records);
+    buffer_fini(&packed);
 }
 
 static void read_log(void *context,

@@ -406,7 +406,7 @@ void network_fini(struct network *network);
 const char *network_type_name(uint32_t type); // of frames
 void network_trace_troubles(const struct world *world);
 /* A replica's callbacks. */
-void network_send(void *context, uint32_t to, struct cs_view bytes);
+void network_send(void *context, uint32_t to, struct cs_buffer *frame);
 void network_send_urgent(void *context, uint32_t to, struct cs_view bytes);
 void network_arrive(struct world *world, uint32_t frame_index);
 void network_release(struct network *network, uint32_t frame_index);

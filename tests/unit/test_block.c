@@ -157,9 +157,8 @@ static void records_are_unpacked_as_packed(void **state)
     struct cs_view rest = view_of_buffer(&packed);
     for (size_t i = 0; i < 5; i++) {
         struct record record;
-        assert_int_equal(wal_record_bytes(rest) % 8, 0);
         assert_true(record_unpack(rest, &record));
-        assert_int_equal(record.bytes, wal_record_bytes(rest));
+        assert_int_equal(record.bytes % 8, 0);
         assert_int_equal(record.persist.kind, KINDS[i]);
         assert_int_equal(record.persist.token, i + 1);
         assert_int_equal(record.persist.entry_count, COUNTS[i]);

@@ -27,7 +27,8 @@ static void put(struct payloads *payloads,
                 const struct paxos_digest *in_log)
 {
     struct paxos_entry entry = entry_of(slot, (uint64_t)text[0], (uint32_t)strlen(text));
-    payloads_put(payloads, &entry, view_of_text(text), in_log);
+    struct shared *payload = shared_copy(view_of_text(text));
+    payloads_put(payloads, &entry, &payload, in_log);
 }
 
 static bool has(const struct payloads *payloads, cs_slot slot, char letter)
@@ -44,7 +45,7 @@ static void payloads_gives_back_what_was_put(void **state)
     put(&payloads, 1, "alpha", NULL);
     put(&payloads, 2, "beta", NULL);
     struct paxos_entry entry = entry_of(2, 'b', 4);
-    struct cs_view payload = payloads_get(&payloads, &entry);
+    struct cs_view payload = shared_view(payloads_get(&payloads, &entry));
     assert_int_equal(payload.bytes, 4);
     assert_memory_equal(payload.data, "beta", 4);
     assert_int_equal(payloads.bytes, 9);
@@ -130,9 +131,34 @@ static void payloads_never_goes_back(void **state)
     payloads_fini(&payloads);
 }
 
+static void count_call(void *count)
+{
+    ++*(int *)count;
+}
+
+static void a_frame_is_kept_only_for_a_payload_of_half_its_size(void **state)
+{
+    (void)state;
+    static const char FRAME[] = "headbody";
+    int free_count = 0;
+    struct shared *frame = shared_adopt(view_of_text(FRAME), count_call, &free_count);
+    struct shared *small = shared_keep_part(frame, view_of(FRAME + 5, 3));
+    struct shared *large = shared_keep_part(frame, view_of(FRAME + 4, 4));
+    struct shared *again = shared_retain(large);
+    shared_release(&frame);
+    shared_release(&large);
+    assert_int_equal(free_count, 0);
+    assert_ptr_equal(shared_view(again).data, FRAME + 4);
+    shared_release(&again);
+    assert_int_equal(free_count, 1);
+    assert_true(view_is_text(shared_view(small), "ody"));
+    shared_release(&small);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_frame_is_kept_only_for_a_payload_of_half_its_size),
         cmocka_unit_test(payloads_gives_back_what_was_put),
         cmocka_unit_test(payloads_keeps_two_of_one_slot),
         cmocka_unit_test(payloads_puts_the_same_body_once),

@@ -4,6 +4,7 @@
  * for, and a closed connection is told.
  */
 #include "base/clock.h"
+#include "peers/peer.h"
 #include "peers/peers.h"
 
 #include <setjmp.h>
@@ -17,7 +18,7 @@
 enum {
     PATIENCE_MS = 5000,
     MARK_MS = 500,
-    FRAME_BYTES_MAX = 4096,
+    FRAME_BYTES_MAX = PEER_LARGE_FRAME_BYTES,
     QUEUE_MAX = 100,
     BREAK_MS = 2500
 };
@@ -172,6 +173,30 @@ static void frames_arrive_both_ways(void **state)
     assert_memory_equal(frame.data, "to zero", 7);
 }
 
+static void a_large_frame_changes_its_owner_and_outlives_the_sockets(void **state)
+{
+    struct world *world = *state;
+    struct cs_buffer sent = {0};
+    (void)buffer_extend(&sent, FRAME_BYTES_MAX);
+    memset(sent.data, 'x', sent.bytes);
+    peers_send_buffer(world->peers[0], 1, &sent); // lost: the peer is absent
+    assert_null(sent.data);
+    open_node(world, 1);
+    settle(world, 0);
+    assert_null(peers_share_frame(world->peers[1]));
+    memset(buffer_extend(&sent, FRAME_BYTES_MAX), 'y', FRAME_BYTES_MAX);
+    peers_send_buffer(world->peers[0], 1, &sent);
+    assert_null(sent.data);
+    struct cs_view frame = exchange(world, 0, "small"); // it follows the large one
+    assert_int_equal(frame.bytes, FRAME_BYTES_MAX);
+    struct shared *kept = peers_share_frame(world->peers[1]);
+    peers_close(&world->peers[1]);
+    assert_ptr_equal(shared_view(kept).data, frame.data);
+    assert_int_equal(shared_view(kept).bytes, FRAME_BYTES_MAX);
+    assert_true(frame.data[0] == 'y' && frame.data[FRAME_BYTES_MAX - 1] == 'y');
+    shared_release(&kept);
+}
+
 static void frames_of_a_node_that_is_cut_off_are_dropped(void **state)
 {
     struct world *world = *state;
@@ -315,6 +340,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(frames_arrive_both_ways, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_large_frame_changes_its_owner_and_outlives_the_sockets, set_up, tear_down),
         cmocka_unit_test_setup_teardown(frames_of_a_node_that_is_cut_off_are_dropped,
                                         set_up, tear_down),
         cmocka_unit_test_setup_teardown(frames_to_an_absent_peer_are_lost_at_once, set_up,

@@ -18,8 +18,9 @@ static const char *const NAMES[NODES_MAX] = {"n1", "n2", "n3", "n4", "n5"};
 
 /* ---- callbacks ---- */
 
-static void send_peer(void *context, uint32_t seat, struct cs_view bytes)
+static void send_peer(void *context, uint32_t seat, struct cs_buffer *buffer)
 {
+    struct cs_view bytes = view_of_buffer(buffer);
     struct nodes_node *node = context;
     struct nodes *nodes = node->nodes;
     struct wire_frame *frame = calloc(1, sizeof *frame);
@@ -77,9 +78,8 @@ static void forget_replaced(struct nodes_node *node, const struct paxos_persist 
 }
 
 /* Keeps what the log would: the core's entries as they are now. */
-static void append_log(void *context, struct cs_view records)
+static void keep_record(struct nodes_node *node, struct cs_view records)
 {
-    struct nodes_node *node = context;
     const struct replica *replica = node->replica;
     assert_true(records.bytes > 0);
     struct record record = {0};
@@ -97,10 +97,20 @@ static void append_log(void *context, struct cs_view records)
         CHECK(slot < NODES_SLOTS_MAX);
         struct nodes_entry *kept = &node->log[slot];
         kept->entry = *paxos_entry_at(replica->core, slot);
-        struct cs_view payload = payloads_get(&replica->payloads, &kept->entry);
+        struct cs_view payload =
+            shared_view(payloads_get(&replica->payloads, &kept->entry));
         kept->payload.bytes = 0;
         buffer_append(&kept->payload, payload.data, payload.bytes);
     }
+}
+
+static void append_log(void *context, struct queued_record **queued)
+{
+    struct cs_buffer packed = {0};
+    queued_record_pack(*queued, buffer_extend(&packed, queued_record_bytes(*queued)));
+    queued_record_destroy(queued);
+    keep_record(context, view_of_buffer(&packed));
+    buffer_fini(&packed);
 }
 
 static void read_log(void *context,
@@ -402,7 +412,7 @@ static void deliver_first(struct nodes *nodes)
     nodes->frame_first = (nodes->frame_first + 1) % NODES_FRAMES_MAX;
     nodes->frame_count--;
     if (replica != NULL) {
-        replica_on_frame(replica, view_of_buffer(&bytes), nodes->now_ms);
+        replica_on_frame(replica, view_of_buffer(&bytes), NULL, nodes->now_ms);
         service_flush(nodes->node[frame_to].service, nodes->now_ms);
     }
     buffer_fini(&bytes);
@@ -561,5 +571,5 @@ enum cs_status nodes_status_of(const struct nodes *nodes, uint64_t ticket)
 
 void nodes_deliver(struct nodes *nodes, uint32_t seat, struct cs_view bytes)
 {
-    replica_on_frame(nodes->node[seat].replica, bytes, nodes->now_ms);
+    replica_on_frame(nodes->node[seat].replica, bytes, NULL, nodes->now_ms);
 }

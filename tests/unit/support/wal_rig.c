@@ -1,6 +1,8 @@
 #include "unit/support/wal_rig.h"
 
+#include "base/check.h"
 #include "base/clock.h"
+#include "wal/record.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -45,10 +47,36 @@ void wal_rig_start(struct wal_rig *rig)
     assert_null(log->wal);
 }
 
+/* Queues the twin's record, which must pack to the same bytes again. */
 static void queue_records(struct wal_rig *rig)
 {
-    wal_thread_append(rig->thread, view_of_buffer(&rig->log->records));
-    rig->log->records.bytes = 0;
+    struct cs_buffer *packed = &rig->log->records;
+    struct record record = {0};
+    assert_true(record_unpack(view_of_buffer(packed), &record));
+    uint32_t count = record.persist.entry_count;
+    struct paxos_entry *entries = calloc(count + 1, sizeof *entries);
+    struct shared **payloads = calloc(count + 1, sizeof(struct shared *));
+    uint8_t *again = malloc(packed->bytes);
+    CHECK(entries != NULL && payloads != NULL && again != NULL);
+    struct record_cursor cursor = record_entries(&record);
+    struct cs_view payload = {0};
+    for (uint32_t i = 0; record_take_entry(&cursor, &entries[i], &payload); i++) {
+        payloads[i] = shared_copy(payload);
+    }
+    const struct twin *twin = rig->log->twin;
+    struct queued_record *queued = queued_record_new(&record.persist, entries, payloads,
+                                                     &twin->config, twin->watermarks);
+    for (uint32_t i = 0; i < count; i++) {
+        shared_release(&payloads[i]);
+    }
+    assert_int_equal(queued_record_bytes(queued), packed->bytes);
+    queued_record_pack(queued, again);
+    assert_int_equal(memcmp(again, packed->data, packed->bytes), 0);
+    wal_thread_append(rig->thread, &queued);
+    packed->bytes = 0;
+    free(again);
+    free(payloads);
+    free(entries);
 }
 
 void wal_rig_append(struct wal_rig *rig, uint32_t count, uint32_t payload_bytes)

@@ -1,0 +1,94 @@
+#include "base/shared.h"
+
+#include "base/check.h"
+
+#include <stdatomic.h>
+#include <stdlib.h>
+
+struct shared {
+    atomic_size_t reference_count;
+    struct cs_view view;
+    void (*free_owner)(void *owner); // NULL: the bytes are in `copy`
+    void *owner;
+    uint8_t copy[];
+};
+
+static struct shared *allocate(size_t copy_bytes)
+{
+    struct shared *shared = malloc(sizeof *shared + copy_bytes);
+    CHECK(shared != NULL);
+    atomic_init(&shared->reference_count, 1);
+    shared->view = view_of(shared->copy, copy_bytes);
+    shared->free_owner = NULL;
+    shared->owner = NULL;
+    return shared;
+}
+
+struct shared *shared_copy(struct cs_view bytes)
+{
+    struct shared *shared = allocate(bytes.bytes);
+    if (bytes.bytes > 0) {
+        memcpy(shared->copy, bytes.data, bytes.bytes);
+    }
+    return shared;
+}
+
+struct shared *
+shared_adopt(struct cs_view bytes, void (*free_owner)(void *owner), void *owner)
+{
+    struct shared *shared = allocate(0);
+    shared->view = bytes;
+    shared->free_owner = free_owner;
+    shared->owner = owner;
+    return shared;
+}
+
+struct shared *shared_take_buffer(struct cs_buffer *buffer)
+{
+    size_t bytes = buffer->bytes;
+    CHECK(bytes > 0);
+    uint8_t *data = realloc(buffer->data, bytes); // frees the unused capacity
+    CHECK(data != NULL);
+    *buffer = (struct cs_buffer){0};
+    return shared_adopt(view_of(data, bytes), free, data);
+}
+
+static void release_whole(void *owner)
+{
+    struct shared *whole = owner;
+    shared_release(&whole);
+}
+
+struct shared *shared_keep_part(struct shared *whole, struct cs_view part)
+{
+    if (whole == NULL || whole->view.bytes > 2 * part.bytes) {
+        return shared_copy(part);
+    }
+    CHECK(part.data >= whole->view.data);
+    CHECK(part.data + part.bytes <= whole->view.data + whole->view.bytes);
+    return shared_adopt(part, release_whole, shared_retain(whole));
+}
+
+struct shared *shared_retain(struct shared *shared)
+{
+    atomic_fetch_add(&shared->reference_count, 1);
+    return shared;
+}
+
+void shared_release(struct shared **shared)
+{
+    struct shared *self = *shared;
+    *shared = NULL;
+    if (self == NULL || atomic_fetch_sub(&self->reference_count, 1) > 1) {
+        return;
+    }
+    if (self->free_owner != NULL) {
+        self->free_owner(self->owner);
+    }
+    free(self);
+}
+
+struct cs_view shared_view(const struct shared *shared)
+{
+    return shared->view;
+}
