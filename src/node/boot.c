@@ -22,6 +22,7 @@
 
 enum {
     READY_SEGMENTS = 2, // log segments that are preallocated
+    EAGER_SLOTS = 2,    // one is being synced while the next one travels (A7)
     // The core's intervals, in heartbeats (50 ms by default).
     IDLE_BEATS = 4,
     RESEND_BEATS = 2,
@@ -418,6 +419,7 @@ static void create_replica(struct engine *engine)
         .request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING,
         .batch_commands_max = LIMIT_BATCH_COMMANDS,
         .batch_bytes_max = LIMIT_BATCH_BYTES,
+        .eager_slots_max = EAGER_SLOTS,
         .snapshot_log_bytes = LIMIT_LOG_BYTES,
         .segment_bytes = engine->settings->log_segment_bytes,
         .history_bytes = engine->settings->limit_history_bytes,

@@ -31,8 +31,8 @@ struct replica_settings {
     uint32_t requests_waiting_max;
     uint64_t request_bytes_waiting_max;
     uint32_t batch_commands_max;
-    uint64_t batch_bytes_max;     // unless it has one command; at most LIMIT_ENTRY_BYTES
-    uint32_t slots_in_flight_max; // proposed, not decided; 0: only the core's window
+    uint64_t batch_bytes_max; // unless it has one command; at most LIMIT_ENTRY_BYTES
+    uint32_t eager_slots_max; // in flight, before small batches wait to grow (A7); 0: any
     uint32_t turn_work;       // for decided commands, and for reads (Q1); 0: WORK_OF_TURN
     uint64_t history_bytes;   // of the state machine; 0: LIMIT_HISTORY_BYTES
     uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS

@@ -28,6 +28,8 @@ struct levels {
 
 /* When a leader must propose a slot to expire the next key; UINT64_MAX: it need not. */
 uint64_t proposals_next_expiry_ms(const struct replica *replica);
+/* When a leader must propose the small batch that it holds back; UINT64_MAX: it has none. */
+uint64_t proposals_next_batch_ms(const struct replica *replica);
 
 /* ---- forward.c: writes between nodes ---- */
 
@@ -429,6 +431,7 @@ struct replica {
     struct backlog backlog;
 
     struct write_queue writes;
+    uint64_t gather_until_ms; // a small batch may wait until then (A7)
     struct forwarding forwarding;
     struct settling settling;
     struct log_repair repair;

@@ -8,8 +8,10 @@
 #include "replica/internal.h"
 
 enum {
-    ASK_AGAIN_BEATS = 4, // heartbeats between requests for an empty slot
-    UNLOGGED_MS = 500,   // a new leader loses this plus a round: under 1 s (K2)
+    ASK_AGAIN_BEATS = 4,      // heartbeats between requests for an empty slot
+    UNLOGGED_MS = 500,        // a new leader loses this plus a round: under 1 s (K2)
+    GATHER_MS = 2,            // after a proposal: the longest wait of a small batch
+    GATHER_BYTES = 32 * 1024, // a larger batch costs far more than its slot
 };
 
 struct write_item *replica_new_write(struct replica *replica,
@@ -78,17 +80,35 @@ static bool propose_batch(struct replica *replica)
     note_proposed(replica, pack.count);
     growth_note_proposed(replica, pack.count, pack.payload.bytes);
     replica->settling.slot_seats = 0;
+    replica->gather_until_ms = replica->now_ms + GATHER_MS;
     return true;
+}
+
+/*
+ * Each slot costs messages and syncs, so a busy leader lets a small batch grow until a slot is
+ * decided. The time limit keeps a long round trip from adding to the latency (A7).
+ */
+static bool is_gathering(const struct replica *replica)
+{
+    const struct replica_settings *settings = &replica->settings;
+    const struct write_queue *queue = &replica->writes;
+    uint64_t in_flight = replica->view.length - replica->view.decided;
+    return settings->eager_slots_max > 0 && in_flight >= settings->eager_slots_max &&
+           replica->now_ms < replica->gather_until_ms && !TAILQ_EMPTY(&queue->items) &&
+           queue->own_count + queue->foreign_count < settings->batch_commands_max &&
+           queue->bytes < GATHER_BYTES && queue->bytes < settings->batch_bytes_max;
+}
+
+uint64_t proposals_next_batch_ms(const struct replica *replica)
+{
+    return is_gathering(replica) ? replica->gather_until_ms : UINT64_MAX;
 }
 
 static void propose_queue(struct replica *replica)
 {
-    uint32_t in_flight_max = replica->settings.slots_in_flight_max;
     while ((!TAILQ_EMPTY(&replica->writes.items) || replica->settling.slot_seats != 0) &&
            replica->view.can_propose && replica->backlog.count == 0) {
-        uint64_t in_flight = replica->view.length - replica->view.decided;
-        bool is_full = in_flight_max > 0 && in_flight >= in_flight_max;
-        if (is_full || !propose_batch(replica)) {
+        if (is_gathering(replica) || !propose_batch(replica)) {
             return;
         }
     }

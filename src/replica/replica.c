@@ -433,6 +433,8 @@ uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)
     next_ms = save_ms < next_ms ? save_ms : next_ms;
     uint64_t expiry_ms = proposals_next_expiry_ms(replica);
     next_ms = expiry_ms < next_ms ? expiry_ms : next_ms;
+    uint64_t batch_ms = proposals_next_batch_ms(replica);
+    next_ms = batch_ms < next_ms ? batch_ms : next_ms;
     uint64_t hold_ms = replica->forwarding.hold_until_ms;
     if (!TAILQ_EMPTY(&replica->writes.items) && hold_ms > replica->now_ms &&
         hold_ms < next_ms) {

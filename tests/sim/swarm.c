@@ -156,7 +156,7 @@ static void draw_core(struct swarm *swarm, struct random *random)
     swarm->batch_commands_max = (uint32_t)random_skewed(random, 1, 64);
     swarm->batch_bytes_max = (uint32_t)random_skewed(random, 64, 16 * 1024);
     swarm->requests_waiting_max = (uint32_t)random_skewed(random, 2, 256);
-    swarm->slots_in_flight_max =
+    swarm->eager_slots_max =
         random_permille(random, 700) ? 0 : (uint32_t)random_between(random, 1, 4);
 }
 
@@ -203,7 +203,6 @@ draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *op
     swarm->slowness = 2;
     swarm->operations_min = 100;
     swarm->link_frames_max = at_least(swarm->link_frames_max, 256);
-    swarm->slots_in_flight_max = 0;
     swarm->requests_waiting_max = at_least(swarm->requests_waiting_max, 16);
     core->window_entries = at_least(core->window_entries, 16);
     core->window_bytes = at_least((uint32_t)core->window_bytes, 32 * 1024);

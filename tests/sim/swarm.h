@@ -130,7 +130,7 @@ struct swarm {
     uint32_t batch_commands_max;
     uint32_t batch_bytes_max;
     uint32_t requests_waiting_max;
-    uint32_t slots_in_flight_max;
+    uint32_t eager_slots_max;
     uint64_t segment_bytes;
     uint64_t snapshot_slots;      // a snapshot after so many; 0: none is made
     uint64_t snapshot_part_bytes; // that a peer gets at a time

@@ -114,6 +114,38 @@ static void window_holds_writes_back_without_losing_them(void **state)
     nodes_free(&nodes);
 }
 
+static cs_slot length_after_puts(struct nodes *nodes, uint32_t count)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        (void)nodes_put(nodes, 0, "k", "v");
+    }
+    nodes_flush(nodes, 0);
+    return replica_view(nodes->node[0].replica)->length;
+}
+
+static void a_busy_leader_holds_back_only_small_batches_and_only_briefly(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new(1);
+    nodes_kill(nodes, 0);
+    nodes->eager_slots_max = 2;
+    nodes_start(nodes, 0, &(struct paxos_recovered){0}, 2);
+    (void)nodes_run_until_led(nodes);
+    const struct replica *replica = nodes->node[0].replica;
+    nodes->node[0].is_disk_held = true; // as if the round trip were long
+    assert_int_equal(length_after_puts(nodes, 1), 1);
+    assert_int_equal(length_after_puts(nodes, 1), 2);
+    assert_int_equal(length_after_puts(nodes, nodes->batch_commands_max - 1), 2);
+    assert_int_equal(length_after_puts(nodes, 1), 3);
+    assert_int_equal(length_after_puts(nodes, 1), 3);
+    assert_int_equal(replica_next_tick_ms(replica, true), nodes->now_ms + 2);
+    nodes_run(nodes, 2);
+    assert_int_equal(replica_view(replica)->length, 4);
+    nodes_run(nodes, 2);
+    assert_int_equal(length_after_puts(nodes, 1), 5);
+    nodes_free(&nodes);
+}
+
 static void requests_past_the_bound_are_refused_at_once(void **state)
 {
     (void)state;
@@ -442,6 +474,7 @@ int main(void)
         cmocka_unit_test(write_that_was_proposed_is_unknown_at_its_deadline),
         cmocka_unit_test(writes_that_gather_share_a_slot),
         cmocka_unit_test(window_holds_writes_back_without_losing_them),
+        cmocka_unit_test(a_busy_leader_holds_back_only_small_batches_and_only_briefly),
         cmocka_unit_test(requests_past_the_bound_are_refused_at_once),
         cmocka_unit_test(malformed_requests_are_refused),
         cmocka_unit_test(full_disk_refuses_puts_and_lets_deletes_pass),

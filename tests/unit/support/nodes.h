@@ -90,6 +90,7 @@ struct nodes {
     uint32_t requests_waiting_max;
     uint32_t window_entries;
     uint32_t batch_commands_max;
+    uint32_t eager_slots_max;
     uint32_t log_io;
     uint64_t incarnation; // high half of all of them
     uint32_t durability;
