@@ -91,7 +91,7 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
     struct worker *worker = state;
     struct exchange *exchange = &worker->exchange;
     const struct route *route = &exchange->route;
-    memset(exchange, 0, sizeof *exchange);
+    memset(exchange, 0, offsetof(struct exchange, options.text));
     exchange->worker = worker;
     exchange->request = request;
     exchange->labels = reply_node_labels(worker->shared->settings);

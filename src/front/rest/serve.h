@@ -44,7 +44,6 @@ struct exchange { // one request and its reply
     const struct http_request *request;
     struct head head;
     struct route route;
-    struct options options;
     struct credential credential;
     enum trust trust;
     struct refusal refusal;
@@ -60,6 +59,7 @@ struct exchange { // one request and its reply
         uint64_t offset; // of the next part
         char file_name[48];
     } backup;
+    struct options options; // last, so that its text need not be cleared
 };
 
 struct worker { // lives as long as its thread
