@@ -336,6 +336,7 @@ static void drain_inputs(struct engine *engine)
 static void turn(struct engine *engine)
 {
     struct service *service = engine->service;
+    routers_wake_workers(engine);
     uint64_t now_ms = clock_now_ms();
     uint64_t tick_ms = service_next_tick_ms(service);
     uint64_t routers_ms = routers_next_turn_ms(engine);
@@ -439,6 +440,7 @@ int engine_run(struct engine *engine)
             halt(engine);
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop_at_ms)) {
+            routers_wake_workers(engine);
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
             turn(engine);
@@ -447,5 +449,6 @@ int engine_run(struct engine *engine)
                                   memory_order_relaxed);
         }
     }
+    routers_wake_workers(engine);
     return engine->exit_code;
 }

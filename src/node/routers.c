@@ -124,6 +124,11 @@ bool routers_have_remainders(const struct engine *engine)
     return false;
 }
 
+void routers_wake_workers(struct engine *engine)
+{
+    router_wake_workers(engine->routers[ENGINE_ROUTER_HTTP]);
+}
+
 uint64_t routers_next_turn_ms(const struct engine *engine)
 {
     uint64_t next_ms = routers_have_remainders(engine) ? 0 : UINT64_MAX;

@@ -219,7 +219,12 @@ static void single_node_serves_and_keeps_what_it_acknowledged(void **state)
         (void)snprintf(value, sizeof value, "v%d", i);
         assert_int_equal(put(world, 0, "k", value), i == 0 ? CS_CREATED : CS_UPDATED);
     }
-    assert_holds(world, 0, "k", "v49");
+    // A worker that the engine does not wake finds its response only after a slice.
+    uint64_t started_ms = clock_now_ms();
+    for (int i = 0; i < 40; i++) {
+        assert_holds(world, 0, "k", "v49");
+    }
+    assert_in_range(clock_now_ms() - started_ms, 0, 20 * ENGINE_SLICE_MS);
     assert_int_equal(stop(world, 0), 0);
     start(world, 0, 1);
     assert_holds(world, 0, "k", "v49");

@@ -100,6 +100,7 @@ static void answer(struct router *port, const struct taken *taken, uint64_t revi
                              .revision = revision,
                              .result.value = view_of_text(taken->key)};
     router_respond(port, taken->client, &reply);
+    router_wake_workers(port);
 }
 
 /* Answers each request with its key as the value, until it sees the key "stop". */
@@ -282,6 +283,7 @@ static void *answer_with_much(void *port)
     struct response reply = {.id = taken.ticket,
                              .result.value = view_of(large_value, sizeof large_value)};
     router_respond(port, taken.client, &reply);
+    router_wake_workers(port);
     return port;
 }
 

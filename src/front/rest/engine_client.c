@@ -1,6 +1,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): POLLRDHUP
 #include "front/rest/engine_client.h"
 
+#include "base/bell.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/socket.h"
@@ -14,26 +15,18 @@
 
 struct engine_client {
     void *socket;
+    bool is_connected;
+    bool has_bell;
+    struct bell bell;
     const atomic_bool *is_stopping; // or NULL
     uint64_t last_id;               // ids begin at 1: 0 marks an unreadable request
     uint32_t pending_count;         // <= ENGINE_UNANSWERED_MAX
-    int receive_timeout_ms;         // as set on the socket
     uint64_t last_ticket;           // last_id as it was sent
     struct http_client *caller;     // watched while a call waits, or NULL
     int caller_descriptor;
     zmq_msg_t received; // backs the views of the last response
     struct cs_buffer packed;
 };
-
-// Nearly every wait is a whole slice, so the option rarely changes.
-static void set_receive_timeout(struct engine_client *client, uint64_t left_ms)
-{
-    int timeout_ms = left_ms < ENGINE_SLICE_MS ? (int)left_ms : ENGINE_SLICE_MS;
-    if (client->receive_timeout_ms != timeout_ms) {
-        client->receive_timeout_ms = timeout_ms;
-        socket_set(client->socket, ZMQ_RCVTIMEO, timeout_ms);
-    }
-}
 
 struct engine_client *engine_client_open(void *zmq_context)
 {
@@ -45,15 +38,9 @@ struct engine_client *engine_client_open(void *zmq_context)
     socket_set(socket, ZMQ_LINGER, 0);
     socket_set(socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
     socket_set(socket, ZMQ_RCVHWM, 0);
-    // An inproc connect does not need the engine yet; it fails only if the context is terminating.
-    if (zmq_connect(socket, CLIENT_INNER_ENDPOINT) != 0) {
-        (void)zmq_close(socket);
-        return NULL;
-    }
     struct engine_client *client = calloc(1, sizeof(*client));
     CHECK(client != NULL);
     client->socket = socket;
-    set_receive_timeout(client, ENGINE_SLICE_MS);
     (void)zmq_msg_init(&client->received);
     return client;
 }
@@ -123,11 +110,11 @@ static void send_cancel(struct engine_client *client)
 }
 
 // Waits until the socket is readable or the HTTP client disconnects.
-static void await(struct engine_client *client)
+static void poll_socket(struct engine_client *client, int timeout_ms)
 {
     struct pollfd polled[] = {{.fd = engine_client_descriptor(client), .events = POLLIN},
                               {.fd = client->caller_descriptor, .events = POLLRDHUP}};
-    int ready = poll(polled, 2, client->receive_timeout_ms);
+    int ready = poll(polled, client->caller != NULL ? 2 : 1, timeout_ms);
     if (ready > 0 && polled[1].revents != 0) {
         if (http_client_has_gone(client->caller)) {
             send_cancel(client);
@@ -136,27 +123,26 @@ static void await(struct engine_client *client)
     }
 }
 
-// Like zmq_msg_recv(), but waits for one slice only.
-static int receive(struct engine_client *client)
+static bool waits_on_bell(const struct engine_client *client)
 {
-    if (client->caller == NULL) {
-        return zmq_msg_recv(&client->received, client->socket, 0);
+    return client->has_bell && client->caller == NULL;
+}
+
+// Waits for one slice at most.
+static void await(struct engine_client *client, uint64_t left_ms)
+{
+    uint32_t timeout_ms = left_ms < ENGINE_SLICE_MS ? (uint32_t)left_ms : ENGINE_SLICE_MS;
+    if (waits_on_bell(client)) {
+        bell_wait(&client->bell, timeout_ms);
+    } else {
+        poll_socket(client, (int)timeout_ms);
     }
-    int bytes = zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT);
-    if (bytes < 0 && errno == EAGAIN) {
-        await(client);
-        bytes = zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT);
-    }
-    return bytes;
 }
 
 // False: timed out, stopping, or the context is terminating.
 static bool receive_before(struct engine_client *client, uint64_t deadline_ms)
 {
-    for (;;) {
-        if (receive(client) >= 0) {
-            return true;
-        }
+    while (zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT) < 0) {
         if (errno != EAGAIN && errno != EINTR) {
             return false;
         }
@@ -166,8 +152,18 @@ static bool receive_before(struct engine_client *client, uint64_t deadline_ms)
         if (now_ms >= deadline_ms || is_stopping) {
             return false;
         }
-        set_receive_timeout(client, deadline_ms - now_ms);
+        await(client, deadline_ms - now_ms);
     }
+    return true;
+}
+
+// Long polls and watches never call. They poll their descriptors, and need no bell.
+static void add_bell(struct engine_client *client)
+{
+    struct bell *bell = &client->bell;
+    bell_init(bell);
+    client->has_bell = zmq_setsockopt(client->socket, ZMQ_ROUTING_ID, bell->name,
+                                      sizeof bell->name) == 0;
 }
 
 bool engine_client_call(struct engine_client *client,
@@ -176,10 +172,15 @@ bool engine_client_call(struct engine_client *client,
                         struct response *out_response)
 {
     uint64_t deadline_ms = clock_now_ms() + wait_ms;
+    if (!client->is_connected) {
+        add_bell(client);
+    }
     if (!engine_client_send(client, request)) {
         return false;
     }
-    set_receive_timeout(client, wait_ms);
+    if (waits_on_bell(client)) {
+        await(client, wait_ms); // first, so that the socket is not found empty (bell.h)
+    }
     while (receive_before(client, deadline_ms)) {
         unpack_response(client, out_response);
         if (out_response->id == request->ticket) {
@@ -195,7 +196,10 @@ bool engine_client_call(struct engine_client *client,
 
 bool engine_client_send(struct engine_client *client, struct request *request)
 {
-    if (!is_below_limit(client)) {
+    // An inproc connect does not need the engine yet; it fails only if the context is terminating.
+    client->is_connected =
+        client->is_connected || zmq_connect(client->socket, CLIENT_INNER_ENDPOINT) == 0;
+    if (!client->is_connected || !is_below_limit(client)) {
         return false;
     }
     // The id of a long poll carries its descriptor, so that the engine can check the connection

@@ -6,6 +6,7 @@
 #ifndef CONSENS_FRONT_ZMQ_INTERNAL_H
 #define CONSENS_FRONT_ZMQ_INTERNAL_H
 
+#include "base/bell.h"
 #include "base/work.h"
 #include "front/zmq/calls.h"
 #include "front/zmq/conn_monitor.h"
@@ -49,6 +50,7 @@ struct router {
     struct cs_buffer results;          // scratch: of a txn, without its reads
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes
     struct cs_buffer orphans; // handles of calls to cancel, whose connections have closed
+    struct bell_set bells;    // of the HTTP workers that have new responses
     char error[256];
     // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
     struct guard *guard;

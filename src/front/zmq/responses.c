@@ -23,6 +23,9 @@ send_head(struct router *router, const struct client *client, struct cs_view env
     if (router_is_curve(router) && !senders_owns_routing_id(router, client)) {
         return false;
     }
+    if (router->settings.is_inner) {
+        bell_set_add(&router->bells, id);
+    }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
            envelope_send(router->socket, envelope);
 }

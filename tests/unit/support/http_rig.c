@@ -249,6 +249,7 @@ static void *run_engine(void *rig_pointer)
         while (router_receive(rig->port, &taker) > 0) {
         }
         tell_line(rig);
+        router_wake_workers(rig->port);
     }
     return NULL;
 }
