@@ -97,7 +97,10 @@ $(B)/explore: $(call objects,tests/models/*.c) $(ARCHIVE)
 $(B)/members: $(call objects,tests/models/members/*.c)
 $(B)/client-user: $(B)/tests/system/client_user.o $(B)/libconsens.a
 $(B)/consens-loadtest: $(B)/loadtest/main.o $(B)/libloadtest.a $(B)/libjudges.a $(ARCHIVE)
-$(RAW): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE)
+$(filter-out %-library,$(RAW)): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE)
+# LD_LIBRARY_PATH can give it the libconsens of another release.
+$(B)/loadtest-library: $(B)/loadtest/raw/library.o $(or $(firstword $(LIBCONSENS)),$(ARCHIVE))
+$(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
 $(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) $(addprefix $(B)/,explore members client-user consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)

@@ -55,6 +55,10 @@
  * failure, `applied` is NO if the request was certainly not applied, and UNKNOWN if it may have
  * been. Concurrent requests are not ordered: to order two, wait for the first response.
  *
+ * For throughput, keep many requests in flight. The client sends small puts, deletes and gets that
+ * are queued together in one message, but never delays a request for that. It has up to 256
+ * exactly-once puts and deletes at the nodes, and queues further ones.
+ *
  * Retries and failover
  *
  * Until the deadline of a request, the client handles failures automatically:
@@ -126,7 +130,7 @@ enum {
     CONSENS_IN_FLIGHT_MAX = 1024, // unfinished requests per client; a node allows more
     CONSENS_IN_FLIGHT_BYTES_MAX = 16 * 1024 * 1024, // their keys and values: a quarter of
                                                     // a node's total
-    CONSENS_SESSION_WRITES_MAX = 16, // in flight per session; further ones are queued
+    CONSENS_SESSION_WRITES_MAX = 16, // in flight per session; a client opens up to 16
     CONSENS_WAIT_MAX_MS = 60 * 1000, // of a blocking request
     CONSENS_ONCE_BYTES_MAX = 128,    // of an idempotency key
     CONSENS_LIST_MAX = 10 * 1000,    // keys per response; the default is 1000

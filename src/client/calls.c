@@ -15,11 +15,13 @@
  * "no".
  *
  * A result counts for any try, a refusal only for the last one (tries.h). A node may hold a try
- * until it can be executed (holds.h).
+ * until it can be executed (holds.h). First tries may share a message (batches.h); a retry never
+ * does, so that the limits of a batch cannot fail a call.
  */
 #include "client/calls.h"
 
 #include "base/check.h"
+#include "client/completion.h"
 #include "client/holds.h"
 
 #include <stdlib.h>
@@ -37,6 +39,7 @@ enum {
     // With less time left, a refused write is not retried: the try could still be in flight at the
     // deadline, which would make its outcome unknown.
     TRY_MS_MIN = 50,
+    GROWTH_PAUSE_MS = 1000, // after an attempt to open a further session has failed
 };
 
 struct calls *calls_new(struct consens_client *client, const struct endpoints *endpoints)
@@ -51,6 +54,7 @@ struct calls *calls_new(struct consens_client *client, const struct endpoints *e
     tries_init(&calls->tries);
     calls->scan_at_ms = UINT64_MAX;
     TAILQ_INIT(&calls->active);
+    TAILQ_INIT(&calls->completed);
     (void)zmq_msg_init(&calls->message);
     return calls;
 }
@@ -63,13 +67,14 @@ void calls_destroy(struct calls **calls_slot)
     }
     (void)zmq_msg_close(&calls->message);
     links_fini(&calls->links);
-    tries_fini(&calls->tries);
+    for (uint32_t kind = 0; kind < BATCH_KINDS; kind++) {
+        batches_fini(&calls->batches[kind]);
+    }
+    buffer_fini(&calls->packed);
     outcome_fini(&calls->session_refusal);
     free(calls);
     *calls_slot = NULL;
 }
-
-/* ---- start and completion ---------------------------------------------------------- */
 
 void calls_take(struct calls *calls, struct consens_future *future)
 {
@@ -78,105 +83,14 @@ void calls_take(struct calls *calls, struct consens_future *future)
     future->call.state = CALL_WAITING;
     future->call.failures_before = calls->links.failure_count;
     TAILQ_INSERT_TAIL(&calls->active, future, call.links);
-    calls->must_scan = true;
-}
-
-static struct link *link_of(const struct calls *calls, const struct call *call)
-{
-    return &calls->links.items[call->link];
-}
-
-static void drop(struct calls *calls, struct consens_future *future)
-{
-    struct call *call = &future->call;
-    if (call->sequence != 0) {
-        calls->must_scan = true; // another write may now get a number
+    if (calls->first_new == NULL) {
+        calls->first_new = future;
     }
-    holds_end(link_of(calls, call), call);
-    TAILQ_REMOVE(&calls->active, future, call.links);
-    tries_remove(&calls->tries, call);
-    outcome_fini(&call->refusal);
-    if (calls->opener == future) {
-        calls->opener = NULL;
-    }
-    future_detach(future);
 }
 
-/* Takes ownership of the outcome. */
-static void
-complete(struct calls *calls, struct consens_future *future, struct outcome *outcome)
+void calls_publish(struct calls *calls)
 {
-    outcome->answer.try_count = future->call.try_count;
-    if (future->request->base.consistency != CONSENS_LOCAL) {
-        outcome->answer.lag_ms = 0; // only a local read can be stale
-    }
-    if (future == calls->opener && outcome->answer.code == CONSENS_UNAUTHORIZED) {
-        outcome_fini(outcome); // later writes find out for themselves
-    } else if (future == calls->opener) {
-        outcome_move(&calls->session_refusal, outcome);
-    } else {
-        future_finish(future, outcome);
-    }
-    drop(calls, future);
-}
-
-static const char *name_of(const struct calls *calls, const struct call *call)
-{
-    return call->try_count > 0 ? link_of(calls, call)->endpoint : NULL;
-}
-
-/* Completes a call that was certainly not applied. */
-static void complete_unreachable(struct calls *calls,
-                                 struct consens_future *future,
-                                 const char *detail,
-                                 const char *endpoint)
-{
-    struct outcome outcome =
-        outcome_of(CONSENS_UNREACHABLE, CONSENS_APPLIED_NO, detail, endpoint);
-    complete(calls, future, &outcome);
-}
-
-static void
-complete_unknown(struct calls *calls, struct consens_future *future, const char *reason)
-{
-    struct error detail = {0};
-    const char *name = name_of(calls, &future->call);
-    (void)error_set(&detail,
-                    "the write may or may not have been applied: a response from %s was "
-                    "lost (%s)",
-                    name, reason);
-    struct outcome outcome =
-        outcome_of(CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN, detail.text, name);
-    complete(calls, future, &outcome);
-}
-
-/* Completes a call with a refusal, or as unknown if an earlier try may have been applied. */
-static void complete_refused(struct calls *calls,
-                             struct consens_future *future,
-                             struct outcome *refusal)
-{
-    struct consens_answer *answer = &refusal->answer;
-    if (!request_is_write(future->request)) {
-        if (future != calls->opener) { // see outcome_without_session()
-            answer->applied = CONSENS_APPLIED_NO;
-        }
-    } else if (future->call.is_in_doubt && answer->applied == CONSENS_APPLIED_NO) {
-        complete_unknown(calls, future, answer->detail);
-        outcome_fini(refusal);
-        return;
-    }
-    complete(calls, future, refusal);
-}
-
-/* Completes a call for which no connection could be opened with the client's credential. */
-static void complete_denied(struct calls *calls, struct consens_future *future)
-{
-    struct error detail = {"no node accepted the connection"};
-    links_add_errors(&calls->links, &detail);
-    struct outcome refusal =
-        outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, NULL);
-    complete_refused(calls, future, &refusal);
-    calls->must_scan = true; // if it was the opener, later writes need another
+    futures_publish(calls->client, &calls->completed);
 }
 
 /* ---- tries ------------------------------------------------------------------------- */
@@ -224,7 +138,7 @@ static void lose_try(struct calls *calls,
 {
     struct call *call = &future->call;
     call->is_in_doubt = call->is_in_doubt || request_is_write(future->request);
-    holds_end(link_of(calls, call), call);
+    holds_end(calls_link_of(calls, call), call);
     links_avoid(&calls->links, call->link);
     if (request_is_repeatable(future->request)) {
         schedule_retry(calls, call, now_ms);
@@ -247,28 +161,100 @@ void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms)
     calls->must_scan = true;
 }
 
-static bool needs_number(const struct consens_future *future)
+/* A client with more writes than its sessions can number opens another session. */
+static void
+want_session(struct calls *calls, const struct consens_future *future, uint64_t now_ms)
 {
-    return request_is_in_session(future->request) && future->call.sequence == 0;
+    uint32_t count = calls->tries.session_count;
+    uint64_t failover_ms = failover_ms_of(calls, future);
+    if (count == TRIES_SESSIONS_MAX || (count > 0 && now_ms < calls->growth_ms)) {
+        return;
+    }
+    if (calls->opener_failover_ms == 0 || failover_ms < calls->opener_failover_ms) {
+        calls->opener_failover_ms = failover_ms;
+    }
 }
 
-/* Gives a write its sequence number. Returns false if no session is open or its window is full. */
-static bool get_number(struct calls *calls, struct consens_future *future)
+/* Gives a write its sequence number. Returns false if no session has a free one. */
+static bool
+get_number(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 {
-    struct call *call = &future->call;
-    if (!needs_number(future)) {
+    if (!call_needs_number(future) || tries_give_number(&calls->tries, &future->call)) {
         return true;
     }
-    if (calls->tries.session.id == 0) {
-        uint64_t failover_ms = failover_ms_of(calls, future);
-        if (calls->opener_failover_ms == 0 || failover_ms < calls->opener_failover_ms) {
-            calls->opener_failover_ms = failover_ms;
-        }
-        return false;
+    if (calls->first_unnumbered == NULL) {
+        calls->first_unnumbered = future;
     }
-    call->session = calls->tries.session.id;
-    call->sequence = session_take_number(&calls->tries.session);
-    return call->sequence != 0;
+    want_session(calls, future, now_ms);
+    return false;
+}
+
+/* The link's queue was full, so the last try was not sent. */
+static void take_back(struct calls *calls, struct call *call, uint64_t now_ms)
+{
+    call->is_held = false;
+    links_avoid(&calls->links, call->link);
+    schedule_retry(calls, call, now_ms);
+}
+
+static void send_batch(struct calls *calls, struct try_batch *batch, uint64_t now_ms)
+{
+    if (batch->count == 0) {
+        return;
+    }
+    struct link *link = &calls->links.items[batch->link];
+    bool is_sent = batches_send(batch, link, &calls->packed);
+    link->has_sent_batch = link->has_sent_batch || batch->count > 1;
+    for (uint32_t i = 0; i < batch->count; i++) {
+        struct consens_future *future = tries_find(&calls->tries, batch->ids[i]);
+        if (future != NULL && is_sent) {
+            future->call.is_merged = batch->count > 1;
+        } else if (future != NULL) {
+            take_back(calls, &future->call, now_ms);
+        }
+    }
+    batches_clear(batch);
+}
+
+static void send_batches(struct calls *calls, uint64_t now_ms)
+{
+    for (uint32_t kind = 0; kind < BATCH_KINDS; kind++) {
+        send_batch(calls, &calls->batches[kind], now_ms);
+    }
+}
+
+/* The size of a value is unknown until it has been read, so the last one stands for the next. */
+static enum batch_kind choose_batch(const struct calls *calls,
+                                    const struct consens_future *future)
+{
+    bool may_be_large =
+        calls->reads_large_values && request_op(future->request) == OP_GET;
+    return future->call.try_count > 1 || may_be_large ? BATCH_NONE
+                                                      : batches_kind_of(future->request);
+}
+
+static void transmit(struct calls *calls,
+                     struct consens_future *future,
+                     const struct request *request,
+                     uint64_t now_ms)
+{
+    struct call *call = &future->call;
+    enum batch_kind kind = choose_batch(calls, future);
+    call->is_merged = false;
+    if (kind != BATCH_NONE) {
+        struct try_batch *batch = &calls->batches[kind];
+        if (!batches_admits(batch, call->link, request->timeout_ms)) {
+            send_batch(calls, batch, now_ms);
+        }
+        batches_add(batch, call->link, request);
+        return;
+    }
+    send_batches(calls, now_ms); // it does not overtake earlier calls
+    calls->packed.bytes = 0;
+    client_request_pack(&calls->packed, request);
+    if (!link_send(calls_link_of(calls, call), view_of_buffer(&calls->packed))) {
+        take_back(calls, call, now_ms);
+    }
 }
 
 /* The write was certainly not applied, and too little time is left for another try. */
@@ -276,7 +262,7 @@ static bool is_certain_enough(const struct consens_future *future, uint64_t now_
 {
     const struct call *call = &future->call;
     return request_is_write(future->request) && !call->is_in_doubt &&
-           outcome_is_set(&call->refusal) && future->deadline_ms - now_ms < TRY_MS_MIN;
+           outcome_is_set(&call->outcome) && future->deadline_ms - now_ms < TRY_MS_MIN;
 }
 
 static void try_send(struct calls *calls, struct consens_future *future, uint64_t now_ms)
@@ -288,7 +274,7 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     if (is_certain_enough(future, now_ms)) {
         return; // it completes at its deadline
     }
-    if (!get_number(calls, future)) {
+    if (!get_number(calls, future, now_ms)) {
         return;
     }
     if (!links_choose(&calls->links, failover_ms, now_ms, &index, &again_ms)) {
@@ -307,69 +293,13 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     margin_ms = margin_ms < MARGIN_MAX_MS ? margin_ms : MARGIN_MAX_MS;
     call->try_count++;
     call->link = index;
-    if (!tries_send(&calls->tries, link_of(calls, call), future, wait_ms - margin_ms,
-                    hold_ms)) {
-        links_avoid(&calls->links, index); // its queue is full, so nothing was sent
-        schedule_retry(calls, call, now_ms);
-        return;
-    }
     call->state = CALL_SENT;
     call->sent_ms = now_ms;
     call->due_ms = now_ms + hold_ms + wait_ms;
     call->is_held = hold_ms > 0;
-}
-
-/* ---- the deadline ------------------------------------------------------------------ */
-
-/* Completes a call that was never sent, for lack of a session or of a node. */
-static void complete_unsent(struct calls *calls, struct consens_future *future)
-{
-    static const char what[] = "no session could be opened in time";
-    const struct consens_future *opener = calls->opener;
-    const struct outcome *refusal = &calls->session_refusal;
-    struct error detail = {"no node could be reached in time"};
-    if (opener != NULL && outcome_is_set(&opener->call.refusal)) {
-        refusal = &opener->call.refusal;
-    }
-    bool was_answered = needs_number(future) && outcome_is_set(refusal) &&
-                        refusal->answer.endpoint != NULL;
-    if (!was_answered && links_have_denial(&calls->links)) {
-        complete_denied(calls, future);
-    } else if (needs_number(future) && outcome_is_set(refusal)) {
-        struct outcome outcome = outcome_without_session(&refusal->answer, what);
-        complete(calls, future, &outcome);
-    } else if (needs_number(future) && opener != NULL && opener->call.try_count > 0) {
-        const char *name = name_of(calls, &opener->call);
-        (void)error_set(&detail, "%s: %s did not respond", what, name);
-        complete_unreachable(calls, future, detail.text, name);
-    } else {
-        links_add_errors(&calls->links, &detail);
-        complete_unreachable(calls, future, detail.text, NULL);
-    }
-}
-
-static void complete_at_deadline(struct calls *calls, struct consens_future *future)
-{
-    struct call *call = &future->call;
-    bool is_write = request_is_write(future->request);
-    if (call->state == CALL_SENT) {
-        links_avoid(&calls->links, call->link);
-    }
-    if (call->state == CALL_SENT && is_write) {
-        complete_unknown(calls, future, "none arrived before the deadline");
-    } else if (outcome_is_set(&call->refusal)) {
-        struct outcome refusal = {0};
-        outcome_move(&refusal, &call->refusal);
-        complete_refused(calls, future, &refusal);
-    } else if (call->is_in_doubt) {
-        complete_unknown(calls, future, "no other node was reached in time");
-    } else if (call->try_count > 0) {
-        struct error detail = {0};
-        (void)error_set(&detail, "%s did not respond in time", name_of(calls, call));
-        complete_unreachable(calls, future, detail.text, name_of(calls, call));
-    } else {
-        complete_unsent(calls, future);
-    }
+    struct try_message message;
+    tries_describe(&calls->tries, future, wait_ms - margin_ms, hold_ms, &message);
+    transmit(calls, future, &message.request, now_ms);
 }
 
 /* ---- scanning ---------------------------------------------------------------------- */
@@ -378,7 +308,7 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
 {
     struct call *call = &future->call;
     if (atomic_load(&future->is_done)) { // cancelled
-        drop(calls, future);
+        complete_silently(calls, future);
         return;
     }
     if (now_ms >= future->deadline_ms) {
@@ -393,13 +323,13 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
     scan_by(calls, future->deadline_ms);
     if (call->state == CALL_SENT &&
         (now_ms >= call->due_ms ||
-         holds_is_overdue(link_of(calls, call), future, now_ms))) {
+         holds_is_overdue(calls_link_of(calls, call), future, now_ms))) {
         lose_try(calls, future, "it timed out", now_ms);
     }
     if (call->state == CALL_WAITING && now_ms >= call->due_ms) {
         try_send(calls, future, now_ms);
     }
-    scan_by(calls, holds_probe(link_of(calls, call), future, now_ms));
+    scan_by(calls, holds_probe(calls_link_of(calls, call), future, now_ms));
     if (call->due_ms > now_ms) { // otherwise it waits for an event
         scan_by(calls, call->due_ms);
     }
@@ -412,7 +342,8 @@ static void scan_opener(struct calls *calls, uint64_t now_ms)
         struct consens_request *request = request_of(OP_SESSION, NULL, 0, NULL, 0);
         calls->opener =
             future_new(calls->client, request, now_ms + request->base.timeout_ms);
-        calls->opener->is_in_flight = true; // only the I/O thread knows it
+        calls->opener->is_in_flight = true;          // only the I/O thread knows it
+        calls->growth_ms = now_ms + GROWTH_PAUSE_MS; // until it succeeds
         calls_take(calls, calls->opener);
     }
     if (calls->opener == NULL) {
@@ -426,43 +357,61 @@ static void scan_opener(struct calls *calls, uint64_t now_ms)
     scan_call(calls, calls->opener, now_ms);
 }
 
+static bool has_number_to_give(const struct calls *calls)
+{
+    return calls->first_unnumbered != NULL && tries_has_number(&calls->tries);
+}
+
+/* Between timers and failures, only new calls and writes that lack a number can proceed. */
 void calls_scan(struct calls *calls, uint64_t now_ms)
 {
-    calls->must_scan = false;
-    calls->opener_failover_ms = 0;
-    calls->scan_at_ms = UINT64_MAX;
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
-    TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
-    {
+    if (calls->must_scan || now_ms >= calls->scan_at_ms) {
+        calls->must_scan = false;
+        calls->opener_failover_ms = 0;
+        calls->scan_at_ms = UINT64_MAX;
+        calls->first_new = TAILQ_FIRST(&calls->active);
+        calls->first_unnumbered = NULL;
+    }
+    while (has_number_to_give(calls)) {
+        struct consens_future *future = calls->first_unnumbered;
+        calls->first_unnumbered = TAILQ_NEXT(future, call.links);
+        if (call_needs_number(future)) {
+            scan_call(calls, future, now_ms);
+        }
+    }
+    while (calls->first_new != NULL) {
+        struct consens_future *future = calls->first_new;
+        calls->first_new = TAILQ_NEXT(future, call.links);
         if (future != calls->opener) {
             scan_call(calls, future, now_ms);
         }
     }
     scan_opener(calls, now_ms);
+    send_batches(calls, now_ms);
+    calls_publish(calls);
+}
+
+uint64_t calls_next_ms(const struct calls *calls)
+{
+    return calls->must_scan || has_number_to_give(calls) ? 0 : calls->scan_at_ms;
 }
 
 void calls_complete_all(struct calls *calls)
 {
     while (!TAILQ_EMPTY(&calls->active)) {
         struct consens_future *future = TAILQ_FIRST(&calls->active);
-        const struct call *call = &future->call;
-        bool is_in_doubt = request_is_write(future->request) &&
-                           (call->is_in_doubt || call->state == CALL_SENT);
-        struct outcome outcome = outcome_of(
-            CONSENS_CLOSED, is_in_doubt ? CONSENS_APPLIED_UNKNOWN : CONSENS_APPLIED_NO,
-            is_in_doubt ? "the client was closed before the response arrived; the write "
-                          "may or may not have been applied"
-                        : "the client was closed; the request was not applied",
-            name_of(calls, call));
-        complete(calls, future, &outcome);
+        complete_closed(calls, future);
     }
+    calls_publish(calls);
 }
 
 /* ---- responses --------------------------------------------------------------------- */
 
-/* A node could not parse a message, so its response has no id. The response can be matched only if
- * exactly one call is outstanding on this link. */
+/*
+ * A node has rejected a whole message, so its response has no id. The response can be matched only
+ * if exactly one call is outstanding on this link, and no batch can be meant. Otherwise the
+ * rejected tries time out.
+ */
 static struct consens_future *find_only(const struct calls *calls, uint32_t link)
 {
     struct consens_future *found = NULL;
@@ -475,31 +424,15 @@ static struct consens_future *find_only(const struct calls *calls, uint32_t link
             found = future;
         }
     }
-    return count == 1 ? found : NULL;
+    return count == 1 && !calls->links.items[link].has_sent_batch ? found : NULL;
 }
 
 static void complete_with_session(struct calls *calls, const struct response *response)
 {
-    session_start(&calls->tries.session, response->session);
+    tries_add_session(&calls->tries, response->session);
+    calls->growth_ms = 0;
     outcome_fini(&calls->session_refusal);
-    drop(calls, calls->opener);
-    calls->must_scan = true;
-}
-
-/* No session can be opened: completes all calls that wait for one. */
-static void complete_waiting_for_session(struct calls *calls,
-                                         const struct outcome *refusal)
-{
-    struct consens_future *future = NULL;
-    struct consens_future *next = NULL;
-    TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
-    {
-        if (needs_number(future)) {
-            struct outcome outcome =
-                outcome_without_session(&refusal->answer, "no session could be opened");
-            complete(calls, future, &outcome);
-        }
-    }
+    complete_silently(calls, calls->opener);
 }
 
 static void refuse(struct calls *calls,
@@ -508,7 +441,7 @@ static void refuse(struct calls *calls,
                    uint64_t now_ms)
 {
     struct call *call = &future->call;
-    struct outcome refusal = outcome_from_reply(response, name_of(calls, call));
+    struct outcome refusal = outcome_from_reply(response, calls_endpoint_of(calls, call));
     bool is_expired =
         response->result.status == CS_SESSION_EXPIRED && call->sequence != 0;
     // In an expired session this try was not applied. Earlier tries may have been.
@@ -519,8 +452,8 @@ static void refuse(struct calls *calls,
                      holds_may_move(call, response, calls->links.address_count)) &&
                     may_repeat && now_ms < future->deadline_ms;
     call->is_in_doubt = call->is_in_doubt || is_unknown;
-    if (is_expired && calls->tries.session.id == call->session) {
-        calls->tries.session = (struct session){0}; // the next write opens another
+    if (is_expired) {
+        tries_forget_session(&calls->tries, call->session);
     }
     if (is_expired && !call->is_in_doubt) {
         call->session = 0; // certainly not applied: a new session may take it
@@ -535,13 +468,21 @@ static void refuse(struct calls *calls,
         schedule_retry(calls, call, now_ms);
         return;
     }
+    if (response->result.status == CS_TOO_LARGE && call->is_merged &&
+        !request_is_write(future->request)) { // for the batch, but not for a retry
+        outcome_fini(&refusal);
+        call->state = CALL_WAITING;
+        call->due_ms = now_ms;
+        calls->must_scan = true;
+        return;
+    }
     if (is_again) {
-        outcome_move(&call->refusal, &refusal);
+        outcome_move(&call->outcome, &refusal);
         links_avoid(&calls->links, call->link);
         schedule_retry(calls, call, now_ms);
         return;
     }
-    if (future == calls->opener) {
+    if (future == calls->opener && calls->tries.session_count == 0) {
         complete_waiting_for_session(calls, &refusal);
     }
     complete_refused(calls, future, &refusal);
@@ -556,6 +497,9 @@ void calls_receive(struct calls *calls,
     struct consens_future *future =
         has_no_id ? find_only(calls, link) : tries_find(&calls->tries, response->id);
     holds_note_response(&calls->links.items[link], response, now_ms);
+    if (future == NULL && has_no_id) {
+        links_avoid(&calls->links, link);
+    }
     if (future == NULL) {
         return;
     }
@@ -585,6 +529,9 @@ void calls_receive(struct calls *calls,
             refuse(calls, future, response, now_ms);
         }
         return;
+    }
+    if (request_op(future->request) == OP_GET && response->result.has_value) {
+        calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
     }
     if (future != calls->opener) {
         struct outcome outcome =

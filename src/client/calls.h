@@ -6,6 +6,7 @@
 #ifndef CONSENS_CLIENT_CALLS_H
 #define CONSENS_CLIENT_CALLS_H
 
+#include "client/batches.h"
 #include "client/links.h"
 #include "client/tries.h"
 
@@ -13,15 +14,41 @@ struct calls {
     struct consens_client *client;
     struct links links;
     struct tries tries;
-    struct future_queue active;  // by call.links
+    struct future_queue active;    // by call.links, the oldest first
+    struct future_queue completed; // by call.links: not yet published
+    // Positions in `active`; NULL: its end.
+    struct consens_future *first_new;        // no scan has seen the calls from here on
+    struct consens_future *first_unnumbered; // no earlier write waits for a number
+    struct try_batch batches[BATCH_KINDS];   // empty between scans
+    bool reads_large_values;
+    uint64_t growth_ms;          // no further session is opened before this time
     uint64_t opener_failover_ms; // the smallest failover time of the writes that wait for
                                  // a session; 0: the last scan found none
     struct consens_future *opener;  // the call that opens a session; NULL: none
     struct outcome session_refusal; // why the last opener failed
-    bool must_scan;                 // a call may be able to proceed
+    bool must_scan;                 // any call may be able to proceed
     uint64_t scan_at_ms;            // the next deadline or retry of any call
     zmq_msg_t message;              // scratch
+    struct cs_buffer packed;        // scratch
 };
+
+static inline struct link *calls_link_of(const struct calls *calls,
+                                         const struct call *call)
+{
+    return &calls->links.items[call->link];
+}
+
+/* Of the last try; NULL: there was none. */
+static inline const char *calls_endpoint_of(const struct calls *calls,
+                                            const struct call *call)
+{
+    return call->try_count > 0 ? calls_link_of(calls, call)->endpoint : NULL;
+}
+
+static inline bool call_needs_number(const struct consens_future *future)
+{
+    return future->call.sequence == 0 && request_is_in_session(future->request);
+}
 
 /* Returns NULL if too many files are open. */
 struct calls *calls_new(struct consens_client *client, const struct endpoints *endpoints);
@@ -29,8 +56,12 @@ void calls_destroy(struct calls **calls);
 
 /* Adds a new call. */
 void calls_take(struct calls *calls, struct consens_future *future);
-/* Sends the calls that are due and completes those past their deadline. Sets scan_at_ms. */
+/* Sends the calls that are due and completes those past their deadline, then publishes. */
 void calls_scan(struct calls *calls, uint64_t now_ms);
+/* When the next scan is due if no call and no response arrives. */
+uint64_t calls_next_ms(const struct calls *calls);
+/* Makes the futures of the completed calls done. */
+void calls_publish(struct calls *calls);
 /* Handles a response that arrived on a link. */
 void calls_receive(struct calls *calls,
                    uint32_t link,

@@ -28,8 +28,9 @@ bool client_take_submitted(struct consens_client *client)
     if (client->is_woken) {
         client->is_woken = false;
         CHECK(read(client->wake_descriptor, &count, sizeof count) > 0);
-        calls->must_scan = true; // the scan finds cancelled calls
     }
+    calls->must_scan = calls->must_scan || client->has_cancelled;
+    client->has_cancelled = false;
     STAILQ_CONCAT(&list, &client->submitted);
     bool is_closing = client->is_closing;
     client_unlock(client);
@@ -41,7 +42,23 @@ bool client_take_submitted(struct consens_client *client)
     return !is_closing;
 }
 
-/* Returns false if the node sent something other than a valid response. */
+/* Returns false at the first response that is invalid. */
+static bool take_responses(struct calls *calls, uint32_t index, uint64_t now_ms)
+{
+    struct response_reader reader = batches_open_responses(
+        view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message)));
+    while (reader.count > 0) {
+        struct response response;
+        if (!response_unpack(batches_take_response(&reader), &response) ||
+            !outcome_can_decode(&response)) {
+            return false;
+        }
+        calls_receive(calls, index, &response, now_ms);
+    }
+    return true;
+}
+
+/* Returns false if the node sent something other than valid responses. */
 static bool receive(struct calls *calls, uint32_t index, uint64_t now_ms)
 {
     struct link *link = &calls->links.items[index];
@@ -50,15 +67,11 @@ static bool receive(struct calls *calls, uint32_t index, uint64_t now_ms)
         if (!link_receive(link, &calls->message, &is_one)) {
             return true;
         }
-        struct response response;
-        struct cs_view bytes =
-            view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message));
-        if (!is_one || !response_unpack(bytes, &response) ||
-            !outcome_can_decode(&response)) {
+        if (!is_one || !take_responses(calls, index, now_ms)) {
             link->error = LINK_IS_OTHER;
             return false;
         }
-        calls_receive(calls, index, &response, now_ms);
+        calls_publish(calls);
     }
     return true;
 }
@@ -114,16 +127,14 @@ bool client_serve(struct consens_client *client, uint64_t now_ms)
     if (links_take_names(&calls->links)) {
         calls->must_scan = true;
     }
-    if (calls->must_scan || now_ms >= calls->scan_at_ms) {
-        calls_scan(calls, now_ms);
-    }
+    calls_scan(calls, now_ms);
     return client_run_callbacks(client);
 }
 
 uint64_t client_next_ms(const struct consens_client *client)
 {
     const struct calls *calls = client->calls;
-    uint64_t until_ms = calls->must_scan ? 0 : calls->scan_at_ms;
+    uint64_t until_ms = calls_next_ms(calls);
     for (uint32_t i = 0; i < calls->links.count; i++) {
         const struct link *link = &calls->links.items[i];
         if (link->state == LINK_CONNECTING && link->due_ms < until_ms) {

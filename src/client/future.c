@@ -41,7 +41,7 @@ struct consens_client *client_alloc(void)
     CHECK(pthread_mutex_init(&client->lock, NULL) == 0);
     STAILQ_INIT(&client->submitted);
     TAILQ_INIT(&client->callbacks);
-    client->reference_count = 1;
+    atomic_init(&client->reference_count, 1);
     return client;
 }
 
@@ -67,10 +67,7 @@ void client_wake(struct consens_client *client)
 
 void client_release(struct consens_client *client)
 {
-    client_lock(client);
-    bool is_last = --client->reference_count == 0;
-    client_unlock(client);
-    if (is_last) {
+    if (atomic_fetch_sub(&client->reference_count, 1) == 1) {
         (void)pthread_mutex_destroy(&client->lock);
         (void)close(client->wake_descriptor);
         free(client);
@@ -97,9 +94,7 @@ struct consens_future *future_new(struct consens_client *client,
     CHECK(pthread_condattr_setclock(&attributes, CLOCK_MONOTONIC) == 0);
     CHECK(pthread_cond_init(&future->changed, &attributes) == 0);
     (void)pthread_condattr_destroy(&attributes);
-    client_lock(future->client);
-    client->reference_count++;
-    client_unlock(future->client);
+    (void)atomic_fetch_add(&client->reference_count, 1);
     return future;
 }
 
@@ -151,19 +146,30 @@ static void destroy_in_child(struct consens_future *future)
 
 /* ---- for the I/O thread ------------------------------------------------------------ */
 
+/* With the lock held. */
+static bool is_unused(const struct consens_future *future)
+{
+    return !future->is_owned && !future->is_in_flight && !future->is_queued &&
+           !future->is_calling;
+}
+
+static void free_future(struct consens_future *future)
+{
+    struct consens_client *client = future->client;
+    (void)pthread_cond_destroy(&future->changed);
+    outcome_fini(&future->outcome);
+    consens_request_destroy(&future->request);
+    free(future);
+    client_release(client);
+}
+
 /* Releases the lock, which must be held, and frees a future that is no longer used. */
 static void unlock_and_free(struct consens_future *future)
 {
-    struct consens_client *client = future->client;
-    bool is_unused = !future->is_owned && !future->is_in_flight && !future->is_queued &&
-                     !future->is_calling;
+    bool must_free = is_unused(future);
     client_unlock(future->client);
-    if (is_unused) {
-        (void)pthread_cond_destroy(&future->changed);
-        outcome_fini(&future->outcome);
-        consens_request_destroy(&future->request);
-        free(future);
-        client_release(client);
+    if (must_free) {
+        free_future(future);
     }
 }
 
@@ -208,7 +214,6 @@ static void finish(struct consens_future *future, struct outcome *outcome)
 void future_finish(struct consens_future *future, struct outcome *outcome)
 {
     client_lock(future->client);
-    uncount(future); // first, so that a thread that sees it done can send again
     if (!atomic_load(&future->is_done)) {
         finish(future, outcome);
     }
@@ -218,6 +223,9 @@ void future_finish(struct consens_future *future, struct outcome *outcome)
 
 bool future_mark_sent(struct consens_future *future)
 {
+    if (!request_is_write(future->request)) {
+        return !atomic_load(&future->is_done);
+    }
     client_lock(future->client);
     bool may_be_sent = !atomic_load(&future->is_done);
     future->is_sent = future->is_sent || may_be_sent;
@@ -251,12 +259,27 @@ void future_notify(struct consens_future *future, const struct consens_event *ev
     client_unlock(future->client); // the call still refers to the future
 }
 
-void future_detach(struct consens_future *future)
+void futures_publish(struct consens_client *client, struct future_queue *completed)
 {
-    client_lock(future->client);
-    uncount(future); // still counted if it was cancelled
-    future->is_in_flight = false;
-    unlock_and_free(future);
+    struct consens_future *future = NULL;
+    if (TAILQ_EMPTY(completed)) {
+        return;
+    }
+    client_lock(client);
+    while ((future = TAILQ_FIRST(completed)) != NULL) {
+        TAILQ_REMOVE(completed, future, call.links);
+        uncount(future); // first, so that a thread that sees it done can send again
+        future->is_in_flight = false;
+        if (future->is_owned && !atomic_load(&future->is_done)) {
+            finish(future, &future->call.outcome);
+        } else { // it was cancelled, or has opened a session
+            outcome_fini(&future->call.outcome);
+        }
+        if (is_unused(future)) {
+            free_future(future); // cannot free the client, whose I/O thread runs this
+        }
+    }
+    client_unlock(client);
 }
 
 bool client_run_callbacks(struct consens_client *client)
@@ -292,7 +315,7 @@ bool consens_future_is_done(const consens_future_t *future)
 
 bool consens_future_wait(consens_future_t *future, uint64_t timeout_ms)
 {
-    if (client_is_inherited(future->client) || is_on_io_thread(future->client)) {
+    if (consens_future_is_done(future) || is_on_io_thread(future->client)) {
         return consens_future_is_done(future);
     }
     uint64_t until_ms =
@@ -364,6 +387,7 @@ static bool cancel(struct consens_future *future)
             : "cancelled; the request was not applied",
         NULL);
     finish(future, &outcome);
+    future->client->has_cancelled = true;
     client_wake(future->client); // the I/O thread drops its call
     return true;
 }

@@ -23,17 +23,18 @@ TAILQ_HEAD(future_queue, consens_future);
 struct consens_client {
     uint32_t generation; // of the creating process, see client_is_inherited()
     pthread_t thread;
-    struct calls *calls; // belongs to the I/O thread, and outlives it
-    int wake_descriptor; // eventfd that wakes the I/O thread
+    struct calls *calls;              // belongs to the I/O thread, and outlives it
+    int wake_descriptor;              // eventfd that wakes the I/O thread
+    _Atomic uint64_t reference_count; // one for the caller's handle, one for each future
     pthread_mutex_t lock;
     // Guarded by lock:
-    uint64_t reference_count; // one for the caller's handle, one for each future
     struct future_list submitted;
     struct future_queue callbacks; // done futures whose callback has not been called yet
     uint32_t in_flight_count;
     size_t in_flight_bytes;
     uint8_t server_key[CURVE_KEY_BYTES]; // of the last secure connection
     bool is_woken;
+    bool has_cancelled; // a future, since the I/O thread last looked
     bool is_closing;
     bool is_closed; // the I/O thread has exited
 };
@@ -63,7 +64,8 @@ struct call { // the I/O thread's state of one request
     bool is_held;             // the node may hold the last try: cancel it if unneeded
     bool is_in_doubt;         // an earlier try may have been applied, or may still be
     bool omits_preference;    // a node has rejected prefer_revision
-    struct outcome refusal;   // of the last refused try
+    bool is_merged;           // the last try is in a batch
+    struct outcome outcome;   // of the last refused try; once completed, of the call
 };
 
 struct consens_future {
@@ -78,7 +80,7 @@ struct consens_future {
     bool is_owned;     // by the caller
     bool is_in_flight; // known to the I/O thread
     bool is_counted;   // in in_flight_...
-    bool is_sent;      // may have been sent
+    bool is_sent;      // a write that may have been sent
     bool is_queued;    // in callbacks
     bool is_calling;
     struct outcome outcome;
@@ -101,8 +103,11 @@ void future_finish(struct consens_future *future, struct outcome *outcome);
 bool future_mark_sent(struct consens_future *future);
 /* Delivers an event to a watch unless it is done. Call on the I/O thread. */
 void future_notify(struct consens_future *future, const struct consens_event *event);
-/* The I/O thread no longer uses the future. */
-void future_detach(struct consens_future *future);
+/*
+ * Finishes the futures of completed calls with call.outcome, and empties the queue. The I/O thread
+ * no longer uses them. One lock for all lets a waiting caller find them all done when it wakes.
+ */
+void futures_publish(struct consens_client *client, struct future_queue *completed);
 /* Runs the queued callbacks on the I/O thread. Returns false if there were none. If a callback
  * calls fork(), the child's thread exits here. */
 bool client_run_callbacks(struct consens_client *client);

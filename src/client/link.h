@@ -58,6 +58,7 @@ struct link {
     uint64_t due_ms;
     uint64_t since_ms;      // when connecting began
     uint32_t failure_count; // since it was last ready
+    bool has_sent_batch;    // since it was last closed
     struct link_health health;
     const char *error; // the reason for the last failure; "": none
     enum link_denial denial;

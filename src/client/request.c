@@ -156,6 +156,10 @@ void request_set_option(struct consens_request *request,
         request_refuse(request, CONSENS_MALFORMED, reason);
         return;
     }
+    if (id != OPTION_TIMEOUT && id != OPTION_CONSISTENCY &&
+        id != OPTION_UNLESS_REVISION) {
+        request->has_special_option = true;
+    }
     if (option_row_of(id)->takes == TAKES_CONDITION) {
         request->base.command.condition = COMMAND_ALWAYS;
     }
@@ -358,6 +362,7 @@ struct consens_request *request_copy(const struct consens_request *request)
     *copy = (struct consens_request){.base = request->base,
                                      .delivery = request->delivery,
                                      .has_write = request->has_write,
+                                     .has_special_option = request->has_special_option,
                                      .limit = request->limit,
                                      .actual = request->actual};
     if (request->refusal != CONSENS_OK) {

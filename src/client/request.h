@@ -40,7 +40,8 @@ struct consens_request {
     uint32_t condition_count; // this and the next two: of a transaction
     uint32_t operation_count;
     uint32_t other_count;
-    bool has_write; // in any branch
+    bool has_write;          // in any branch
+    bool has_special_option; // one that keeps it out of batches (batches.c)
 };
 
 /* Creates a request for any operation (enum op). Ignores a key or value that it does not take. */

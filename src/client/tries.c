@@ -3,7 +3,6 @@
 #include "base/check.h"
 #include "base/entropy.h"
 #include "base/limits.h"
-#include "wire/slot_key.h"
 
 enum { SLOT_BITS = 11, TRY_BITS = 16, NUMBER_BITS = 64 - TRY_BITS - SLOT_BITS };
 
@@ -29,11 +28,15 @@ void session_start(struct session *session, uint64_t id)
     *session = (struct session){.id = id, .lowest = 1, .next = 1};
 }
 
+static bool is_full(const struct session *session)
+{
+    return session->next - session->lowest >= CONSENS_SESSION_WRITES_MAX;
+}
+
 uint64_t session_take_number(struct session *session)
 {
     CHECK(session->id != 0);
-    uint64_t in_flight = session->next - session->lowest;
-    if (in_flight >= CONSENS_SESSION_WRITES_MAX) {
+    if (is_full(session)) {
         return 0;
     }
     *open_flag_of(session, session->next) = true;
@@ -58,6 +61,55 @@ uint64_t session_acknowledged(const struct session *session)
     return session->lowest - 1;
 }
 
+/* The index of a session; session_count: it is forgotten. */
+static uint32_t find_session(const struct tries *tries, uint64_t id)
+{
+    uint32_t index = 0;
+    while (index < tries->session_count && tries->sessions[index].id != id) {
+        index++;
+    }
+    return index;
+}
+
+void tries_add_session(struct tries *tries, uint64_t id)
+{
+    CHECK(tries->session_count < TRIES_SESSIONS_MAX);
+    if (find_session(tries, id) == tries->session_count) { // a new cluster repeats ids
+        session_start(&tries->sessions[tries->session_count++], id);
+    }
+}
+
+void tries_forget_session(struct tries *tries, uint64_t id)
+{
+    tries->session_count = find_session(tries, id);
+}
+
+/* The index of the first session with a free number; session_count: none. */
+static uint32_t find_free(const struct tries *tries)
+{
+    uint32_t index = 0;
+    while (index < tries->session_count && is_full(&tries->sessions[index])) {
+        index++;
+    }
+    return index;
+}
+
+bool tries_has_number(const struct tries *tries)
+{
+    return find_free(tries) < tries->session_count;
+}
+
+bool tries_give_number(struct tries *tries, struct call *call)
+{
+    uint32_t index = find_free(tries);
+    if (index == tries->session_count) {
+        return false;
+    }
+    call->session = tries->sessions[index].id;
+    call->sequence = session_take_number(&tries->sessions[index]);
+    return true;
+}
+
 /* ---- ids and messages -------------------------------------------------------------- */
 
 void tries_init(struct tries *tries)
@@ -67,11 +119,6 @@ void tries_init(struct tries *tries)
     for (uint32_t i = 0; i < TRIES_SLOTS; i++) {
         tries->free_slots[i] = i;
     }
-}
-
-void tries_fini(struct tries *tries)
-{
-    buffer_fini(&tries->packed);
 }
 
 void tries_add(struct tries *tries, struct consens_future *future)
@@ -89,8 +136,9 @@ void tries_add(struct tries *tries, struct consens_future *future)
 
 void tries_remove(struct tries *tries, const struct call *call)
 {
-    if (call->sequence != 0) {
-        session_release(&tries->session, call->session, call->sequence);
+    uint32_t index = find_session(tries, call->session);
+    if (index < tries->session_count) {
+        session_release(&tries->sessions[index], call->session, call->sequence);
     }
     tries->slots[call->slot] = NULL;
     tries->free_slots[tries->free_count++] = call->slot;
@@ -110,33 +158,31 @@ struct consens_future *tries_find(const struct tries *tries, uint64_t id)
     return is_it ? future : NULL;
 }
 
-bool tries_send(struct tries *tries,
-                struct link *link,
-                const struct consens_future *future,
-                uint64_t timeout_ms,
-                uint64_t hold_ms)
+void tries_describe(const struct tries *tries,
+                    const struct consens_future *future,
+                    uint64_t timeout_ms,
+                    uint64_t hold_ms,
+                    struct try_message *out_message)
 {
     const struct call *call = &future->call;
-    const struct slot_key once =
-        slot_key_of(tries->client_id, (uint16_t)call->slot, call->once_number);
-    struct request wire = future->request->base;
-    wire.ticket = tries_id(call);
-    wire.timeout_ms = timeout_ms;
-    wire.wait_ms = op_takes(wire.command.op.number, TAKES_WAIT) ? hold_ms : 0;
-    wire.watching = call->position;
-    wire.past.preferred = call->omits_preference ? 0 : wire.past.preferred;
+    struct request *wire = &out_message->request;
+    *wire = future->request->base;
+    wire->ticket = tries_id(call);
+    wire->timeout_ms = timeout_ms;
+    wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
+    wire->watching = call->position;
+    wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
     if (request_needs_once(future->request)) {
-        wire.command.once = view_of(once.bytes, sizeof once.bytes);
+        struct slot_key *once = &out_message->once;
+        *once = slot_key_of(tries->client_id, (uint16_t)call->slot, call->once_number);
+        wire->command.once = view_of(once->bytes, sizeof once->bytes);
     }
     if (call->sequence != 0) {
-        wire.command.session = call->session;
-        wire.command.sequence = call->sequence;
-        // Acknowledgements are for the current session only.
-        wire.command.acknowledged = call->session == tries->session.id
-                                        ? session_acknowledged(&tries->session)
-                                        : 0;
+        uint32_t index = find_session(tries, call->session);
+        wire->command.session = call->session;
+        wire->command.sequence = call->sequence;
+        wire->command.acknowledged = index < tries->session_count
+                                         ? session_acknowledged(&tries->sessions[index])
+                                         : 0;
     }
-    tries->packed.bytes = 0;
-    client_request_pack(&tries->packed, &wire);
-    return link_send(link, view_of_buffer(&tries->packed));
 }

@@ -1,5 +1,5 @@
 /*
- * tries.h - identifies and sends the tries (attempts) of calls: request ids, idempotency keys and
+ * tries.h - identifies the tries (attempts) of calls: request ids, idempotency keys and
  * session sequence numbers.
  *
  * An id encodes the call's number, try and slot. A response thus finds its call in one step, and
@@ -11,12 +11,12 @@
 #define CONSENS_CLIENT_TRIES_H
 
 #include "client/future.h"
-#include "client/link.h"
+#include "wire/slot_key.h"
 
 /* Numbers the writes of a session, so that each is applied exactly once (X1). All writes below
  * `lowest` are complete, and lowest <= next <= lowest + CONSENS_SESSION_WRITES_MAX. */
 struct session {
-    uint64_t id;                              // 0: none is open
+    uint64_t id;
     uint64_t lowest;                          // lowest number in flight, or `next`
     uint64_t next;                            // number of the next write
     bool is_open[CONSENS_SESSION_WRITES_MAX]; // indexed by number, as a ring
@@ -30,7 +30,10 @@ void session_release(struct session *session, uint64_t id, uint64_t sequence);
 /* All writes up to this number are complete. */
 uint64_t session_acknowledged(const struct session *session);
 
-enum { TRIES_SLOTS = CONSENS_IN_FLIGHT_MAX + 1 }; // one is for opening a session
+enum {
+    TRIES_SLOTS = CONSENS_IN_FLIGHT_MAX + 1, // one is for opening a session
+    TRIES_SESSIONS_MAX = 16,                 // a thousandth of those that a cluster keeps
+};
 
 struct tries {
     struct consens_future *slots[TRIES_SLOTS];
@@ -39,12 +42,12 @@ struct tries {
     uint64_t last_number;  // given to a call
     uint64_t client_id[2]; // random: identifies the client in its idempotency keys
     uint64_t call_count;
-    struct session session;
-    struct cs_buffer packed; // scratch
+    struct session
+        sessions[TRIES_SESSIONS_MAX]; // a write takes the first with a free number
+    uint32_t session_count;
 };
 
 void tries_init(struct tries *tries);
-void tries_fini(struct tries *tries);
 /* Gives a new call its slot and numbers. */
 void tries_add(struct tries *tries, struct consens_future *future);
 /* Frees the call's slot and its number in the session. */
@@ -54,12 +57,24 @@ uint64_t tries_id(const struct call *call);
 /* Returns NULL if the call is complete or the id is unknown. */
 struct consens_future *tries_find(const struct tries *tries, uint64_t id);
 
-/* Sends one try. The node may hold it for hold_ms, and then has timeout_ms to execute it. Returns
- * false, having sent nothing, if the queue is full. */
-bool tries_send(struct tries *tries,
-                struct link *link,
-                const struct consens_future *future,
-                uint64_t timeout_ms,
-                uint64_t hold_ms);
+/* There must be fewer than TRIES_SESSIONS_MAX. */
+void tries_add_session(struct tries *tries, uint64_t id);
+/* The session has expired. The later ones are used less, so they are forgotten with it. */
+void tries_forget_session(struct tries *tries, uint64_t id);
+bool tries_has_number(const struct tries *tries);
+/* Sets the call's session and sequence number. Returns false if all windows are full. */
+bool tries_give_number(struct tries *tries, struct call *call);
+
+struct try_message {
+    struct request request;
+    struct slot_key once; // backs a view of the request
+};
+
+/* The request of the last try. The node may hold it for hold_ms, and then has timeout_ms. */
+void tries_describe(const struct tries *tries,
+                    const struct consens_future *future,
+                    uint64_t timeout_ms,
+                    uint64_t hold_ms,
+                    struct try_message *out_message);
 
 #endif

@@ -292,10 +292,8 @@ static void a_request_that_is_done_makes_room_at_once(void **state)
     for (int i = 0; i < CONSENS_IN_FLIGHT_MAX; i++) {
         futures[i] = send_get(world);
     }
-    // As the I/O thread does it, before it lets go of the future.
-    struct outcome outcome =
-        outcome_of(CONSENS_NOT_FOUND, CONSENS_APPLIED_NO, "not found", NULL);
-    future_finish(futures[0], &outcome);
+    fake_node_serve(&world->node, CS_NOT_FOUND);
+    assert_int_equal(consens_future_get(futures[0])->code, CONSENS_NOT_FOUND);
     consens_future_t *next = send_get(world);
     assert_false(consens_future_is_done(next));
     consens_future_destroy(&next);

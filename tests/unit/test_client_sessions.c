@@ -48,6 +48,7 @@ static void no_more_writes_than_the_window_are_under_way(void **state)
         calls[i] = fake_node_take(node);
         assert_int_equal(calls[i].request.command.sequence, i + 1);
     }
+    fake_node_serve(node, CS_MALFORMED); // no second session; the writes keep waiting
     // All but the first are answered: it holds the window back.
     for (int i = 1; i < CONSENS_SESSION_WRITES_MAX; i++) {
         fake_node_say(node, &calls[i], CS_UPDATED);

@@ -1,5 +1,5 @@
 /*
- * libconsens under deterministic simulation: its loop, calls, sessions, waits, watches and
+ * libconsens under deterministic simulation: its loop, calls, sessions, batches, waits, watches and
  * fail-over, against real replicas that hang, are cut off or go down (client_net.h).
  *
  *     test_client_simulation [FIRST_SEED COUNT]
@@ -29,6 +29,8 @@ enum {
     WRITES_MAX = 60,
     CREATE_AGAIN_MS = 500,
     KEY_BYTES = 16,
+    BURST_CALLS = 72, // the puts among them need several sessions
+    BURSTS_MAX = 5,
 };
 
 enum role {      // of a request that the application has under way
@@ -57,6 +59,15 @@ struct tally { // of the writes of one role
     uint64_t unknown;
 };
 
+struct burst {                              // puts and gets of one key, sent together
+    consens_future_t *futures[BURST_CALLS]; // NULL: judged
+    uint32_t open_count;
+    uint64_t sent_ms;
+    uint64_t applied_before;
+    struct tally tally; // of all bursts
+    uint32_t count;
+};
+
 static struct {
     uint64_t seed;
     uint64_t random;
@@ -73,11 +84,14 @@ static struct {
     struct actor actors[ROLES];
     struct tally tallies[ROLES];
     uint32_t write_count;
+    struct burst burst;
 } sim;
 
 static uint64_t first_seed = 1;
 static uint64_t seed_count = 16;
 static uint64_t moved_count; // watches and waits that were sent more than once
+static uint64_t merged_count;
+static uint64_t grown_count; // clients that ended with several sessions
 
 static uint64_t time_ms(void)
 {
@@ -343,6 +357,69 @@ static void maybe_judge(enum role role)
     consens_future_destroy(&actor->future);
 }
 
+/* ---- bursts ---- */
+
+static void send_burst(void)
+{
+    struct burst *burst = &sim.burst;
+    burst->count++;
+    burst->open_count = BURST_CALLS;
+    burst->sent_ms = time_ms();
+    burst->applied_before = burst->tally.applied;
+    for (uint32_t i = 0; i < BURST_CALLS; i++) {
+        consens_request_t *request = draw_below(&sim.random, 4) == 0
+                                         ? consens_request_get("burst", 5)
+                                         : consens_request_put("burst", 5, "v", 1);
+        if (request_is_write(request) && draw_below(&sim.random, 8) == 0) {
+            consens_request_set_delivery(request, CONSENS_AT_MOST_ONCE);
+        }
+        burst->futures[i] = consens_send(sim.client, request);
+        burst->futures[i]->deadline_ms = time_ms() + request->base.timeout_ms;
+        consens_request_destroy(&request);
+    }
+}
+
+static void judge_in_burst(consens_future_t *future)
+{
+    struct burst *burst = &sim.burst;
+    const struct consens_answer *answer = consens_future_get(future);
+    bool is_applied = answer->applied == CONSENS_APPLIED_YES;
+    require(answer->code != CONSENS_TOO_LARGE, "the limit of a batch fails no call");
+    require(is_applied || answer->code == CONSENS_NOT_FOUND ||
+                answer->code == CONSENS_CANCELLED ||
+                future->request->delivery == CONSENS_AT_MOST_ONCE ||
+                burst->sent_ms < sim.phase_ms + SETTLE_MS,
+            "a merged call succeeds while a majority serves");
+    if (request_is_write(future->request)) {
+        burst->tally.applied += is_applied;
+        burst->tally.unknown += answer->applied == CONSENS_APPLIED_UNKNOWN;
+    } else if (is_applied || answer->code == CONSENS_NOT_FOUND) {
+        require(answer->version >= burst->applied_before, "a get sees earlier puts");
+    }
+}
+
+static void judge_burst(void)
+{
+    struct burst *burst = &sim.burst;
+    for (uint32_t i = 0; i < BURST_CALLS && burst->open_count > 0; i++) {
+        consens_future_t *future = burst->futures[i];
+        if (future == NULL) {
+            continue;
+        }
+        if (draw_below(&sim.random, 500) == 0) {
+            (void)consens_future_cancel(future);
+        }
+        if (consens_future_is_done(future)) {
+            judge_in_burst(future);
+            consens_future_destroy(&burst->futures[i]);
+            burst->open_count--;
+        } else {
+            require(time_ms() < future->deadline_ms,
+                    "a merged call ends at its deadline");
+        }
+    }
+}
+
 /* ---- promises ---- */
 
 /* The client may try each faulty node, and one of them again during an election. */
@@ -383,9 +460,8 @@ static void check_progress(void)
     }
 }
 
-static void check_tally(enum role role, uint64_t write_count)
+static void check_tally(const struct tally *tally, uint64_t write_count)
 {
-    const struct tally *tally = &sim.tallies[role];
     require(write_count >= tally->applied &&
                 write_count <= tally->applied + tally->unknown,
             "each write is applied as often as its answer says");
@@ -399,9 +475,10 @@ static void check_writes(void)
         name_key(key, name);
         taken_count += find_item(name).version - 1;
     }
-    check_tally(ROLE_TAKER, taken_count);
-    check_tally(ROLE_INCR, find_item("incr").version);
-    check_tally(ROLE_PUT, find_item("put").version);
+    check_tally(&sim.tallies[ROLE_TAKER], taken_count);
+    check_tally(&sim.tallies[ROLE_INCR], find_item("incr").version);
+    check_tally(&sim.tallies[ROLE_PUT], find_item("put").version);
+    check_tally(&sim.burst.tally, find_item("burst").version);
 }
 
 /* ---- a run ---- */
@@ -412,6 +489,7 @@ static void step(void)
     for (uint32_t role = 0; role < ROLES; role++) {
         maybe_judge(role);
     }
+    judge_burst();
     check_progress();
     net_step(sim.net);
     note_created();
@@ -448,13 +526,18 @@ static void run_phase(void)
         for (uint32_t role = 0; role < ROLES; role++) {
             maybe_send(role);
         }
+        if (sim.seed % 3 != 0 && sim.burst.open_count == 0 &&
+            sim.burst.count < BURSTS_MAX &&
+            draw_below(&sim.random, time_ms() == sim.phase_ms ? 2 : 1000) == 0) {
+            send_burst();
+        }
         step();
     }
 }
 
 static bool is_busy(void)
 {
-    bool is_any = !is_late(0);
+    bool is_any = !is_late(0) || sim.burst.open_count > 0;
     for (uint32_t role = 0; role < ROLES; role++) {
         is_any = is_any || sim.actors[role].future != NULL;
     }
@@ -484,6 +567,8 @@ static void run_seed(uint64_t seed)
     }
     check_writes();
     moved_count += sim.watch->call.try_count > 1;
+    merged_count += sim.net->merged_count;
+    grown_count += sim.client->calls->tries.session_count > 1;
     close_client();
     net_destroy(&sim.net);
 }
@@ -495,6 +580,8 @@ static void the_client_keeps_its_promises_while_a_minority_fails(void **state)
         run_seed(first_seed + i);
     }
     assert_true(moved_count >= seed_count / 2); // the faults have met the client
+    assert_true(merged_count >= seed_count / 2 * BURST_CALLS / 2);
+    assert_true(grown_count >= seed_count / 4);
 }
 
 int main(int argc, char **argv)

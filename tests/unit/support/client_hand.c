@@ -81,14 +81,10 @@ consens_future_t *client_hand_send(struct client_hand *hand, consens_request_t *
 void client_hand_pass(struct client_hand *hand, uint64_t time_ms)
 {
     hand->now_ms += time_ms;
-    while (!STAILQ_EMPTY(&hand->client->submitted)) {
-        struct consens_future *future = STAILQ_FIRST(&hand->client->submitted);
-        STAILQ_REMOVE_HEAD(&hand->client->submitted, in_submitted);
-        calls_take(hand->calls, future);
-    }
     do {
+        (void)client_take_submitted(hand->client);
         calls_scan(hand->calls, hand->now_ms);
-    } while (client_run_callbacks(hand->client) || hand->calls->must_scan);
+    } while (client_run_callbacks(hand->client) || calls_next_ms(hand->calls) == 0);
 }
 
 static bool receive(struct client_hand *hand, uint32_t node)

@@ -7,7 +7,10 @@
 
 #include <stdlib.h>
 
-enum { DELAY_ONE_IN = 4 }; // steps in which a connection carries no request
+enum {
+    DELAY_ONE_IN = 4,     // steps in which a connection carries no request
+    TOO_LARGE_ONE_IN = 4, // values that do not fit into the response to their batch
+};
 
 static struct cs_buffer *push(struct net_queue *queue)
 {
@@ -47,9 +50,23 @@ static bool is_connected(const struct client_net *net, const struct net_try *try
     return node->state == NET_OPEN && node->connection == try->connection;
 }
 
-static void send_reply(struct client_net *net,
-                       const struct net_try *try,
-                       const struct response *reply)
+static void maybe_send_batch(struct client_net *net, const struct net_try *try)
+{
+    const struct net_try *first = &net->tries[try->batch_first];
+    for (uint32_t i = 0; i < try->batch_count; i++) {
+        if (first[i].answer.bytes == 0) {
+            return;
+        }
+    }
+    struct cs_buffer *out = push(&net->node[try->seat].answers);
+    response_pack_batch(out, try->batch_count);
+    for (uint32_t i = 0; i < try->batch_count; i++) {
+        buffer_append(out, first[i].answer.data, first[i].answer.bytes);
+    }
+}
+
+static void
+send_reply(struct client_net *net, struct net_try *try, const struct response *reply)
 {
     bool has_value = reply->result.status == CS_OK &&
                      op_row_of(try->operation)->has_value && try->operation != OP_WATCH;
@@ -57,9 +74,18 @@ static void send_reply(struct client_net *net,
     answer.id = try->id;
     answer.leader = view_of(NULL, 0);
     answer.result.has_value = has_value || reply->result.has_value || reply->is_list;
-    if (is_connected(net, try)) {
-        response_pack(push(&net->node[try->seat].answers), &answer);
+    if (!is_connected(net, try)) {
+        return;
     }
+    if (try->batch_count == 0) {
+        response_pack(push(&net->node[try->seat].answers), &answer);
+        return;
+    }
+    if (has_value && draw_below(&net->seed, TOO_LARGE_ONE_IN) == 0) {
+        answer = (struct response){.id = try->id, .result.status = CS_TOO_LARGE};
+    }
+    response_pack(&try->answer, &answer);
+    maybe_send_batch(net, try);
 }
 
 static void
@@ -147,11 +173,19 @@ static void take_request(struct client_net *net, uint32_t seat)
     struct request request;
     const char *reason = "";
     CHECK(client_message_open(view_of_buffer(&bytes), &message, &reason));
-    client_message_take(&message, &request);
-    if (request.command.op.number == OP_CANCEL) {
-        cancel_held(net, seat, request.ticket);
-    } else {
-        submit(net, seat, net->node[seat].connection, request);
+    uint32_t first = net->try_count;
+    while (message.taken_count < message.request_count) {
+        client_message_take(&message, &request);
+        if (request.command.op.number == OP_CANCEL) {
+            cancel_held(net, seat, request.ticket);
+        } else {
+            submit(net, seat, net->node[seat].connection, request);
+        }
+    }
+    for (uint32_t i = first; message.is_batch && i < net->try_count; i++) {
+        net->tries[i].batch_first = first;
+        net->tries[i].batch_count = message.request_count;
+        net->merged_count++;
     }
     buffer_fini(&bytes);
 }
@@ -208,6 +242,9 @@ void net_destroy(struct client_net **net)
     for (uint32_t seat = 0; seat < (*net)->nodes->count; seat++) {
         net_set_fault(*net, seat, NET_HEALTHY);
         net_close(*net, seat);
+    }
+    for (uint32_t i = 0; i < (*net)->try_count; i++) {
+        buffer_fini(&(*net)->tries[i].answer);
     }
     nodes_free(&(*net)->nodes);
     free(*net);

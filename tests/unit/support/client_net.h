@@ -49,6 +49,9 @@ struct net_try { // a request that a replica has got; its index is the ticket
     uint32_t operation;
     bool is_held;            // a watch or a wait that has not been answered
     enum cs_status withheld; // the refusal that an old node would not send; CS_OK: none
+    uint32_t batch_first;    // the tries of its batch
+    uint32_t batch_count;    // 0: it came alone
+    struct cs_buffer answer; // kept until its batch is complete
 };
 
 struct client_net {
@@ -57,6 +60,7 @@ struct client_net {
     struct net_node node[NODES_MAX];
     struct net_try tries[NET_TRIES_MAX];
     uint32_t try_count;
+    uint32_t merged_count; // tries that came in a batch
 };
 
 /* `count` nodes that have a leader. */

@@ -11,7 +11,7 @@ void fake_node_open(struct fake_node *node)
 {
     int none = 0;
     size_t bytes = sizeof node->endpoint;
-    node->context = zmq_ctx_new();
+    *node = (struct fake_node){.context = zmq_ctx_new()};
     node->router = zmq_socket(node->context, ZMQ_ROUTER);
     assert_non_null(node->router);
     (void)zmq_setsockopt(node->router, ZMQ_LINGER, &none, sizeof none);
@@ -28,13 +28,15 @@ void fake_node_close(struct fake_node *node)
         (void)zmq_close(node->router);
         (void)zmq_ctx_term(node->context);
         node->router = NULL;
+        node->taken_count = node->request_count;
+        buffer_fini(&node->bytes);
     }
 }
 
 static bool has_input(struct fake_node *node, long wait_ms)
 {
     zmq_pollitem_t item = {.socket = node->router, .events = ZMQ_POLLIN};
-    return zmq_poll(&item, 1, wait_ms) > 0;
+    return node->taken_count < node->request_count || zmq_poll(&item, 1, wait_ms) > 0;
 }
 
 bool fake_node_is_quiet(struct fake_node *node, uint32_t wait_ms)
@@ -42,23 +44,39 @@ bool fake_node_is_quiet(struct fake_node *node, uint32_t wait_ms)
     return !has_input(node, (long)wait_ms);
 }
 
+static void receive(struct fake_node *node)
+{
+    zmq_msg_t frame;
+    assert_true(has_input(node, FAKE_PATIENCE_MS));
+    int count = zmq_recv(node->router, node->name, sizeof node->name, ZMQ_DONTWAIT);
+    assert_in_range(count, 1, sizeof node->name);
+    node->name_bytes = (size_t)count;
+    (void)zmq_msg_init(&frame);
+    assert_true(zmq_msg_recv(&frame, node->router, ZMQ_DONTWAIT) >= 0);
+    assert_false(zmq_msg_more(&frame));
+    node->bytes.bytes = 0;
+    buffer_append(&node->bytes, zmq_msg_data(&frame), zmq_msg_size(&frame));
+    (void)zmq_msg_close(&frame);
+    node->taken_count = 0;
+}
+
 struct fake_call fake_node_take(struct fake_node *node)
 {
     struct fake_call call = {0};
     struct client_message message;
     const char *reason = NULL;
-    zmq_msg_t frame;
-    assert_true(has_input(node, FAKE_PATIENCE_MS));
-    int count = zmq_recv(node->router, call.name, sizeof call.name, ZMQ_DONTWAIT);
-    assert_in_range(count, 1, sizeof call.name);
-    call.name_bytes = (size_t)count;
-    (void)zmq_msg_init(&frame);
-    assert_true(zmq_msg_recv(&frame, node->router, ZMQ_DONTWAIT) >= 0);
-    assert_false(zmq_msg_more(&frame));
-    buffer_append(&call.bytes, zmq_msg_data(&frame), zmq_msg_size(&frame));
-    (void)zmq_msg_close(&frame);
+    if (node->taken_count == node->request_count) {
+        receive(node);
+    }
+    memcpy(call.name, node->name, sizeof call.name);
+    call.name_bytes = node->name_bytes;
+    buffer_append(&call.bytes, node->bytes.data, node->bytes.bytes);
     assert_true(client_message_open(view_of_buffer(&call.bytes), &message, &reason));
-    client_message_take(&message, &call.request);
+    node->request_count = message.request_count;
+    node->taken_count++;
+    while (message.taken_count < node->taken_count) {
+        client_message_take(&message, &call.request);
+    }
     return call;
 }
 

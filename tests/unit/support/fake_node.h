@@ -16,6 +16,12 @@ struct fake_node {
     void *context;
     void *router;
     char endpoint[64];
+    // The last message. The requests of a batch are taken, and answered, one by one.
+    uint8_t name[FAKE_NAME_BYTES];
+    size_t name_bytes;
+    struct cs_buffer bytes;
+    uint32_t request_count;
+    uint32_t taken_count;
 };
 
 struct fake_call {                 // a request that was read

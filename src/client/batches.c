@@ -1,0 +1,90 @@
+#include "client/batches.h"
+
+#include "base/check.h"
+#include "wire/client_response.h"
+
+_Static_assert((int)BATCH_TRIES_MAX <= (int)CLIENT_BATCH_REQUESTS_MAX, "protocol.md");
+
+/*
+ * A node rejects a whole batch for one operation or option that it does not know, so only those of
+ * the first release are merged. None of them blocks or scans.
+ */
+enum batch_kind batches_kind_of(const struct consens_request *request)
+{
+    const struct request *base = &request->base;
+    if (request->has_special_option || base->command.op.value.bytes > BATCH_VALUE_BYTES) {
+        return BATCH_NONE;
+    }
+    switch (request_op(request)) {
+    case OP_GET:
+    case OP_HEAD:
+        return base->consistency == REQUEST_LOCAL ? BATCH_LOCAL_READS : BATCH_READS;
+    case OP_PUT:
+    case OP_DELETE:
+        return BATCH_WRITES;
+    default:
+        return BATCH_NONE;
+    }
+}
+
+bool batches_admits(const struct try_batch *batch, uint32_t link, uint64_t timeout_ms)
+{
+    return batch->count == 0 || (batch->count < BATCH_TRIES_MAX && batch->link == link &&
+                                 batch->timeout_ms == timeout_ms);
+}
+
+void batches_add(struct try_batch *batch, uint32_t link, const struct request *request)
+{
+    CHECK(batches_admits(batch, link, request->timeout_ms));
+    batch->link = link;
+    batch->timeout_ms = request->timeout_ms;
+    batch->ids[batch->count++] = request->ticket;
+    client_request_pack(&batch->requests, request);
+}
+
+bool batches_send(const struct try_batch *batch,
+                  struct link *link,
+                  struct cs_buffer *scratch)
+{
+    if (batch->count == 1) {
+        return link_send(link, view_of_buffer(&batch->requests));
+    }
+    scratch->bytes = 0;
+    response_pack_batch(scratch, batch->count); // requests have the same header
+    buffer_append(scratch, batch->requests.data, batch->requests.bytes);
+    return link_send(link, view_of_buffer(scratch));
+}
+
+void batches_clear(struct try_batch *batch)
+{
+    batch->count = 0;
+    batch->requests.bytes = 0;
+}
+
+void batches_fini(struct try_batch *batch)
+{
+    buffer_fini(&batch->requests);
+}
+
+/* ---- responses ---- */
+
+struct response_reader batches_open_responses(struct cs_view message)
+{
+    struct reader inside = reader_over(message, false);
+    uint32_t count = reader_take_array(&inside, 1, BATCH_TRIES_MAX);
+    return reader_is_at_array(&inside)
+               ? (struct response_reader){inside, count}
+               : (struct response_reader){reader_over(message, false), 1};
+}
+
+struct cs_view batches_take_response(struct response_reader *reader)
+{
+    struct reader *rest = &reader->rest;
+    size_t from = rest->at;
+    if (--reader->count == 0) {
+        rest->at = rest->bytes.bytes; // the last response must end with the message
+    } else {
+        reader_skip(rest);
+    }
+    return reader_since(rest, from);
+}

@@ -1,0 +1,175 @@
+#include "client/completion.h"
+
+#include "client/holds.h"
+
+void complete_silently(struct calls *calls, struct consens_future *future)
+{
+    struct call *call = &future->call;
+    holds_end(calls_link_of(calls, call), call);
+    if (calls->first_new == future) {
+        calls->first_new = TAILQ_NEXT(future, call.links);
+    }
+    if (calls->first_unnumbered == future) {
+        calls->first_unnumbered = TAILQ_NEXT(future, call.links);
+    }
+    if (calls->opener == future) {
+        calls->opener = NULL;
+        calls->must_scan = true; // the waiting writes get numbers, or another opener
+    }
+    tries_remove(&calls->tries, call);
+    TAILQ_REMOVE(&calls->active, future, call.links);
+    TAILQ_INSERT_TAIL(&calls->completed, future, call.links);
+}
+
+void complete(struct calls *calls, struct consens_future *future, struct outcome *outcome)
+{
+    outcome->answer.try_count = future->call.try_count;
+    if (future->request->base.consistency != CONSENS_LOCAL) {
+        outcome->answer.lag_ms = 0; // only a local read can be stale
+    }
+    bool is_irrelevant =
+        outcome->answer.code == CONSENS_UNAUTHORIZED || calls->tries.session_count > 0;
+    if (future == calls->opener && is_irrelevant) {
+        outcome_fini(outcome); // later writes find out for themselves
+    } else if (future == calls->opener) {
+        outcome_move(&calls->session_refusal, outcome);
+    } else {
+        outcome_move(&future->call.outcome, outcome);
+    }
+    complete_silently(calls, future);
+}
+
+/* Completes a call that was certainly not applied. */
+static void complete_unreachable(struct calls *calls,
+                                 struct consens_future *future,
+                                 const char *detail,
+                                 const char *endpoint)
+{
+    struct outcome outcome =
+        outcome_of(CONSENS_UNREACHABLE, CONSENS_APPLIED_NO, detail, endpoint);
+    complete(calls, future, &outcome);
+}
+
+void complete_unknown(struct calls *calls,
+                      struct consens_future *future,
+                      const char *reason)
+{
+    struct error detail = {0};
+    const char *name = calls_endpoint_of(calls, &future->call);
+    (void)error_set(&detail,
+                    "the write may or may not have been applied: a response from %s was "
+                    "lost (%s)",
+                    name, reason);
+    struct outcome outcome =
+        outcome_of(CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN, detail.text, name);
+    complete(calls, future, &outcome);
+}
+
+void complete_refused(struct calls *calls,
+                      struct consens_future *future,
+                      struct outcome *refusal)
+{
+    struct consens_answer *answer = &refusal->answer;
+    if (!request_is_write(future->request)) {
+        if (future != calls->opener) { // see outcome_without_session()
+            answer->applied = CONSENS_APPLIED_NO;
+        }
+    } else if (future->call.is_in_doubt && answer->applied == CONSENS_APPLIED_NO) {
+        complete_unknown(calls, future, answer->detail);
+        outcome_fini(refusal);
+        return;
+    }
+    complete(calls, future, refusal);
+}
+
+void complete_denied(struct calls *calls, struct consens_future *future)
+{
+    struct error detail = {"no node accepted the connection"};
+    links_add_errors(&calls->links, &detail);
+    struct outcome refusal =
+        outcome_of(CONSENS_UNAUTHORIZED, CONSENS_APPLIED_NO, detail.text, NULL);
+    complete_refused(calls, future, &refusal);
+}
+
+void complete_waiting_for_session(struct calls *calls, const struct outcome *refusal)
+{
+    struct consens_future *future = NULL;
+    struct consens_future *next = NULL;
+    TAILQ_FOREACH_SAFE(future, &calls->active, call.links, next)
+    {
+        if (call_needs_number(future)) {
+            struct outcome outcome =
+                outcome_without_session(&refusal->answer, "no session could be opened");
+            complete(calls, future, &outcome);
+        }
+    }
+}
+
+void complete_closed(struct calls *calls, struct consens_future *future)
+{
+    const struct call *call = &future->call;
+    bool is_in_doubt = request_is_write(future->request) &&
+                       (call->is_in_doubt || call->state == CALL_SENT);
+    struct outcome outcome = outcome_of(
+        CONSENS_CLOSED, is_in_doubt ? CONSENS_APPLIED_UNKNOWN : CONSENS_APPLIED_NO,
+        is_in_doubt ? "the client was closed before the response arrived; the write "
+                      "may or may not have been applied"
+                    : "the client was closed; the request was not applied",
+        calls_endpoint_of(calls, call));
+    complete(calls, future, &outcome);
+}
+
+/* ---- the deadline ------------------------------------------------------------------ */
+
+/* Completes a call that was never sent, for lack of a session or of a node. */
+static void complete_unsent(struct calls *calls, struct consens_future *future)
+{
+    static const char what[] = "no session could be opened in time";
+    const struct consens_future *opener = calls->opener;
+    const struct outcome *refusal = &calls->session_refusal;
+    struct error detail = {"no node could be reached in time"};
+    if (opener != NULL && outcome_is_set(&opener->call.outcome)) {
+        refusal = &opener->call.outcome;
+    }
+    bool was_answered = call_needs_number(future) && outcome_is_set(refusal) &&
+                        refusal->answer.endpoint != NULL;
+    if (!was_answered && links_have_denial(&calls->links)) {
+        complete_denied(calls, future);
+    } else if (call_needs_number(future) && outcome_is_set(refusal)) {
+        struct outcome outcome = outcome_without_session(&refusal->answer, what);
+        complete(calls, future, &outcome);
+    } else if (call_needs_number(future) && opener != NULL &&
+               opener->call.try_count > 0) {
+        const char *name = calls_endpoint_of(calls, &opener->call);
+        (void)error_set(&detail, "%s: %s did not respond", what, name);
+        complete_unreachable(calls, future, detail.text, name);
+    } else {
+        links_add_errors(&calls->links, &detail);
+        complete_unreachable(calls, future, detail.text, NULL);
+    }
+}
+
+void complete_at_deadline(struct calls *calls, struct consens_future *future)
+{
+    struct call *call = &future->call;
+    bool is_write = request_is_write(future->request);
+    if (call->state == CALL_SENT) {
+        links_avoid(&calls->links, call->link);
+    }
+    if (call->state == CALL_SENT && is_write) {
+        complete_unknown(calls, future, "none arrived before the deadline");
+    } else if (outcome_is_set(&call->outcome)) {
+        struct outcome refusal = {0};
+        outcome_move(&refusal, &call->outcome);
+        complete_refused(calls, future, &refusal);
+    } else if (call->is_in_doubt) {
+        complete_unknown(calls, future, "no other node was reached in time");
+    } else if (call->try_count > 0) {
+        struct error detail = {0};
+        (void)error_set(&detail, "%s did not respond in time",
+                        calls_endpoint_of(calls, call));
+        complete_unreachable(calls, future, detail.text, calls_endpoint_of(calls, call));
+    } else {
+        complete_unsent(calls, future);
+    }
+}
