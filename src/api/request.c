@@ -32,11 +32,19 @@ static bool has_valid_session(const struct command *command)
            command_fits_session(command);
 }
 
-static bool is_valid_operation(const struct operation *operation, uint32_t takes)
+static bool has_options(const struct command *command)
 {
-    size_t value_max = (takes & TAKES_VALUE) != 0 ? LIMIT_VALUE_BYTES : 0;
-    return op_accepts_key(operation->number, operation->key.bytes) &&
-           operation->value.bytes <= value_max &&
+    const struct operation *operation = &command->op;
+    return (operation->ttl_ms | operation->owner.bytes | operation->end.bytes |
+            operation->lease | operation->flags | command->condition |
+            command->fence.bytes) != 0;
+}
+
+static bool has_valid_options(const struct command *command, uint32_t takes)
+{
+    const struct operation *operation = &command->op;
+    uint32_t conditions = (takes & TAKES_CONDITION) != 0 ? COMMAND_CONDITIONS : 1;
+    return command->condition < conditions && command->fence.bytes <= LIMIT_KEY_BYTES &&
            operation->ttl_ms <= ((takes & TAKES_TTL) != 0 ? LIMIT_TTL_MS : 0) &&
            operation->owner.bytes <= ((takes & TAKES_OWNER) != 0 ? LIMIT_KEY_BYTES : 0) &&
            operation->end.bytes <= ((takes & TAKES_END) != 0 ? LIMIT_KEY_BYTES : 0) &&
@@ -48,18 +56,22 @@ static bool is_valid_operation(const struct operation *operation, uint32_t takes
 
 bool command_is_valid(const struct command *command)
 {
-    const struct op_row *row = op_row_of(command->op.number);
-    if (!op_exists(command->op.number) || command->once.bytes > LIMIT_ONCE_KEY_BYTES ||
+    const struct operation *operation = &command->op;
+    uint32_t takes = op_row_of(operation->number)->takes;
+    if (!op_exists(operation->number) || command->once.bytes > LIMIT_ONCE_KEY_BYTES ||
         !has_valid_session(command)) {
         return false;
     }
-    if ((row->takes & TAKES_BRANCHES) != 0) {
+    if ((takes & TAKES_BRANCHES) != 0) {
         return command->branches.bytes > 0 &&
                command->branches.bytes <= LIMIT_CASES_BYTES;
     }
-    uint32_t conditions = (row->takes & TAKES_CONDITION) != 0 ? COMMAND_CONDITIONS : 1;
-    return is_valid_operation(&command->op, row->takes) &&
-           command->condition < conditions && command->fence.bytes <= LIMIT_KEY_BYTES;
+    size_t value_max = (takes & TAKES_VALUE) != 0 ? LIMIT_VALUE_BYTES : 0;
+    if (operation->value.bytes > value_max ||
+        (has_options(command) && !has_valid_options(command, takes))) {
+        return false;
+    }
+    return op_accepts_key(operation->number, operation->key.bytes);
 }
 
 bool request_needs_client(const struct request *request)

@@ -1,59 +1,52 @@
 #include "wire/arguments.h"
 
-uint32_t arguments_count(uint32_t operation)
-{
-    uint32_t takes = op_row_of(operation)->takes;
-    bool has_operand = (takes & (TAKES_VALUE | TAKES_AMOUNT | TAKES_BRANCHES)) != 0;
-    return 1U + ((takes & TAKES_KEY) != 0 ? 1U : 0U) + (has_operand ? 1U : 0U);
-}
+enum { VALUE_BYTES_MAX = 1 + 3 * WRITER_U64_BYTES_MAX }; // of an option, without its text
 
 void arguments_pack(struct cs_buffer *out, const struct command *command)
 {
-    const struct op_row *row = op_row_of(command->op.number);
-    msgpack_packer packer = writer_over(out);
-    writer_put_word(&packer, row->word);
+    const struct operation *operation = &command->op;
+    const struct op_row *row = op_row_of(operation->number);
+    uint8_t *to = buffer_reserve(out, WRITER_WORD_BYTES_MAX + 2 * WRITER_HEAD_BYTES_MAX +
+                                          operation->key.bytes + operation->value.bytes);
+    to = writer_store_word(to, view_of_text(row->word));
     if ((row->takes & TAKES_KEY) != 0) {
-        writer_put_bytes(&packer, command->op.key);
+        to = writer_store_bytes(to, operation->key);
     }
     if ((row->takes & TAKES_VALUE) != 0) {
-        writer_put_bytes(&packer, command->op.value);
-    } else if ((row->takes & TAKES_AMOUNT) != 0) {
-        (void)msgpack_pack_int64(&packer, command->op.amount);
+        to = writer_store_bytes(to, operation->value);
+    }
+    writer_commit(out, to);
+    if ((row->takes & TAKES_AMOUNT) != 0) {
+        msgpack_packer packer = writer_over(out);
+        (void)msgpack_pack_int64(&packer, operation->amount);
     } else if ((row->takes & TAKES_BRANCHES) != 0) { // packed already
         buffer_append(out, command->branches.data, command->branches.bytes);
     }
 }
 
-static void
-put_value(msgpack_packer *packer, enum option_id id, const struct option_value *value)
+static uint8_t *store_value(uint8_t *to,
+                            enum option_id id,
+                            enum option_form form,
+                            const struct option_value *value)
 {
-    switch (option_row_of(id)->form) {
+    switch (form) {
     case FORM_FLAG:
-        (void)msgpack_pack_true(packer);
-        break;
+        return writer_store_true(to);
     case FORM_NUMBER:
     case FORM_DURATION:
-        writer_put_u64(packer, value->number);
         break;
-    case FORM_TEXT:
-        if (id == OPTION_CONSISTENCY) { // a word of the protocol, not bytes of the client
-            (void)msgpack_pack_str_with_body(packer, value->text.data, value->text.bytes);
-        } else {
-            writer_put_bytes(packer, value->text);
-        }
-        break;
+    case FORM_TEXT: // a word of the protocol, or bytes of the client
+        return id == OPTION_CONSISTENCY ? writer_store_word(to, value->text)
+                                        : writer_store_bytes(to, value->text);
     case FORM_FENCE:
-        writer_put_array(packer, 2);
-        writer_put_bytes(packer, value->text);
-        writer_put_u64(packer, value->number);
+        to = writer_store_bytes(writer_store_array(to, 2), value->text);
         break;
     case FORM_SESSION:
-        writer_put_array(packer, 3);
-        writer_put_u64(packer, value->number);
-        writer_put_u64(packer, value->sequence);
-        writer_put_u64(packer, value->acknowledged);
-        break;
+        to = writer_store_u64(writer_store_array(to, 3), value->number);
+        to = writer_store_u64(to, value->sequence);
+        return writer_store_u64(to, value->acknowledged);
     }
+    return writer_store_u64(to, value->number);
 }
 
 void arguments_put_options(struct writer_map *map,
@@ -65,8 +58,10 @@ void arguments_put_options(struct writer_map *map,
         enum option_id id = (enum option_id)__builtin_ctzll(mask);
         struct option_value value;
         (void)option_get(id, request, &value);
-        writer_put_key(map, option_row_of(id)->word);
-        put_value(&map->packer, id, &value);
+        const struct option_row *row = option_row_of(id);
+        uint8_t *to =
+            writer_store_key(map, row->word, VALUE_BYTES_MAX + value.text.bytes);
+        writer_commit(map->out, store_value(to, id, row->form, &value));
     }
 }
 

@@ -12,7 +12,13 @@
 #include "wire/writer.h"
 
 /* The number of array elements for the word, the key and the operand. */
-uint32_t arguments_count(uint32_t operation);
+static inline uint32_t arguments_count(uint32_t operation)
+{
+    uint32_t takes = op_row_of(operation)->takes;
+    bool has_operand = (takes & (TAKES_VALUE | TAKES_AMOUNT | TAKES_BRANCHES)) != 0;
+    return 1U + ((takes & TAKES_KEY) != 0 ? 1U : 0U) + (has_operand ? 1U : 0U);
+}
+
 /* Appends those elements. */
 void arguments_pack(struct cs_buffer *out, const struct command *command);
 

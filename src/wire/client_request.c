@@ -21,9 +21,9 @@ enum {
 void client_request_pack(struct cs_buffer *out, const struct request *request)
 {
     CHECK(op_exists(request->command.op.number));
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, 2 + arguments_count(request->command.op.number));
-    writer_put_u64(&packer, request->ticket);
+    uint8_t *to = buffer_reserve(out, 1 + WRITER_U64_BYTES_MAX);
+    to = writer_store_array(to, 2 + arguments_count(request->command.op.number));
+    writer_commit(out, writer_store_u64(to, request->ticket));
     arguments_pack(out, &request->command);
     struct writer_map map = writer_start_map(out);
     // Sent even if it is 0, which must not select the default.
@@ -194,7 +194,9 @@ static bool may_share(const struct request *request)
     return request->wait_ms == 0 && kind != OP_IS_END && kind != OP_IS_WATCH;
 }
 
-static bool open_message(struct cs_view bytes, struct client_message *out_message)
+static bool open_message(struct cs_view bytes,
+                         struct client_storage *storage,
+                         struct client_message *out_message)
 {
     char *reason = out_message->reason;
     struct reader reader = reader_over(bytes, false);
@@ -214,14 +216,19 @@ static bool open_message(struct cs_view bytes, struct client_message *out_messag
         return false;
     }
     out_message->rest = reader;
+    out_message->storage = storage;
     out_message->taken_count = 0;
     bool is_valid = !out_message->is_batch || may_share(&out_message->first);
     for (uint32_t i = 1; i < count; i++) {
-        struct request request;
-        if (!take_request(&reader, &request, reason)) {
+        struct request dropped;
+        struct request *request = storage != NULL ? &storage->requests[i] : &dropped;
+        if (!take_request(&reader, request, reason)) {
             return false;
         }
-        is_valid = is_valid && may_share(&request);
+        if (storage != NULL) {
+            storage->ends[i] = reader.at;
+        }
+        is_valid = is_valid && may_share(request);
     }
     out_message->request_count = count;
     if (!is_valid) {
@@ -232,10 +239,11 @@ static bool open_message(struct cs_view bytes, struct client_message *out_messag
 }
 
 bool client_message_open(struct cs_view bytes,
+                         struct client_storage *storage,
                          struct client_message *out_message,
                          const char **out_reason)
 {
-    if (open_message(bytes, out_message)) {
+    if (open_message(bytes, storage, out_message)) {
         return true;
     }
     *out_reason = out_message->reason;
@@ -249,13 +257,26 @@ uint64_t client_message_id(struct cs_view bytes)
     return reader_take_u64(&reader, UINT64_MAX); // 0 if it fails
 }
 
-void client_message_take(struct client_message *message, struct request *out_request)
+struct request *client_message_take(struct client_message *message)
 {
-    message->taken_count++;
-    if (message->taken_count == 1) {
-        *out_request = message->first;
-        return;
+    uint32_t index = message->taken_count++;
+    CHECK(index < message->request_count);
+    if (index > 0 && message->storage != NULL) {
+        message->rest.at = message->storage->ends[index];
+        return &message->storage->requests[index];
     }
-    bool is_taken = take_request(&message->rest, out_request, message->reason);
-    CHECK(is_taken); // client_message_open() has validated these bytes
+    if (index > 0) {
+        bool is_taken = take_request(&message->rest, &message->first, message->reason);
+        CHECK(is_taken); // client_message_open() has validated these bytes
+    }
+    return &message->first;
+}
+
+void client_message_move(struct client_message *message, uint8_t *to)
+{
+    CHECK(message->taken_count > 0);
+    size_t bytes = reader_bytes_left(&message->rest);
+    memcpy(to, message->rest.bytes.data + message->rest.at, bytes);
+    message->rest = reader_over(view_of(to, bytes), false);
+    message->storage = NULL;
 }

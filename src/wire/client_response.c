@@ -94,12 +94,14 @@ static void take_revisions(struct reader *reader, struct key_result *out)
 /* CS_STATUS_COUNT: the word is unknown. */
 static enum cs_status find_status(struct cs_view word)
 {
-    unsigned status = 0;
-    while (status < CS_STATUS_COUNT &&
-           !view_is_text(word, status_word((enum cs_status)status))) {
-        status++;
+#define X(name, text, ...)                                                               \
+    if (word.bytes == sizeof(text) - 1 &&                                                \
+        memcmp(word.data, text, sizeof(text) - 1) == 0) {                                \
+        return name;                                                                     \
     }
-    return (enum cs_status)status;
+    CS_STATUS_LIST(X)
+#undef X
+    return CS_STATUS_COUNT;
 }
 
 /* The packed elements of an array, without its header. */
@@ -113,14 +115,15 @@ static struct cs_view take_elements(struct reader *reader, uint32_t *out_count)
     return reader_since(reader, from);
 }
 
-static bool has_details(const struct key_result *result)
+static inline bool has_details(const struct key_result *result)
 {
     return result->ttl_ms != 0 || result->ttl_left_ms != 0 || result->owner.bytes > 0 ||
            result->lease != 0 || result->item_count > 0 || result->has_more_items ||
            result->has_count;
 }
 
-static void put_unless_zero(struct writer_map *map, const char *key, uint64_t number)
+static inline void
+put_unless_zero(struct writer_map *map, const char *key, uint64_t number)
 {
     if (number != 0) {
         writer_put_number(map, key, number);
@@ -306,7 +309,7 @@ bool response_item_take(struct cs_view *rest, struct response_item *out_item)
 /* ---- packing a response ---------------------------------------------------------------- */
 
 /* Omits an empty text. */
-static void put_text(struct writer_map *map, const char *key, struct cs_view text)
+static inline void put_text(struct writer_map *map, const char *key, struct cs_view text)
 {
     if (text.bytes > 0) {
         writer_put_key(map, key);
@@ -380,7 +383,9 @@ static void put_info(struct cs_buffer *out, const struct response *response)
         writer_put_number(&map, "lag_ms", response->lag_ms);
     }
     put_text(&map, "durability", response->durability);
-    put_details(&map, &response->result);
+    if (has_details(&response->result)) {
+        put_details(&map, &response->result);
+    }
     put_unless_zero(&map, "current", response->current_revision);
     put_unless_zero(&map, "cluster", response->cluster_id);
     put_unless_zero(&map, "term", response->term);
@@ -395,19 +400,30 @@ void response_pack_batch(struct cs_buffer *out, uint32_t response_count)
 
 void response_pack(struct cs_buffer *out, const struct response *response)
 {
+    enum {
+        FIXED_BYTES_MAX = 1 + 5 * WRITER_U64_BYTES_MAX + WRITER_WORD_BYTES_MAX +
+                          WRITER_HEAD_BYTES_MAX + 1
+    };
     const struct key_result *result = &response->result;
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, RESPONSE_FIELDS);
-    writer_put_u64(&packer, response->id);
-    writer_put_word(&packer, status_word(result->status));
-    writer_put_u64(&packer, response->revision);
-    put_revisions(&packer, result);
-    if (result->has_value && response->is_list) {
-        writer_put_array(&packer, response->list_count);
-        buffer_append(out, result->value.data, result->value.bytes);
+    const struct status_row *code = status_row_of(result->status);
+    size_t value_bytes = result->has_value ? result->value.bytes : 0;
+    uint8_t *to = buffer_reserve(out, FIXED_BYTES_MAX + value_bytes);
+    to = writer_store_array(to, RESPONSE_FIELDS);
+    to = writer_store_u64(to, response->id);
+    to = writer_store_word(to, view_of(code->word, code->word_bytes));
+    to = writer_store_u64(to, response->revision);
+    to = writer_store_u64(to, result->item_revision);
+    to = writer_store_u64(to, result->created_revision);
+    to = writer_store_u64(to, result->version);
+    if (!result->has_value) {
+        to = writer_store_nil(to);
+    } else if (response->is_list) {
+        to = writer_store_packed(writer_store_array(to, response->list_count),
+                                 result->value);
     } else {
-        put_value(&packer, result->has_value, result->value);
+        to = writer_store_bytes(to, result->value);
     }
+    writer_commit(out, to);
     put_info(out, response);
 }
 
@@ -464,6 +480,7 @@ static uint64_t *find_number(struct cs_view key, struct response *out)
         {"oldest", offsetof(struct response, oldest_revision)},
         {"current", offsetof(struct response, current_revision)},
     };
+#pragma GCC unroll 16
     for (size_t i = 0; i < sizeof NUMBERS / sizeof NUMBERS[0]; i++) {
         if (view_is_text(key, NUMBERS[i].key)) {
             return (void *)((char *)out + NUMBERS[i].offset);

@@ -53,7 +53,7 @@ _Static_assert(BATCH_HEAD_BYTES + ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <
                    LIMIT_ENTRY_BYTES,
                "the largest command fits a batch of its own");
 
-static bool is_for_log(const struct command *command)
+static inline bool is_for_log(const struct command *command)
 {
     return op_is_write(command->op.number) && command_is_valid(command);
 }
@@ -61,20 +61,19 @@ static bool is_for_log(const struct command *command)
 bool command_is_plain(const struct command *command)
 {
     const struct operation *operation = &command->op;
-    if (op_changes_users(operation->number) || op_changes_etcd(operation->number)) {
-        return true;
-    }
-    return op_is_write(operation->number) &&
-           op_row_of(operation->number)->level == LEVEL_PLAIN && operation->ttl_ms == 0 &&
-           operation->owner.bytes == 0 && operation->flags == 0 &&
-           operation->lease == 0 && command->fence.bytes == 0 && command->once.bytes == 0;
+    bool has_options =
+        (operation->ttl_ms | operation->owner.bytes | operation->flags |
+         operation->lease | command->fence.bytes | command->once.bytes) != 0;
+    return (!has_options && op_is_write(operation->number) &&
+            op_row_of(operation->number)->level == LEVEL_PLAIN) ||
+           op_changes_users(operation->number) || op_changes_etcd(operation->number);
 }
 
-static void put_session(msgpack_packer *packer, const struct command *command)
+static uint8_t *store_session(uint8_t *to, const struct command *command)
 {
-    writer_put_u64(packer, command->session);
-    writer_put_u64(packer, command->sequence);
-    writer_put_u64(packer, command->acknowledged);
+    to = writer_store_u64(to, command->session);
+    to = writer_store_u64(to, command->sequence);
+    return writer_store_u64(to, command->acknowledged);
 }
 
 static void take_session(struct reader *reader, struct command *out)
@@ -92,21 +91,19 @@ static uint32_t count_plain_fields(const struct command *command)
     return COMMAND_FIELDS + (command->session != 0 ? SESSION_FIELDS : 0U);
 }
 
-static void pack_plain(struct cs_buffer *out, const struct command *command)
+static uint8_t *store_plain(uint8_t *to, const struct command *command)
 {
-    msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, count_plain_fields(command));
-    writer_put_u64(&packer, command->op.number);
-    writer_put_bytes(&packer, command->op.key);
-    writer_put_bytes(&packer, command->op.value);
-    writer_put_u64(&packer, command->condition);
-    writer_put_u64(&packer, command->condition_revision);
+    to = writer_store_array(to, count_plain_fields(command));
+    to = writer_store_u64(to, command->op.number);
+    to = writer_store_bytes(to, command->op.key);
+    to = writer_store_bytes(to, command->op.value);
+    to = writer_store_u64(to, command->condition);
+    to = writer_store_u64(to, command->condition_revision);
     if (op_changes_etcd(command->op.number)) {
-        writer_put_u64(&packer, (uint64_t)command->op.amount);
-        writer_put_u64(&packer, command->op.lease);
-    } else if (command->session != 0) {
-        put_session(&packer, command);
+        to = writer_store_u64(to, (uint64_t)command->op.amount);
+        return writer_store_u64(to, command->op.lease);
     }
+    return command->session != 0 ? store_session(to, command) : to;
 }
 
 /* Packs a single write as a transaction. */
@@ -121,47 +118,54 @@ static void pack_single(struct cs_buffer *out, const struct command *command)
     branches_pack(out, &branches);
 }
 
-static void pack_branches(struct cs_buffer *out, const struct command *command)
+static uint8_t *
+store_branches(uint8_t *to, const struct command *command, struct cs_view branches)
 {
-    struct cs_buffer single = {0};
-    struct cs_view branches = command->branches;
-    if (command->op.number != OP_TXN) {
-        pack_single(&single, command);
-        branches = view_of_buffer(&single);
-    }
-    msgpack_packer packer = writer_over(out);
     bool has_once = command->once.bytes > 0;
     bool is_patient = has_once && command->is_patient;
     bool has_session = command->session != 0;
-    writer_put_array(&packer,
-                     1U + (has_once || has_session ? 1U : 0U) + (is_patient ? 1U : 0U));
-    writer_put_bytes(&packer, branches);
+    to = writer_store_array(to, 1U + (has_once || has_session ? 1U : 0U) +
+                                    (is_patient ? 1U : 0U));
+    to = writer_store_bytes(to, branches);
     if (has_session) {
-        writer_put_array(&packer, SESSION_FIELDS);
-        put_session(&packer, command);
+        to = store_session(writer_store_array(to, SESSION_FIELDS), command);
     } else if (has_once) {
-        writer_put_bytes(&packer, command->once);
+        to = writer_store_bytes(to, command->once);
     }
-    if (is_patient) {
-        writer_put_u64(&packer, 1);
+    return is_patient ? writer_store_u64(to, 1) : to;
+}
+
+/* `branches` is empty for the plain form. */
+static void
+pack(struct cs_buffer *out, const struct command *command, struct cs_view branches)
+{
+    size_t content_bytes = branches.bytes > 0
+                               ? branches.bytes + command->once.bytes
+                               : command->op.key.bytes + command->op.value.bytes;
+    uint8_t *to = buffer_reserve(out, COMMAND_OVERHEAD_BYTES_MAX + content_bytes);
+    if (command->user != 0) {
+        to = writer_store_array(to, USER_FIELDS);
     }
-    buffer_fini(&single);
+    to = branches.bytes > 0 ? store_branches(to, command, branches)
+                            : store_plain(to, command);
+    if (command->user != 0) {
+        to = writer_store_u64(to, command->user);
+    }
+    writer_commit(out, to);
 }
 
 void command_pack(struct cs_buffer *out, const struct command *command)
 {
     CHECK(is_for_log(command));
-    msgpack_packer packer = writer_over(out);
-    if (command->user != 0) {
-        writer_put_array(&packer, USER_FIELDS);
-    }
     if (command_is_plain(command)) {
-        pack_plain(out, command);
+        pack(out, command, view_of(NULL, 0));
+    } else if (command->op.number == OP_TXN) {
+        pack(out, command, command->branches);
     } else {
-        pack_branches(out, command);
-    }
-    if (command->user != 0) {
-        writer_put_u64(&packer, command->user);
+        struct cs_buffer single = {0};
+        pack_single(&single, command);
+        pack(out, command, view_of_buffer(&single));
+        buffer_fini(&single);
     }
 }
 
@@ -245,12 +249,13 @@ void batch_append(struct batch_builder *builder,
     CHECK(builder->bytes.bytes >= BATCH_HEAD_BYTES);
     CHECK(builder->command_count < LIMIT_BATCH_COMMANDS);
     CHECK(origin->seat < PAXOS_MEMBERS_MAX);
-    msgpack_packer packer = writer_over(&builder->bytes);
-    writer_put_array(&packer, ELEMENT_FIELDS);
-    writer_put_u64(&packer, origin->seat);
-    writer_put_u64(&packer, origin->boot);
-    writer_put_u64(&packer, origin->request_id);
-    buffer_append(&builder->bytes, packed_command.data, packed_command.bytes);
+    uint8_t *to =
+        buffer_reserve(&builder->bytes, ELEMENT_HEAD_BYTES_MAX + packed_command.bytes);
+    to = writer_store_array(to, ELEMENT_FIELDS);
+    to = writer_store_u64(to, origin->seat);
+    to = writer_store_u64(to, origin->boot);
+    to = writer_store_u64(to, origin->request_id);
+    writer_commit(&builder->bytes, writer_store_packed(to, packed_command));
     builder->command_count += 1;
 }
 

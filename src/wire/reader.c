@@ -27,7 +27,7 @@ static uint64_t fail(struct reader *reader)
     return 0;
 }
 
-static bool take_first(struct reader *reader, uint8_t *out_first)
+static inline bool take_first(struct reader *reader, uint8_t *out_first)
 {
     if (reader->has_failed || reader_bytes_left(reader) == 0) {
         (void)fail(reader);
@@ -88,39 +88,36 @@ static uint64_t take_float(struct reader *reader, uint8_t first)
     return is_exact && !reader->is_strict ? whole : fail(reader);
 }
 
+/* The encodings that only a lenient reader accepts. Out of line: they are rare. */
+static __attribute__((noinline)) uint64_t
+take_unusual(struct reader *reader, uint8_t first, uint64_t max)
+{
+    uint64_t value = 0;
+    if (first >= 0xd0 && first <= 0xd3) {
+        value = take_signed(reader, (size_t)1 << (first - 0xd0));
+    } else {
+        value = first == 0xca || first == 0xcb ? take_float(reader, first) : fail(reader);
+    }
+    return value <= max ? value : fail(reader);
+}
+
 uint64_t reader_take_any_u64(struct reader *reader, uint64_t max)
 {
     uint8_t first = 0;
-    uint64_t value = 0;
     if (!take_first(reader, &first)) {
         return 0;
     }
-    switch (first) {
-    case 0xcc:
-        value = take_minimal(reader, 1, 0x80);
-        break;
-    case 0xcd:
-        value = take_minimal(reader, 2, 0x100);
-        break;
-    case 0xce:
-        value = take_minimal(reader, 4, 0x10000);
-        break;
-    case 0xcf:
+    uint64_t value = first;
+    if (first == 0xcf) {
         value = take_minimal(reader, 8, 0x100000000);
-        break;
-    case 0xd0:
-    case 0xd1:
-    case 0xd2:
-    case 0xd3:
-        value = take_signed(reader, (size_t)1 << (first - 0xd0));
-        break;
-    case 0xca:
-    case 0xcb:
-        value = take_float(reader, first);
-        break;
-    default:
-        value = first < 0x80 ? first : fail(reader);
-        break;
+    } else if (first == 0xce) {
+        value = take_minimal(reader, 4, 0x10000);
+    } else if (first == 0xcd) {
+        value = take_minimal(reader, 2, 0x100);
+    } else if (first == 0xcc) {
+        value = take_minimal(reader, 1, 0x80);
+    } else if (first >= 0x80) {
+        return take_unusual(reader, first, max);
     }
     return value <= max ? value : fail(reader);
 }
@@ -200,7 +197,7 @@ struct cs_view reader_take_any_bytes(struct reader *reader, size_t max_bytes)
 }
 
 /* The count of an array or map: small | count, or `large` and 2 bytes, or the next and 4. */
-static uint64_t take_count(struct reader *reader, uint8_t small, uint8_t large)
+static inline uint64_t take_count(struct reader *reader, uint8_t small, uint8_t large)
 {
     uint8_t first = 0;
     if (!take_first(reader, &first)) {

@@ -35,9 +35,9 @@ static void check_request(const struct request *request)
     const char *reason = NULL;
     packed.bytes = 0;
     client_request_pack(&packed, request);
-    CHECK(client_message_open(view_of_buffer(&packed), &message, &reason));
+    CHECK(client_message_open(view_of_buffer(&packed), NULL, &message, &reason));
     CHECK(!message.is_batch);
-    client_message_take(&message, &again);
+    again = *client_message_take(&message);
     CHECK(again.ticket == request->ticket);
     CHECK(again.consistency == request->consistency);
     CHECK(again.min_revision == request->min_revision);
@@ -90,15 +90,15 @@ static void check_txn(struct cs_view sent)
 
 static void take_message(struct cs_view bytes)
 {
+    static struct client_storage storage;
     struct client_message message;
     const char *reason = NULL;
-    if (!client_message_open(bytes, &message, &reason)) {
+    if (!client_message_open(bytes, &storage, &message, &reason)) {
         CHECK(reason != NULL);
         return;
     }
     for (uint32_t i = 0; i < message.request_count; i++) {
-        struct request request;
-        client_message_take(&message, &request);
+        struct request request = *client_message_take(&message);
         check_command(&request.command);
         check_request(&request);
         if (request.command.op.number == OP_TXN) {

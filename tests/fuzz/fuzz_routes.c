@@ -114,8 +114,8 @@ bool engine_client_call(struct engine_client *client,
     CHECK(wait_ms > request->timeout_ms);
     packed.bytes = 0;
     client_request_pack(&packed, request);
-    CHECK(client_message_open(view_of_buffer(&packed), &message, &reason));
-    client_message_take(&message, &taken);
+    CHECK(client_message_open(view_of_buffer(&packed), NULL, &message, &reason));
+    taken = *client_message_take(&message);
     CHECK(command_is_valid(&taken.command));
     engine.call_count++;
     see(&taken.command);

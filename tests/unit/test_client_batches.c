@@ -48,7 +48,8 @@ expect(struct client_hand *hand, uint32_t node, uint32_t operation, uint32_t cou
     struct client_message message;
     const char *reason = "";
     struct request first = client_hand_take(hand, node);
-    assert_true(client_message_open(view_of_buffer(&hand->message), &message, &reason));
+    assert_true(
+        client_message_open(view_of_buffer(&hand->message), NULL, &message, &reason));
     assert_int_equal(first.command.op.number, operation);
     assert_int_equal(message.request_count, count);
     assert_int_equal(message.is_batch, count > 1);

@@ -27,10 +27,10 @@ static struct request send(const consens_request_t *request)
     bytes.bytes = 0;
     client_request_pack(&bytes, &wire);
     consens_request_destroy(&copy);
-    if (!client_message_open(view_of_buffer(&bytes), &message, &reason)) {
+    if (!client_message_open(view_of_buffer(&bytes), NULL, &message, &reason)) {
         fail_msg("%s", reason);
     }
-    client_message_take(&message, &read);
+    read = *client_message_take(&message);
     return read;
 }
 

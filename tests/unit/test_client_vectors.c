@@ -319,15 +319,14 @@ static void requests_mean_what_they_say(void **state)
         struct client_message message;
         const char *reason = NULL;
         char text[TEXT_BYTES] = "";
-        if (!client_message_open(view_of(vector->bytes, vector->byte_count), &message,
-                                 &reason)) {
+        if (!client_message_open(view_of(vector->bytes, vector->byte_count), NULL,
+                                 &message, &reason)) {
             fail_msg("%s: %s", vector->name, reason);
         }
         append(text, "%s",
                message.is_batch && message.request_count == 1 ? "batch: " : "");
         for (uint32_t place = 0; place < message.request_count; place++) {
-            struct request taken;
-            client_message_take(&message, &taken);
+            struct request taken = *client_message_take(&message);
             append(text, "%s", place > 0 ? "; " : "");
             describe(&taken, text);
         }
@@ -346,8 +345,8 @@ static void malformed_ones_are_refused(void **state)
         if (strcmp(vector->section, "malformed") == 0) {
             struct client_message message;
             const char *reason = NULL;
-            if (client_message_open(view_of(vector->bytes, vector->byte_count), &message,
-                                    &reason)) {
+            if (client_message_open(view_of(vector->bytes, vector->byte_count), NULL,
+                                    &message, &reason)) {
                 fail_msg("\"%s\" was taken", vector->name);
             }
             assert_non_null(reason);

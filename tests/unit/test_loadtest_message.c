@@ -19,8 +19,8 @@ static void check_request(const struct driver_operation *operation, struct reque
     struct client_message message;
     const char *reason = "";
     message_put_request(&bytes, UINT64_MAX - 5, operation, "k-");
-    assert_true(client_message_open(view_of_buffer(&bytes), &message, &reason));
-    client_message_take(&message, out);
+    assert_true(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
+    *out = *client_message_take(&message);
     assert_true(out->ticket == UINT64_MAX - 5);
     assert_int_equal(out->command.op.key.bytes, 10);
     assert_memory_equal(out->command.op.key.data, "k-00000042", 10);
@@ -75,7 +75,7 @@ static void batches_are_what_the_server_takes(void **state)
     for (uint64_t i = 0; i < 3; i++) {
         message_put_request(&bytes, i, &operation, "k");
     }
-    assert_true(client_message_open(view_of_buffer(&bytes), &message, &reason));
+    assert_true(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
     assert_true(message.is_batch);
     assert_int_equal(message.request_count, 3);
     buffer_fini(&bytes);

@@ -3,6 +3,7 @@
  * the oracle on random bytes.
  */
 #include "wire/reader.h"
+#include "wire/writer.h"
 
 #include "unit/support/draw.h"
 
@@ -537,9 +538,39 @@ static void reader_takes_nil_and_leaves_what_is_none(void **state)
     assert_true(reader_end(&reader));
 }
 
+/* Each power of two and its predecessor: the borders of all encodings. */
+static void stored_values_have_the_bytes_of_msgpack_c(void **state)
+{
+    (void)state;
+    static const uint8_t contents[0x10000] = {1, 2, 3};
+    struct cs_buffer packed = {0};
+    struct cs_buffer stored = {0};
+    msgpack_packer packer = writer_over(&packed);
+    for (unsigned i = 0; i < 2 * 64; i++) {
+        uint64_t number = ((uint64_t)1 << i / 2) - i % 2;
+        uint8_t *to = buffer_reserve(&stored, 2 * sizeof contents);
+        writer_put_u64(&packer, number);
+        writer_put_array(&packer, (uint32_t)number);
+        to = writer_store_array(writer_store_u64(to, number), (uint32_t)number);
+        if (number <= sizeof contents) {
+            writer_put_bytes(&packer, view_of(contents, number));
+            to = writer_store_bytes(to, view_of(contents, number));
+        }
+        if (number < WRITER_WORD_BYTES_MAX) {
+            (void)msgpack_pack_str_with_body(&packer, contents, number);
+            to = writer_store_word(to, view_of(contents, number));
+        }
+        writer_commit(&stored, to);
+    }
+    assert_int_equal(view_compare(view_of_buffer(&stored), view_of_buffer(&packed)), 0);
+    buffer_fini(&packed);
+    buffer_fini(&stored);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(stored_values_have_the_bytes_of_msgpack_c),
         cmocka_unit_test(reader_takes_each_integer_form_at_its_bounds),
         cmocka_unit_test(reader_refuses_integer_above_its_max),
         cmocka_unit_test(only_a_lenient_reader_takes_forms_that_are_not_the_shortest),

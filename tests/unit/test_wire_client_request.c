@@ -16,8 +16,9 @@
 
 static bool open_message(struct cs_view bytes, struct client_message *out)
 {
+    static struct client_storage storage;
     const char *reason = NULL;
-    bool is_open = client_message_open(bytes, out, &reason);
+    bool is_open = client_message_open(bytes, &storage, out, &reason);
     assert_true(is_open == (reason == NULL));
     return is_open;
 }
@@ -30,7 +31,7 @@ static struct request take_one(struct cs_view bytes)
     assert_true(open_message(bytes, &message));
     assert_false(message.is_batch);
     assert_int_equal(message.request_count, 1);
-    client_message_take(&message, &request);
+    request = *client_message_take(&message);
     return request;
 }
 
@@ -38,7 +39,7 @@ static void assert_refused(struct cs_view bytes, const char *word)
 {
     struct client_message message;
     const char *reason = NULL;
-    assert_false(client_message_open(bytes, &message, &reason));
+    assert_false(client_message_open(bytes, NULL, &message, &reason));
     if (strstr(reason, word) == NULL) {
         fail_msg("\"%s\" does not speak of %s", reason, word);
     }
@@ -187,6 +188,31 @@ static void a_refusal_has_the_id_of_the_only_request(void **state)
     assert_int_equal(client_message_id(TEXT("")), 0);
 }
 
+static void a_moved_batch_needs_neither_its_bytes_nor_its_storage(void **state)
+{
+    (void)state;
+    static const char whole[] = "\x93\x93\x01\xa3get\xa1x\x94\x02\xa3put\xa1y\xa1v"
+                                "\x93\x03\xa3get\xa1z";
+    for (uint32_t moved_at = 1; moved_at <= 3; moved_at++) {
+        uint8_t bytes[sizeof whole - 1];
+        uint8_t rest[sizeof bytes];
+        struct client_message message;
+        struct request request;
+        memcpy(bytes, whole, sizeof bytes);
+        assert_true(open_message(view_of(bytes, sizeof bytes), &message));
+        for (uint32_t i = 0; i < message.request_count; i++) {
+            if (i == moved_at) {
+                client_message_move(&message, rest);
+                memset(bytes, 0, sizeof bytes);
+            }
+            request = *client_message_take(&message);
+            assert_int_equal(request.ticket, i + 1);
+            assert_int_equal(request.command.op.key.data[0], 'x' + i);
+        }
+        assert_true(reader_end(&message.rest));
+    }
+}
+
 /* Damage anywhere: refused or read as something else, never a crash or an over-read. */
 static void damage_is_survived(void **state)
 {
@@ -204,10 +230,9 @@ static void damage_is_survived(void **state)
             copy[draw(&seed) % bytes] = (uint8_t)draw(&seed);
         }
         struct client_message message;
-        struct request request;
         if (open_message(view_of(copy, bytes), &message)) {
             for (uint32_t i = 0; i < message.request_count; i++) {
-                client_message_take(&message, &request);
+                assert_true(op_exists(client_message_take(&message)->command.op.number));
             }
         }
         free(copy);
@@ -325,6 +350,7 @@ int main(void)
         cmocka_unit_test(if_revision_0_asks_for_a_key_that_does_not_exist),
         cmocka_unit_test(what_is_not_of_the_protocol_is_refused_in_words),
         cmocka_unit_test(a_refusal_has_the_id_of_the_only_request),
+        cmocka_unit_test(a_moved_batch_needs_neither_its_bytes_nor_its_storage),
         cmocka_unit_test(damage_is_survived),
         cmocka_unit_test(a_node_reads_each_write_as_it_was_meant),
         cmocka_unit_test(a_node_reads_each_question_as_it_was_meant),

@@ -166,12 +166,12 @@ static void the_client_protocol_explains_a_bad_token_request(void **state)
     struct client_message message;
     const char *reason = NULL;
     assert_true(client_message_open(BYTES("\x94\x01\xa9token_add\xa1w\xc4\x28\x81" HASH),
-                                    &message, &reason));
+                                    NULL, &message, &reason));
     assert_false(client_message_open(BYTES("\x94\x01\xa9token_add\xa1w\xc4\x01\x80"),
-                                     &message, &reason));
+                                     NULL, &message, &reason));
     assert_has(reason, "\"hash\" is missing");
-    assert_false(
-        client_message_open(BYTES("\x93\x01\xa8token_rm\xa4root"), &message, &reason));
+    assert_false(client_message_open(BYTES("\x93\x01\xa8token_rm\xa4root"), NULL,
+                                     &message, &reason));
     assert_has(reason, "is reserved");
 }
 

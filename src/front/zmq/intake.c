@@ -231,7 +231,8 @@ static struct call *begin_call(struct router *router,
         refusal = (struct refusal){
             CS_TOO_LARGE, "the message is too large; none of its requests was applied",
             LIMIT_CLIENT_MESSAGE_BYTES, bytes.bytes};
-    } else if (client_message_open(bytes, out_message, &refusal.reason)) {
+    } else if (client_message_open(bytes, &router->decoded, out_message,
+                                   &refusal.reason)) {
         if (out_message->first.command.op.number == OP_CANCEL) {
             // Only the cancelled request gets a response.
             call =
@@ -275,11 +276,10 @@ static bool submit_some(struct router *router,
                         const struct router_handler *handler)
 {
     while (message->taken_count < message->request_count && router->work < WORK_OF_TURN) {
-        struct request request;
         uint32_t index = message->taken_count;
-        client_message_take(message, &request);
-        router->work += work_of(&request.command);
-        submit(router, call, index, &request, handler);
+        struct request *request = client_message_take(message);
+        router->work += work_of(&request->command);
+        submit(router, call, index, request, handler);
     }
     return message->taken_count == message->request_count;
 }
@@ -297,8 +297,7 @@ static void keep_remainder(struct router *router,
     struct remainder *remainder = malloc(sizeof *remainder + bytes);
     CHECK(remainder != NULL);
     *remainder = (struct remainder){.call = call, .message = *message};
-    memcpy(remainder->bytes, message->rest.bytes.data + message->rest.at, bytes);
-    remainder->message.rest = reader_over(view_of(remainder->bytes, bytes), false);
+    client_message_move(&remainder->message, remainder->bytes);
     call->client->load.bytes += bytes;
     router->clients.load.bytes += bytes;
     STAILQ_INSERT_TAIL(&router->remainders, remainder, links);

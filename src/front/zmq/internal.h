@@ -60,6 +60,7 @@ struct router {
     uint64_t close_at_ms;        // of the next connection with a revoked key
     uint64_t rebind_at_ms;       // of the next attempt to bind with a new key
     uint32_t rebind_count;
+    struct client_storage decoded; // the requests of `message`
 };
 
 /* The `client` argument of the handler. */

@@ -106,10 +106,10 @@ struct request client_hand_take(struct client_hand *hand, uint32_t node)
     struct request request;
     const char *reason = "";
     assert_true(receive(hand, node));
-    if (!client_message_open(view_of_buffer(&hand->message), &message, &reason)) {
+    if (!client_message_open(view_of_buffer(&hand->message), NULL, &message, &reason)) {
         fail_msg("%s", reason);
     }
-    client_message_take(&message, &request);
+    request = *client_message_take(&message);
     return request;
 }
 

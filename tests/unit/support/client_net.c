@@ -172,10 +172,10 @@ static void take_request(struct client_net *net, uint32_t seat)
     struct client_message message;
     struct request request;
     const char *reason = "";
-    CHECK(client_message_open(view_of_buffer(&bytes), &message, &reason));
+    CHECK(client_message_open(view_of_buffer(&bytes), NULL, &message, &reason));
     uint32_t first = net->try_count;
     while (message.taken_count < message.request_count) {
-        client_message_take(&message, &request);
+        request = *client_message_take(&message);
         if (request.command.op.number == OP_CANCEL) {
             cancel_held(net, seat, request.ticket);
         } else {

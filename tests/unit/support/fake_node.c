@@ -71,11 +71,12 @@ struct fake_call fake_node_take(struct fake_node *node)
     memcpy(call.name, node->name, sizeof call.name);
     call.name_bytes = node->name_bytes;
     buffer_append(&call.bytes, node->bytes.data, node->bytes.bytes);
-    assert_true(client_message_open(view_of_buffer(&call.bytes), &message, &reason));
+    assert_true(
+        client_message_open(view_of_buffer(&call.bytes), NULL, &message, &reason));
     node->request_count = message.request_count;
     node->taken_count++;
     while (message.taken_count < node->taken_count) {
-        client_message_take(&message, &call.request);
+        call.request = *client_message_take(&message);
     }
     return call;
 }
