@@ -77,7 +77,8 @@ const struct replica_liveness *replica_liveness_of(const struct replica *replica
 
 static inline bool ballot_is(struct paxos_ballot left, struct paxos_ballot right)
 {
-    return paxos_ballot_compare(left, right) == 0;
+    return left.epoch == right.epoch && left.round == right.round &&
+           left.node == right.node;
 }
 
 /* ---- the state machine ---- */

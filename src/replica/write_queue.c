@@ -1,6 +1,7 @@
 #include "replica/write_queue.h"
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 #include <stdlib.h>
 
@@ -33,6 +34,7 @@ struct write_item *write_item_new(struct write_queue *queue,
                                   ? take_spare(queue)
                                   : malloc(is_small ? SMALL_ITEM_BYTES : item_bytes);
     CHECK(item != NULL);
+    prefetch(queue->spare, is_small ? item_bytes : 0);
     *item = (struct write_item){.origin = *origin, .is_small = is_small};
     struct cs_buffer packed = {.data = item->command, .capacity_bytes = bytes_max};
     command_pack(&packed, command);

@@ -232,9 +232,6 @@ static bool check_rights(struct authorizer *authorizer,
     const struct command *command = &request->command;
     bool is_limited = user != NULL && !user->is_admin;
     bool is_logged = is_audited(authorizer->settings, request);
-    if (user == NULL && !is_logged) {
-        return true;
-    }
     struct branches branches = {0};
     struct audit_subject subject = {user, request, NULL, command->op.key};
     struct missing_right missing = {0};
@@ -282,7 +279,8 @@ static bool check_anonymous(struct authorizer *authorizer,
         return false;
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
-    return check_rights(authorizer, client, request, NULL);
+    return !is_audited(authorizer->settings, request) ||
+           check_rights(authorizer, client, request, NULL);
 }
 
 bool authorizer_check(struct authorizer *authorizer,

@@ -54,9 +54,14 @@ void long_polls_resume(struct long_polls *polls,
                        struct waiter *waiter,
                        enum waiter_state state);
 
+static inline bool long_polls_has_held(const struct long_polls *polls)
+{
+    return polls->reads.count + polls->queues.keys.count > 0;
+}
+
 void long_polls_note_change(struct long_polls *polls, struct cs_view key);
 /*
- * Call after each command. Wakes its held retries, wherever they are queued, so that they get its
+ * Call after each command with an idempotency key. Wakes its held retries, wherever they are queued, so that they get its
  * stored response (K5).
  */
 void long_polls_note_applied(struct long_polls *polls, const struct command *command);

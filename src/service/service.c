@@ -16,8 +16,12 @@ _Static_assert(RESPONSE_LAG_UNKNOWN == UINT64_MAX, "as replica_lag_ms() returns 
 static void key_changed(void *context, const struct kv_change *change)
 {
     struct service *service = context;
-    long_polls_note_change(&service->polls, change->item.key);
-    watches_note_change(&service->watches, change);
+    if (long_polls_has_held(&service->polls)) {
+        long_polls_note_change(&service->polls, change->item.key);
+    }
+    if (service->watches.count > 0) {
+        watches_note_change(&service->watches, change);
+    }
 }
 
 static void command_applied(void *context,
@@ -26,7 +30,9 @@ static void command_applied(void *context,
                             uint64_t request_id)
 {
     struct service *service = context;
-    long_polls_note_applied(&service->polls, command);
+    if (command->once.bytes > 0) {
+        long_polls_note_applied(&service->polls, command);
+    }
     if (request_id == 0) {
         return; // another node responds
     }
@@ -408,8 +414,7 @@ static void serve_woken(struct service *service, uint64_t now_ms)
 {
     const struct long_polls *polls = &service->polls;
     struct waiter *waiter = NULL;
-    if (polls->reads.count + polls->queues.keys.count > 0 &&
-        replica_lacks_quorum(service->replica) &&
+    if (long_polls_has_held(polls) && replica_lacks_quorum(service->replica) &&
         now_ms >=
             replica_liveness_of(service->replica)->quorum_ms + LONG_POLLS_NO_QUORUM_MS) {
         refuse_held(&service->responder, CS_NO_QUORUM);

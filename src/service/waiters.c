@@ -35,7 +35,7 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
     waiters->memory = calloc((size_t)capacity + 1, sizeof *waiters->table);
     CHECK(waiters->chains != NULL);
     CHECK(waiters->memory != NULL);
-    size_t gap_bytes = -(uintptr_t)waiters->memory % WAITER_ALIGN_BYTES;
+    size_t gap_bytes = -(uintptr_t)waiters->memory % CACHE_LINE_BYTES;
     waiters->table = (void *)((uint8_t *)waiters->memory + gap_bytes);
     waiters->mask--;
     TAILQ_INIT(&waiters->in_order);
@@ -60,6 +60,7 @@ static struct waiter *take_free(struct waiters *waiters)
     struct waiter *waiter = waiters->free_first;
     if (waiter != NULL) {
         waiters->free_first = waiter->next;
+        prefetch(waiter->next, offsetof(struct waiter, key));
         return waiter;
     }
     CHECK(waiters->used < waiters->capacity);

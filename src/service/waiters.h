@@ -15,6 +15,7 @@
 #define CONSENS_SERVICE_WAITERS_H
 
 #include "api/request.h"
+#include "base/prefetch.h"
 #include "service/callers.h"
 #include "service/heap.h"
 #include "service/reads.h"
@@ -40,8 +41,6 @@ enum waiter_state {
     WAITER_BACKUP,
 };
 
-enum { WAITER_ALIGN_BYTES = 64 }; // a cache line
-
 struct request_name { // identifies a request for cancellation
     uint64_t client;
     uint64_t ticket;
@@ -58,9 +57,9 @@ struct waiter_list { // first in, first out; a waiter is in at most one
  */
 struct waiter {
     // Every request
-    _Alignas(WAITER_ALIGN_BYTES) uint64_t id; // increases by one with each request
-    uint64_t client;                          // as given to service_on_request()
-    uint64_t ticket;                          // the client's id of the request
+    _Alignas(CACHE_LINE_BYTES) uint64_t id; // increases by one with each request
+    uint64_t client;                        // as given to service_on_request()
+    uint64_t ticket;                        // the client's id of the request
     struct identity identity;
     struct audit_entry *audit_entry; // audit_begin(); NULL: the request is not logged
     struct write_item *item;         // writes

@@ -291,6 +291,9 @@ void write_path_finish(struct write_path *writes,
                        struct response *response)
 {
     enum cs_status status = response->result.status;
+    prefetch(waiter->item, 1);
+    prefetch(TAILQ_NEXT(waiter, by_deadline),
+             offsetof(struct waiter, key)); // likely next
     if (status == CS_OVERLOADED) {
         responder_finish_text(writes->responder, waiter, CS_OVERLOADED, IDEMPOTENCY_FULL);
         return;

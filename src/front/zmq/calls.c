@@ -1,6 +1,7 @@
 #include "front/zmq/calls.h"
 
 #include "base/check.h"
+#include "base/prefetch.h"
 #include "base/tree.h"
 
 #include <stdlib.h>
@@ -61,6 +62,7 @@ static struct call *take_free(struct calls *calls)
     struct call *call = calls->free_first;
     if (call != NULL) {
         calls->free_first = call->free_next;
+        prefetch(call->free_next, sizeof *call);
         return call;
     }
     if (calls->used == CALLS_MAX) {

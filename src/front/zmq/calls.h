@@ -36,18 +36,18 @@ struct call {
     struct client *client;
     bool is_waiting; // the client can cancel it
     bool is_orphan;  // its client has disconnected, so no response is sent
-    RB_ENTRY(call) waiting;
     bool is_batch;
     bool is_long_poll; // a request has `wait`, so the call's duration is not a latency
     bool is_in_order;  // the responses have come in the order of the requests
     uint32_t part_count;
     uint32_t open_count; // parts without a response
     uint64_t began_us;
+    struct call *free_next;
     struct part *parts; // &one, or an allocation for a batch
     struct part one;
     struct cs_buffer envelope; // sent back before the response (envelope.h)
-    struct cs_buffer bytes;    // the header of a batch, then the responses as they come
-    struct call *free_next;
+    struct cs_buffer bytes;    // of a batch: its header, then the responses as they come
+    RB_ENTRY(call) waiting;
 };
 
 struct calls {

@@ -45,7 +45,7 @@ struct router {
     struct clients clients;
     struct calls calls;
     struct remainder_queue remainders; // the oldest first
-    struct cs_buffer scratch;          // scratch: a batch's responses, or a watch event
+    struct cs_buffer scratch;          // scratch: the message that is being sent
     struct cs_buffer branches;         // scratch: a txn as the log has it
     struct cs_buffer results;          // scratch: of a txn, without its reads
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes

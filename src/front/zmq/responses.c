@@ -88,17 +88,12 @@ static void count_responses(struct traffic *traffic, const struct call *call)
     }
 }
 
-static void finish(struct router *router, struct call *call)
+static void finish(struct router *router, struct call *call, struct cs_view bytes)
 {
     if (router->settings.traffic != NULL) {
         count_responses(router->settings.traffic, call);
     }
-    call->client->load.response_bytes -=
-        call->bytes.bytes; // they count as unread instead
-    router->clients.load.response_bytes -= call->bytes.bytes;
     if (!call->is_orphan) {
-        struct cs_view bytes =
-            call->is_in_order ? view_of_buffer(&call->bytes) : sort_batch(router, call);
         send_response(router, call->client, view_of_buffer(&call->envelope), bytes);
     }
     trim_scratch(router);
@@ -137,6 +132,34 @@ void responses_release_share(struct router *router, struct call *call, struct pa
     all->bytes -= part->held_bytes;
 }
 
+/* Keeps the response until the batch has all, and counts it against the client's share. */
+static void add_to_batch(struct router *router,
+                         struct call *call,
+                         uint32_t index,
+                         struct response *response)
+{
+    struct part *part = &call->parts[index];
+    size_t bytes_before = call->bytes.bytes;
+    if (bytes_before == 0) {
+        response_pack_batch(&call->bytes, call->part_count);
+    }
+    call->is_in_order &= index == call->part_count - call->open_count;
+    part->at = call->bytes.bytes;
+    pack(router, part, response, &call->bytes);
+    part->bytes = call->bytes.bytes - part->at;
+    call->client->load.response_bytes += call->bytes.bytes - bytes_before;
+    router->clients.load.response_bytes += call->bytes.bytes - bytes_before;
+}
+
+static void finish_batch(struct router *router, struct call *call)
+{
+    // From now on the bytes count as unread.
+    call->client->load.response_bytes -= call->bytes.bytes;
+    router->clients.load.response_bytes -= call->bytes.bytes;
+    finish(router, call,
+           call->is_in_order ? view_of_buffer(&call->bytes) : sort_batch(router, call));
+}
+
 /* Packs the part's response. The last part ends the call. */
 static void finish_part(struct router *router,
                         struct call *call,
@@ -144,22 +167,19 @@ static void finish_part(struct router *router,
                         struct response *response)
 {
     struct part *part = &call->parts[index];
-    size_t bytes_before = call->bytes.bytes;
-    if (call->is_batch && bytes_before == 0) {
-        response_pack_batch(&call->bytes, call->part_count);
-    }
-    call->is_in_order &= index == call->part_count - call->open_count;
-    part->at = call->bytes.bytes;
-    pack(router, part, response, &call->bytes);
-    part->bytes = call->bytes.bytes - part->at;
-    part->status = (uint8_t)response->result.status;
     CHECK(call->open_count > 0);
+    part->status = (uint8_t)response->result.status;
     responses_release_share(router, call, part);
-    call->client->load.response_bytes += call->bytes.bytes - bytes_before;
-    router->clients.load.response_bytes += call->bytes.bytes - bytes_before;
+    if (!call->is_batch) {
+        router->scratch.bytes = 0;
+        pack(router, part, response, &router->scratch);
+        finish(router, call, view_of_buffer(&router->scratch));
+        return;
+    }
+    add_to_batch(router, call, index, response);
     call->open_count--;
     if (call->open_count == 0) {
-        finish(router, call);
+        finish_batch(router, call);
     }
 }
 
