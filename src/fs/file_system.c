@@ -1,6 +1,6 @@
 /*
- * The log fills its files with zeros in advance, so that a full disk cannot fail a write (W6). On
- * copy-on-write file systems the zeros reserve no space. Btrfs writes in place if the file has the
+ * The log reserves the space of its files in advance, so that a full disk cannot fail a write (W6).
+ * On copy-on-write file systems zeros reserve no space. Btrfs writes in place if the file has the
  * no-copy flag, which a new file inherits from its directory. Btrfs then keeps no checksums for the
  * file, but the log has its own.
  */
@@ -16,7 +16,7 @@
 #include <sys/ioctl.h>
 #include <sys/vfs.h>
 
-enum kind { NETWORK, MEMORY, USER_SPACE, OVERLAY, COPIES, BTRFS };
+enum kind { IN_PLACE, NETWORK, MEMORY, USER_SPACE, OVERLAY, COPIES, BTRFS };
 
 struct type {
     uint32_t number; // of statfs(2)
@@ -25,6 +25,9 @@ struct type {
 };
 
 static const struct type TYPES[] = {
+    // Both keep a reserve for the metadata that a first write into allocated space needs.
+    {0x0000ef53, IN_PLACE, "ext4"},
+    {0x58465342, IN_PLACE, "XFS"},
     // Neither locks nor syncs are reliable there.
     {0x00006969, NETWORK, "NFS"},
     {0x0000517b, NETWORK, "SMB"},
@@ -99,6 +102,9 @@ static void examine_btrfs(int directory, struct file_system *out)
 static void examine_type(const struct type *type, int directory, struct file_system *out)
 {
     switch (type->kind) {
+    case IN_PLACE:
+        out->can_allocate = true;
+        break;
     case NETWORK:
         out->network = type->name;
         break;

@@ -13,6 +13,7 @@ struct file_system {
     bool is_memory;
     // Btrfs: new files in this directory have the no-copy flag, so their space stays reserved.
     bool is_no_copy;
+    bool can_allocate; // a write into space from fallocate() cannot fail on a full disk
     char warning[512]; // for the operator: missing guarantees, or ""
 };
 

@@ -15,6 +15,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -149,6 +150,47 @@ write_through(void *context, int handle, const void *data, size_t bytes, uint64_
 {
     delay_sync(disk_of(context));
     return write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
+}
+
+static int allocate(void *context, int handle, uint64_t bytes)
+{
+    if (!disk_of(context)->file_system.can_allocate) {
+        return -EOPNOTSUPP;
+    }
+    int result = -1;
+    do {
+        result = fallocate(handle, 0, 0, (off_t)bytes);
+    } while (result != 0 && errno == EINTR);
+    if (result != 0 && (errno == EPERM || errno == ENOSYS)) {
+        return -EOPNOTSUPP; // a system call filter
+    }
+    return result == 0 ? 0 : -errno;
+}
+
+/*
+ * Linux grants a write lease only if nobody else has the file open. An open() during the lease
+ * sends its holder a signal: SIGURG is ignored by default, whereas SIGIO would end the process.
+ */
+static bool is_only_user(int handle)
+{
+    struct stat status;
+    return fstat(handle, &status) == 0 && status.st_nlink <= 1 &&
+           fcntl(handle, F_SETSIG, SIGURG) == 0 &&
+           fcntl(handle, F_SETLEASE, F_WRLCK) == 0 &&
+           fcntl(handle, F_SETLEASE, F_UNLCK) == 0;
+}
+
+static int shrink(void *context, int handle, uint64_t bytes)
+{
+    (void)context;
+    if (!is_only_user(handle)) {
+        return -EBUSY;
+    }
+    int result = -1;
+    do {
+        result = ftruncate(handle, (off_t)bytes);
+    } while (result != 0 && errno == EINTR);
+    return result == 0 ? 0 : -errno;
 }
 
 static int sync_file(void *context, int handle)
@@ -493,6 +535,8 @@ static int open_by(int (*steps)(struct real_disk *, const struct report *),
         .read_at = read_at,
         .write_at = write_at,
         .write_through = write_through,
+        .allocate = allocate,
+        .shrink = shrink,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,

@@ -20,6 +20,8 @@
 enum {
     FILES_ALIGN_BYTES = 4096, // for direct I/O
     FILES_NAME_BYTES = 64,    // longer names do not belong to the node
+    // Background work writes this much per call. A commit may wait for one such call.
+    FILES_STEP_BYTES = 256 * 1024,
 };
 
 struct files_listing {
@@ -72,6 +74,16 @@ struct files {
                              const void *data,
                              size_t bytes,
                              uint64_t offset);
+    /*
+     * Grows an empty file to `bytes` of reserved space that reads as zeros, without writing them.
+     * Durable after sync_file. -EOPNOTSUPP: the file system cannot do that; nothing has changed.
+     */
+    int (*allocate)(void *context, int handle, uint64_t bytes);
+    /*
+     * Truncates a file to `bytes`. -EBUSY: it has another hard link or is open elsewhere, or this
+     * cannot be ruled out; nothing has changed.
+     */
+    int (*shrink)(void *context, int handle, uint64_t bytes);
     int (*sync_file)(void *context, int handle); // data and size
     int64_t (*size_of)(void *context, int handle);
     int (*identify)(void *context, int handle, struct files_identity *out_identity);

@@ -21,10 +21,11 @@ enum {
     RETRY_SOON_MS = 1000,             // ... if a peer or the log is blocked without it
     HOLD_MS = 30 * 1000,              // after a range was read
     BACKUPS_MS_MAX = 3600 * 1000,     // for backups that read the same snapshot
-    HELD_LOGS = 5,                    // the log may grow so many times for a lagging peer
-    SEAT_SHARES = 8,                  // seat k waits k/8 longer than seat 0
-    IDLE_MS = 1000,                   // without a write, the node is idle
-    IDLE_SHARE = 8,                   // an idle node divides the log's limit by this
+    LOG_PER_STATE = 2, // snapshots then write at most half as much as the log
+    HELD_LOGS = 5,     // the log may grow so many times for a lagging peer
+    SEAT_SHARES = 8,   // seat k waits k/8 longer than seat 0
+    IDLE_MS = 1000,    // without a write, the node is idle
+    IDLE_SHARE = 8,    // see idle_log_bytes()
 };
 
 /* The number distinguishes this file's notices from late ones of an aborted file. */
@@ -52,6 +53,27 @@ static void note_applied(struct replica *replica)
     }
 }
 
+/*
+ * The size of the log at which a busy node takes a snapshot (S1). It is at most half of the largest
+ * state allowed: operators size a per-user quota, which the node cannot see, by that state.
+ */
+static uint64_t busy_log_bytes(const struct replica *replica)
+{
+    const struct replica_settings *settings = &replica->settings;
+    uint64_t state_bytes = kv_bytes(replica->kv);
+    uint64_t bytes = LOG_PER_STATE * state_bytes;
+    if (settings->state_bytes_max > 0 && bytes > settings->state_bytes_max / 2) {
+        bytes = settings->state_bytes_max / 2;
+    }
+    return settings->snapshot_log_bytes + bytes;
+}
+
+static uint64_t idle_log_bytes(const struct replica *replica)
+{
+    return (replica->settings.snapshot_log_bytes + kv_bytes(replica->kv) / 2) /
+           IDLE_SHARE;
+}
+
 /* Each seat has a different limit, so that not all disks are busy at once (S1). */
 static bool has_log_grown(const struct replica *replica)
 {
@@ -61,9 +83,8 @@ static bool has_log_grown(const struct replica *replica)
     if (settings->snapshot_slots > 0 && slots >= settings->snapshot_slots) {
         return true;
     }
-    uint64_t limit = settings->snapshot_log_bytes + kv_bytes(replica->kv) / 2;
+    uint64_t limit = is_idle(replica) ? idle_log_bytes(replica) : busy_log_bytes(replica);
     limit += limit / SEAT_SHARES * settings->core.seat;
-    limit /= is_idle(replica) ? IDLE_SHARE : 1;
     return settings->snapshot_log_bytes > 0 && saving->log_bytes > limit;
 }
 
@@ -246,10 +267,9 @@ void saves_hold_for_backup(struct replica *replica)
 static bool is_awaited(const struct replica *replica)
 {
     const struct saving *saving = &replica->saving;
-    uint64_t usual_bytes = replica->settings.snapshot_log_bytes;
-    uint64_t most_bytes = HELD_LOGS * (usual_bytes + kv_bytes(replica->kv) / 2);
-    if (saving->is_hurried || space_ends_holds(replica) ||
-        (usual_bytes > 0 && saving->log_bytes > most_bytes)) {
+    bool is_too_long = replica->settings.snapshot_log_bytes > 0 &&
+                       saving->log_bytes > HELD_LOGS * busy_log_bytes(replica);
+    if (saving->is_hurried || space_ends_holds(replica) || is_too_long) {
         return false;
     }
     for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {

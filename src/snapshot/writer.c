@@ -62,16 +62,21 @@ snapshot_writer_begin(struct snapshot_writer *writer, cs_slot slot, uint64_t byt
 
 /* ---- pieces ------------------------------------------------------------------------ */
 
-/* `bytes` of data are a multiple of 4 KiB. */
+/* `bytes` of data are a multiple of 4 KiB. Small writes let the log's commits pass (W8). */
 static enum wal_status write_at(struct snapshot_writer *writer,
                                 const uint8_t *data,
                                 size_t bytes,
                                 uint64_t offset)
 {
     const struct files *files = writer->files;
-    int64_t written =
-        files->write_at(files->context, writer->handle, data, bytes, offset);
-    return check_write(writer, files_write_error(written, bytes));
+    int error = 0;
+    for (size_t at = 0; at < bytes && error == 0; at += FILES_STEP_BYTES) {
+        size_t part = bytes - at < FILES_STEP_BYTES ? bytes - at : FILES_STEP_BYTES;
+        int64_t written =
+            files->write_at(files->context, writer->handle, data + at, part, offset + at);
+        error = files_write_error(written, part);
+    }
+    return check_write(writer, error);
 }
 
 static enum wal_status

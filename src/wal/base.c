@@ -2,8 +2,8 @@
  * Compaction: moves the beginning of the log past a snapshot, so that old segments can be deleted.
  *
  * One write of the superblock names the snapshot and the last obsolete segment. A crash before it
- * leaves the log unchanged; a crash after it leaves only files that the next start removes. Files
- * are removed one at a time: a large one may take long, and commits must not wait for all of them.
+ * leaves the log unchanged; a crash after it leaves only files that the next start removes
+ * (old_files.c).
  *
  * The log still serves slots before its base that remain in its segments, so that a slightly
  * lagging node needs no snapshot.
@@ -90,42 +90,21 @@ uint64_t wal_bytes_after(const struct wal *wal, cs_slot slot)
     return end > extent->place.offset_bytes ? end - extent->place.offset_bytes : 0;
 }
 
-/* ---- obsolete files ---------------------------------------------------------------- */
-
-struct old_file {
-    const struct superblock *superblock;
-    char name[FILES_NAME_BYTES]; // "": none is found yet
-};
-
-static void note_old(void *context, const char *name)
+uint64_t wal_segment_bytes(const struct wal *wal)
 {
-    struct old_file *old = context;
-    enum segment_kind kind = SEGMENT_PREPARE;
-    enum snapshot_kind snapshot = SNAPSHOT_PREPARE;
-    uint64_t number = 0;
-    cs_slot slot = 0;
-    if (segment_parse_name(name, &kind, &number) && kind == SEGMENT_LOG &&
-        number <= old->superblock->deleted_segments) {
-        segment_name(old->name, kind, number);
-    } else if (snapshot_parse_name(name, &snapshot, &slot) &&
-               slot < old->superblock->base.slot) {
-        snapshot_name(old->name, snapshot, slot);
-    }
+    return wal->log_file_bytes;
 }
 
-bool wal_has_old_files(const struct wal *wal)
-{
-    return wal->has_old_files && !wal->has_failed;
-}
-
-void wal_remove_old_file(struct wal *wal)
+uint64_t wal_snapshot_bytes(const struct wal *wal)
 {
     const struct files *files = &wal->files;
-    struct old_file old = {.superblock = &wal->superblock};
-    const struct files_listing listing = {.on_name = note_old, .context = &old};
-    int error = files->list(files->context, &listing);
-    if (error == 0 && old.name[0] != '\0') {
-        error = files->remove_file(files->context, old.name);
+    char name[FILES_NAME_BYTES];
+    snapshot_name(name, SNAPSHOT_FINISHED, wal->superblock.base.slot);
+    int handle = files->open_file(files->context, name, false);
+    if (handle < 0) {
+        return 0;
     }
-    wal->has_old_files = error == 0 && old.name[0] != '\0';
+    int64_t bytes = files->size_of(files->context, handle);
+    (void)files->close_file(files->context, handle);
+    return bytes < 0 ? 0 : (uint64_t)bytes;
 }

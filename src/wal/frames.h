@@ -7,9 +7,11 @@
  *                        BASE        struct wal_base
  *                        LIMIT       struct wal_limit
  *                        STOP
- *   to the helper        PREPARE     segment number
+ *   to the helper        PREPARE     struct frame_prepare
+ *                        REMOVE      struct frame_remove
  *                        STOP
  *   from the helper      PREPARED    struct frame_prepared
+ *                        REMOVED     struct frame_removed
  *
  * The log thread sends the engine a struct wal_completion, without its message if the status is
  * WAL_OK, followed by the entries and payloads of its slice.
@@ -30,6 +32,8 @@ enum frame_kind {
     FRAME_LIMIT,
     FRAME_PREPARE,
     FRAME_PREPARED,
+    FRAME_REMOVE,
+    FRAME_REMOVED,
     FRAME_STOP,
 };
 
@@ -39,6 +43,23 @@ struct frame_read {
     uint32_t max_entries;
     uint64_t max_bytes;
     uint64_t cookie;
+};
+
+struct frame_prepare {
+    uint64_t number;
+    uint64_t fill; // enum wal_fill
+};
+
+struct frame_remove { // wal_shrink_old_files()
+    struct wal_old_files old;
+    uint64_t step_bytes;
+};
+
+struct frame_removed {
+    struct wal_old_files old;
+    uint64_t freed_bytes;
+    uint64_t took_us;
+    bool has_more;
 };
 
 struct frame_prepared {

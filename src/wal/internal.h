@@ -20,6 +20,7 @@
 enum {
     WAL_READY_SEGMENTS_MAX = 8,
     WAL_ERROR_BYTES = 512,
+    WAL_MEAN_BLOCKS = 32, // the weight of the past in mean_block_bytes
     WAL_READ_CHUNK_BYTES = EXTENT_SPAN_BYTES,
     WAL_READ_IDLE_BYTES = 1024 * 1024, // a larger buffer is freed after a read
 };
@@ -47,10 +48,11 @@ struct wal {
     struct superblock superblock; // the last value read or written
     struct superblock_file superblock_file;
     uint64_t boot;
-    uint64_t block;          // number of the last block
-    uint64_t reported_block; // the last one reported to peers (G2)
-    uint64_t synced_block;   // the last durable one; <= block
-    struct cs_digest digest; // of the last block
+    uint64_t block;            // number of the last block
+    uint64_t reported_block;   // the last one reported to peers (G2)
+    uint64_t synced_block;     // the last durable one; <= block
+    struct cs_digest digest;   // of the last block
+    uint64_t mean_block_bytes; // moving average of the blocks that this boot wrote
     struct wal_segment segment;
     uint64_t ready_count; // preallocated segments, from segment.number + 1 on
     uint8_t *buffer;      // fits the largest block

@@ -1,9 +1,11 @@
 /*
  * The loop of the log thread. It takes all queued messages, writes their records as one block and
  * reports it. After each block it serves one read. It writes the seal 20 ms after the last block
- * and, with durability interval, syncs periodically.
+ * and, with durability interval, syncs periodically. log_space.c directs the helper.
  */
 #include "wal/log_thread.h"
+
+#include "wal/log_space.h"
 
 #include "base/check.h"
 #include "base/clock.h"
@@ -12,7 +14,7 @@
 #include <stdio.h>
 #include <zmq.h>
 
-enum { DRAIN_MAX = 4096, MEBIBYTE = 1024 * 1024 };
+enum { DRAIN_MAX = 4096 };
 
 /* ---- completions for the engine ---------------------------------------------------- */
 
@@ -25,33 +27,6 @@ static void report_failed(struct log_thread *log, const char *message)
     struct wal_completion completion = {.kind = WAL_COMPLETION_FAILED,
                                         .status = WAL_FAILED};
     (void)snprintf(completion.message, sizeof completion.message, "%s", message);
-    frame_send_completion(log->engine, &completion);
-}
-
-/* Why the limit leaves the log no space, or "". */
-static const char *limit_error(const struct log_thread *log)
-{
-    if (log->shortage[0] == '\0' && log->is_overdue) {
-        return "the log has used its share of the disk and is waiting for a snapshot";
-    }
-    return log->shortage;
-}
-
-static void report_space(struct log_thread *log)
-{
-    const char *reason =
-        wal_has_space(log->wal) ? limit_error(log) : wal_space_error(log->wal);
-    bool has_space = wal_has_space(log->wal) && reason[0] == '\0';
-    if (has_space == log->reported_has_space &&
-        strcmp(reason, log->reported_reason) == 0) {
-        return;
-    }
-    log->reported_has_space = has_space;
-    (void)snprintf(log->reported_reason, sizeof log->reported_reason, "%s", reason);
-    struct wal_completion completion = {.kind = WAL_COMPLETION_SPACE,
-                                        .status = has_space ? WAL_OK : WAL_FULL,
-                                        .has_space = has_space};
-    memcpy(completion.message, log->reported_reason, sizeof log->reported_reason);
     frame_send_completion(log->engine, &completion);
 }
 
@@ -101,23 +76,6 @@ static void plan_after_commit(struct log_thread *log)
     }
 }
 
-/*
- * Holds the records until the helper has created a segment. While there is no space, a timer also
- * retries the commit: a ready segment may merely have failed to open.
- */
-static void wait_for_segment(struct log_thread *log)
-{
-    log->is_waiting = true;
-    log->has_waited = true;
-    if (log->retry_at_ms > 0) {
-        wal_set_full(log->wal, true); // the helper could not create one
-    }
-    if (!wal_has_space(log->wal)) {
-        log->resume_at_ms = clock_now_ms() + WAL_SPACE_RETRY_MS;
-    }
-    report_space(log);
-}
-
 static void commit(struct log_thread *log)
 {
     struct cs_view records = record_queue_pack(&log->pending, wal_block_body(log->wal),
@@ -128,7 +86,7 @@ static void commit(struct log_thread *log)
     uint64_t sync_us = end_sync(log);
     if (status == WAL_FULL) {
         report_end_of_slow(log, sync_us);
-        wait_for_segment(log);
+        log_space_wait(log);
         return;
     }
     if (status != WAL_OK) {
@@ -137,11 +95,12 @@ static void commit(struct log_thread *log)
     }
     log->durable = done;
     log->has_waited = false;
+    log->removal.logged_bytes += done.bytes;
     report_durable(log, sync_us);
     log->durable.bytes = 0; // counted once
     record_queue_drop(&log->pending, records.bytes);
     plan_after_commit(log);
-    report_space(log);
+    log_space_report(log);
 }
 
 static void seal(struct log_thread *log)
@@ -180,9 +139,8 @@ static void sync_written(struct log_thread *log)
 
 static void set_base(struct log_thread *log, const struct wal_base *base)
 {
-    // Old files are removed faster than new ones fill up: only preallocated ones add to the total.
-    log->needs_compaction =
-        !wal_fits_segments(log->wal, log->settings.ready_segments, log->limit.bytes);
+    uint64_t segment_bytes = wal_segment_bytes(log->wal);
+    uint64_t snapshot_bytes = wal_snapshot_bytes(log->wal);
     begin_sync(log);
     enum wal_status status = wal_set_base(log->wal, base);
     uint64_t sync_us = end_sync(log);
@@ -190,21 +148,9 @@ static void set_base(struct log_thread *log, const struct wal_base *base)
         report_failed(log, wal_error(log->wal));
         return;
     }
-    log->is_compacting = true;
+    log_space_begin_removal(log, segment_bytes - wal_segment_bytes(log->wal),
+                            snapshot_bytes);
     report_end_of_slow(log, sync_us);
-}
-
-/* Compaction is reported once the files are removed: the next snapshot needs their space. */
-static void remove_old_file(struct log_thread *log)
-{
-    wal_remove_old_file(log->wal);
-    if (log->is_compacting && !wal_has_old_files(log->wal)) {
-        struct wal_completion completion = {.kind = WAL_COMPLETION_COMPACTED};
-        log->is_compacting = false;
-        wal_find_compacted(log->wal, &completion.compacted_slot,
-                           &completion.compacted_chain);
-        frame_send_completion(log->engine, &completion);
-    }
 }
 
 /* ---- removed files ----------------------------------------------------------------- */
@@ -258,98 +204,6 @@ static void queue_read(struct log_thread *log, const struct frame_read *read)
     log->read_count++;
 }
 
-/* ---- segments ---------------------------------------------------------------------- */
-
-static void stop_waiting(struct log_thread *log)
-{
-    log->is_waiting = false;
-    log->resume_at_ms = 0;
-}
-
-static void take_limit(struct log_thread *log, const struct wal_limit *limit)
-{
-    if (limit->snapshot_bytes == 0) {
-        log->shortage[0] = '\0';
-    } else if (log->shortage[0] == '\0') { // once: each new text is logged
-        (void)snprintf(log->shortage, sizeof log->shortage,
-                       "each file of the log needs %llu MiB of free disk space, and the "
-                       "next snapshot %llu MiB",
-                       (unsigned long long)log->settings.segment_bytes / MEBIBYTE,
-                       (unsigned long long)limit->snapshot_bytes / MEBIBYTE + 1);
-    }
-    log->limit = *limit;
-    report_space(log);
-}
-
-/* The limit allows no segment, so an earlier failure to create one no longer matters. */
-static void stay_at_limit(struct log_thread *log)
-{
-    uint64_t now_ms = clock_now_ms();
-    log->retry_at_ms = 0;
-    wal_set_full(log->wal, false);
-    if (log->is_waiting && !log->is_overdue && log->overdue_at_ms == 0) {
-        log->overdue_at_ms = now_ms + WAL_LIMIT_GRACE_MS;
-    } else if (log->overdue_at_ms > 0 && now_ms >= log->overdue_at_ms) {
-        log->overdue_at_ms = 0;
-        log->is_overdue = true;
-    }
-    report_space(log);
-}
-
-/* True if the limit allows another segment. Removes preallocated ones that exceed it (S10). */
-static bool enforce_limit(struct log_thread *log)
-{
-    const struct wal_limit *limit = &log->limit;
-    while (!log->has_waited && wal_trim_ready(log->wal, limit->bytes)) {
-        // One file at a time.
-    }
-    uint64_t bytes_max = log->is_waiting ? limit->waiting_bytes : limit->bytes;
-    if (!wal_fits_segments(log->wal, 1, bytes_max)) {
-        stay_at_limit(log);
-        return false;
-    }
-    log->overdue_at_ms = 0;
-    return !(log->is_compacting &&
-             log->needs_compaction); // old files still use the space
-}
-
-static void request_segment(struct log_thread *log)
-{
-    uint64_t number = 0;
-    if (log->is_preparing || log->has_failed || !enforce_limit(log) ||
-        !wal_wants_segment(log->wal, &number) ||
-        (log->retry_at_ms > 0 && clock_now_ms() < log->retry_at_ms)) {
-        return;
-    }
-    log->is_preparing = true;
-    frame_send(log->helper, FRAME_PREPARE, view_of(&number, sizeof number));
-}
-
-static void take_segment(struct log_thread *log, const struct frame_prepared *prepared)
-{
-    log->is_preparing = false;
-    if (prepared->status == WAL_OK) {
-        wal_adopt_segment(log->wal, prepared->number);
-        log->retry_at_ms = 0;
-        log->is_overdue = false;
-        stop_waiting(log);
-    } else if (prepared->status == WAL_FULL || prepared->status == WAL_UNUSABLE) {
-        if (prepared->status == WAL_UNUSABLE && log->retry_at_ms == 0) {
-            log_line(LOG_LEVEL_WARN, "event=segment_not_prepared text=\"%s\"",
-                     prepared->message);
-        }
-        wal_set_space_error(log->wal, prepared->message);
-        // Reports a full disk immediately, other causes only if a commit is already waiting.
-        if (prepared->status == WAL_FULL || log->is_waiting) {
-            wal_set_full(log->wal, true);
-        }
-        log->retry_at_ms = clock_now_ms() + WAL_SPACE_RETRY_MS;
-    } else {
-        report_failed(log, prepared->message);
-    }
-    report_space(log);
-}
-
 /* ---- the loop ---------------------------------------------------------------------- */
 
 static void take_request(struct log_thread *log, const struct frame *frame)
@@ -373,13 +227,15 @@ static void take_request(struct log_thread *log, const struct frame *frame)
         break;
     case FRAME_LIMIT:
         frame_unpack(frame, &limit, sizeof limit);
-        take_limit(log, &limit);
+        log_space_take_limit(log, &limit);
         break;
     case FRAME_STOP:
         log->is_stopping = true;
         break;
     case FRAME_PREPARE:
     case FRAME_PREPARED:
+    case FRAME_REMOVE:
+    case FRAME_REMOVED:
         CHECK(false); // not from the engine
     }
 }
@@ -404,19 +260,32 @@ static void drain_engine(struct log_thread *log)
     CHECK(zmq_msg_close(&message) == 0);
 }
 
+static void take_reply(struct log_thread *log, const struct frame *frame)
+{
+    CHECK(log->is_helper_busy);
+    if (frame->kind == FRAME_REMOVED) {
+        struct frame_removed removed;
+        frame_unpack(frame, &removed, sizeof removed);
+        log_space_take_removed(log, &removed);
+        return;
+    }
+    CHECK(frame->kind == FRAME_PREPARED);
+    struct frame_prepared prepared;
+    frame_unpack(frame, &prepared, sizeof prepared);
+    if (!log_space_take_prepared(log, &prepared)) {
+        report_failed(log, prepared.message);
+    }
+}
+
 static void drain_helper(struct log_thread *log)
 {
     zmq_msg_t message;
     struct frame frame = {0};
     CHECK(zmq_msg_init(&message) == 0);
     bool may_hold =
-        log->is_preparing || poll_set_is_ready(&log->input, log->helper_member);
+        log->is_helper_busy || poll_set_is_ready(&log->input, log->helper_member);
     if (may_hold && frame_receive(log->helper, &message, &frame)) {
-        CHECK(log->is_preparing);
-        CHECK(frame.kind == FRAME_PREPARED);
-        struct frame_prepared prepared;
-        frame_unpack(&frame, &prepared, sizeof prepared);
-        take_segment(log, &prepared);
+        take_reply(log, &frame);
     }
     CHECK(zmq_msg_close(&message) == 0);
 }
@@ -446,11 +315,7 @@ static bool do_next(struct log_thread *log)
         return true;
     }
     if (is_due(log->resume_at_ms)) {
-        stop_waiting(log);
-    }
-    bool has_old_files = wal_has_old_files(log->wal);
-    if (has_old_files) {
-        remove_old_file(log); // one at a time: this may take long
+        log_space_stop_waiting(log);
     }
     bool can_commit = log->pending.bytes > 0 && !log->is_waiting;
     bool must_seal = !can_commit && wal_wants_seal(log->wal) && is_due(log->seal_at_ms);
@@ -463,7 +328,7 @@ static bool do_next(struct log_thread *log)
         serve_read(log);
         return true;
     }
-    return can_commit || must_seal || has_old_files;
+    return can_commit || must_seal;
 }
 
 /* The time until the next deadline; UINT64_MAX if there is none. */
@@ -475,7 +340,8 @@ static uint64_t idle_ms(const struct log_thread *log)
         log->check_at_ms,
         log->overdue_at_ms,
         wal_wants_seal(log->wal) ? log->seal_at_ms : 0,
-        log->is_preparing ? 0 : log->retry_at_ms,
+        log->is_helper_busy ? 0 : log->retry_at_ms,
+        log->is_helper_busy ? 0 : log->removal.resume_at_ms,
     };
     uint64_t next_ms = UINT64_MAX;
     for (size_t i = 0; i < sizeof times_ms / sizeof times_ms[0]; i++) {
@@ -493,7 +359,7 @@ static uint64_t idle_ms(const struct log_thread *log)
 static void wait_for_message(struct log_thread *log)
 {
     poll_set_ask(&log->input, log->engine_member); // the thread has sent on it
-    if (log->is_preparing) {
+    if (log->is_helper_busy) {
         poll_set_ask(&log->input, log->helper_member); // on this one, too
     }
     poll_set_wait(&log->input, idle_ms(log));
@@ -502,7 +368,7 @@ static void wait_for_message(struct log_thread *log)
 /* Waits for the helper's reply first: it cannot be sent once this socket is closed. */
 static void stop_helper(struct log_thread *log)
 {
-    while (log->is_preparing) {
+    while (log->is_helper_busy) {
         zmq_pollitem_t item = {.socket = log->helper, .events = ZMQ_POLLIN};
         (void)zmq_poll(&item, 1, -1);
         drain_helper(log);
@@ -523,6 +389,9 @@ static void finish(struct log_thread *log)
     if (!log->has_failed) {
         sync_written(log);
     }
+    while (wal_has_old_files(log->wal)) {
+        wal_remove_old_file(log->wal, WAL_WHOLE_FILE);
+    }
     if (log->has_failed && !had_failed) {
         log_line(LOG_LEVEL_ERROR, "event=disk_failed text=\"%s\"", wal_error(log->wal));
     }
@@ -537,14 +406,14 @@ void *log_thread_run(void *context)
     wal_use_helper(log->wal);
     log->renew_at_ms = clock_now_ms() + WAL_RENEW_AFTER_MS;
     log->check_at_ms = clock_now_ms() + WAL_FILES_CHECK_MS;
-    report_space(log);
+    log_space_report(log);
     if (!log->reported_has_space) {
         log->retry_at_ms = clock_now_ms() + WAL_SPACE_RETRY_MS;
     }
     while (true) {
         drain_engine(log);
         drain_helper(log);
-        request_segment(log);
+        log_space_request(log);
         if (do_next(log)) {
             continue;
         }

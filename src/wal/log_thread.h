@@ -14,6 +14,14 @@
 
 enum { LOG_THREAD_READS_MAX = 64 }; // if the queue is full, a read is served first
 
+struct log_removal { // of obsolete files (W8)
+    bool is_paced;   // false: a start found the files, and their size is unknown
+    uint64_t bytes;  // that count against the log's limit until the last file is removed
+    uint64_t logged_bytes; // committed since the removal began ...
+    uint64_t freed_bytes;  // ... and freed, including a head start
+    uint64_t resume_at_ms; // the end of the pause after a step
+};
+
 struct log_thread {
     struct wal *wal;
     void *engine; // socket
@@ -26,6 +34,7 @@ struct log_thread {
     _Atomic uint64_t *sync_started_us; // the engine reads it; 0: no sync is in flight
 
     struct wal_limit limit;
+    struct log_removal removal;
     char shortage[160]; // why the disk is too small for the limit, or ""
 
     struct record_queue pending;                   // records to commit
@@ -48,12 +57,11 @@ struct log_thread {
     uint64_t overdue_at_ms; // the report that the limit blocks a commit
     uint64_t check_at_ms;   // the next check for missing files
 
-    bool is_preparing;  // the helper is busy
+    bool is_helper_busy;
     bool is_waiting;    // a commit waits for a segment
     bool is_overdue;    // ... for too long, because of the limit
     bool has_waited;    // the next commit has waited: keep its segment beyond the limit
     bool is_compacting; // the engine waits until the old files are removed
-    bool needs_compaction; // ... and the next segment needs their space
     bool has_failed;
     bool is_stopping;
 };

@@ -5,6 +5,16 @@
 #include <errno.h>
 #include <stdio.h>
 
+// The first write into space that was only allocated also syncs the file system's metadata. From
+// this size of a block on, that costs less than writing the block's zeros in advance.
+enum { LARGE_BLOCK_BYTES = 32 * 1024 };
+
+enum wal_fill wal_choose_fill(const struct wal *wal)
+{
+    return wal->mean_block_bytes >= LARGE_BLOCK_BYTES ? WAL_FILL_ALLOCATE
+                                                      : WAL_FILL_IN_STEPS;
+}
+
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
 {
     *out_number = wal->segment.number + wal->ready_count + 1;
@@ -13,10 +23,12 @@ bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
 
 enum wal_status wal_prepare_segment(const struct files *files,
                                     const struct wal_settings *settings,
-                                    uint64_t number)
+                                    uint64_t number,
+                                    enum wal_fill fill)
 {
     char error[WAL_ERROR_BYTES] = "";
-    return segment_prepare(files, settings->segment_bytes, number, error, sizeof error);
+    return segment_prepare(files, settings->segment_bytes, number, fill, error,
+                           sizeof error);
 }
 
 void wal_adopt_segment(struct wal *wal, uint64_t number)
@@ -86,8 +98,9 @@ enum wal_status ready_ensure(struct wal *wal)
     }
     uint64_t number = wal->segment.number + 1;
     char error[WAL_ERROR_BYTES] = "";
-    enum wal_status status = segment_prepare(&wal->files, wal->settings.segment_bytes,
-                                             number, error, sizeof error);
+    enum wal_status status =
+        segment_prepare(&wal->files, wal->settings.segment_bytes, number,
+                        WAL_FILL_AT_ONCE, error, sizeof error);
     if (status == WAL_OK) {
         wal_adopt_segment(wal, number);
     } else if (status == WAL_FULL) {
@@ -180,8 +193,9 @@ enum wal_status ready_prepare(struct wal *wal)
     uint64_t number = 0;
     while (wal_wants_segment(wal, &number)) {
         char error[WAL_ERROR_BYTES] = "";
-        enum wal_status status = segment_prepare(&wal->files, wal->settings.segment_bytes,
-                                                 number, error, sizeof error);
+        enum wal_status status =
+            segment_prepare(&wal->files, wal->settings.segment_bytes, number,
+                            WAL_FILL_AT_ONCE, error, sizeof error);
         if (status == WAL_FULL || status == WAL_UNUSABLE) {
             wal_set_space_error(wal, error);
             wal_set_full(wal, status == WAL_FULL);

@@ -1,5 +1,5 @@
 /*
- * ready.h - preallocated segments: ready-N, filled with zeros. wal.h has the calls for a helper
+ * ready.h - preallocated segments: ready-N, which read as zeros. wal.h has the calls for a helper
  * thread.
  *
  * Thread: the log's owner.

@@ -177,11 +177,12 @@ uint8_t *segment_alloc_bulk(size_t bytes)
     return memory;
 }
 
-static int fill_with_zeros(const struct files *files, int handle, uint64_t bytes)
+static int
+fill_with_zeros(const struct files *files, int handle, uint64_t bytes, size_t step_bytes)
 {
-    size_t chunk =
-        bytes < SEGMENT_CHUNK_BYTES ? (size_t)bytes : (size_t)SEGMENT_CHUNK_BYTES;
-    uint8_t *zeros = segment_alloc_bulk(chunk);
+    size_t chunk = bytes < step_bytes ? (size_t)bytes : step_bytes;
+    uint8_t *zeros =
+        segment_alloc_bulk(bytes < SEGMENT_CHUNK_BYTES ? chunk : SEGMENT_CHUNK_BYTES);
     memset(zeros, 0, chunk);
     int error = 0;
     for (uint64_t at = 0; at < bytes && error == 0;) {
@@ -228,10 +229,18 @@ static int make_file(const struct files *files, const char *name, uint64_t bytes
     return files->open_file(files->context, name, true);
 }
 
-/* Fills the file with zeros, syncs and closes it. Returns 0 or an errno. */
-static int fill_and_close(const struct files *files, int handle, uint64_t bytes)
+/* Reserves the file's space, syncs and closes it. Returns 0 or an errno. */
+static int
+fill_and_close(const struct files *files, int handle, uint64_t bytes, enum wal_fill fill)
 {
-    int error = fill_with_zeros(files, handle, bytes);
+    int error = fill == WAL_FILL_ALLOCATE
+                    ? -files->allocate(files->context, handle, bytes)
+                    : EOPNOTSUPP;
+    if (error == EOPNOTSUPP) {
+        size_t step_bytes =
+            fill == WAL_FILL_AT_ONCE ? SEGMENT_CHUNK_BYTES : FILES_STEP_BYTES;
+        error = fill_with_zeros(files, handle, bytes, step_bytes);
+    }
     if (error == 0) {
         error = -files->sync_file(files->context, handle);
     }
@@ -254,6 +263,7 @@ static void explain_full(int error, uint64_t bytes, char *out_error, size_t erro
 enum wal_status segment_prepare(const struct files *files,
                                 uint64_t bytes,
                                 uint64_t number,
+                                enum wal_fill fill,
                                 char *out_error,
                                 size_t error_bytes)
 {
@@ -265,7 +275,7 @@ enum wal_status segment_prepare(const struct files *files,
     int error = handle < 0 ? -handle : 0;
     enum wal_status status = segment_classify_error(error);
     if (status == WAL_OK) {
-        error = fill_and_close(files, handle, bytes);
+        error = fill_and_close(files, handle, bytes, fill);
         bool is_full = error == ENOSPC || error == EDQUOT;
         status = error == 0 ? WAL_OK : is_full ? WAL_FULL : WAL_FAILED;
     }

@@ -1,8 +1,8 @@
 /*
  * segment.h - the files that hold the blocks: names, headers, preallocation, reading.
  *
- *   prepare-N   is being filled with zeros; a restart deletes it
- *   ready-N     is filled and synced, and waits to become log-N
+ *   prepare-N   is being created, or is obsolete and being removed; a restart deletes it
+ *   ready-N     reads as zeros, is synced, and waits to become log-N
  *   log-N       has a header (4 KiB) and blocks. It gets this name when all blocks before
  *               it are durable
  *
@@ -79,6 +79,7 @@ enum wal_status segment_classify_error(int error);
 enum wal_status segment_prepare(const struct files *files,
                                 uint64_t bytes,
                                 uint64_t number,
+                                enum wal_fill fill,
                                 char *out_error,
                                 size_t error_bytes);
 

@@ -2,7 +2,7 @@
  * snapshot_files.h - the names of the snapshots in the data directory, and their cleanup at
  * startup. src/snapshot writes and reads them.
  *
- *   prepare-snapshot-N   the state after slot N, still being written
+ *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being removed
  *   snapshot-N           complete and durable
  *
  * The superblock names the snapshot from which the log continues. All others are leftovers of a

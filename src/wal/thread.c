@@ -1,5 +1,6 @@
 /*
- * Starts and stops the log thread (log_thread.c) and the helper, which preallocates segments.
+ * Starts and stops the log thread (log_thread.c) and the helper, which preallocates segments and
+ * removes obsolete files.
  *
  *   engine  == PAIR ==  log thread  == PAIR ==  helper
  *
@@ -48,17 +49,18 @@ struct wal_thread {
  * A quota is detected only after part of the segment has been written. Rewriting that every second
  * would wear the disk, so the helper then waits for more free space, for at most a minute.
  */
-static void prepare(struct helper *helper, uint64_t number)
+static void prepare(struct helper *helper, const struct frame_prepare *order)
 {
     const struct files *files = &helper->files;
     uint64_t bytes = helper->settings.segment_bytes;
     uint64_t free_bytes = files->free_bytes(files->context);
     struct frame_prepared *last = &helper->last;
-    last->number = number;
+    last->number = order->number;
     if (clock_now_ms() >= helper->resume_at_ms ||
         free_bytes > helper->free_bytes + FREED_BYTES) {
         last->status =
-            segment_prepare(files, bytes, number, last->message, sizeof last->message);
+            segment_prepare(files, bytes, order->number, (enum wal_fill)order->fill,
+                            last->message, sizeof last->message);
         helper->free_bytes = files->free_bytes(files->context);
         bool seems_to_fit =
             helper->free_bytes >= bytes && helper->free_bytes != UINT64_MAX;
@@ -68,17 +70,32 @@ static void prepare(struct helper *helper, uint64_t number)
     frame_send(helper->socket, FRAME_PREPARED, view_of(last, sizeof *last));
 }
 
-/* Prepares all requested segments. Returns false if the helper must stop. */
+static void remove_old(struct helper *helper, const struct frame_remove *order)
+{
+    uint64_t started_us = clock_now_us();
+    struct frame_removed removed = {.old = order->old};
+    removed.has_more = wal_shrink_old_files(&helper->files, order->old, order->step_bytes,
+                                            &removed.freed_bytes);
+    removed.took_us = clock_now_us() - started_us;
+    frame_send(helper->socket, FRAME_REMOVED, view_of(&removed, sizeof removed));
+}
+
+/* Serves all queued requests. Returns false if the helper must stop. */
 static bool serve_requests(struct helper *helper, zmq_msg_t *message)
 {
     struct frame frame = {0};
     while (frame_receive(helper->socket, message, &frame)) {
-        if (frame.kind != FRAME_PREPARE) {
+        if (frame.kind == FRAME_PREPARE) {
+            struct frame_prepare order;
+            frame_unpack(&frame, &order, sizeof order);
+            prepare(helper, &order);
+        } else if (frame.kind == FRAME_REMOVE) {
+            struct frame_remove order;
+            frame_unpack(&frame, &order, sizeof order);
+            remove_old(helper, &order);
+        } else {
             return false;
         }
-        uint64_t number = 0;
-        frame_unpack(&frame, &number, sizeof number);
-        prepare(helper, number);
     }
     return true;
 }

@@ -2,8 +2,8 @@
  * thread.h - runs the log on its own thread: the engine sends records and receives completions.
  *
  * The log thread writes all queued records as one block with one sync (group commit) and sends one
- * completion for them. A helper thread preallocates segments. frames.h lists the messages between
- * the threads.
+ * completion for them. A helper thread preallocates segments and removes obsolete files. frames.h
+ * lists the messages between the threads.
  *
  * Thread: wal_thread_* by the engine only.
  */
@@ -78,7 +78,7 @@ void wal_thread_read(struct wal_thread *thread,
                      uint64_t cookie);
 /*
  * Compacts the log up to a snapshot (wal_set_base()), whose slot must be durable on this node.
- * Removes obsolete files between commits, and reports when their space is free.
+ * Reports that as soon as the obsolete files leave enough space for the next snapshot.
  */
 void wal_thread_set_base(struct wal_thread *thread, const struct wal_base *base);
 /*

@@ -236,6 +236,8 @@ enum wal_status wal_write_block(struct wal *wal,
         return wal_fail(wal, "write a block of", "the log", error);
     }
     wal->segment.offset += bytes;
+    wal->mean_block_bytes =
+        (wal->mean_block_bytes * (WAL_MEAN_BLOCKS - 1) + bytes) / WAL_MEAN_BLOCKS;
     wal->block = header.number;
     wal->digest = header.digest;
     if (plan->is_durable) {

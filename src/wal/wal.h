@@ -244,21 +244,57 @@ enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base);
 void wal_find_compacted(struct wal *wal,
                         cs_slot *out_slot,
                         struct paxos_digest *out_chain);
+
+/* ---- obsolete files (W8) ----------------------------------------------------------- */
+
+struct wal_old_files {     // according to a durable superblock
+    uint64_t last_segment; // this one and all before it
+    cs_slot base_slot;     // all snapshots before this slot
+};
+
+#define WAL_WHOLE_FILE UINT64_MAX
+
 bool wal_has_old_files(const struct wal *wal);
-/* Removes one obsolete file. A file that cannot be removed stays until the next start. */
-void wal_remove_old_file(struct wal *wal);
+struct wal_old_files wal_old_files_of(const struct wal *wal);
+/*
+ * Frees up to `step_bytes` of one obsolete file, or all of it if it cannot be truncated. It touches
+ * no file that the log uses, so a helper thread may call it while the owner commits. Returns false
+ * if no file is left, or one cannot be removed: that one stays until the next compaction or start.
+ * The owner then calls wal_note_removed().
+ */
+bool wal_shrink_old_files(const struct files *files,
+                          struct wal_old_files old,
+                          uint64_t step_bytes,
+                          uint64_t *out_freed_bytes);
+void wal_note_removed(struct wal *wal, struct wal_old_files old);
+/* Both calls in one, for an owner without a helper. */
+void wal_remove_old_file(struct wal *wal, uint64_t step_bytes);
+
+/* The size of the segments in use, and of the snapshot that the log begins with (0: unknown). */
+uint64_t wal_segment_bytes(const struct wal *wal);
+uint64_t wal_snapshot_bytes(const struct wal *wal);
 
 /* ---- preallocated segments --------------------------------------------------------- */
 
+/* How a new segment gets its space. Afterwards it reads as zeros in every case (W6). */
+enum wal_fill {
+    WAL_FILL_AT_ONCE, // writes zeros as fast as possible: no commit can be waiting for the disk
+    WAL_FILL_IN_STEPS, // writes zeros with small calls
+    WAL_FILL_ALLOCATE, // writes nothing if the file system can do without; else IN_STEPS
+};
+
+/* The cheapest way for a running log, judged by the size of its recent blocks. */
+enum wal_fill wal_choose_fill(const struct wal *wal);
+
 /*
- * Fills segment `number` with zeros and syncs it, which may take long. It touches only files that
- * the log does not use yet, so a helper thread may call it while the owner commits. The owner then
- * calls wal_adopt_segment(). Retry later after WAL_FULL (no space) or WAL_UNUSABLE (too many open
- * files).
+ * Creates segment `number` and syncs it, which may take long. It touches only files that the log
+ * does not use yet, so a helper thread may call it while the owner commits. The owner then calls
+ * wal_adopt_segment(). Retry later after WAL_FULL (no space) or WAL_UNUSABLE (too many open files).
  */
 enum wal_status wal_prepare_segment(const struct files *files,
                                     const struct wal_settings *settings,
-                                    uint64_t number);
+                                    uint64_t number,
+                                    enum wal_fill fill);
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number);
 void wal_adopt_segment(struct wal *wal, uint64_t number);
 

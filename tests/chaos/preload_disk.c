@@ -10,6 +10,7 @@
 
 #include <dlfcn.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <stdbool.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -18,6 +19,7 @@
 #include <unistd.h>
 
 typedef ssize_t (*pwritev2_function)(int, const struct iovec *, int, off_t, int);
+typedef int (*fallocate_function)(int, int, off_t, off_t);
 typedef int (*sync_function)(int);
 
 static void *next_of(const char *name)
@@ -113,6 +115,23 @@ ssize_t pwritev2(int handle,
         return -1;
     }
     return written;
+}
+
+/* Fails like a write. A power loss needs no record: the new space reads as zeros either way. */
+int fallocate(int handle, int mode, off_t offset, off_t bytes)
+{
+    fallocate_function next;
+    void *symbol = next_of("fallocate");
+    memcpy(&next, &symbol, sizeof next);
+    struct chaos_control *control = chaos_control();
+    int error =
+        control != NULL && is_data(handle) ? (int)read_field(&control->write_errno) : 0;
+    if (error != 0) {
+        count(control);
+        errno = error;
+        return -1;
+    }
+    return next(handle, mode, offset, bytes);
 }
 
 static int sync_with(const char *name, int handle)

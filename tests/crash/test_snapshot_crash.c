@@ -17,6 +17,7 @@
 #include <cmocka.h>
 
 enum { ROUNDS = 3, ROUND_SLOTS = 12, PAYLOAD_BYTES = 5000, SEEDS = 3 };
+enum { STEP_BYTES = 16 * 1024 }; // less than a snapshot
 
 struct run {
     struct log_fixture *log;
@@ -81,7 +82,7 @@ static bool play_round(struct run *run)
         return false;
     }
     while (wal_has_old_files(log->wal)) {
-        wal_remove_old_file(log->wal);
+        wal_remove_old_file(log->wal, STEP_BYTES);
     }
     return !sim_disk_is_off(log->disk);
 }

@@ -179,7 +179,9 @@ static enum wal_status prepare(struct run *run)
     if (!wal_wants_segment(run->wal, &number)) {
         return WAL_OK;
     }
-    enum wal_status status = wal_prepare_segment(&run->files, &run->settings, number);
+    enum wal_fill fill = number % 2 == 0 ? WAL_FILL_ALLOCATE : WAL_FILL_IN_STEPS;
+    enum wal_status status =
+        wal_prepare_segment(&run->files, &run->settings, number, fill);
     if (status == WAL_OK) {
         wal_adopt_segment(run->wal, number);
     } else if (status == WAL_FAILED) {
@@ -193,7 +195,7 @@ static enum wal_status cut(struct run *run)
 {
     struct twin *twin = run->twin;
     if (wal_has_old_files(run->wal)) {
-        wal_remove_old_file(run->wal);
+        wal_remove_old_file(run->wal, SEGMENT_BYTES / 2);
         return WAL_OK;
     }
     if (twin->decided == twin->base.slot) {

@@ -398,8 +398,12 @@ void logging_segment_done(struct world *world, struct node *node, uint64_t prepa
         sim_disk_crash_after(node->disk,
                              random_below(&world->fault_random, CALLS_OF_A_SEGMENT));
     }
+    // Blocks are small here, so the log would seldom choose to allocate.
+    enum wal_fill fill = (world->seed + log->segment_number) % 2 == 0
+                             ? WAL_FILL_ALLOCATE
+                             : wal_choose_fill(log->wal);
     enum wal_status status =
-        wal_prepare_segment(&node->files, &settings, log->segment_number);
+        wal_prepare_segment(&node->files, &settings, log->segment_number, fill);
     if (node->crash_plan == CRASH_IN_SEGMENT) {
         world->stats->crashes_in_segment += sim_disk_is_off(node->disk);
         TRACE(world, node, "power fails as a segment is made (status %d)", (int)status);
@@ -517,7 +521,9 @@ void logging_cut(struct world *world, struct node *node, uint64_t life)
     if (log->base.slot != 0) {
         set_base(world, node);
     } else if (wal_has_old_files(log->wal)) {
-        wal_remove_old_file(log->wal);
+        wal_remove_old_file(log->wal, world->seed % 3 == 0
+                                          ? WAL_WHOLE_FILE
+                                          : world->swarm.segment_bytes / 2);
     }
     if (!node->is_up || keeping_has_crashed(world, node, "as it cuts its log")) {
         return;

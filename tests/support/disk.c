@@ -332,6 +332,49 @@ write_through(void *context, int handle, const void *data, size_t bytes, uint64_
     return write_span_at(context, handle, &span, true);
 }
 
+/* A call that fails may have allocated a part. */
+static int allocate(void *context, int handle, uint64_t bytes)
+{
+    struct sim_disk *disk = context;
+    enum fate fate = begin_call(disk, SIM_DISK_ALLOCATE);
+    if (fate == FATE_IS_OFF || (fate == FATE_FAIL && disk->fault.error == EOPNOTSUPP)) {
+        return error_of(disk, fate);
+    }
+    struct inode *inode = inode_of(disk, handle);
+    if (inode == NULL) {
+        return -EBADF;
+    }
+    CHECK(inode->cache_bytes == 0 && bytes % PAGE_BYTES == 0);
+    if (bytes > disk_store_free_bytes(&disk->store, disk->capacity_bytes)) {
+        return -ENOSPC;
+    }
+    if (fate != FATE_DO) {
+        inode->cache_bytes =
+            disk_store_draw_below(&disk->store, bytes / PAGE_BYTES) * PAGE_BYTES;
+        return error_of(disk, fate);
+    }
+    inode->cache_bytes = bytes;
+    return 0;
+}
+
+/* A call that fails may have taken effect. */
+static int shrink(void *context, int handle, uint64_t bytes)
+{
+    struct sim_disk *disk = context;
+    enum fate fate = begin_call(disk, SIM_DISK_SHRINK);
+    if (fate == FATE_IS_OFF) {
+        return -EIO;
+    }
+    struct inode *inode = inode_of(disk, handle);
+    if (inode == NULL || inode->handle_count > 1) {
+        return inode == NULL ? -EBADF : -EBUSY;
+    }
+    if (fate == FATE_DO || disk_store_toss(&disk->store)) {
+        disk_store_shrink(&disk->store, inode, bytes);
+    }
+    return fate == FATE_DO ? 0 : error_of(disk, fate);
+}
+
 static int sync_file(void *context, int handle)
 {
     struct sim_disk *disk = context;
@@ -465,6 +508,8 @@ struct files sim_disk_files(struct sim_disk *disk)
         .read_at = read_at,
         .write_at = write_at,
         .write_through = write_through,
+        .allocate = allocate,
+        .shrink = shrink,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,

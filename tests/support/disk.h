@@ -4,6 +4,8 @@
  *   write_at        changes the cache; the sectors touched are dirty
  *   sync_file       moves the file's dirty sectors, and its size, to the media
  *   write_through   write_at whose own sectors are on the media on return
+ *   allocate        changes the size; the new part reads as zeros
+ *   shrink          changes the size, and the part cut off is dirty: zeros if the size is lost
  *   sync_directory  makes creations, renames and removals since the last one durable
  *   crash           each dirty 512-byte sector, each changed size and each directory
  *                   change not synced survives or not, independently; then the cache is
@@ -37,6 +39,8 @@ enum sim_disk_call {
     SIM_DISK_REMOVE,
     SIM_DISK_SYNC_DIRECTORY,
     SIM_DISK_LIST,
+    SIM_DISK_ALLOCATE,
+    SIM_DISK_SHRINK,
     SIM_DISK_CALL_KINDS,
 };
 

@@ -335,6 +335,17 @@ void disk_store_write(struct disk_store *store,
     }
 }
 
+void disk_store_shrink(struct disk_store *store, struct inode *inode, uint64_t bytes)
+{
+    static const uint8_t ZEROS[PAGE_BYTES];
+    CHECK(bytes <= inode->cache_bytes);
+    size_t first = (size_t)(bytes + PAGE_BYTES - 1) / PAGE_BYTES;
+    for (size_t index = first; index < inode->page_count; index++) {
+        write_page(store, inode, index, ZEROS, ALL_SECTORS);
+    }
+    inode->cache_bytes = bytes;
+}
+
 void disk_store_flush_span(struct inode *inode, const struct span *span, enum flush flush)
 {
     size_t end = (size_t)(span->offset + span->bytes) / PAGE_BYTES;

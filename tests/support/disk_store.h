@@ -108,6 +108,8 @@ void disk_store_write(struct disk_store *store,
                       const struct span *span,
                       size_t taken,
                       bool is_any);
+/* Cuts the file in the cache. A crash may keep the old size, with any sectors zeroed. */
+void disk_store_shrink(struct disk_store *store, struct inode *inode, uint64_t bytes);
 /* The span's dirty sectors are clean afterwards; they reach the media with FLUSH_ALL. */
 void disk_store_flush_span(struct inode *inode,
                            const struct span *span,

@@ -103,6 +103,27 @@ static void each_node_makes_a_snapshot_after_so_many_slots(void **state)
     nodes_free(&nodes);
 }
 
+static void the_log_grows_to_twice_the_state_or_half_the_memory_limit(void **state)
+{
+    (void)state;
+    enum { LIMIT_BYTES = 80000 };
+    for (int has_limit = 0; has_limit <= 1; has_limit++) {
+        struct nodes *nodes = nodes_new_saving(1, 0, LIMIT_BYTES);
+        struct replica *replica = nodes->node[nodes_run_until_led(nodes)].replica;
+        fill_state(nodes, 0, 20);
+        write_slots(nodes, 0, 1);
+        uint64_t bytes = kv_bytes(replica->kv);
+        replica->settings.state_bytes_max = has_limit ? 2 * bytes : 0;
+        replica->saving.log_bytes = LIMIT_BYTES + (has_limit ? bytes : 2 * bytes);
+        nodes_run(nodes, 10);
+        assert_int_equal(replica->saving.number, 0);
+        replica->saving.log_bytes++;
+        nodes_run(nodes, 10);
+        assert_int_equal(replica->saving.number, 1);
+        nodes_free(&nodes);
+    }
+}
+
 /* Without writes for a second an eighth of the log is enough: the next start is faster. */
 static void a_node_at_rest_makes_a_snapshot_earlier(void **state)
 {
@@ -462,6 +483,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_node_makes_a_snapshot_after_so_many_slots),
+        cmocka_unit_test(the_log_grows_to_twice_the_state_or_half_the_memory_limit),
         cmocka_unit_test(a_node_at_rest_makes_a_snapshot_earlier),
         cmocka_unit_test(a_node_of_a_higher_seat_waits_longer),
         cmocka_unit_test(a_full_disk_or_a_removed_file_leads_to_a_snapshot),

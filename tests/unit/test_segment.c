@@ -16,6 +16,7 @@ enum { BYTES = 64 * 1024, PAGE = 4096 };
 struct fixture {
     struct sim_disk *disk;
     struct files files;
+    enum wal_fill fill;
     char error[256];
 };
 
@@ -39,7 +40,7 @@ static int tear_down(void **state)
 
 static enum wal_status prepare(struct fixture *fixture, uint64_t number)
 {
-    return segment_prepare(&fixture->files, BYTES, number, fixture->error,
+    return segment_prepare(&fixture->files, BYTES, number, fixture->fill, fixture->error,
                            sizeof fixture->error);
 }
 
@@ -130,6 +131,26 @@ static void a_prepared_segment_is_zeros_and_durable(void **state)
     }
     free(bytes);
     assert_false(is_there(fixture, "prepare-0000000003"));
+}
+
+static void allocation_writes_nothing_unless_it_is_unsupported(void **state)
+{
+    struct fixture *fixture = *state;
+    fixture->fill = WAL_FILL_ALLOCATE;
+    for (uint64_t seed = 0; seed < 8; seed++) {
+        sim_disk_reset(fixture->disk, seed);
+        a_prepared_segment_is_zeros_and_durable(state);
+        assert_int_equal(sim_disk_counters_of(fixture->disk).bytes_written, 0);
+    }
+    sim_disk_fail_next(fixture->disk, SIM_DISK_ALLOCATE, 0, ENOSPC);
+    assert_int_equal(prepare(fixture, 1), WAL_FULL);
+    assert_false(is_there(fixture, "prepare-0000000001"));
+    sim_disk_fail_next(fixture->disk, SIM_DISK_ALLOCATE, 0, EIO);
+    assert_int_equal(prepare(fixture, 1), WAL_FAILED);
+    assert_false(is_there(fixture, "ready-0000000001"));
+    sim_disk_fail_next(fixture->disk, SIM_DISK_ALLOCATE, 0, EOPNOTSUPP);
+    assert_int_equal(prepare(fixture, 1), WAL_OK);
+    assert_int_equal(sim_disk_counters_of(fixture->disk).bytes_written, BYTES);
 }
 
 static void a_full_disk_is_told_and_nothing_is_left_behind(void **state)
@@ -252,6 +273,7 @@ int main(void)
         cmocka_unit_test(headers_are_read_as_written_and_any_changed_byte_is_seen),
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
         TEST(a_prepared_segment_is_zeros_and_durable),
+        TEST(allocation_writes_nothing_unless_it_is_unsupported),
         TEST(a_full_disk_is_told_and_nothing_is_left_behind),
         TEST(a_disk_that_says_it_has_no_room_is_not_filled_up),
         TEST(every_failing_call_of_preparing_is_told),

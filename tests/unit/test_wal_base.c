@@ -16,6 +16,7 @@
 #include <cmocka.h>
 
 enum { VERSION_AT = 8 }; // in the superblock
+enum { STEP_BYTES = LOG_FIXTURE_SEGMENT_BYTES / 2 };
 
 static void make_snapshot(struct log_fixture *fixture, cs_slot slot)
 {
@@ -48,7 +49,7 @@ static void remove_old_files(struct log_fixture *fixture)
 {
     for (int i = 0; wal_has_old_files(fixture->wal); i++) {
         assert_true(i < 100);
-        wal_remove_old_file(fixture->wal);
+        wal_remove_old_file(fixture->wal, STEP_BYTES);
     }
 }
 
@@ -125,7 +126,7 @@ static void old_files_left_by_a_crash_are_removed_later(void **state)
     make_snapshot(fixture, 20);
     make_snapshot(fixture, 150); // not named yet
     set_base(fixture, 100);
-    wal_remove_old_file(fixture->wal);
+    wal_remove_old_file(fixture->wal, STEP_BYTES);
     log_fixture_crash(fixture);
     assert_whole(fixture);
     assert_false(has_file(fixture, "snapshot-0000000020"));
@@ -136,6 +137,41 @@ static void old_files_left_by_a_crash_are_removed_later(void **state)
     assert_false(has_file(fixture, "log-0000000002"));
     log_fixture_crash(fixture);
     assert_whole(fixture);
+}
+
+static void a_file_shrinks_only_under_its_prepare_name(void **state)
+{
+    struct log_fixture *fixture = *state;
+    const struct files *files = &fixture->files;
+    write_log(fixture);
+    set_base(fixture, 30);
+    wal_remove_old_file(fixture->wal, FILES_ALIGN_BYTES);
+    wal_remove_old_file(fixture->wal, FILES_ALIGN_BYTES);
+    uint32_t partial_count = 0;
+    for (uint64_t number = 1; number <= fixture->wal->segment.number; number++) {
+        char name[FILES_NAME_BYTES];
+        segment_name(name, SEGMENT_PREPARE, number);
+        bool is_partial = has_file(fixture, name);
+        segment_name(name, is_partial ? SEGMENT_PREPARE : SEGMENT_LOG, number);
+        int handle = files->open_file(files->context, name, false);
+        assert_int_equal(files->size_of(files->context, handle),
+                         LOG_FIXTURE_SEGMENT_BYTES -
+                             (is_partial ? 2 * FILES_ALIGN_BYTES : 0));
+        assert_int_equal(files->close_file(files->context, handle), 0);
+        partial_count += is_partial;
+    }
+    assert_int_equal(partial_count, 1);
+}
+
+static void the_end_of_an_earlier_removal_does_not_end_the_next(void **state)
+{
+    struct log_fixture *fixture = *state;
+    write_log(fixture);
+    set_base(fixture, 30);
+    struct wal_old_files old = wal_old_files_of(fixture->wal);
+    set_base(fixture, 100);
+    wal_note_removed(fixture->wal, old);
+    assert_true(wal_has_old_files(fixture->wal));
 }
 
 static void a_slot_before_the_beginning_is_not_lost(void **state)
@@ -198,7 +234,7 @@ static enum wal_status move_on(struct log_fixture *fixture, struct wal_base *bas
     twin_set_base(fixture->twin, NEW_SLOT);
     enum wal_status status = wal_set_base(fixture->wal, &fixture->twin->base);
     for (int i = 0; i < 100 && wal_has_old_files(fixture->wal); i++) {
-        wal_remove_old_file(fixture->wal);
+        wal_remove_old_file(fixture->wal, STEP_BYTES);
     }
     return status;
 }
@@ -422,6 +458,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(segments_wholly_before_the_snapshot_are_deleted),
         TEST(old_files_left_by_a_crash_are_removed_later),
+        TEST(a_file_shrinks_only_under_its_prepare_name),
+        TEST(the_end_of_an_earlier_removal_does_not_end_the_next),
         TEST(a_slot_before_the_beginning_is_not_lost),
         TEST(a_log_without_a_slot_behind_its_snapshot_goes_on),
         cmocka_unit_test(a_crash_at_any_call_leaves_the_old_or_the_new_beginning),

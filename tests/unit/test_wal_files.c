@@ -316,6 +316,53 @@ static void the_names_of_a_file_are_counted(void **state)
                      -EBADF);
 }
 
+static void allocated_space_is_reserved_and_reads_as_zeros(void **state)
+{
+    static const uint8_t ZEROS[FILES_ALIGN_BYTES];
+    enum { BYTES = 4 * FILES_ALIGN_BYTES };
+    struct files_fixture *fixture = *state;
+    open_directory(fixture);
+    const struct files *files = &fixture->files;
+    int handle = open_file(fixture, "one", true);
+    int result = files->allocate(files->context, handle, BYTES);
+    struct stat status;
+    assert_int_equal(fstat(handle, &status), 0);
+    assert_true(result == 0 || result == -EOPNOTSUPP); // by the type of file system
+    assert_int_equal(status.st_size, result == 0 ? BYTES : 0);
+    assert_true(status.st_blocks * 512 >= status.st_size);
+    for (off_t at = 0; at < status.st_size; at += FILES_ALIGN_BYTES) {
+        assert_int_equal(files->read_at(files->context, handle, fixture->page,
+                                        FILES_ALIGN_BYTES, (uint64_t)at),
+                         FILES_ALIGN_BYTES);
+        assert_memory_equal(fixture->page, ZEROS, FILES_ALIGN_BYTES);
+    }
+    close_file(fixture, handle);
+}
+
+static void a_file_that_a_backup_links_or_reads_is_not_truncated(void **state)
+{
+    struct files_fixture *fixture = *state;
+    open_directory(fixture);
+    const struct files *files = &fixture->files;
+    int handle = open_file(fixture, "one", true);
+    assert_int_equal(ftruncate(handle, 100), 0);
+    char one[sizeof fixture->path + 8];
+    char two[sizeof fixture->path + 8];
+    (void)snprintf(one, sizeof one, "%s/one", fixture->path);
+    (void)snprintf(two, sizeof two, "%s/two", fixture->path);
+    assert_int_equal(link(one, two), 0);
+    assert_int_equal(files->shrink(files->context, handle, 10), -EBUSY);
+    FILE *reader = fopen(two, "r");
+    assert_non_null(reader);
+    assert_int_equal(unlink(two), 0);
+    assert_int_equal(files->shrink(files->context, handle, 10), -EBUSY);
+    assert_int_equal(files->size_of(files->context, handle), 100);
+    assert_int_equal(fclose(reader), 0);
+    assert_int_equal(files->shrink(files->context, handle, 10), 0);
+    assert_int_equal(files->size_of(files->context, handle), 10);
+    close_file(fixture, handle);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -336,6 +383,8 @@ int main(void)
         TEST(what_was_moved_keeps_its_place),
         TEST(a_copy_lies_elsewhere),
         TEST(the_names_of_a_file_are_counted),
+        TEST(allocated_space_is_reserved_and_reads_as_zeros),
+        TEST(a_file_that_a_backup_links_or_reads_is_not_truncated),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -18,7 +18,8 @@ static void make_ready(struct log_fixture *fixture)
 {
     uint64_t number = 0;
     while (wal_wants_segment(fixture->wal, &number)) {
-        assert_int_equal(wal_prepare_segment(&fixture->files, &fixture->settings, number),
+        assert_int_equal(wal_prepare_segment(&fixture->files, &fixture->settings, number,
+                                             wal_choose_fill(fixture->wal)),
                          WAL_OK);
         wal_adopt_segment(fixture->wal, number);
     }
@@ -35,6 +36,33 @@ static void a_log_goes_on_over_many_segments(void **state)
     }
     assert_true(fixture->wal->segment.number > 10);
     log_fixture_assert_log(fixture, 9);
+    log_fixture_crash(fixture);
+    log_fixture_assert_recovered(fixture);
+    log_fixture_assert_log(fixture, 9);
+}
+
+/* The bytes written to prepare the segments for `count` blocks. */
+static uint64_t zeros_for(struct log_fixture *fixture, uint32_t count, uint32_t bytes)
+{
+    uint64_t zeros = 0;
+    for (uint32_t i = 0; i < count; i++) {
+        log_fixture_append(fixture, 1, bytes);
+        twin_decide(fixture->twin, fixture->twin->length);
+        uint64_t before = sim_disk_counters_of(fixture->disk).bytes_written;
+        make_ready(fixture);
+        zeros += sim_disk_counters_of(fixture->disk).bytes_written - before;
+    }
+    return zeros;
+}
+
+static void zeros_are_written_only_for_small_blocks(void **state)
+{
+    struct log_fixture *fixture = *state;
+    fixture->settings.segment_bytes = 4 * LOG_FIXTURE_SEGMENT_BYTES;
+    log_fixture_open(fixture);
+    assert_true(zeros_for(fixture, 30, 64000) > 0); // until the average has followed
+    assert_int_equal(zeros_for(fixture, 12, 64000), 0);
+    assert_true(zeros_for(fixture, 100, 100) > 0);
     log_fixture_crash(fixture);
     log_fixture_assert_recovered(fixture);
     log_fixture_assert_log(fixture, 9);
@@ -104,7 +132,8 @@ static void a_full_disk_refuses_commits_and_recovers_by_itself(void **state)
     log_fixture_append(fixture, 1, 30000);
     log_fixture_append(fixture, 1, 30000);
     assert_true(wal_wants_segment(fixture->wal, &number));
-    assert_int_equal(wal_prepare_segment(&fixture->files, &fixture->settings, number),
+    assert_int_equal(wal_prepare_segment(&fixture->files, &fixture->settings, number,
+                                         wal_choose_fill(fixture->wal)),
                      WAL_FULL);
     wal_set_full(fixture->wal, true);
     assert_false(wal_has_space(fixture->wal));
@@ -473,6 +502,7 @@ int main(void)
     cmocka_unit_test_setup_teardown(name, log_fixture_set_up, log_fixture_tear_down)
         TEST(a_log_goes_on_over_many_segments),
         TEST(a_helper_is_waited_for_and_a_full_disk_is_told_before),
+        TEST(zeros_are_written_only_for_small_blocks),
         TEST(removed_ready_segments_are_made_anew),
         TEST(a_full_disk_refuses_commits_and_recovers_by_itself),
         TEST(a_full_disk_is_no_reason_not_to_start),

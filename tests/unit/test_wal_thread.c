@@ -309,6 +309,63 @@ static void a_log_begins_behind_a_snapshot_while_it_runs(void **state)
     wal_rig_assert_durable(rig);
 }
 
+enum { LARGE_SEGMENT_BYTES = 2 * 1024 * 1024 }; // two steps of its removal
+
+/* Makes the first segment obsolete, under this limit. Truncations wait for the test. */
+static void compact_large_segment(struct wal_rig *rig, uint64_t limit_bytes)
+{
+    struct twin *twin = rig->log->twin;
+    const struct wal_limit limit = {.bytes = limit_bytes, .waiting_bytes = limit_bytes};
+    rig->log->settings.segment_bytes = LARGE_SEGMENT_BYTES;
+    wal_rig_start(rig);
+    wal_thread_set_limit(rig->thread, &limit);
+    shared_disk_hold_shrinks(&rig->disk, true);
+    for (int i = 0; i < 45; i++) {
+        wal_rig_append(rig, 1, 60000);
+    }
+    wal_rig_receive_durable(rig);
+    twin_decide(twin, twin->length);
+    twin_set_base(twin, twin->length);
+    wal_thread_set_base(rig->thread, &twin->base);
+}
+
+/* Returns once the helper is held in a truncation, and a commit has passed it. */
+static void commit_during_removal(struct wal_rig *rig)
+{
+    uint64_t deadline_ms = wal_rig_deadline_ms();
+    while (atomic_load(&rig->disk.waiting_count) == 0) {
+        wal_rig_pause(deadline_ms);
+    }
+    wal_rig_append(rig, 1, 100);
+    wal_rig_receive_durable(rig);
+    shared_disk_hold_shrinks(&rig->disk, false);
+}
+
+static void with_room_nothing_waits_for_the_removal(void **state)
+{
+    struct wal_rig *rig = *state;
+    compact_large_segment(rig, 10 * LARGE_SEGMENT_BYTES);
+    wal_rig_receive_kind(rig, WAL_COMPLETION_COMPACTED);
+    commit_during_removal(rig);
+}
+
+static void with_little_room_the_next_snapshot_waits_for_the_removal(void **state)
+{
+    struct wal_rig *rig = *state;
+    compact_large_segment(rig, 5 * LARGE_SEGMENT_BYTES);
+    commit_during_removal(rig);
+    wal_rig_receive_kind(rig, WAL_COMPLETION_COMPACTED);
+}
+
+static void without_room_files_are_removed_whole(void **state)
+{
+    struct wal_rig *rig = *state;
+    compact_large_segment(rig, 3 * LARGE_SEGMENT_BYTES);
+    wal_rig_receive_kind(rig, WAL_COMPLETION_COMPACTED);
+    const struct files *files = &rig->log->files;
+    assert_true(files->open_file(files->context, "log-0000000001", false) < 0);
+}
+
 /* Else a peer that needs these slots would ask for them in vain until the next snapshot. */
 static void damage_before_the_snapshot_is_told_with_the_read(void **state)
 {
@@ -378,6 +435,9 @@ int main(void)
         TEST(an_interval_ends_also_while_there_is_much_to_read),
         TEST(a_seal_comes_also_while_there_is_much_to_read),
         TEST(a_log_begins_behind_a_snapshot_while_it_runs),
+        TEST(with_room_nothing_waits_for_the_removal),
+        TEST(with_little_room_the_next_snapshot_waits_for_the_removal),
+        TEST(without_room_files_are_removed_whole),
         TEST(damage_before_the_snapshot_is_told_with_the_read),
         TEST(without_sockets_the_wal_stays_with_the_caller),
     };

@@ -79,6 +79,20 @@ write_through(void *context, int handle, const void *data, size_t bytes, uint64_
                                                      bytes, offset));
 }
 
+static int allocate(void *context, int handle, uint64_t bytes)
+{
+    struct shared_disk *shared = enter(context);
+    return (int)leave(shared,
+                      shared->inner.allocate(shared->inner.context, handle, bytes));
+}
+
+static int shrink(void *context, int handle, uint64_t bytes)
+{
+    struct shared_disk *shared = enter(context);
+    wait_while(shared, &shared->are_shrinks_held);
+    return (int)leave(shared, shared->inner.shrink(shared->inner.context, handle, bytes));
+}
+
 static int sync_file(void *context, int handle)
 {
     struct shared_disk *shared = enter(context);
@@ -162,6 +176,8 @@ struct files shared_disk_files(struct shared_disk *shared)
         .read_at = read_at,
         .write_at = write_at,
         .write_through = write_through,
+        .allocate = allocate,
+        .shrink = shrink,
         .sync_file = sync_file,
         .size_of = size_of,
         .identify = identify,
@@ -186,6 +202,14 @@ void shared_disk_hold_syncs(struct shared_disk *shared, bool are_held)
 {
     (void)enter(shared);
     shared->are_syncs_held = are_held;
+    (void)pthread_cond_broadcast(&shared->changed);
+    (void)leave(shared, 0);
+}
+
+void shared_disk_hold_shrinks(struct shared_disk *shared, bool are_held)
+{
+    (void)enter(shared);
+    shared->are_shrinks_held = are_held;
     (void)pthread_cond_broadcast(&shared->changed);
     (void)leave(shared, 0);
 }

@@ -18,8 +18,9 @@ struct shared_disk {
     struct files inner;    // of the disk
     pthread_mutex_t lock;
     pthread_cond_t changed;
-    bool is_held;                   // blocks that are written through
-    bool are_syncs_held;            // syncs of files
+    bool is_held;        // blocks that are written through
+    bool are_syncs_held; // syncs of files
+    bool are_shrinks_held;
     _Atomic uint64_t waiting_count; // calls that wait for the hold to end
     int open_error;                 // what opening a file answers; 0: as the disk
     int create_error;               // and making one
@@ -36,6 +37,7 @@ struct files shared_disk_files(struct shared_disk *shared);
 
 void shared_disk_hold(struct shared_disk *shared, bool is_held);
 void shared_disk_hold_syncs(struct shared_disk *shared, bool are_held);
+void shared_disk_hold_shrinks(struct shared_disk *shared, bool are_held);
 
 /* From now on reads are slow, and are counted anew. */
 void shared_disk_slow_reads(struct shared_disk *shared, uint32_t read_us);

@@ -1,0 +1,112 @@
+/*
+ * Removes the segments and snapshots that compaction has made obsolete (W8).
+ *
+ * Freeing a large file at once can block the disk, and so the log's sync, for tens of milliseconds.
+ * A file is therefore truncated in steps. It first gets its prepare- name, so that no incomplete
+ * file is found under the name of a complete one. It keeps a name until the end, so that the disk
+ * budget still counts it as this node's (S10). No step needs to be durable: a start reads an
+ * obsolete file under neither name.
+ */
+#include "wal/internal.h"
+#include "wal/snapshot_files.h"
+
+struct old_file {
+    struct wal_old_files old;
+    char name[FILES_NAME_BYTES];         // "": none is found yet
+    char partial_name[FILES_NAME_BYTES]; // its prepare- name
+};
+
+static bool is_begun(const struct old_file *file)
+{
+    return file->name[0] != '\0' && strcmp(file->name, file->partial_name) == 0;
+}
+
+/* Prefers the file whose removal has begun. */
+static void note_old(void *context, const char *name)
+{
+    struct old_file *file = context;
+    enum segment_kind kind = SEGMENT_PREPARE;
+    enum snapshot_kind snapshot = SNAPSHOT_PREPARE;
+    uint64_t number = 0;
+    cs_slot slot = 0;
+    if (is_begun(file)) {
+        return;
+    }
+    if (segment_parse_name(name, &kind, &number) && number <= file->old.last_segment) {
+        segment_name(file->name, kind, number);
+        segment_name(file->partial_name, SEGMENT_PREPARE, number);
+    } else if (snapshot_parse_name(name, &snapshot, &slot) &&
+               slot < file->old.base_slot) {
+        snapshot_name(file->name, snapshot, slot);
+        snapshot_name(file->partial_name, SNAPSHOT_PREPARE, slot);
+    }
+}
+
+static bool rename_to_partial(const struct files *files, struct old_file *file)
+{
+    if (!is_begun(file) &&
+        files->rename_file(files->context, file->name, file->partial_name) == 0) {
+        memcpy(file->name, file->partial_name, sizeof file->name);
+    }
+    return is_begun(file);
+}
+
+/* Cuts `step_bytes` off the file. Returns false if it must be removed whole instead. */
+static bool shrink(const struct files *files,
+                   struct old_file *file,
+                   uint64_t step_bytes,
+                   uint64_t *out_freed_bytes)
+{
+    int handle = files->open_file(files->context, file->name, false);
+    if (handle < 0) {
+        return false;
+    }
+    int64_t size = files->size_of(files->context, handle);
+    uint64_t bytes = size < 0 ? 0 : (uint64_t)size;
+    bool has_shrunk = bytes > step_bytes && rename_to_partial(files, file) &&
+                      files->shrink(files->context, handle, bytes - step_bytes) == 0;
+    (void)files->close_file(files->context, handle);
+    *out_freed_bytes = has_shrunk ? step_bytes : bytes;
+    return has_shrunk;
+}
+
+bool wal_shrink_old_files(const struct files *files,
+                          struct wal_old_files old,
+                          uint64_t step_bytes,
+                          uint64_t *out_freed_bytes)
+{
+    struct old_file file = {.old = old};
+    const struct files_listing listing = {.on_name = note_old, .context = &file};
+    *out_freed_bytes = 0;
+    if (files->list(files->context, &listing) != 0 || file.name[0] == '\0') {
+        return false;
+    }
+    return shrink(files, &file, step_bytes, out_freed_bytes) ||
+           files->remove_file(files->context, file.name) == 0;
+}
+
+bool wal_has_old_files(const struct wal *wal)
+{
+    return wal->has_old_files && !wal->has_failed;
+}
+
+struct wal_old_files wal_old_files_of(const struct wal *wal)
+{
+    return (struct wal_old_files){.last_segment = wal->superblock.deleted_segments,
+                                  .base_slot = wal->superblock.base.slot};
+}
+
+void wal_note_removed(struct wal *wal, struct wal_old_files old)
+{
+    // A compaction since `old` has left more files.
+    wal->has_old_files = old.base_slot != wal->superblock.base.slot;
+}
+
+void wal_remove_old_file(struct wal *wal, uint64_t step_bytes)
+{
+    struct wal_old_files old = wal_old_files_of(wal);
+    uint64_t freed_bytes = 0;
+    if (!wal_shrink_old_files(&wal->files, old, step_bytes, &freed_bytes)) {
+        wal_note_removed(wal, old);
+    }
+}
