@@ -21,7 +21,7 @@ node_packages=
 command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs npm'
 ui_packages='chromium fonts-dejavu-core'
 soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr debootstrap'
-bench_packages='etcd-server python3' # measured beside us, in the same run
+bench_packages='etcd-server redis-server redis-tools python3 xz-utils' # measured beside us, in the same run
 
 wanted=
 why=
@@ -33,7 +33,7 @@ for purpose in "$@"; do
     check-full) wanted="$wanted $deb_packages $full_packages $node_packages" why="to build, test and lint consens" ;;
     ui) wanted="$wanted $ui_packages $node_packages" why="to test the web page of consens" ;;
     soak) wanted="$wanted $soak_packages" why="for all tests of consens" ;;
-    bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd" ;;
+    bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd and Redis" ;;
     kubernetes) wanted="$wanted jq" why="to test consens under Kubernetes" ;;
     *) echo "usage: deps.sh run|deb|check|check-full|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
@@ -83,7 +83,8 @@ apt_get satisfy --no-install-recommends "$list" ||
 
 # Debian starts the servers that it installs. The tests run their own, so the new ones are stopped
 # and disabled. That may fail where no init system runs, and then nothing was started.
-for pair in etcd-server:etcd patroni:patroni postgresql-common:postgresql prometheus:prometheus; do
+for pair in etcd-server:etcd patroni:patroni postgresql-common:postgresql prometheus:prometheus \
+    redis-server:redis-server; do
     package=${pair%:*} service=${pair#*:}
     if ! printf '%s\n' "$installed" | grep -qxF "$package" &&
         [ "$(dpkg-query -W -f '${db:Status-Status}' "$package" 2>/dev/null)" = installed ]; then

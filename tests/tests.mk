@@ -23,7 +23,7 @@ deps-ui: ## install also Chromium and Node, for `make ui`
 deps-kubernetes: ## install also Debian's packages for `make kubernetes`
 	@config/deps.sh run check kubernetes
 
-deps-bench: ## install also etcd, which `make bench` measures beside us
+deps-bench: ## install also etcd and Redis, which `make bench` measures beside us
 	@config/deps.sh run bench
 
 $(B)/has-test-headers: $(B)/has-headers
@@ -104,6 +104,11 @@ $(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
 $(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) $(addprefix $(B)/,explore members client-user consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)
+
+# The benchmark chooses the release of libconsens with LD_LIBRARY_PATH.
+$(B)/loadtest-library-shared: $(B)/loadtest/raw/library.o $(B)/$(SONAME)
+	@echo "LINK $@"
+	@$(LINK) -o $@ $^
 
 build/loadtest: build/release/consens-loadtest
 	@cp $< $@.new && mv $@.new $@
@@ -258,8 +263,8 @@ chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories ch
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
 	@tests/chaos/chaos.py --liars
 
-bench: deps-bench program $(LOADTEST) $(RAW) ## measure, beside the raw figures of the same run
-	@loadtest/bench.sh
+bench: deps-bench all $(LOADTEST) $(RAW) $(B)/loadtest-library-shared ## measure beside d24b885, etcd and Redis; ROWS=GROUP,...
+	@loadtest/bench/main.py measure
 
 asan: ## unit tests, scenarios and 200 seeds under ASan and UBSan
 	@$(MAKE) --no-print-directory VARIANT=asan unit

@@ -1,25 +1,30 @@
 #!/usr/bin/env bash
-# build.sh RELEASE: builds the program of an earlier release from program-RELEASE.tar.xz, once, and
-# prints its path. Several tests may call this at the same time.
+# build.sh RELEASE [debug|release]: builds the program of an earlier release from
+# program-RELEASE.tar.xz, once, and prints its path. The variant `release` is optimized, and has
+# libconsens beside the program. Several tests may call this at the same time.
 set -eu
 cd "$(dirname "$0")/../.."
 release=${1:-}
+variant=${2:-debug}
 sources=tests/released/program-$release.tar.xz
-if [ ! -e "$sources" ]; then
-    echo "usage: build.sh RELEASE, one of" tests/released/program-*.tar.xz >&2
+if [ ! -e "$sources" ] || [[ ! $variant =~ ^(debug|release)$ ]]; then
+    echo "usage: build.sh RELEASE [debug|release], with one of" tests/released/program-*.tar.xz >&2
     exit 2
 fi
 to=$PWD/build/released/$release
-program=$to/build/debug/consens
+program=$to/build/$variant/consens
+goals=(program)
+[ "$variant" = debug ] || goals=(build/release/libconsens.so.0 program)
 mkdir -p "$to"
 exec 9>"$to/lock"
 flock 9
-if [ ! -e "$program" ]; then
+if [ ! -e "$program" ] || { [ "$variant" = release ] && [ ! -e "$to/${goals[0]}" ]; }; then
     tar -xJf "$sources" -C "$to" --no-same-owner
     # Its own LIBS name libmsgpackc, which it does not use and msgpack-c 6 does not have.
     env -u MAKEFLAGS -u MAKELEVEL -u WERROR \
-        make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT=debug CFLAGS='-g0 -w' \
-        LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm' program >"$to/log" 2>&1 || {
+        make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT="$variant" CFLAGS='-g0 -w' \
+        LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm' "${goals[@]}" \
+        >"$to/log" 2>&1 || {
         tail -n 20 "$to/log" >&2
         exit 1
     }

@@ -1,0 +1,252 @@
+"""Fresh clusters of consens, etcd and Redis on loopback, and what /proc says about their processes."""
+import contextlib
+import json
+import os
+import re
+import socket
+import subprocess
+import tempfile
+import time
+import urllib.request
+from pathlib import Path
+from typing import Any, Callable, Iterator, Optional, TypeVar
+
+ROOT = Path(__file__).resolve().parents[2]
+OUT = ROOT / "build/bench"  # also holds the data: /tmp may be memory, where a sync costs nothing
+FIRST_PORT = 3800
+PEER_STEP, CLIENT_STEP = 10000, 20000  # a node derives these ports from its HTTP port
+PATIENCE_S = 60
+ENVIRONMENT = {"PATH": os.environ["PATH"]}  # no token, proxy or setting of the caller
+
+T = TypeVar("T")
+opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+
+
+class Failure(Exception):
+    """A measurement could not be taken."""
+
+
+def run(*command: object, cwd: Optional[Path] = None, **environment: str) -> str:
+    done = subprocess.run(list(map(str, command)), cwd=cwd, env=ENVIRONMENT | environment, text=True,
+                          capture_output=True)
+    if done.returncode != 0:
+        raise Failure(f"{' '.join(map(str, command))} exited with {done.returncode}: {done.stderr[-1000:]}")
+    return done.stdout
+
+
+def wait_for(what: str, condition: Callable[[], Optional[T]]) -> T:
+    deadline = time.monotonic() + PATIENCE_S
+    while time.monotonic() < deadline:
+        with contextlib.suppress(OSError):
+            if found := condition():
+                return found
+        time.sleep(0.005)
+    raise Failure(f"waited {PATIENCE_S} s for {what}; see {OUT}/servers.log")
+
+
+def url(port: int) -> str:
+    return f"http://127.0.0.1:{port}"
+
+
+def fetch(port: int, path: str, body: Optional[dict[str, Any]] = None) -> str:
+    """GET, or POST if there is a body."""
+    with opener.open(url(port) + path, None if body is None else json.dumps(body).encode(), 10) as response:
+        return response.read().decode()
+
+
+def is_free(port: int) -> bool:
+    with socket.socket() as probe, contextlib.suppress(OSError):
+        probe.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+        probe.bind(("127.0.0.1", port))
+        return True
+    return False
+
+
+def free_ports() -> Iterator[int]:
+    for port in range(FIRST_PORT, FIRST_PORT + 100):
+        if all(is_free(port + step) for step in (0, PEER_STEP, CLIENT_STEP)):
+            yield port
+    raise Failure(f"too few of the 100 ports from {FIRST_PORT} are free")
+
+
+class Cluster:
+    """Runs inside a `with` block. Nodes are named by their index."""
+    snapshot_metric = ""
+
+    def __init__(self, size: int = 3) -> None:
+        ports = free_ports()
+        self.ports = [next(ports) for _ in range(size)]
+        self.etcd_ports = [next(ports) for _ in range(size)]
+        self.nodes = range(size)
+        self.processes: dict[int, subprocess.Popen[bytes]] = {}
+        self.access: list[object] = []  # options that the load generator needs
+        self.leader = 0
+
+    def __enter__(self: "C") -> "C":
+        with contextlib.ExitStack() as stack:
+            stack.callback(os.sync)  # or the next cluster would wait for the deletions
+            self.directory = Path(stack.enter_context(tempfile.TemporaryDirectory(prefix="data-", dir=OUT)))
+            stack.callback(lambda: [self.kill(node) for node in list(self.processes)])
+            self.prepare()
+            for node in self.nodes:
+                self.start(node)
+            self.await_leader()
+            self.cleanup = stack.pop_all()
+        return self
+
+    def __exit__(self, *_: object) -> None:
+        self.cleanup.close()
+
+    def prepare(self) -> None:
+        pass
+
+    def start(self, node: int) -> None:
+        raise NotImplementedError
+
+    def await_leader(self) -> None:
+        raise NotImplementedError
+
+    def ballot(self) -> str:
+        """Changes with every election."""
+        raise NotImplementedError
+
+    def spawn(self, node: int, *command: object, **environment: str) -> None:
+        (self.directory / str(node)).mkdir(exist_ok=True)
+        with open(OUT / "servers.log", "ab") as log:
+            self.processes[node] = subprocess.Popen(list(map(str, command)), cwd=self.directory / str(node), stdout=log,
+                                                    stderr=log, stdin=subprocess.DEVNULL, env=ENVIRONMENT | environment)
+
+    def kill(self, node: int) -> None:
+        process = self.processes.pop(node)
+        process.kill()
+        process.wait()
+
+    def endpoint(self, protocol: str) -> str:
+        """The leader's, for a protocol of the load generator."""
+        if protocol == "zeromq":
+            return f"tcp://127.0.0.1:{self.ports[self.leader] + CLIENT_STEP}"
+        return url((self.ports if protocol == "http" else self.etcd_ports)[self.leader])
+
+    def count_snapshots(self) -> float:
+        found = re.search(rf"^{self.snapshot_metric} (\S+)", self.metrics(), re.M)
+        if found is None:
+            raise Failure(f"the leader has no metric {self.snapshot_metric}")
+        return float(found[1])
+
+    def metrics(self) -> str:
+        raise NotImplementedError
+
+    def list_files(self) -> set[str]:
+        """The leader's log segments and snapshots, by the names that consens and etcd give them."""
+        return {name for _, _, names in os.walk(self.directory / str(self.leader)) for name in names
+                if re.fullmatch(r"(log|snapshot)-\w+|.*\.(wal|snap)", name)}
+
+    def proc(self, node: int) -> Path:
+        return Path(f"/proc/{self.processes[node].pid}")
+
+    def cpu_us(self, node: int) -> float:
+        """Includes the threads that have ended."""
+        fields = (self.proc(node) / "stat").read_text().rpartition(")")[2].split()
+        return (int(fields[11]) + int(fields[12])) * 1e6 / os.sysconf("SC_CLK_TCK")
+
+    def leader_threads_us(self) -> dict[str, float]:
+        """The CPU time of each thread, by its name and id."""
+        threads = {}
+        for task in (self.proc(self.leader) / "task").iterdir():
+            with contextlib.suppress(OSError):  # it has just ended
+                name = f"{(task / 'comm').read_text().strip()} {task.name}"
+                threads[name] = int((task / "schedstat").read_text().split()[0]) / 1e3
+        return threads
+
+    def written_bytes(self, node: int) -> int:
+        return int((self.proc(node) / "io").read_text().split("\nwrite_bytes:")[1].split()[0])
+
+    def resident_mb(self, node: int) -> float:
+        return int((self.proc(node) / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+
+C = TypeVar("C", bound=Cluster)
+
+
+class Consens(Cluster):
+    snapshot_metric = "consens_snapshots_total"
+
+    def __init__(self, build: Path, size: int = 3, has_etcd_api: bool = False) -> None:
+        super().__init__(size)
+        self.program = build / "consens"
+        self.has_etcd_api = has_etcd_api
+
+    def start(self, node: int) -> None:
+        others = ",".join(url(port) for port in self.ports if port != self.ports[node])
+        options = ["--etcd", f"127.0.0.1:{self.etcd_ports[node]}"] if self.has_etcd_api else []
+        self.spawn(node, self.program, "server", *options, PORT=str(self.ports[node]),
+                   **({"CLUSTER": others} if others else {}))
+
+    def status(self, node: int) -> dict[str, Any]:
+        return json.loads(fetch(self.ports[node], "/-/status"))
+
+    def await_leader(self) -> None:
+        wait_for("all nodes", lambda: [fetch(port, "/-/ready") for port in self.ports])
+        self.leader = wait_for("a leader", lambda: [n for n in self.nodes if self.status(n)["role"] == "leader"])[0]
+
+    def ballot(self) -> str:
+        return self.status(self.leader)["ballot"]
+
+    def metrics(self) -> str:
+        return fetch(self.ports[self.leader], "/-/metrics")
+
+
+class SecureConsens(Consens):
+    def prepare(self) -> None:
+        self.config = ["--config", self.directory / "consens.cfg"]
+        run(self.program, "init", *(f"127.0.0.1:{port}" for port in self.ports), cwd=self.directory)
+
+    def start(self, node: int) -> None:
+        self.spawn(node, self.program, "server", *self.config, "--node", f"n{node + 1}", "--data", "data")
+
+    def await_leader(self) -> None:
+        token = self.directory / "token"
+        token.write_text(run(self.program, "token", "add", "bench", "--write", "bench-", *self.config))
+        self.access = ["--token-file", token, "--ca", self.directory / "ca.pem"]
+        run(self.program, "leader", f"n{self.leader + 1}", *self.config)
+
+    def ballot(self) -> str:
+        return ",".join(re.findall(r'"ballot": *"(.*?)"', run(self.program, "status", "--json", *self.config)))
+
+    def endpoint(self, protocol: str) -> str:
+        return super().endpoint(protocol).replace("http:", "https:")
+
+
+class Etcd(Cluster):
+    snapshot_metric = "etcd_debugging_snap_save_total_duration_seconds_count"
+
+    def start(self, node: int) -> None:
+        client, peer = url(self.etcd_ports[node]), url(self.ports[node])
+        self.spawn(node, "etcd", "--name", f"e{node}", "--listen-client-urls", client, "--advertise-client-urls", client,
+                   "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+                   "--initial-cluster", ",".join(f"e{n}={url(self.ports[n])}" for n in self.nodes),
+                   "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m")
+
+    def status(self, node: int) -> dict[str, Any]:
+        return json.loads(fetch(self.etcd_ports[node], "/v3/maintenance/status", {}))
+
+    def await_leader(self) -> None:
+        def find() -> list[int]:
+            states = [self.status(node) for node in self.nodes]
+            return [node for node, state in enumerate(states) if state.get("leader") == state["header"]["member_id"]]
+        self.leader = wait_for("a leader", find)[0]
+
+    def ballot(self) -> str:
+        return self.status(self.leader)["raftTerm"]
+
+    def metrics(self) -> str:
+        return fetch(self.etcd_ports[self.leader], "/metrics")
+
+
+class Redis(Cluster):
+    def start(self, node: int) -> None:
+        self.spawn(node, "redis-server", "--bind", "127.0.0.1", "--port", self.ports[node], "--save", "",
+                   "--appendonly", "yes", "--appendfsync", "always")
+
+    def await_leader(self) -> None:
+        wait_for("Redis", lambda: socket.create_connection(("127.0.0.1", self.ports[0]))).close()

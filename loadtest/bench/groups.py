@@ -1,0 +1,266 @@
+"""The measurements. Each group is a function that adds samples to a Bench."""
+import base64
+import itertools
+import json
+import math
+import re
+import sys
+import threading
+import time
+from concurrent.futures import ThreadPoolExecutor
+from dataclasses import dataclass, field, replace
+from pathlib import Path
+from typing import Callable, Iterator
+
+from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetch, run, wait_for
+from load import BUILD, Outcome, Workload, find_engine, generate, preload
+
+OURS, BASE = "consens", "d24b885"
+
+BATCHED_PUT = Workload("zeromq", "put", 16, 64)
+BATCHED_GET = Workload("zeromq", "get", 16, 64)
+LARGE_PUT = Workload("zeromq", "put", 16, value_bytes=65536)
+HTTP_PUT = Workload("http", "put", 64)
+HTTP_GET = Workload("http", "get", 64)
+GRPC_PUT = Workload("grpc", "put", 1024)
+
+
+@dataclass
+class Bench:
+    seconds: float
+    runs: int
+    stall_seconds: float
+    builds: dict[str, Path]  # of OURS and BASE
+    samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
+    problems: list[str] = field(default_factory=list)
+
+    def alternate(self, *systems: str) -> Iterator[str]:
+        """Every other run is in reverse order, so that a drift of the machine favors no system."""
+        for number in range(self.runs):
+            for system in reversed(systems) if number % 2 else systems:
+                print(f"  run {number + 1} of {self.runs}: {system}", file=sys.stderr)
+                yield system
+
+    def add(self, row: str, system: str, **figures: float) -> None:
+        for name, value in figures.items():
+            self.samples.setdefault(f"{row}.{name}", {}).setdefault(system, []).append(round(value, 3))
+
+    def require(self, condition: object, problem: str) -> None:
+        if not condition:
+            self.problems.append(problem)
+
+    def record(self, row: str, system: str, outcome: Outcome, engine: str = "") -> None:
+        report = outcome.report
+        self.require(report["failed"] == 0, f"{row}, {system}: requests failed: {report['results']}")
+        self.require(not outcome.has_election, f"{row}, {system}: there was an election")
+        self.add(row, system, rate=report["throughput"], p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
+                 cpu_us=outcome.cpu_us)
+        if engine:
+            self.add(row, system, engine_us=outcome.threads_us[engine], leader_us=outcome.leader_us,
+                     other_us=max(us for name, us in outcome.threads_us.items() if name != engine),
+                     written_bytes=outcome.written_bytes)
+
+    def measure(self, row: str, system: str, cluster: Cluster, workload: Workload, engine: str = "") -> None:
+        self.record(row, system, generate(cluster, workload, self.seconds), engine)
+
+
+def read_figure(pattern: str, output: str) -> float:
+    found = re.search(pattern, output, re.M)
+    if found is None:
+        raise Failure(f"{pattern} is not in this output: {output}")
+    return float(found[1])
+
+
+def measure_redis(bench: Bench) -> None:
+    """redis-benchmark takes a number of requests. A first run finds the number that fills the time."""
+    with Redis(1) as redis:
+        def set_keys(count: float) -> float:
+            return read_figure(r'^"SET","([\d.]+)"', run(
+                "redis-benchmark", "-h", "127.0.0.1", "-p", redis.ports[0], "-t", "set", "-c", 16, "-P", 64, "-d", 100,
+                "-r", 1000, "-n", math.ceil(count / 1024) * 1024, "--csv"))
+        rate = set_keys(set_keys(50000) * bench.seconds)
+    for size in (1, 3):
+        bench.add(f"put_{size}", "Redis", rate=rate)
+
+
+def puts(bench: Bench) -> None:
+    for system in bench.alternate(OURS, "Redis", BASE):
+        if system == "Redis":
+            measure_redis(bench)
+            continue
+        for size in (1, 3, 5):
+            with Consens(bench.builds[system], size) as cluster:
+                bench.measure(f"put_{size}", system, cluster, BATCHED_PUT, find_engine(cluster))
+
+
+def requests(bench: Bench) -> None:
+    workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
+                 "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET}
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            engine = find_engine(cluster)
+            for row, workload in workloads.items():
+                bench.measure(row, system, cluster, workload, engine)
+
+
+def library(bench: Bench) -> None:
+    calls = {"library_put": ["put"], "library_put_once": ["put", "--at-most-once", "1"], "library_get": ["get"]}
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            for row, options in calls.items():
+                output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq"), "--seconds",
+                             math.ceil(bench.seconds), "--mix", *options, LD_LIBRARY_PATH=str(bench.builds[system]))
+                bench.add(row, system, rate=read_figure(r"rate=(\d+)", output))
+
+
+def watches(bench: Bench) -> None:
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            output = run(BUILD / "loadtest-watching", "--port", cluster.ports[cluster.leader], "--endpoint",
+                         cluster.endpoint("zeromq"), "--seconds", math.ceil(bench.seconds))
+        bench.add("watch", system, event_ms=read_figure(r"^watch .* p50_us=(\S+)", output) / 1e3,
+                  put_ms=read_figure(r"^put .* p50_us=(\S+)", output) / 1e3)
+
+
+def large(bench: Bench) -> None:
+    """The first load is not measured: a new log has no old segments, and its first snapshot comes early."""
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            engine = find_engine(cluster)
+            first = generate(cluster, LARGE_PUT, 1.5 * bench.seconds, "--preload", warmup_s=0)
+            bench.require(first.report["failed"] == 0, f"large, {system}: requests failed in the warm-up")
+            before = cluster.count_snapshots()
+            outcome = generate(cluster, LARGE_PUT, 3 * bench.seconds, warmup_s=0)
+            bench.record("large", system, outcome, engine)
+            bench.add("large", system, amplification=outcome.written_bytes / LARGE_PUT.value_bytes,
+                      snapshots=cluster.count_snapshots() - before)
+    bench.require(all(map(any, bench.samples["large.snapshots"].values())), "large: no run included a snapshot")
+
+
+def million(bench: Bench) -> None:
+    put, get = replace(BATCHED_PUT, keys=1000000), replace(BATCHED_GET, keys=1000000)
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            preload(cluster, BATCHED_GET)
+            bench.measure("thousand_get", system, cluster, BATCHED_GET)
+            bench.measure("thousand_put", system, cluster, BATCHED_PUT)
+            preload(cluster, put)
+            bench.measure("million_put", system, cluster, put)
+            # Idle nodes start a snapshot, one each second. Its cost is not that of the gets.
+            time.sleep(len(cluster.nodes) + 0.2)
+            wait_for("snapshots", lambda: not any(cluster.status(node)["disk"]["saving"] for node in cluster.nodes))
+            bench.measure("million_get", system, cluster, get)
+            bench.add("million", system, memory_mb=max(map(cluster.resident_mb, cluster.nodes)))
+            follower = (cluster.leader + 1) % len(cluster.nodes)
+            cluster.kill(follower)
+            begun = time.monotonic()
+            cluster.start(follower)
+            wait_for("a linearizable read", lambda: fetch(cluster.ports[follower], "/bench-00999999"))
+            bench.add("million", system, start_ms=(time.monotonic() - begun) * 1e3)
+
+
+def failover(bench: Bench) -> None:
+    for system in bench.alternate(OURS, BASE):
+        with Consens(bench.builds[system]) as cluster:
+            for _ in range(2):
+                leader = cluster.leader
+                first, second = (port for port in cluster.ports if port != cluster.ports[leader])
+                output = run(BUILD / "loadtest-failover", "--leader-pid", cluster.processes[leader].pid,
+                             "--port-a", first, "--port-b", second)
+                bench.add("failover", system, ms=read_figure(r"kill_to_ack_us=(\d+)", output) / 1e3)
+                cluster.kill(leader)
+                cluster.start(leader)
+                cluster.await_leader()
+
+
+def secure(bench: Bench) -> None:
+    for system in bench.alternate("secure", "plain"):
+        with (SecureConsens if system == "secure" else Consens)(bench.builds[OURS]) as cluster:
+            preload(cluster, BATCHED_GET)
+            for row, workload in {"put": BATCHED_PUT, "http_get": HTTP_GET}.items():
+                bench.measure(f"secure_{row}", system, cluster, workload)
+
+
+def with_etcd_api(bench: Bench, system: str) -> Cluster:
+    return Etcd() if system == "etcd" else Consens(bench.builds[system], has_etcd_api=True)
+
+
+def etcd(bench: Bench) -> None:
+    workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put": GRPC_PUT,
+                 "grpc_get": replace(GRPC_PUT, mix="get"),
+                 "json_put": Workload("etcd", "put", 64), "json_get": Workload("etcd", "get", 64)}
+    for system in bench.alternate(OURS, "etcd"):
+        with with_etcd_api(bench, system) as cluster:
+            preload(cluster, replace(GRPC_PUT, clients=64))
+            for row, workload in workloads.items():
+                bench.measure(row, system, cluster, workload)
+
+
+def overload(bench: Bench) -> None:
+    """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
+    workloads = {"ZeroMQ": (replace(BATCHED_PUT, clients=64), 1024), "HTTP": (replace(HTTP_PUT, clients=256), 16000)}
+    for system in bench.alternate(*workloads):
+        workload, clients = workloads[system]
+        with Consens(bench.builds[OURS]) as cluster:
+            peak = generate(cluster, workload, bench.seconds)
+            bench.record("peak", system, peak)
+            due = round(10 * peak.report["throughput"])
+            outcome = generate(cluster, replace(workload, clients=clients), bench.seconds, "--rate", due, warmup_s=1.5)
+        report, refusals = outcome.report, outcome.report["refusals"]
+        bench.add("overload", system, due=due, sent=due - report["unsent"] / bench.seconds, served=report["throughput"],
+                  refused=refusals["count"] / bench.seconds, unsent=report["unsent"] / bench.seconds,
+                  lost=(report["failed"] - refusals["count"]) / bench.seconds, elections=int(outcome.has_election))
+        if refusals["count"] > 0:
+            bench.add("overload", system, p50_ms=refusals["p50_us"] / 1e3, p99_ms=refusals["p99_us"] / 1e3)
+
+
+def churn(cluster: Cluster, must_stop: threading.Event) -> tuple[int, int]:
+    """Writes 500 keys a second under leases of 2 s. Returns the numbers of expired keys and of deleted files."""
+    def call(path: str, **body: object) -> dict[str, str]:
+        return json.loads(fetch(cluster.etcd_ports[cluster.leader], "/v3/" + path, body))
+
+    def encode(key: str) -> str:
+        return base64.b64encode(key.encode()).decode()
+
+    numbers = itertools.count()
+    files: set[str] = set()
+    due = time.monotonic()
+    while not must_stop.wait(due - time.monotonic()):
+        lease = call("lease/grant", TTL=2)["ID"]
+        call("kv/txn", success=[{"request_put": {"key": encode(f"leased/{next(numbers)}"), "lease": lease}}
+                                for _ in range(100)])
+        files |= cluster.list_files()
+        due += 0.2
+    left = call("kv/range", key=encode("leased/"), range_end=encode("leased0"), count_only=True).get("count", "0")
+    return next(numbers) - int(left), len(files - cluster.list_files())
+
+
+def stalls(bench: Bench) -> None:
+    workload = replace(GRPC_PUT, keys=100000)
+    for system in (OURS, "etcd"):
+        print(f"  {bench.stall_seconds:g} s: {system}", file=sys.stderr)
+        with with_etcd_api(bench, system) as cluster, ThreadPoolExecutor() as pool:
+            peak = generate(cluster, workload, 3 * bench.seconds, "--preload")
+            bench.record("stall_peak", system, peak)
+            before = cluster.count_snapshots()
+            must_stop = threading.Event()
+            background = pool.submit(churn, cluster, must_stop)
+            try:
+                outcome = generate(cluster, workload, bench.stall_seconds, "--timeout", "60s",
+                                   "--rate", round(peak.report["throughput"] / 2))
+            finally:
+                must_stop.set()
+            report, latency = outcome.report, outcome.report["latency"]["all"]
+            bench.record("stall", system, outcome)
+            bench.add("stall", system, p50_ms=latency["p50_us"] / 1e3, p999_ms=latency["p99.9_us"] / 1e3,
+                      longest_ms=max(latency["max_us"] / 1e3, report["unsent_wait_ms"]))
+            for second, _, _, _, max_us, _ in report["moments"]:
+                bench.add("timeline", system, second=second, longest_ms=max_us / 1e3)
+            expired, deleted = background.result()
+            snapshots = cluster.count_snapshots() - before
+        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted)
+        bench.require(snapshots and expired, f"stall, {system}: {snapshots:.0f} snapshots and {expired} expired keys")
+
+
+GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
+    puts, requests, library, watches, large, million, failover, secure, etcd, overload, stalls)}

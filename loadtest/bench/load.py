@@ -1,0 +1,63 @@
+"""One run of the load generator on a cluster's leader, and its cost in the servers."""
+import json
+from dataclasses import dataclass
+from typing import Any
+
+from clusters import ROOT, Cluster, run
+
+BUILD = ROOT / "build/release"
+WARMUP_S = 0.2
+
+
+@dataclass(frozen=True)
+class Workload:
+    protocol: str
+    mix: str
+    clients: int
+    batch: int = 1
+    keys: int = 1000
+    value_bytes: int = 100
+
+
+@dataclass
+class Outcome:
+    """The costs are per operation."""
+    report: dict[str, Any]  # the load generator's
+    has_election: bool
+    cpu_us: float  # of all nodes
+    leader_us: float
+    threads_us: dict[str, float]  # of the leader
+    written_bytes: float  # by each node, on average
+
+
+def generate(cluster: Cluster, workload: Workload, seconds: float, *options: object,
+             warmup_s: float = WARMUP_S) -> Outcome:
+    def read_counters() -> tuple[str, list[float], dict[str, float], int]:
+        return (cluster.ballot(), [cluster.cpu_us(node) for node in cluster.nodes], cluster.leader_threads_us(),
+                sum(map(cluster.written_bytes, cluster.nodes)))
+
+    connections = min(4, workload.clients) if workload.protocol == "grpc" else 1
+    old_ballot, old_cpu, old_threads, old_written = read_counters()
+    report = json.loads(run(
+        BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", 1, "--protocol", workload.protocol,
+        "--endpoints", cluster.endpoint(workload.protocol), "--connections", connections, "--mix", workload.mix,
+        "--clients", workload.clients, "--batch", workload.batch, "--keys", workload.keys,
+        "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",
+        "--duration", f"{seconds * 1000:.0f}ms", *cluster.access, *options))
+    ballot, cpu, threads, written = read_counters()
+    count = report["completed_with_warmup"]
+    return Outcome(report, ballot != old_ballot, (sum(cpu) - sum(old_cpu)) / count,
+                   (cpu[cluster.leader] - old_cpu[cluster.leader]) / count,
+                   {name: (us - old_threads.get(name, 0)) / count for name, us in threads.items()},
+                   (written - old_written) / len(cluster.nodes) / count)
+
+
+def preload(cluster: Cluster, workload: Workload) -> Outcome:
+    """Writes every key once, and then runs the workload for a moment."""
+    return generate(cluster, workload, 0.1, "--preload", warmup_s=0)
+
+
+def find_engine(cluster: Cluster) -> str:
+    """Writes 1,000 keys. The engine thread has no name, but it does most of the work of batched gets."""
+    threads = preload(cluster, Workload("zeromq", "get", 16, 64)).threads_us
+    return max((name for name in threads if not name.startswith("ZMQ")), key=threads.__getitem__)

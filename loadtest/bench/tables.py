@@ -1,0 +1,171 @@
+"""Markdown tables of the samples. A row without samples is left out, and so is a table without rows."""
+from dataclasses import dataclass
+from statistics import median
+from typing import Optional
+
+from groups import BASE, LARGE_PUT, OURS
+
+Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
+
+CORES = 16  # of a larger machine
+NETWORK_BYTES = 1.25e9  # per second
+OVERHEAD_BYTES = 50  # a generous estimate of a put's key and framing
+
+
+@dataclass(frozen=True)
+class Row:
+    label: str
+    figure: str
+    at_least: Optional[float] = None  # the target
+    at_most: Optional[float] = None
+    is_absolute: bool = False  # the target is for the first system's own value, not for its ratio to the second's
+    over: str = ""  # another figure: the row shows the ratio of the two medians
+
+
+@dataclass(frozen=True)
+class Table:
+    title: str
+    systems: tuple[str, ...]
+    rows: tuple[Row, ...]
+    has_ratios: bool = True
+
+
+TABLES = (
+    Table("Batched puts beside Redis", (OURS, BASE, "Redis"), (
+        Row("put, 16 x 64, three nodes, /s", "put_3.rate", at_least=1.4),
+        Row("put, 16 x 64, one node, /s", "put_1.rate", at_least=1.4),
+        Row("put, 16 x 64, five nodes, /s", "put_5.rate"))),
+    Table("Other workloads", (OURS, BASE), (
+        Row("get, 16 x 64, /s", "thousand_get.rate"),
+        Row("put through libconsens, 1,024 calls, /s", "library_put.rate", at_least=1.5),
+        Row("the same with at-most-once delivery, /s", "library_put_once.rate"),
+        Row("get through libconsens, 1,024 calls, /s", "library_get.rate", at_least=2),
+        Row("HTTP PUT, 1 connection, /s", "http_put_1.rate", at_least=1.3),
+        Row("HTTP PUT, 64 connections, /s", "http_put.rate", at_least=1.3),
+        Row("HTTP GET, 64 connections, /s", "http_get.rate", at_least=1.25),
+        Row("put of 64 kB, 16 x 1, /s", "large.rate", at_least=2.2),
+        Row("bytes that a node writes per byte of these", "large.amplification", at_most=1.7, is_absolute=True),
+        Row("snapshots meanwhile", "large.snapshots"),
+        Row("put to event, 10,500 watches, 10,000 puts/s, p50, ms", "watch.event_ms", at_most=0.35),
+        Row("put to its response meanwhile, p50, ms", "watch.put_ms"),
+        Row("kill -9 of the leader to the next acknowledged write, ms", "failover.ms"))),
+    Table("A million keys", (OURS, BASE), (
+        Row("put, 16 x 64, /s", "million_put.rate"),
+        Row("get, 16 x 64, /s", "million_get.rate"),
+        Row("CPU of a put, relative to 1,000 keys", "million_put.cpu_us", at_most=1.3, is_absolute=True,
+            over="thousand_put.cpu_us"),
+        Row("CPU of a get, relative to 1,000 keys", "million_get.cpu_us", at_most=1.3, is_absolute=True,
+            over="thousand_get.cpu_us"),
+        Row("memory of the largest node, MB", "million.memory_mb"),
+        Row("start of a killed follower to its first read, ms", "million.start_ms"))),
+    Table("CPU time of the leader's engine thread per request", (OURS, BASE), (
+        Row("put, 16 x 64, µs", "put_3.engine_us", at_most=0.6),
+        Row("put, 1,024 x 1, µs", "single_put.engine_us", at_most=0.6),
+        Row("get, 1,024 x 1, µs", "single_get.engine_us", at_most=0.6),
+        Row("HTTP PUT, 64 connections, µs", "http_put.engine_us", at_most=0.6),
+        Row("HTTP GET, 64 connections, µs", "http_get.engine_us", at_most=0.6))),
+    Table("A secure cluster", ("secure", "plain"), (
+        Row("put, 16 x 64, /s", "secure_put.rate"),
+        Row("HTTP GET, 64 connections, /s", "secure_http_get.rate"))),
+    Table("etcd's API", (OURS, "etcd"), (
+        Row("put over gRPC, 1 in flight, /s", "grpc_put_1.rate"),
+        Row("put over gRPC, 1,024 in flight, /s", "grpc_put.rate"),
+        Row("its p99, ms", "grpc_put.p99_ms"),
+        Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate"),
+        Row("put over JSON, 64 connections, /s", "json_put.rate"),
+        Row("range over JSON, 64 connections, /s", "json_get.rate"))),
+    Table("Stalls at half load", (OURS, "etcd"), (
+        Row("peak of puts over gRPC, /s", "stall_peak.rate"),
+        Row("served at a fixed rate of half the peak, /s", "stall.rate"),
+        Row("p50, ms", "stall.p50_ms"),
+        Row("p99.9, ms", "stall.p999_ms", at_most=1),
+        Row("longest pause, ms", "stall.longest_ms", at_most=1),
+        Row("snapshots of the leader", "stall.snapshots"),
+        Row("files that it deleted or recycled", "stall.deleted"),
+        Row("keys that expired", "stall.expired"))),
+    Table("Overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
+        Row("peak of puts, /s", "peak.rate"),
+        Row("due, /s", "overload.due"),
+        Row("not sent by the load generator, /s", "overload.unsent"),
+        Row("sent, relative to the peak", "overload.sent", over="peak.rate"),
+        Row("served, /s", "overload.served"),
+        Row("served, relative to the peak", "overload.served", at_least=0.9, over="peak.rate"),
+        Row("refused, /s", "overload.refused"),
+        Row("time to a refusal, p50, ms", "overload.p50_ms"),
+        Row("time to a refusal, p99, ms", "overload.p99_ms"),
+        Row("neither served nor refused, /s", "overload.lost"),
+        Row("elections", "overload.elections"))),
+)
+
+
+def short(value: float) -> str:
+    """Three significant digits."""
+    rounded = float(f"{value:.3g}")
+    return f"{rounded:,.0f}" if rounded >= 100 else f"{rounded:g}"
+
+
+def markdown(head: list[str], lines: list[list[str]]) -> str:
+    return "".join(f"| {' | '.join(cells)} |\n" for cells in (head, ["---"] * len(head), *lines))
+
+
+def find_values(samples: Samples, row: Row, system: str) -> list[float]:
+    values = samples.get(row.figure, {}).get(system, [])
+    return [median(values) / median(samples[row.over][system])] if values and row.over else values
+
+
+def format_values(values: list[float]) -> str:
+    if not values or min(values) == max(values):
+        return short(values[0]) if values else ""
+    return f"{short(median(values))} ({short(min(values))}–{short(max(values))})"
+
+
+def judge(row: Row, values: list[float], unit: str) -> str:
+    if row.at_least is not None and values:
+        return f"≥ {row.at_least:g}{unit}: {'met' if min(values) >= row.at_least else '**missed**'}"
+    if row.at_most is not None and values:
+        return f"≤ {row.at_most:g}{unit}: {'met' if max(values) <= row.at_most else '**missed**'}"
+    return ""
+
+
+def format_row(samples: Samples, table: Table, row: Row) -> list[str]:
+    values = [find_values(samples, row, system) for system in table.systems]
+    cells = [row.label, *map(format_values, values)]
+    if not table.has_ratios:
+        return [*cells, judge(row, [median(each) for each in values if each], "")]
+    ours = median(values[0])
+    ratios = [[ours / median(each)] if each and median(each) else [] for each in values[1:]]
+    verdict = judge(row, [ours], "") if row.is_absolute else judge(row, ratios[0], " x")
+    return [*cells, *(f"{ratio[0]:.2f}" if ratio else "" for ratio in ratios), verdict]
+
+
+def format_table(samples: Samples, table: Table) -> str:
+    first, *others = table.systems
+    head = ["", *table.systems, *(f"{first} / {other}" for other in others if table.has_ratios), "target"]
+    lines = [format_row(samples, table, row) for row in table.rows if row.figure in samples]
+    if not any(cells[-1] for cells in lines):
+        head, lines = head[:-1], [cells[:-1] for cells in lines]
+    return f"### {table.title}\n\n{markdown(head, lines)}\n" if lines else ""
+
+
+def format_results(samples: Samples) -> str:
+    return "".join(format_table(samples, table) for table in TABLES)
+
+
+def format_projection(samples: Samples) -> str:
+    """The section "Larger machines" of README.md explains it."""
+    lines = []
+    for label, row, value_bytes in (("put, batched", "put_3", 100), ("put, single", "single_put", 100),
+                                    ("get, single", "single_get", 100), ("HTTP PUT", "http_put", 100),
+                                    ("HTTP GET", "http_get", 100), ("put of 64 kB", "large", LARGE_PUT.value_bytes)):
+        if f"{row}.engine_us" not in samples:
+            continue
+        engine, other, leader, written = (median(samples[f"{row}.{figure}"][OURS])
+                                          for figure in ("engine_us", "other_us", "leader_us", "written_bytes"))
+        copies = 1 if "get" in row else 2  # to the client, or to both followers
+        (rate, limit), (next_rate, next_limit), *_ = sorted([
+            (1e6 / engine, "engine"), (1e6 / other, "other thread"), (CORES * 1e6 / leader, "cores"),
+            (NETWORK_BYTES / copies / (value_bytes + OVERHEAD_BYTES), "network")])
+        lines.append([label, short(engine), short(other), short(leader), f"**{short(rate)}** ({limit})",
+                      f"{short(next_rate)} ({next_limit})", short(rate * written / 1e6) if copies == 2 else ""])
+    head = ["", "engine, µs", "busiest other thread, µs", "all threads, µs", "limit, /s", "next limit, /s", "disk, MB/s"]
+    return markdown(head, lines) if lines else ""
