@@ -9,6 +9,8 @@ enum {
     PAUSE_MS = 10,     // closed loop: after a failure, to avoid a retry storm
     WAIT_MS_MAX = 100, // latest time to notice an interruption
     MOMENT_MS_MIN = 100,
+    BURST_MAX =
+        64, // open loop: messages between two waits, so that responses are read in time
 };
 
 static _Atomic int is_interrupted;
@@ -209,7 +211,9 @@ static void drop_warm_up_backlog(struct worker *worker, uint64_t now)
 static void start_due(struct worker *worker, uint64_t now)
 {
     drop_warm_up_backlog(worker, now);
-    for (uint32_t left = worker->idle_count; left > 0 && has_more(worker); left--) {
+    uint32_t left = worker->idle_count;
+    left = is_open_loop(worker) && left > BURST_MAX ? BURST_MAX : left;
+    for (; left > 0 && has_more(worker); left--) {
         uint64_t due_ns = 0;
         if (is_open_loop(worker)) {
             due_ns = schedule_due_ns(&worker->schedule, worker->sent);

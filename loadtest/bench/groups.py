@@ -198,14 +198,14 @@ def etcd(bench: Bench) -> None:
 
 def overload(bench: Bench) -> None:
     """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
-    workloads = {"ZeroMQ": (replace(BATCHED_PUT, clients=64), 1024), "HTTP": (replace(HTTP_PUT, clients=256), 16000)}
+    workloads = {"ZeroMQ": (replace(BATCHED_PUT, clients=64), 1024), "HTTP": (replace(HTTP_PUT, clients=256), 12000)}
     for system in bench.alternate(*workloads):
         workload, clients = workloads[system]
         with Consens(bench.builds[OURS]) as cluster:
             peak = generate(cluster, workload, bench.seconds)
             bench.record("peak", system, peak)
             due = round(10 * peak.report["throughput"])
-            outcome = generate(cluster, replace(workload, clients=clients), bench.seconds, "--rate", due, warmup_s=1.5)
+            outcome = generate(cluster, replace(workload, clients=clients), bench.seconds, "--rate", due, warmup_s=2.5)
         report, refusals = outcome.report, outcome.report["refusals"]
         bench.add("overload", system, due=due, sent=due - report["unsent"] / bench.seconds, served=report["throughput"],
                   refused=refusals["count"] / bench.seconds, unsent=report["unsent"] / bench.seconds,
