@@ -52,7 +52,8 @@ class Bench:
     def record(self, row: str, system: str, outcome: Outcome, engine: str = "") -> None:
         report = outcome.report
         self.require(report["failed"] == 0, f"{row}, {system}: requests failed: {report['results']}")
-        self.require(not outcome.has_election, f"{row}, {system}: there was an election")
+        # In a stall run, an election is a result. Elsewhere, the load would no longer meet the leader.
+        self.require(row == "stall" or not outcome.has_election, f"{row}, {system}: there was an election")
         self.add(row, system, rate=report["throughput"], p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
                  cpu_us=outcome.cpu_us)
         if engine:
@@ -134,7 +135,7 @@ def large(bench: Bench) -> None:
             bench.record("large", system, outcome, engine)
             bench.add("large", system, amplification=outcome.written_bytes / LARGE_PUT.value_bytes,
                       snapshots=cluster.count_snapshots() - before)
-    bench.require(all(map(any, bench.samples["large.snapshots"].values())), "large: no run included a snapshot")
+    bench.require(all(map(any, bench.samples["large.snapshots"].values())), "large: a system made no snapshot")
 
 
 def million(bench: Bench) -> None:
@@ -144,7 +145,7 @@ def million(bench: Bench) -> None:
             preload(cluster, BATCHED_GET)
             bench.measure("thousand_get", system, cluster, BATCHED_GET)
             bench.measure("thousand_put", system, cluster, BATCHED_PUT)
-            preload(cluster, put)
+            preload(cluster, replace(put, clients=64))
             bench.measure("million_put", system, cluster, put)
             # Idle nodes start a snapshot, one each second. Its cost is not that of the gets.
             time.sleep(len(cluster.nodes) + 0.2)
@@ -187,8 +188,7 @@ def with_etcd_api(bench: Bench, system: str) -> Cluster:
 
 def etcd(bench: Bench) -> None:
     workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put": GRPC_PUT,
-                 "grpc_get": replace(GRPC_PUT, mix="get"),
-                 "json_put": Workload("etcd", "put", 64), "json_get": Workload("etcd", "get", 64)}
+                 "grpc_get": replace(GRPC_PUT, mix="get"), "json_put": Workload("etcd", "put", 64)}
     for system in bench.alternate(OURS, "etcd"):
         with with_etcd_api(bench, system) as cluster:
             preload(cluster, replace(GRPC_PUT, clients=64))
@@ -209,7 +209,7 @@ def overload(bench: Bench) -> None:
         report, refusals = outcome.report, outcome.report["refusals"]
         bench.add("overload", system, due=due, sent=due - report["unsent"] / bench.seconds, served=report["throughput"],
                   refused=refusals["count"] / bench.seconds, unsent=report["unsent"] / bench.seconds,
-                  lost=(report["failed"] - refusals["count"]) / bench.seconds, elections=int(outcome.has_election))
+                  lost=(report["failed"] - refusals["count"]) / bench.seconds, election=int(outcome.has_election))
         if refusals["count"] > 0:
             bench.add("overload", system, p50_ms=refusals["p50_us"] / 1e3, p99_ms=refusals["p99_us"] / 1e3)
 
@@ -258,7 +258,8 @@ def stalls(bench: Bench) -> None:
                 bench.add("timeline", system, second=second, longest_ms=max_us / 1e3)
             expired, deleted = background.result()
             snapshots = cluster.count_snapshots() - before
-        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted)
+        bench.add("stall", system, snapshots=snapshots, expired=expired, deleted=deleted,
+                  election=int(outcome.has_election))
         bench.require(snapshots and expired, f"stall, {system}: {snapshots:.0f} snapshots and {expired} expired keys")
 
 

@@ -92,12 +92,11 @@ def report() -> tuple[dict[str, str], list[str]]:
     problems = [problem for record in records.values() for problem in record["problems"]]
     machines = {record["machine"] for record in records.values()}
     (OUT / "results.svg").write_text(plot.draw(samples, machines.pop() if len(machines) == 1 else "Several runs"))
-    results = (f"{describe_conditions(records)}\nThe servers and the load generator share the machine. Each cell has the "
-               f"median and the range of the runs.\n\n![Throughput and stalls](results.svg)\n\n"
-               f"{tables.format_results(samples)}")
+    results = "".join([*(f"**Invalid:** {problem}\n\n" for problem in problems), describe_conditions(records),
+                       "\nThe servers and the load generator share the machine. A cell has the median and the range.\n\n",
+                       "![Throughput and stalls](results.svg)\n\n", tables.format_results(samples)])
     projection = tables.format_projection(samples)
-    (OUT / "results.md").write_text("".join(f"**Invalid:** {problem}\n\n" for problem in problems) + results +
-                                    (f"### Larger machines\n\n{projection}" if projection else ""))
+    (OUT / "results.md").write_text(results + (f"### Larger machines\n\n{projection}" if projection else ""))
     return {"results": results, "projection": projection}, problems
 
 
@@ -120,10 +119,10 @@ def main() -> None:
         measure()
     sections, problems = report()
     print((OUT / "results.md").read_text())
-    if problems:
-        sys.exit("bench: these results are invalid:\n" + "\n".join(problems))
     if sys.argv[1] == "publish":
         publish(sections)
+    if problems:
+        sys.exit("bench: these results are invalid:\n" + "\n".join(problems))
 
 
 if __name__ == "__main__":

@@ -72,8 +72,7 @@ TABLES = (
         Row("put over gRPC, 1,024 in flight, /s", "grpc_put.rate"),
         Row("its p99, ms", "grpc_put.p99_ms"),
         Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate"),
-        Row("put over JSON, 64 connections, /s", "json_put.rate"),
-        Row("range over JSON, 64 connections, /s", "json_get.rate"))),
+        Row("put over JSON, 64 connections, /s", "json_put.rate"))),
     Table("Stalls at half load", (OURS, "etcd"), (
         Row("peak of puts over gRPC, /s", "stall_peak.rate"),
         Row("served at a fixed rate of half the peak, /s", "stall.rate"),
@@ -82,7 +81,8 @@ TABLES = (
         Row("longest pause, ms", "stall.longest_ms", at_most=1),
         Row("snapshots of the leader", "stall.snapshots"),
         Row("files that it deleted or recycled", "stall.deleted"),
-        Row("keys that expired", "stall.expired"))),
+        Row("keys that expired", "stall.expired"),
+        Row("the ballot changed (1) or not (0)", "stall.election"))),
     Table("Overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
         Row("peak of puts, /s", "peak.rate"),
         Row("due, /s", "overload.due"),
@@ -94,7 +94,7 @@ TABLES = (
         Row("time to a refusal, p50, ms", "overload.p50_ms"),
         Row("time to a refusal, p99, ms", "overload.p99_ms"),
         Row("neither served nor refused, /s", "overload.lost"),
-        Row("elections", "overload.elections"))),
+        Row("the ballot changed (1) or not (0)", "overload.election"))),
 )
 
 
