@@ -20,7 +20,7 @@ enum {
     ENGINE_SLICE_MS = 250,      // how often a waiting call checks *is_stopping
 };
 
-/* Returns NULL if the context is out of sockets or terminating. */
+/* The first request connects. Returns NULL if the context is out of sockets or terminating. */
 struct engine_client *engine_client_open(void *zmq_context);
 void engine_client_close(struct engine_client **client);
 /*
