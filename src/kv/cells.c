@@ -51,8 +51,9 @@ static void add_region(struct cells *cells)
 {
     struct region *region = malloc(sizeof *region);
     CHECK(region != NULL);
-    region->slabs =
-        huge_allocate(REGION_BYTES, cells->regions == NULL ? REGION_BYTES : 0);
+    region->slabs = cells->regions == NULL ? aligned_alloc(REGION_BYTES, REGION_BYTES)
+                                           : huge_allocate(REGION_BYTES);
+    CHECK(region->slabs != NULL); // a node cannot continue without memory
     region->next = cells->regions;
     cells->regions = region;
     for (size_t at = REGION_BYTES; at > 0; at -= SLAB_BYTES) {

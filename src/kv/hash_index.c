@@ -91,7 +91,7 @@ static uint64_t add_bucket(struct hash_index *index)
     uint64_t number = index->bucket_count++;
     if (number > index->mask) {
         index->segments[segment_of(number)] =
-            (struct item **)huge_allocate(number * sizeof(struct item *), 0);
+            (struct item **)huge_allocate(number * sizeof(struct item *));
         index->mask += number;
     }
     *bucket_at(index, number) = NULL;

@@ -12,7 +12,6 @@
 #include "kv/history.h"
 
 #include "base/check.h"
-#include "kv/huge.h"
 
 #include <stdlib.h>
 
@@ -81,9 +80,10 @@ void history_resize(struct history *history, uint64_t bytes, uint64_t revision)
     history->ring_bytes =
         (bytes - index_bytes - history->values_bytes) / ALIGN_BYTES * ALIGN_BYTES;
     // They are not initialized, so the system provides their pages only as they are used.
-    history->ring = huge_allocate(history->ring_bytes, HUGE_PAGE_BYTES);
-    history->index = huge_allocate(index_bytes, HUGE_PAGE_BYTES);
-    history->values = huge_allocate(history->values_bytes, HUGE_PAGE_BYTES);
+    history->ring = malloc(history->ring_bytes);
+    history->index = malloc(index_bytes);
+    history->values = malloc(history->values_bytes);
+    CHECK(history->ring != NULL && history->index != NULL && history->values != NULL);
     history->values_head_bytes = history->values_end % history->values_bytes;
     history_forget(history, revision);
 }

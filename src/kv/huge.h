@@ -11,10 +11,9 @@
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 /*
- * Returns uninitialized memory for free(), and aborts if there is none. From HUGE_PAGE_BYTES on it
- * is aligned to that size. The first `small_bytes`, a multiple of that size, stay on small pages,
- * so that a table that is barely used takes little memory.
+ * Returns uninitialized memory for free(), and aborts if there is none. A size of at least
+ * HUGE_PAGE_BYTES is aligned to that, and gets huge pages if the kernel has them.
  */
-void *huge_allocate(size_t bytes, size_t small_bytes);
+void *huge_allocate(size_t bytes);
 
 #endif

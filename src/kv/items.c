@@ -145,17 +145,6 @@ struct item *items_next(struct item *item)
     return RB_NEXT(item_tree, unused, item);
 }
 
-struct key_result item_result(enum cs_status status, const struct item *item)
-{
-    struct key_result result = {.status = status};
-    if (item != NULL) {
-        result.item_revision = item->modified_revision;
-        result.created_revision = item->created_revision;
-        result.version = item->version;
-    }
-    return result;
-}
-
 /* ---- accounting: bytes, items and the sum of their digests ------------------------- */
 
 static struct cs_digest hash(struct cs_view bytes)

@@ -128,7 +128,18 @@ static inline struct kv_item item_view(const struct item *item)
 }
 
 /* A result with the revisions of the item, which may be NULL. */
-struct key_result item_result(enum cs_status status, const struct item *item);
+static inline struct key_result item_result(enum cs_status status,
+                                            const struct item *item)
+{
+    struct key_result result = {.status = status};
+    if (item != NULL) {
+        result.item_revision = item->modified_revision;
+        result.created_revision = item->created_revision;
+        result.version = item->version;
+    }
+    return result;
+}
+
 struct cs_digest item_digest(const struct kv_item *item);
 
 /* The memory of `count` items whose keys and values have `bytes` in total. */

@@ -212,7 +212,7 @@ static void write_in_session(struct kv *kv,
     switch (sessions_begin_write(&kv->sessions, command, time_ms, out_response)) {
     case SESSION_NEW_WRITE:
         apply(kv, command, time_ms, out_response);
-        sessions_finish_write(&kv->sessions, command, out_response);
+        sessions_finish_write(&kv->sessions, command, time_ms, out_response);
         return;
     case SESSION_REPLAY:
         out_response->is_replay = true;

@@ -96,8 +96,11 @@ static void leave_holder(struct sessions *sessions, struct session *session)
 
 static struct cs_digest digest_session(const struct session *session)
 {
-    uint64_t words[WORDS_MAX] = {session->id, session->used_ms, session->highest,
-                                 session->acknowledged};
+    uint64_t words[WORDS_MAX];
+    words[0] = session->id;
+    words[1] = session->used_ms;
+    words[2] = session->highest;
+    words[3] = session->acknowledged;
     memcpy(words + HEAD_WORDS, session->results, sizeof session->results);
     words[WORDS_MAX - 1] = session->user;
     return digest_words(words, session->user != 0 ? WORDS_MAX : WORDS_MAX - 1);
@@ -215,17 +218,18 @@ static struct kept *place_of(struct session *session, uint64_t sequence)
     return &session->results[sequence % LIMIT_SESSION_RESULTS];
 }
 
-static void note_use(struct sessions *sessions,
-                     struct session *session,
-                     const struct command *command,
-                     uint64_t time_ms)
+/* Changes the session's digest. */
+static void
+note_use(struct session *session, const struct command *command, uint64_t time_ms)
 {
-    digest_subtract(&sessions->sum, digest_session(session));
     session->used_ms = time_ms;
     if (command->acknowledged > session->acknowledged) {
         session->acknowledged = command->acknowledged;
     }
-    digest_add(&sessions->sum, digest_session(session));
+}
+
+static void move_to_newest(struct sessions *sessions, struct session *session)
+{
     TAILQ_REMOVE(&sessions->used, session, by_use);
     TAILQ_INSERT_TAIL(&sessions->used, session, by_use);
     struct holder *holder = find_holder(sessions, session->user);
@@ -241,16 +245,11 @@ static bool is_passed(const struct session *session, uint64_t sequence)
     return is_after || sequence <= session->acknowledged;
 }
 
-enum session_verdict sessions_begin_write(struct sessions *sessions,
-                                          const struct command *command,
-                                          uint64_t time_ms,
-                                          struct response *out_response)
+/* A command acknowledges only earlier writes, so note_use() cannot change its verdict. */
+static enum session_verdict classify(struct session *session,
+                                     const struct command *command,
+                                     struct response *out_response)
 {
-    struct session *session = find(sessions, command->session);
-    if (session == NULL || session->user != command->user) {
-        return SESSION_EXPIRED;
-    }
-    note_use(sessions, session, command, time_ms);
     const struct kept *kept = place_of(session, command->sequence);
     if (kept->sequence == command->sequence) {
         out_response->result.status = (enum cs_status)kept->status;
@@ -263,8 +262,29 @@ enum session_verdict sessions_begin_write(struct sessions *sessions,
     return is_passed(session, command->sequence) ? SESSION_STALE : SESSION_NEW_WRITE;
 }
 
+enum session_verdict sessions_begin_write(struct sessions *sessions,
+                                          const struct command *command,
+                                          uint64_t time_ms,
+                                          struct response *out_response)
+{
+    struct session *session = find(sessions, command->session);
+    if (session == NULL || session->user != command->user) {
+        return SESSION_EXPIRED;
+    }
+    move_to_newest(sessions, session);
+    enum session_verdict verdict = classify(session, command, out_response);
+    if (verdict !=
+        SESSION_NEW_WRITE) { // a new write changes the digest once, when it finishes
+        digest_subtract(&sessions->sum, digest_session(session));
+        note_use(session, command, time_ms);
+        digest_add(&sessions->sum, digest_session(session));
+    }
+    return verdict;
+}
+
 void sessions_finish_write(struct sessions *sessions,
                            const struct command *command,
+                           uint64_t time_ms,
                            const struct response *response)
 {
     struct session *session = find(sessions, command->session);
@@ -272,6 +292,7 @@ void sessions_finish_write(struct sessions *sessions,
         return; // an admin has removed its own token
     }
     digest_subtract(&sessions->sum, digest_session(session));
+    note_use(session, command, time_ms);
     *place_of(session, command->sequence) = (struct kept){
         .sequence = command->sequence,
         .status = response->result.status,

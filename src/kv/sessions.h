@@ -62,14 +62,15 @@ void sessions_end_all(struct sessions *sessions, uint64_t gap);
 /* Removes the sessions that were not used for longer than idle_ms. */
 void sessions_expire(struct sessions *sessions, uint64_t time_ms);
 
-/* Records the use of the session and classifies the write. */
+/* Classifies the write. Records the use of the session, unless the write is new. */
 enum session_verdict sessions_begin_write(struct sessions *sessions,
                                           const struct command *command,
                                           uint64_t time_ms,
                                           struct response *out_response);
-/* Keeps the response of a new write. */
+/* Records the use of the session by a new write, and keeps its response. */
 void sessions_finish_write(struct sessions *sessions,
                            const struct command *command,
+                           uint64_t time_ms,
                            const struct response *response);
 
 struct cs_digest sessions_digest(const struct sessions *sessions);

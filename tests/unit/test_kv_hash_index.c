@@ -113,7 +113,7 @@ static void each_index_has_its_own_seed(void **state)
 static void a_large_table_is_aligned_to_huge_pages(void **state)
 {
     (void)state;
-    uint8_t *table = huge_allocate(HUGE_PAGE_BYTES + 1, 0);
+    uint8_t *table = huge_allocate(HUGE_PAGE_BYTES + 1);
     table[HUGE_PAGE_BYTES] = 1;
     assert_int_equal((uintptr_t)table % HUGE_PAGE_BYTES, 0);
     free(table);

@@ -188,6 +188,38 @@ static void an_unknown_operation_is_never_skipped(void **state)
     assert_true(IS_APPLIED("\x91\x92\x90\x91\x93\x02\xc4\x00\x00"));
 }
 
+/* Commands are decoded in groups: the bad one is first, in the middle and last in a group. */
+static void a_slot_is_applied_exactly_up_to_a_bad_command(void **state)
+{
+    (void)state;
+    enum { COUNT = 2 * KV_PREFETCH_KEYS + 1 };
+    static const char PUT[] = "\x95\x01\xc4\x01k\xc4\x00\x00\x00";
+    static const char UNKNOWN[] = "\x91\xc4\x0a\x91\x92\x90\x91\x93\x63\xc4\x01k\x00";
+    const struct cs_view bad[] = {view_of(UNKNOWN, sizeof UNKNOWN - 1),
+                                  view_of("\xc1", 1)};
+    const struct paxos_entry entry = {.slot = 1, .type = PAXOS_ENTRY_BATCH};
+    struct batch_builder batch = {0};
+    for (uint32_t i = 0; i < 2 * (COUNT + 1); i++) {
+        const uint32_t bad_index = i / 2; // COUNT: there is none
+        batch_start(&batch);
+        for (uint32_t k = 0; k < COUNT; k++) {
+            batch_append(&batch, &(struct command_origin){.request_id = k},
+                         k == bad_index ? bad[i % 2] : view_of(PUT, sizeof PUT - 1));
+        }
+        struct kv *kv = kv_new();
+        struct slot_run run;
+        slot_begin(&run, kv, &entry, batch_seal(&batch));
+        for (uint64_t k = 0; slot_next(&run); k++) {
+            assert_int_equal(run.origin->request_id, k);
+        }
+        assert_false(slot_next(&run));
+        assert_int_equal(kv_revision(kv), bad_index);
+        assert_int_equal(slot_end(&run), bad_index == COUNT);
+        kv_destroy(&kv);
+    }
+    batch_fini(&batch);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -201,6 +233,7 @@ int main(void)
         TEST(a_node_halts_at_a_later_level_and_names_the_release),
         TEST(a_node_halts_at_a_peers_snapshot_of_a_later_level),
         cmocka_unit_test(an_unknown_operation_is_never_skipped),
+        cmocka_unit_test(a_slot_is_applied_exactly_up_to_a_bad_command),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
