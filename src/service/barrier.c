@@ -69,12 +69,30 @@ void barrier_advance(struct barrier *barrier, const struct read_barriers *barrie
     confirm(barrier, barriers->ready_id, barriers->ready_slot);
 }
 
+/* Overlaps the cache misses of the next reads. Other requests have an empty key there. */
+static uint32_t prefetch_keys(const struct barrier *barrier)
+{
+    struct cs_view keys[KV_PREFETCH_KEYS];
+    uint32_t count = 0;
+    for (const struct waiter *waiter = barrier->confirmed.first;
+         waiter != NULL && count < KV_PREFETCH_KEYS; waiter = waiter->list_next) {
+        keys[count++] = waiter->read.op.key;
+    }
+    kv_prefetch(replica_state(barrier->replica), keys, count);
+    return count;
+}
+
 struct waiter *barrier_take_passed(struct barrier *barrier)
 {
     struct waiter *waiter = barrier->confirmed.first;
     if (waiter == NULL || waiter->slot > replica_applied(barrier->replica)) {
+        barrier->prefetched_count = 0;
         return NULL;
     }
+    if (barrier->prefetched_count == 0) {
+        barrier->prefetched_count = prefetch_keys(barrier);
+    }
+    barrier->prefetched_count--;
     waiter_list_remove(waiter);
     return waiter;
 }

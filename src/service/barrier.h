@@ -15,6 +15,7 @@ struct barrier {
     struct waiter_list new;
     struct waiter_list asked;     // sorted by read_id
     struct waiter_list confirmed; // sorted by slot
+    uint32_t prefetched_count;    // of the first confirmed ones
 };
 
 void barrier_add(struct barrier *barrier, struct waiter *waiter);
