@@ -4,6 +4,7 @@
 #   make VARIANT=debug|release|asan|tsan|cov|fuzz   objects under build/VARIANT/
 #   make CC=clang                                   objects under build/clang-VARIANT/
 #   make CFLAGS=... LDFLAGS=...                     added to the project's flags
+#   make LTO=0                                      links faster; the program is a little slower
 #   make WERROR=1                                   warnings are errors
 #   make CC=aarch64-linux-gnu-gcc                   a cross build; ar, ld and objcopy follow CC
 
@@ -13,6 +14,7 @@ ifeq ($(MAKECMDGOALS),install)
 endif
 
 VARIANT ?= release
+LTO     ?= 1
 PREFIX  ?= /usr/local
 LIBDIR  ?= $(PREFIX)/lib
 DESTDIR ?=
@@ -132,7 +134,7 @@ LIBCONSENS := $(if $(filter debug release,$(VARIANT)),$(B)/$(SONAME) $(B)/libcon
 quoted = $(1) '$(subst ','\'',$(value $(1)))'
 all: program $(LIBCONSENS) ## build the program, build/consens, and libconsens
 	@$(if $(LIBCONSENS),printf 'define %s\n%s\nendef\n' $(foreach name,CC VARIANT WERROR \
-	    CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
+	    LTO CFLAGS LDFLAGS,$(call quoted,$(name))) >build/built.mk,:)
 
 # Only the plain release build is copied to build/consens.
 program: $(if $(filter build/release,$(B)),build/consens,$(PROGRAM))
@@ -162,9 +164,24 @@ $(ARCHIVE): $(OBJECTS)
 	@rm -f $@
 	@$(AR) rcs $@ $^
 
-$(PROGRAM): $(B)/src/main.o $(ARCHIVE)
+# gcc's release build compiles the files that every put and get passes a second time, for link-time
+# optimization, and links them before the archive. Tests and libconsens use only the archive.
+in = $(patsubst %,src/$(1)/%.c,$(2))
+HOT := $(call in,front/zmq,calls clients intake responses) $(call in,api,ops options request) \
+    $(call in,wire,arguments client_request client_response command reader) \
+    $(call in,service,authorizer long_polls read_path responder service waiters write_path) \
+    $(call in,replica,apply growth inspect proposals settle slot write_queue) \
+    $(call in,kv,hash_index history items kv operations state)
+LTO_OBJECTS := $(if $(filter 1-release,$(LTO)-$(VARIANT)$(IS_CLANG)),$(HOT:%.c=$(B)/lto/%.o))
+$(B)/lto/%.o: %.c $(B)/flags | $(B)/has-headers
+	@mkdir -p $(@D)
+	@echo "CC   $< ($(notdir $(B)), LTO)"
+	@$(COMPILE) $(SHARED) -flto -c $< -o $@
+-include $(LTO_OBJECTS:.o=.d)
+
+$(PROGRAM): $(B)/src/main.o $(LTO_OBJECTS) $(ARCHIVE)
 	@echo "LINK $@"
-	@$(LINK) -o $@ $^ $(LIBS)
+	@$(LINK) $(if $(LTO_OBJECTS),-flto -flto-partition=one) -o $@ $^ $(LIBS)
 
 # libconsens is src/client and the objects that it needs from the archive, joined into one.
 $(B)/libconsens.o: $(filter $(B)/src/client/%,$(OBJECTS)) $(ARCHIVE)

@@ -44,8 +44,8 @@ static inline uint8_t reader_peek(const struct reader *reader)
 }
 
 /*
- * These read every encoding. The inline functions below, which have the same contracts, read a valid
- * value in its short encoding themselves and leave all else to them, including every error.
+ * These read every encoding. The inline functions below have the same contracts. They read only a
+ * valid value in its short encoding, and call these for all else, including every error.
  */
 uint64_t reader_take_any_u64(struct reader *reader, uint64_t max);
 struct cs_view reader_take_any_bytes(struct reader *reader, size_t max_bytes);
