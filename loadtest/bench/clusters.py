@@ -222,8 +222,8 @@ class Etcd(Cluster):
 
     def start(self, node: int) -> None:
         client, peer = url(self.etcd_ports[node]), url(self.ports[node])
-        self.spawn(node, "etcd", "--name", f"e{node}", "--listen-client-urls", client, "--advertise-client-urls", client,
-                   "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
+        self.spawn(node, "etcd", "--name", f"e{node}", "--listen-client-urls", client,
+                   "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                    "--initial-cluster", ",".join(f"e{n}={url(self.ports[n])}" for n in self.nodes),
                    "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m")
 

@@ -93,7 +93,7 @@ def report() -> tuple[dict[str, str], list[str]]:
     machines = {record["machine"] for record in records.values()}
     (OUT / "results.svg").write_text(plot.draw(samples, machines.pop() if len(machines) == 1 else "Several runs"))
     results = "".join([*(f"**Invalid:** {problem}\n\n" for problem in problems), describe_conditions(records),
-                       "\nThe servers and the load generator share the machine. A cell has the median and the range.\n\n",
+                       "\nThe servers and the load generator share the machine. Cells show the median and range.\n\n",
                        "![Throughput and stalls](results.svg)\n\n", tables.format_results(samples)])
     projection = tables.format_projection(samples)
     (OUT / "results.md").write_text(results + (f"### Larger machines\n\n{projection}" if projection else ""))

@@ -23,7 +23,8 @@ class Drawing:
         self.y = 0.0
 
     def text(self, x: float, y: float, words: str, anchor: str = "start", size: int = 12) -> None:
-        self.parts.append(f'<text x="{x:.0f}" y="{y:.0f}" text-anchor="{anchor}" font-size="{size}">{escape(words)}</text>')
+        self.parts.append(f'<text x="{x:.0f}" y="{y:.0f}" text-anchor="{anchor}" font-size="{size}">'
+                          f'{escape(words)}</text>')
 
     def bar(self, x: float, y: float, width: float, color: str) -> None:
         self.parts.append(f'<rect x="{x:.0f}" y="{y:.0f}" width="{width:.1f}" height="{BAR - 2}" fill="{color}"/>')
@@ -45,7 +46,7 @@ def draw_legend(drawing: Drawing) -> None:
 
 
 def draw_bars(drawing: Drawing, samples: Samples) -> None:
-    drawing.heading("Operations per second", "Medians and ranges. Each workload has its own scale. Redis is one server.")
+    drawing.heading("Operations per second", "Medians and ranges. Each row has its own scale. Redis is one server.")
     for row, label in BARS.items():
         rates = samples.get(f"{row}.rate")
         if not rates:

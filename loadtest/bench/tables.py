@@ -167,5 +167,6 @@ def format_projection(samples: Samples) -> str:
             (NETWORK_BYTES / copies / (value_bytes + OVERHEAD_BYTES), "network")])
         lines.append([label, short(engine), short(other), short(leader), f"**{short(rate)}** ({limit})",
                       f"{short(next_rate)} ({next_limit})", short(rate * written / 1e6) if copies == 2 else ""])
-    head = ["", "engine, µs", "busiest other thread, µs", "all threads, µs", "limit, /s", "next limit, /s", "disk, MB/s"]
+    head = ["", "engine, µs", "busiest other thread, µs", "all threads, µs", "limit, /s", "next limit, /s",
+            "disk, MB/s"]
     return markdown(head, lines) if lines else ""
