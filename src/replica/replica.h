@@ -117,7 +117,7 @@ cs_slot replica_replay_past(struct replica *replica, const struct wal_fault *fau
 
 /* ---- events of the network and the disk ---- */
 
-/* `owner` holds the bytes, and the replica may retain it. NULL: the replica copies what it keeps. */
+/* The replica may retain `owner`, which holds the bytes. NULL: it copies the parts it keeps. */
 void replica_on_frame(struct replica *replica,
                       struct cs_view bytes,
                       struct shared *owner,

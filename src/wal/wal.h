@@ -183,7 +183,7 @@ const char *wal_error(const struct wal *wal);
 /*
  * Appends one packed record to `out`. `entries` include their chains (paxos_entry_at()). Always
  * pass `config` and `watermarks`: some kinds of records contain them. Call this before the core's
- * next step.
+ * next step. queued.h makes the same record without copying the payloads.
  */
 void wal_pack_record(struct cs_buffer *out,
                      const struct paxos_persist *persist,

@@ -171,6 +171,14 @@ void logging_close(struct node *node)
     log->preparation++;
 }
 
+struct cs_buffer logging_pack(struct queued_record **record)
+{
+    struct cs_buffer packed = {0};
+    queued_record_pack(*record, buffer_extend(&packed, queued_record_bytes(*record)));
+    queued_record_destroy(record);
+    return packed;
+}
+
 void logging_append(struct world *world, struct node *node, struct cs_view records)
 {
     if (world->swarm.has_etcd) {

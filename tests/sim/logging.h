@@ -72,6 +72,7 @@ void logging_begin(struct world *world, struct node *node);
 void logging_close(struct node *node);
 /* The process ends while it starts, its log open. */
 void logging_die_early(struct world *world, struct node *node);
+struct cs_buffer logging_pack(struct queued_record **record);
 void logging_append(struct world *world, struct node *node, struct cs_view records);
 void logging_read(struct world *world, struct node *node, const struct log_read *read);
 void logging_commit_done(struct world *world, struct node *node, uint64_t commit_number);

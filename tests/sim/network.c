@@ -91,6 +91,19 @@ void network_release(struct network *network, uint32_t frame_index)
     }
 }
 
+/* The replica may retain every frame, as it does large ones in a server. */
+void network_deliver(struct network *network,
+                     uint32_t frame_index,
+                     struct replica *replica,
+                     uint64_t now_ms)
+{
+    struct shared *frame =
+        shared_copy(view_of_buffer(&network->frames[frame_index].bytes));
+    replica_on_frame(replica, shared_view(frame), frame, now_ms);
+    shared_release(&frame);
+    network_release(network, frame_index);
+}
+
 const char *network_type_name(uint32_t type)
 {
     static const char *const names[] = {"FORWARD", "REFUSED", "SNAPSHOT_ASK",

@@ -438,15 +438,6 @@ static void take_slice(struct node *node, uint32_t index, uint64_t now_ms)
     *read = (struct log_read){0};
 }
 
-/* The replica may retain every frame, as it does large ones in a server. */
-static void
-take_frame(struct replica *replica, const struct cs_buffer *bytes, uint64_t now_ms)
-{
-    struct shared *frame = shared_copy(view_of_buffer(bytes));
-    replica_on_frame(replica, shared_view(frame), frame, now_ms);
-    shared_release(&frame);
-}
-
 static void take_item(struct world *world,
                       struct node *node,
                       const struct inbox_item *item,
@@ -455,8 +446,7 @@ static void take_item(struct world *world,
     struct replica *replica = node->replica;
     switch ((enum inbox_kind)item->kind) {
     case INBOX_FRAME:
-        take_frame(replica, &world->network.frames[item->index].bytes, now_ms);
-        network_release(&world->network, item->index);
+        network_deliver(&world->network, item->index, replica, now_ms);
         return;
     case INBOX_DURABLE:
         replica_on_durable(replica, &item->done, item->sync_us, now_ms);
@@ -547,18 +537,15 @@ void node_turn(struct world *world, struct node *node)
 
 static void append_log(void *context, struct queued_record **queued)
 {
-    struct cs_buffer packed = {0};
-    queued_record_pack(*queued, buffer_extend(&packed, queued_record_bytes(*queued)));
-    queued_record_destroy(queued);
-    struct cs_view records = view_of_buffer(&packed);
+    struct cs_buffer packed = logging_pack(queued);
     const struct port_context *port = context;
-    report_hash_bytes(port->world, records);
+    report_hash_bytes(port->world, view_of_buffer(&packed));
     struct record record = {0};
-    CHECK(record_unpack(records, &record));
+    CHECK(record_unpack(view_of_buffer(&packed), &record));
     if (record.persist.token != 0) { // else it changes nothing that the core speaks of
         judge_append(port->world, port->node);
     }
-    logging_append(port->world, port->node, records);
+    logging_append(port->world, port->node, view_of_buffer(&packed));
     buffer_fini(&packed);
 }
 

@@ -409,6 +409,10 @@ void network_trace_troubles(const struct world *world);
 void network_send(void *context, uint32_t to, struct cs_buffer *frame);
 void network_send_urgent(void *context, uint32_t to, struct cs_view bytes);
 void network_arrive(struct world *world, uint32_t frame_index);
+void network_deliver(struct network *network,
+                     uint32_t frame_index,
+                     struct replica *replica,
+                     uint64_t now_ms);
 void network_release(struct network *network, uint32_t frame_index);
 
 /* ---- shapes.c ---- */
