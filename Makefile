@@ -169,7 +169,8 @@ $(ARCHIVE): $(OBJECTS)
 in = $(patsubst %,src/$(1)/%.c,$(2))
 HOT := $(call in,front/zmq,calls clients intake responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer long_polls read_path responder service waiters write_path) \
+    $(call in,service,authorizer barrier long_polls read_path reads responder service) \
+    $(call in,service,waiters write_path) \
     $(call in,replica,apply growth inspect proposals settle slot write_queue) \
     $(call in,kv,hash_index history items kv operations state)
 LTO_OBJECTS := $(if $(filter 1-release,$(LTO)-$(VARIANT)$(IS_CLANG)),$(HOT:%.c=$(B)/lto/%.o))
