@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/entropy.h"
+#include "base/prefetch.h"
 #include "kv/huge.h"
 #include "kv/items.h"
 
@@ -16,7 +17,6 @@
 enum {
     BUCKETS_MIN = 2,     // segment 0
     CACHED_ITEMS = 4096, // so few stay in the processor's cache without prefetching
-    LINE_BYTES = 64,
     PREFETCHED_BYTES =
         512, // of an item; the processor prefetches the rest of a longer copy
 };
@@ -142,14 +142,12 @@ struct item *hash_index_find(const struct hash_index *index, struct cs_view key)
 
 /* Prefetches the bytes of an item from offset `from` up to and excluding `to`. */
 static inline __attribute__((always_inline)) void
-prefetch(const struct item *item, size_t from, size_t to)
+prefetch_part(const struct item *item, size_t from, size_t to)
 {
     const uint8_t *start = (const uint8_t *)item;
     to = to < PREFETCHED_BYTES ? to : PREFETCHED_BYTES;
-    for (size_t at = from; at < to; at += LINE_BYTES) {
-        __builtin_prefetch(start + at);
-    }
-    __builtin_prefetch(start + to - 1);
+    prefetch(start + from, to - from);
+    prefetch(start + to - 1, 1); // an item is not aligned to cache lines
 }
 
 /* All searches advance by one link in each round, so the cache misses of a round overlap. */
@@ -176,10 +174,10 @@ void hash_index_prefetch(const struct hash_index *index,
             const struct cs_view *key = searches[i].key;
             const struct item *item = searches[i].item;
             if (item != NULL && has_key(item, *key)) {
-                prefetch(item, 0, sizeof *item + key->bytes + item->value_bytes);
+                prefetch_part(item, 0, sizeof *item + key->bytes + item->value_bytes);
             } else if ((item = *searches[i].link) != NULL) {
-                prefetch(item, offsetof(struct item, next_in_bucket),
-                         sizeof *item + key->bytes);
+                prefetch_part(item, offsetof(struct item, next_in_bucket),
+                              sizeof *item + key->bytes);
                 searches[left_count++] =
                     (struct search){key, item, &item->next_in_bucket};
             }

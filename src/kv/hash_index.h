@@ -1,5 +1,5 @@
 /*
- * hash_index.h - finds an item by its exact key, with one or two cache misses at any number of keys.
+ * hash_index.h - finds an item by its exact key, in constant time.
  *
  * The hash has a random seed, so that clients cannot choose keys that share a bucket. The index has
  * no iteration and counts no work, so the seed affects no result.
