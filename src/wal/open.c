@@ -399,8 +399,8 @@ static struct wal *new_wal(const struct files *files, const struct wal_settings 
     CHECK(wal != NULL);
     wal->files = *files;
     wal->settings = *settings;
-    // Only touched pages use memory: as many as the largest block so far.
-    wal->buffer = segment_alloc(block_disk_bytes(wal_block_body_max(settings)));
+    // Only touched pages use memory: one huge page, or as much as the largest block so far.
+    wal->buffer = segment_alloc_bulk(block_disk_bytes(wal_block_body_max(settings)));
     superblock_init(&wal->superblock_file, &wal->files);
     segment_reader_init(&wal->reader, &wal->files, WAL_READ_CHUNK_BYTES);
     return wal;

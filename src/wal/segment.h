@@ -59,7 +59,7 @@ enum segment_status segment_unpack_header(const uint8_t *page,
 /* Allocates memory aligned for direct I/O; free() it. Aborts if out of memory. */
 uint8_t *segment_alloc(size_t bytes);
 /*
- * The same for a buffer that streams a whole file. From 1 MiB on it requests a huge page: the
+ * The same for a buffer of large transfers. From 1 MiB on it requests a huge page: the
  * device then gets one contiguous buffer instead of 256 pages, which makes a virtual disk several
  * times as fast.
  */
