@@ -37,8 +37,8 @@ struct replica_settings {
     uint64_t history_bytes;   // of the state machine; 0: LIMIT_HISTORY_BYTES
     uint64_t sessions_max;    // of the state machine; 0: LIMIT_SESSIONS
     uint64_t session_idle_ms; // used only with sessions_max
-    // A snapshot is taken when the log since the last one exceeds these bytes plus a part that grows
-    // with the state (S1), or this number of slots. 0: no limit.
+    // A snapshot is taken when the log since the last one exceeds these bytes plus a part that
+    // grows with the state (S1), or this number of slots. 0: no limit.
     uint64_t snapshot_log_bytes;
     uint64_t snapshot_slots;
     uint64_t segment_bytes;       // of a log file, for the disk budget (S10)
