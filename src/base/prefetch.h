@@ -1,7 +1,7 @@
 /*
  * prefetch.h - loads memory into the processor's cache ahead of its use.
  *
- * A request's records have left the cache by the time that it is decided. Where requests are handled
+ * A request's records have left the cache by the time that it is decided. If requests are handled
  * in a known order, the records of the next one can arrive while the current one is served.
  *
  * Thread: any.

@@ -130,8 +130,10 @@ struct write_pack write_queue_pack(struct write_queue *queue,
     struct write_pack pack = {0};
     batch_start(builder);
     // Growing step by step would copy large commands again.
-    (void)buffer_reserve(&builder->bytes, queue->bytes < limits->batch_bytes_max
-                                              ? queue->bytes
+    uint64_t count = (uint64_t)queue->own_count + queue->foreign_count;
+    uint64_t bytes = queue->bytes + count * BATCH_ELEMENT_HEAD_BYTES_MAX;
+    (void)buffer_reserve(&builder->bytes, bytes < limits->batch_bytes_max
+                                              ? bytes
                                               : limits->batch_bytes_max);
     const struct write_item *item = NULL;
     TAILQ_FOREACH(item, &queue->items, in_queue)

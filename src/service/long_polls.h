@@ -61,8 +61,8 @@ static inline bool long_polls_has_held(const struct long_polls *polls)
 
 void long_polls_note_change(struct long_polls *polls, struct cs_view key);
 /*
- * Call after each command with an idempotency key. Wakes its held retries, wherever they are queued, so that they get its
- * stored response (K5).
+ * Call after each command with an idempotency key. Wakes its held retries, wherever they are
+ * queued, so that they get its stored response (K5).
  */
 void long_polls_note_applied(struct long_polls *polls, const struct command *command);
 /* Does nothing for NULL. */

@@ -52,8 +52,8 @@ struct waiter_list { // first in, first out; a waiter is in at most one
 };
 
 /*
- * The parts are ordered by how many requests use them. A request sets and clears only the parts that
- * it needs, and the others stay zero, so a put touches two cache lines of its waiter.
+ * The parts are ordered by how many requests use them. A request sets and clears only the parts
+ * that it needs, and the others stay zero, so a put touches two cache lines of its waiter.
  */
 struct waiter {
     // Every request

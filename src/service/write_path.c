@@ -292,8 +292,8 @@ void write_path_finish(struct write_path *writes,
 {
     enum cs_status status = response->result.status;
     prefetch(waiter->item, 1);
-    prefetch(TAILQ_NEXT(waiter, by_deadline),
-             offsetof(struct waiter, key)); // likely next
+    // Writes are applied in order of arrival, which is usually that of their deadlines.
+    prefetch(TAILQ_NEXT(waiter, by_deadline), offsetof(struct waiter, key));
     if (status == CS_OVERLOADED) {
         responder_finish_text(writes->responder, waiter, CS_OVERLOADED, IDEMPOTENCY_FULL);
         return;

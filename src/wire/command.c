@@ -39,7 +39,6 @@ enum {
     ELEMENT_FIELDS = 4,
     BATCH_HEAD_FORM = 0xdd, // array with a count of four bytes
     BATCH_HEAD_BYTES = 5,
-    ELEMENT_HEAD_BYTES_MAX = 1 + 1 + 9 + 9, // array, seat, boot, request_id
     // A condition and a fencing token repeat keys.
     BRANCHES_OVERHEAD_BYTES_MAX = 192 + LIMIT_KEY_BYTES,
     COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9,
@@ -49,7 +48,7 @@ _Static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
 _Static_assert(COMMAND_OVERHEAD_BYTES_MAX + LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
                    LIMIT_COMMAND_BYTES,
                "the largest command is a legal one");
-_Static_assert(BATCH_HEAD_BYTES + ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <=
+_Static_assert(BATCH_HEAD_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <=
                    LIMIT_ENTRY_BYTES,
                "the largest command fits a batch of its own");
 
@@ -249,8 +248,8 @@ void batch_append(struct batch_builder *builder,
     CHECK(builder->bytes.bytes >= BATCH_HEAD_BYTES);
     CHECK(builder->command_count < LIMIT_BATCH_COMMANDS);
     CHECK(origin->seat < PAXOS_MEMBERS_MAX);
-    uint8_t *to =
-        buffer_reserve(&builder->bytes, ELEMENT_HEAD_BYTES_MAX + packed_command.bytes);
+    uint8_t *to = buffer_reserve(&builder->bytes,
+                                 BATCH_ELEMENT_HEAD_BYTES_MAX + packed_command.bytes);
     to = writer_store_array(to, ELEMENT_FIELDS);
     to = writer_store_u64(to, origin->seat);
     to = writer_store_u64(to, origin->boot);
@@ -261,7 +260,7 @@ void batch_append(struct batch_builder *builder,
 
 size_t batch_bytes_after(const struct batch_builder *builder, size_t packed_command_bytes)
 {
-    return builder->bytes.bytes + ELEMENT_HEAD_BYTES_MAX + packed_command_bytes;
+    return builder->bytes.bytes + BATCH_ELEMENT_HEAD_BYTES_MAX + packed_command_bytes;
 }
 
 struct cs_view batch_seal(struct batch_builder *builder)

@@ -30,6 +30,8 @@ void command_pack(struct cs_buffer *out, const struct command *command);
 size_t command_bytes_max(const struct command *command);
 bool command_unpack(struct reader *reader, struct command *out_command);
 
+enum { BATCH_ELEMENT_HEAD_BYTES_MAX = 1 + 1 + 9 + 9 }; // array, seat, boot, request_id
+
 /* A batch is built by appending elements of already packed commands, then sealing. */
 struct batch_builder {
     struct cs_buffer bytes; // starts with space for the array header

@@ -73,6 +73,33 @@ static void others_are_served_beside_a_heavy_batch(void **state)
     assert_int_equal(rig->port->clients.load.requests, 0);
 }
 
+static void a_batch_is_sent_in_order_and_counted_by_operation(void **state)
+{
+    struct port_rig *rig = *state;
+    static struct traffic traffic;
+    rig->port->settings.traffic = &traffic;
+    void *client = port_rig_connect(rig, ZMQ_DEALER);
+    PORT_RIG_SEND(client, "\x93\x93\x00\xa3get\xa1k\x93\x01\xa3get\xa1k"
+                          "\x94\x02\xa3put\xa1k\xa1v");
+    port_rig_take(rig, 3);
+    for (uint32_t i = 0; i < 3; i++) {
+        port_rig_answer(rig, &rig->taken[(3 - i) % 3], view_of("v", 1));
+    }
+    const msgpack_object *answers = port_rig_read(rig, client);
+    for (uint32_t i = 0; i < 3; i++) {
+        port_rig_assert_answer(&answers->via.array.ptr[i], i, i < 2 ? "ok" : "created");
+    }
+    assert_int_equal(rig->port->clients.load.response_bytes, 0);
+    uint64_t counts[2] = {0};
+    for (uint32_t i = 0; i <= TIMINGS_BOUNDS; i++) {
+        counts[0] += traffic.timings[OP_GET].counts[i];
+        counts[1] += traffic.timings[OP_PUT].counts[i];
+    }
+    assert_int_equal(counts[0], 2);
+    assert_int_equal(counts[1], 1);
+    assert_int_equal(traffic.timings[OP_GET].sum_us, 2 * traffic.timings[OP_PUT].sum_us);
+}
+
 /* The port is closed with the remainder. */
 static void the_parts_of_transactions_count(void **state)
 {
@@ -95,6 +122,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PORT_RIG_TEST(a_batch_of_small_requests_takes_one_turn),
         PORT_RIG_TEST(others_are_served_beside_a_heavy_batch),
+        PORT_RIG_TEST(a_batch_is_sent_in_order_and_counted_by_operation),
         PORT_RIG_TEST(the_parts_of_transactions_count),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

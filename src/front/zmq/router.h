@@ -27,7 +27,8 @@ enum { ROUTERS_MAX = 3 }; // of one engine
 
 struct router_handler {
     void *context;
-    // Takes a request, and may change it. router_respond() takes `client`, and the ticket as the response's id.
+    // Takes a request, and may change it. router_respond() takes `client`, and the ticket as the
+    // response's id.
     void (*take)(void *context, uint64_t client, struct request *request);
     // For CURVE: judges a key, with the `mark` of its handshake (zap.h). Without a mark it asks
     // whether an admitted key is still valid.
