@@ -230,29 +230,33 @@ static void many_lines_leave_together_and_few_at_once(void **state)
 {
     (void)state;
     enum { PUTS_PER_MS = 20, LOAD_MS = 48, LATE_MS = 2 };
-    const struct copy *copy = watch(0, "k", &FROM_NOW_ON);
-    const struct kv *kv = replica_state(nodes->node[0].replica);
+    const uint32_t seat = nodes_run_until_led(nodes);
+    const struct copy *copy = watch(seat, "k", &FROM_NOW_ON);
+    const struct kv *kv = replica_state(nodes->node[seat].replica);
     uint32_t sendings = 0;
+    uint32_t held_ms = 0;
     await_sync(copy);
     for (int ms = 0; ms < LOAD_MS; ms++) {
         uint64_t before = copy->revision;
         for (int i = 0; i < PUTS_PER_MS; i++) {
-            (void)nodes_put(nodes, 0, "k", "v");
+            (void)nodes_put(nodes, seat, "k", "v");
         }
         nodes_run(nodes, 1);
         while (nodes->answer_count > 0) {
             forget_last_answer();
         }
         sendings += copy->revision > before;
+        held_ms += copy->revision < kv_revision(kv);
         assert_in_range(kv_revision(kv) - copy->revision, 0, LATE_MS * PUTS_PER_MS);
     }
+    assert_true(held_ms > 0);
     assert_in_range(sendings, 1, LOAD_MS / LATE_MS + 1);
     nodes_run(nodes, 2 * LATE_MS); // the last ones need no further write
     assert_int_equal(copy->items, LOAD_MS * PUTS_PER_MS);
     nodes_run(nodes, LATE_MS);
     for (int i = 0; i < LATE_MS; i++) {
-        (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
-        nodes_flush(nodes, 0);
+        (void)nodes_await(nodes, nodes_put(nodes, seat, "k", "v"), 1000);
+        nodes_flush(nodes, seat);
         assert_int_equal(copy->revision, kv_revision(kv));
     }
 }
