@@ -278,7 +278,7 @@ uint64_t wal_snapshot_bytes(const struct wal *wal);
 
 /* How a new segment gets its space. Afterwards it reads as zeros in every case (W6). */
 enum wal_fill {
-    WAL_FILL_AT_ONCE, // writes zeros as fast as possible: no commit can be waiting for the disk
+    WAL_FILL_AT_ONCE,  // writes zeros with large calls: no commit waits for the disk
     WAL_FILL_IN_STEPS, // writes zeros with small calls
     WAL_FILL_ALLOCATE, // writes nothing if the file system can do without; else IN_STEPS
 };

@@ -360,7 +360,7 @@ static void with_little_room_the_next_snapshot_waits_for_the_removal(void **stat
 static void without_room_files_are_removed_whole(void **state)
 {
     struct wal_rig *rig = *state;
-    compact_large_segment(rig, 3 * LARGE_SEGMENT_BYTES);
+    compact_large_segment(rig, 4 * LARGE_SEGMENT_BYTES);
     wal_rig_receive_kind(rig, WAL_COMPLETION_COMPACTED);
     const struct files *files = &rig->log->files;
     assert_true(files->open_file(files->context, "log-0000000001", false) < 0);

@@ -27,6 +27,7 @@ int wal_rig_set_up(void **state)
 int wal_rig_tear_down(void **state)
 {
     struct wal_rig *rig = *state;
+    shared_disk_hold_shrinks(&rig->disk, false);
     shared_disk_hold(&rig->disk, false); // a test that failed may have left it so
     shared_disk_hold_syncs(&rig->disk, false);
     (void)wal_thread_stop(&rig->thread);
