@@ -57,7 +57,7 @@ enum {
     LIMIT_RING_BYTES = 8 * 1024 * 1024, // decided payloads, for slightly lagging peers
 
     /* ---- the log on disk ---- */
-    // A snapshot is taken when the log after the last one exceeds this size plus half the size of
+    // A snapshot is taken when the log after the last one exceeds this size plus twice the size of
     // the state (S1).
     LIMIT_LOG_BYTES = 32 * 1024 * 1024,
 
