@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "base/tsan.h"
+#include "front/zmq/chunk.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -61,6 +62,7 @@ static void forget(struct clients *clients, struct client *client)
     connections_forget(&clients->connections, client);
     unread_release(client->unread);
     unread_release(client->events);
+    chunk_release(&client->chunk);
     free(client);
 }
 
@@ -225,16 +227,23 @@ void client_make_response(struct client *client,
                           void *out_message)
 {
     uint64_t all_bytes = bytes.bytes + envelope_bytes;
-    if (client->unread == NULL || is_uncounted(client, all_bytes)) {
+    bool is_last = client->call_count <= 1;
+    if (client->unread != NULL && !is_uncounted(client, all_bytes)) {
+        size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
+                            ? all_bytes
+                            : (size_t)CLIENT_SMALL_RESPONSES * SMALL_RESPONSE_WEIGHT;
+        wrap(client->unread, weight, bytes, out_message);
+    } else if (client->unread != NULL && !is_last &&
+               bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
+        chunk_make_message(&client->chunk, bytes, out_message);
+    } else {
         CHECK(zmq_msg_init_size(out_message, bytes.bytes) == 0);
         memcpy(zmq_msg_data(out_message), bytes.data, bytes.bytes);
         TSAN_HAND_OVER(zmq_msg_data(out_message));
-        return;
     }
-    size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
-                        ? all_bytes
-                        : (size_t)CLIENT_SMALL_RESPONSES * SMALL_RESPONSE_WEIGHT;
-    wrap(client->unread, weight, bytes, out_message);
+    if (is_last) {
+        chunk_release(&client->chunk);
+    }
 }
 
 /* ---- watch events ------------------------------------------------------------------ */

@@ -59,6 +59,7 @@ struct client {
     uint64_t stalled_bytes; // their size when an event was last refused
     struct client_load load;
     uint32_t small_count; // small responses since the last counted one
+    struct chunk *chunk;  // for its next small response; or NULL
     bool has_key;         // it uses CURVE
     uint8_t key[CURVE_KEY_BYTES];
     uint64_t serial; // with a key: that of its connection is at most this
