@@ -9,12 +9,14 @@
 #include <errno.h>
 #include <limits.h>
 #include <linux/futex.h>
+#include <sched.h>
 #include <stdatomic.h>
 #include <sys/syscall.h>
 #include <time.h>
 #include <unistd.h>
 
 enum { NAME_MARK = 'b', BELLS = BELL_ROWS * BELL_ROW_BELLS }; // libzmq's ids begin with 0
+enum { YIELDS = 4 }; // one often returns before most of the woken threads have run
 
 static struct row {
     _Atomic uint32_t futex; // changes after any of the counts
@@ -59,7 +61,7 @@ void bell_set_add(struct bell_set *set, struct cs_view name)
     if (name.bytes == BELL_NAME_BYTES && name.data[0] == NAME_MARK) {
         memcpy(&serial, name.data + 1, sizeof serial);
         set->rows[serial % BELLS / BELL_ROW_BELLS] |= 1u << (serial % BELL_ROW_BELLS);
-        set->has_any = true;
+        set->count++;
     }
 }
 
@@ -75,13 +77,16 @@ static void ring_row(struct row *row, uint32_t mask)
 
 void bell_set_ring(struct bell_set *set)
 {
-    if (!set->has_any) {
+    if (set->count == 0) {
         return;
     }
     for (uint32_t i = 0; i < BELL_ROWS; i++) {
         if (set->rows[i] != 0) {
             ring_row(&rows[i], set->rows[i]);
         }
+    }
+    for (uint32_t i = 0; set->count > 1 && i < YIELDS; i++) {
+        (void)sched_yield();
     }
     *set = (struct bell_set){0};
 }

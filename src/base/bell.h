@@ -24,7 +24,7 @@ struct bell {
 
 struct bell_set { // starts zeroed
     uint32_t rows[BELL_ROWS];
-    bool has_any;
+    uint32_t count;
 };
 
 void bell_init(struct bell *bell);
@@ -33,7 +33,10 @@ void bell_wait(struct bell *bell, uint32_t timeout_ms);
 
 /* Does nothing if `name` is not that of a bell. */
 void bell_set_add(struct bell_set *set, struct cs_view name);
-/* Rings the bells of the set, and empties it. */
+/*
+ * Rings the bells of the set, and empties it. After several, it yields the processor to the woken
+ * threads. If processors are scarce, the engine's next turn then finds their requests together.
+ */
 void bell_set_ring(struct bell_set *set);
 
 #endif
