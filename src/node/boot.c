@@ -22,7 +22,7 @@
 
 enum {
     READY_SEGMENTS = 2, // log segments that are preallocated
-    EAGER_SLOTS = 2,    // one is being synced while the next one travels (A7)
+    EAGER_SLOTS = 1,    // the log syncs one block at a time anyway (A7)
     // The core's intervals, in heartbeats (50 ms by default).
     IDLE_BEATS = 4,
     RESEND_BEATS = 2,
