@@ -15,8 +15,7 @@
 #include <stdlib.h>
 
 enum {
-    BUCKETS_MIN = 2,     // segment 0
-    CACHED_ITEMS = 4096, // so few stay in the processor's cache without prefetching
+    BUCKETS_MIN = 2, // segment 0
     PREFETCHED_BYTES =
         512, // of an item; the processor prefetches the rest of a longer copy
 };
@@ -161,7 +160,7 @@ void hash_index_prefetch(const struct hash_index *index,
         struct item *const *link;
     } searches[KV_PREFETCH_KEYS];
     CHECK(count <= KV_PREFETCH_KEYS);
-    if (index->item_count <= CACHED_ITEMS || count < 2) {
+    if (count < 2) {
         return;
     }
     for (size_t i = 0; i < count; i++) {

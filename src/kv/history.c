@@ -12,6 +12,7 @@
 #include "kv/history.h"
 
 #include "base/check.h"
+#include "base/prefetch.h"
 
 #include <stdlib.h>
 
@@ -188,6 +189,16 @@ static size_t append_old_value(struct history *history, const struct kv_item *ol
     return bytes;
 }
 
+/* The rings are larger than the processor's cache, so each write would wait for memory. */
+static inline __attribute__((always_inline)) void
+prefetch_ahead(const uint8_t *ring, size_t ring_bytes, size_t head_bytes)
+{
+    enum { DISTANCE_BYTES = 1024, SMALL_RECORD_BYTES = 192 };
+    if (head_bytes + DISTANCE_BYTES + SMALL_RECORD_BYTES <= ring_bytes) {
+        prefetch(ring + head_bytes + DISTANCE_BYTES, SMALL_RECORD_BYTES);
+    }
+}
+
 size_t history_append(struct history *history, const struct history_change *change)
 {
     const struct kv_item *item = change->item;
@@ -223,7 +234,10 @@ size_t history_append(struct history *history, const struct history_change *chan
     };
     to = put_view(put_view(to + sizeof(struct header), item->key), item->value);
     put_extras(to, item);
-    return bytes + append_old_value(history, old);
+    bytes += append_old_value(history, old);
+    prefetch_ahead(history->ring, history->ring_bytes, history->head_bytes);
+    prefetch_ahead(history->values, history->values_bytes, history->values_head_bytes);
+    return bytes;
 }
 
 /* ---- reading ------------------------------------------------------------------------- */

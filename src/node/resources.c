@@ -27,7 +27,7 @@ enum {
     MMAP_THRESHOLD_BYTES = 8 * 1024 * 1024,
     // Free memory that may remain at the end of a heap. There are up to eight heaps per core, and
     // malloc_trim() shortens only the first.
-    TRIM_THRESHOLD_BYTES = 2 * 1024 * 1024,
+    TRIM_THRESHOLD_BYTES = 8 * 1024 * 1024,
 };
 
 /* True if all thread limits visible to this process are far above `threads`. */
