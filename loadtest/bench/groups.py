@@ -1,5 +1,6 @@
 """The measurements. Each group is a function that adds samples to a Bench."""
 import base64
+import contextlib
 import itertools
 import json
 import math
@@ -16,6 +17,7 @@ from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetc
 from load import BUILD, Outcome, Workload, find_engine, generate, preload
 
 OURS, BASE = "consens", "d24b885"
+SLICES = 4  # of a run
 
 BATCHED_PUT = Workload("zeromq", "put", 16, 64)
 BATCHED_GET = Workload("zeromq", "get", 16, 64)
@@ -41,6 +43,20 @@ class Bench:
                 print(f"  run {number + 1} of {self.runs}: {system}", file=sys.stderr)
                 yield system
 
+    @property
+    def slice_seconds(self) -> float:
+        return self.seconds / SLICES
+
+    def interleave(self, *systems: str) -> Iterator[str]:
+        """For running systems. A virtual machine's speed changes within seconds, and short turns even that out."""
+        for number in range(self.runs * SLICES):
+            yield from reversed(systems) if number % 2 else systems
+
+    @contextlib.contextmanager
+    def both_releases(self, size: int = 3) -> Iterator[dict[str, Cluster]]:
+        with Consens(self.builds[OURS], size) as ours, Consens(self.builds[BASE], size) as base:
+            yield {OURS: ours, BASE: base}
+
     def add(self, row: str, system: str, **figures: float) -> None:
         for name, value in figures.items():
             self.samples.setdefault(f"{row}.{name}", {}).setdefault(system, []).append(round(value, 3))
@@ -61,8 +77,8 @@ class Bench:
                      other_us=max(us for name, us in outcome.threads_us.items() if name != engine),
                      written_bytes=outcome.written_bytes)
 
-    def measure(self, row: str, system: str, cluster: Cluster, workload: Workload, engine: str = "") -> None:
-        self.record(row, system, generate(cluster, workload, self.seconds), engine)
+    def measure(self, row: str, system: str, cluster: Cluster, workload: Workload) -> None:
+        self.record(row, system, generate(cluster, workload, self.seconds))
 
 
 def read_figure(pattern: str, output: str) -> float:
@@ -72,45 +88,44 @@ def read_figure(pattern: str, output: str) -> float:
     return float(found[1])
 
 
-def measure_redis(bench: Bench) -> None:
-    """redis-benchmark takes a number of requests. A first run finds the number that fills the time."""
-    with Redis(1) as redis:
-        def set_keys(count: float) -> float:
-            return read_figure(r'^"SET","([\d.]+)"', run(
-                "redis-benchmark", "-h", "127.0.0.1", "-p", redis.ports[0], "-t", "set", "-c", 16, "-P", 64, "-d", 100,
-                "-r", 1000, "-n", math.ceil(count / 1024) * 1024, "--csv"))
-        rate = set_keys(set_keys(50000) * bench.seconds)
-    for size in (1, 3):
-        bench.add(f"put_{size}", "Redis", rate=rate)
+def set_redis_keys(redis: Cluster, count: float) -> float:
+    """Returns the rate. redis-benchmark takes a number of requests instead of a time."""
+    return read_figure(r'^"SET","([\d.]+)"', run(
+        "redis-benchmark", "-h", "127.0.0.1", "-p", redis.ports[0], "-t", "set", "-c", 16, "-P", 64, "-d", 100,
+        "-r", 1000, "-n", math.ceil(count / 1024) * 1024, "--csv"))
 
 
 def puts(bench: Bench) -> None:
-    for system in bench.alternate(OURS, "Redis", BASE):
-        if system == "Redis":
-            measure_redis(bench)
-            continue
-        for size in (1, 3, 5):
-            with Consens(bench.builds[system], size) as cluster:
-                bench.measure(f"put_{size}", system, cluster, BATCHED_PUT, find_engine(cluster))
+    for size in (1, 3, 5):
+        with bench.both_releases(size) as clusters, Redis(1) as redis:
+            engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
+            count = set_redis_keys(redis, 50000) * bench.slice_seconds
+            for system in bench.interleave(OURS, BASE, *["Redis"] * (size < 5)):
+                if system == "Redis":
+                    bench.add(f"put_{size}", system, rate=set_redis_keys(redis, count))
+                else:
+                    outcome = generate(clusters[system], BATCHED_PUT, bench.slice_seconds)
+                    bench.record(f"put_{size}", system, outcome, engines[system])
 
 
 def requests(bench: Bench) -> None:
     workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
                  "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET}
-    for system in bench.alternate(OURS, BASE):
-        with Consens(bench.builds[system]) as cluster:
-            engine = find_engine(cluster)
-            for row, workload in workloads.items():
-                bench.measure(row, system, cluster, workload, engine)
+    with bench.both_releases() as clusters:
+        engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
+        for row, workload in workloads.items():
+            for system in bench.interleave(OURS, BASE):
+                bench.record(row, system, generate(clusters[system], workload, bench.slice_seconds), engines[system])
 
 
 def library(bench: Bench) -> None:
     calls = {"library_put": ["put"], "library_put_once": ["put", "--at-most-once", "1"], "library_get": ["get"]}
-    for system in bench.alternate(OURS, BASE):
-        with Consens(bench.builds[system]) as cluster:
-            for row, options in calls.items():
-                output = run(BUILD / "loadtest-library-shared", "--endpoints", cluster.endpoint("zeromq"), "--seconds",
-                             math.ceil(bench.seconds), "--mix", *options, LD_LIBRARY_PATH=str(bench.builds[system]))
+    with bench.both_releases() as clusters:
+        for row, options in calls.items():
+            for system in bench.interleave(OURS, BASE):
+                output = run(BUILD / "loadtest-library-shared", "--endpoints", clusters[system].endpoint("zeromq"),
+                             "--seconds", math.ceil(bench.slice_seconds), "--mix", *options,
+                             LD_LIBRARY_PATH=str(bench.builds[system]))
                 bench.add(row, system, rate=read_figure(r"rate=(\d+)", output))
 
 
