@@ -103,3 +103,14 @@ bool body_discard(struct body *body, uint32_t deadline_ms)
     buffer_fini(&discarded);
     return is_empty;
 }
+
+bool body_skip(struct body *body)
+{
+    if (body->framing.is_chunked) {
+        return false;
+    }
+    body->feed->is_skipping = true;
+    (void)body_discard(body, 0);
+    body->feed->is_skipping = false;
+    return !body->is_pending;
+}

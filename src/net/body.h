@@ -33,4 +33,7 @@ bool body_read(struct body *body,
 /* Discards a small body that arrives in time, or leaves it pending. True: the body was empty. */
 bool body_discard(struct body *body, uint32_t deadline_ms);
 
+/* Makes civetweb count a small body as read, but leaves it unread. False: civetweb expects it. */
+bool body_skip(struct body *body);
+
 #endif

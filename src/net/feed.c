@@ -22,14 +22,18 @@ static bool has_next_request(const struct feed *feed, struct connection *kept)
 static struct connection *await_request(struct feed *feed)
 {
     struct connection *kept = feed->kept;
+    struct connection *taken = feed->admitted;
     feed->kept = NULL;
-    if (kept != NULL && has_next_request(feed, kept)) {
+    feed->admitted = NULL;
+    if (taken == NULL && kept != NULL && has_next_request(feed, kept)) {
         return kept;
     }
     if (kept != NULL) {
         listener_keep(feed->listener, kept);
     }
-    struct connection *taken = queue_take(feed->queue, feed->idle_list);
+    if (taken == NULL) {
+        taken = queue_take(feed->queue, feed->idle_list);
+    }
     feed->is_client_busy =
         taken != NULL && clock_now_ms() < taken->replied_ms + LINGER_MS;
     return taken;
@@ -60,6 +64,10 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
         feed->fed_bytes += bytes;
         return bytes;
     }
+    if (feed->is_skipping) {
+        memset(out, 0, bytes);
+        return bytes;
+    }
     // Until the worker reads the body, civetweb wants more only if the head is incomplete.
     return feed->body_until_ms == 0
                ? 0
@@ -87,12 +95,17 @@ void feed_keep(struct feed *feed)
     feed->serving = NULL;
 }
 
+struct connection *feed_postpone(struct feed *feed)
+{
+    struct connection *postponed = feed->serving;
+    feed->serving = NULL;
+    return postponed;
+}
+
 struct connection *feed_release(struct feed *feed)
 {
-    struct connection *released = feed->serving;
-    feed->serving = NULL;
     feed->is_at_end = true;
-    return released;
+    return feed_postpone(feed);
 }
 
 void feed_restart(struct feed *feed)
@@ -103,6 +116,10 @@ void feed_restart(struct feed *feed)
     if (feed->kept != NULL) {
         listener_keep(feed->listener, feed->kept);
         feed->kept = NULL;
+    }
+    if (feed->admitted != NULL) { // this worker may never read again
+        queue_put(feed->queue, feed->admitted);
+        feed->admitted = NULL;
     }
     feed->is_at_end = false;
 }

@@ -19,10 +19,12 @@ struct feed { // starts zeroed, except the first four
     const atomic_bool *is_ending; // once true, nothing blocks
     struct connection *serving;   // has the current request; or NULL
     struct connection *kept;      // had the last request; or NULL
+    struct connection *admitted;  // has the next request, from pool_leave(); or NULL
     const char *buffer;           // civetweb's, where the head begins
     size_t fed_bytes;             // of the head
     uint64_t body_until_ms;       // the deadline for reading from the socket
     bool is_client_busy;          // its request came soon after the last reply
+    bool is_skipping;             // civetweb gets zeros in place of the body
     bool is_at_end;               // until feed_restart()
     bool is_dismissed;            // no further request will come
 };
@@ -36,6 +38,8 @@ bool feed_write_at_once(const struct feed *feed, struct cs_view bytes);
 
 /* Ends a request that civetweb has read to its last byte, and keeps its connection open. */
 void feed_keep(struct feed *feed);
+/* The same, but the connection passes to the caller, with the request still in its input. */
+struct connection *feed_postpone(struct feed *feed);
 /* Ends any request. Its connection passes to the caller, and civetweb must close its own. */
 struct connection *feed_release(struct feed *feed);
 /* Call when civetweb closes its connection. */

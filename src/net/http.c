@@ -175,6 +175,7 @@ struct http *http_start_fronts(const struct settings *settings,
     queue_init(&http->queue);
     pool_init(&http->regular, settings->http_threads, &http->queue);
     pool_init(&http->long_polls, settings->http_threads, &http->queue);
+    http->queue.is_congested = &http->regular.is_congested;
     (void)mg_init_library(0);
     if (!start_threads(http, sockets)) {
         char what[TEXT_BYTES];

@@ -14,6 +14,7 @@
 #include <errno.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
+#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -22,6 +23,7 @@ enum {
     BUSY_TURNS_MAX = 16, // in a row without a step of a handshake
     TICK_MS = 100,       // the precision of the deadlines
     RETRY_MS = 10,       // while no connection can be accepted
+    PACE_MS = 2, // between turns while the queue is paced, so that requests gather
     DISCARD_BYTES = 64 * 1024,
 };
 
@@ -234,18 +236,19 @@ static void step_handshake(struct listener *listener, struct connection *connect
     CHECK(pthread_mutex_unlock(&listener->lock) == 0);
 }
 
-// Returns whether another handshake can begin at once.
+// Returns whether another step may be possible at once.
 static bool step_handshakes(struct listener *listener)
 {
     struct connection *connection = handshakes_take_ready(&listener->handshakes);
-    if (connection != NULL) {
+    bool was_ready = connection != NULL;
+    if (was_ready) {
         step_handshake(listener, connection);
     }
     connection = handshakes_find_next(&listener->handshakes);
     if (connection != NULL) {
         step_handshake(listener, connection);
     }
-    return handshakes_find_next(&listener->handshakes) != NULL ||
+    return was_ready || handshakes_find_next(&listener->handshakes) != NULL ||
            handshakes_find_stalled(&listener->handshakes) != NULL;
 }
 
@@ -432,12 +435,13 @@ static void *run(void *context)
     struct epoll_event events[EVENTS_MAX];
     bool must_accept = false;
     bool has_handshake = false;
+    bool is_paced = false;
     uint32_t busy_turns = 0;
     for (uint32_t turn = 0; !atomic_load(&listener->is_ending); turn++) {
         int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
-        int count =
-            epoll_wait(listener->poll, events, EVENTS_MAX, has_handshake ? 0 : wait_ms);
+        wait_ms = has_handshake || is_paced ? 0 : wait_ms;
+        int count = epoll_wait(listener->poll, events, EVENTS_MAX, wait_ms);
         CHECK(pthread_mutex_lock(&listener->lock) == 0);
         for (int i = 0; i < count; i++) {
             take_event(listener, events[i].data.ptr);
@@ -449,6 +453,10 @@ static void *run(void *context)
         // Requests may be among the events that are still pending, so those come first.
         busy_turns = count == EVENTS_MAX ? (busy_turns + 1) % BUSY_TURNS_MAX : 0;
         has_handshake = busy_turns > 0 || step_handshakes(listener);
+        is_paced = queue_pace(listener->queue);
+        if (is_paced && !has_handshake) {
+            (void)nanosleep(&(struct timespec){.tv_nsec = PACE_MS * 1000000L}, NULL);
+        }
     }
     return NULL;
 }

@@ -27,21 +27,31 @@ bool pool_enter(struct pool *pool)
     return is_admitted;
 }
 
+static void count_waiting(struct pool *pool, uint32_t count)
+{
+    pool->waiting_count = count;
+    atomic_store(&pool->is_congested, count >= pool->size);
+}
+
+static void end_wait(struct pool *pool, struct connection *connection)
+{
+    TAILQ_REMOVE(&pool->waiting, connection, links);
+    count_waiting(pool, pool->waiting_count - 1);
+}
+
 // The place passes directly to a waiting request, so that no later one can overtake it.
-void pool_leave(struct pool *pool)
+struct connection *pool_leave(struct pool *pool)
 {
     CHECK(pthread_mutex_lock(&pool->lock) == 0);
     struct connection *next = TAILQ_FIRST(&pool->waiting);
     if (next != NULL) {
-        TAILQ_REMOVE(&pool->waiting, next, links);
+        end_wait(pool, next);
+        next->pool = pool;
     } else {
         CHECK(atomic_fetch_sub(&pool->count, 1) > 0);
     }
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
-    if (next != NULL) {
-        next->pool = pool;
-        queue_put(pool->queue, next);
-    }
+    return next;
 }
 
 void pool_await(struct pool *pool, struct connection *connection)
@@ -51,6 +61,7 @@ void pool_await(struct pool *pool, struct connection *connection)
     if (!is_admitted) {
         connection->since_ms = clock_now_ms();
         TAILQ_INSERT_TAIL(&pool->waiting, connection, links);
+        count_waiting(pool, pool->waiting_count + 1);
     }
     CHECK(pthread_mutex_unlock(&pool->lock) == 0);
     if (is_admitted) {
@@ -66,7 +77,7 @@ void pool_expire(struct pool *pool, uint64_t patience_ms)
     uint64_t now_ms = clock_now_ms();
     while ((oldest = TAILQ_FIRST(&pool->waiting)) != NULL &&
            now_ms - oldest->since_ms >= patience_ms) {
-        TAILQ_REMOVE(&pool->waiting, oldest, links);
+        end_wait(pool, oldest);
         oldest->is_overdue = true;
         queue_put(pool->queue, oldest);
     }

@@ -34,26 +34,75 @@ static struct idle_worker *claim(struct idle_list *list)
     return idle;
 }
 
+static struct connection *take_first(struct queue *queue)
+{
+    struct connection *first = TAILQ_FIRST(&queue->ready);
+    TAILQ_REMOVE(&queue->ready, first, links);
+    (void)atomic_fetch_sub(&queue->count, 1);
+    return first;
+}
+
+// NULL: no worker is idle.
+static struct idle_list *find_idle(const struct queue *queue)
+{
+    struct idle_list *list = queue->lists;
+    while (list != NULL && list->count == 0) {
+        list = list->next;
+    }
+    return list;
+}
+
+static bool lacks_workers(const struct queue *queue)
+{
+    return !TAILQ_EMPTY(&queue->ready) && find_idle(queue) == NULL;
+}
+
+// Gives the first connection to an idle worker, whom the caller wakes. NULL: either is missing.
+static struct idle_worker *assign(struct queue *queue)
+{
+    if (TAILQ_EMPTY(&queue->ready)) {
+        return NULL;
+    }
+    struct idle_list *list = find_idle(queue);
+    if (list == NULL) {
+        CHECK(!queue->wants_backlog || pthread_cond_signal(&queue->changed) == 0);
+        return NULL;
+    }
+    struct idle_worker *idle = claim(list);
+    idle->connection = take_first(queue);
+    return idle;
+}
+
+static void wake(struct idle_worker *idle)
+{
+    CHECK(idle == NULL || sem_post(&idle->woken) == 0);
+}
+
 void queue_put(struct queue *queue, struct connection *connection)
 {
-    struct idle_worker *idle = NULL;
     CHECK(pthread_mutex_lock(&queue->lock) == 0);
-    for (struct idle_list *list = queue->lists; list != NULL && idle == NULL;
-         list = list->next) {
-        idle = claim(list);
-    }
-    if (idle == NULL) {
-        TAILQ_INSERT_TAIL(&queue->ready, connection, links);
-        (void)atomic_fetch_add(&queue->count, 1);
-    }
-    if (idle == NULL && queue->wants_backlog) {
-        CHECK(pthread_cond_signal(&queue->changed) == 0);
-    }
+    TAILQ_INSERT_TAIL(&queue->ready, connection, links);
+    (void)atomic_fetch_add(&queue->count, 1);
+    struct idle_worker *idle = queue->is_paced ? NULL : assign(queue);
     CHECK(pthread_mutex_unlock(&queue->lock) == 0);
-    if (idle != NULL) {
-        idle->connection = connection;
-        CHECK(sem_post(&idle->woken) == 0);
+    wake(idle);
+}
+
+bool queue_pace(struct queue *queue)
+{
+    bool is_paced = queue->is_congested != NULL && atomic_load(queue->is_congested);
+    if (!is_paced && !queue->is_paced) { // only this thread writes it
+        return false;
     }
+    struct idle_worker *idle = NULL;
+    do {
+        CHECK(pthread_mutex_lock(&queue->lock) == 0);
+        queue->is_paced = is_paced;
+        idle = assign(queue);
+        CHECK(pthread_mutex_unlock(&queue->lock) == 0);
+        wake(idle);
+    } while (idle != NULL && !is_paced);
+    return is_paced;
 }
 
 struct connection *queue_take(struct queue *queue, struct idle_list *list)
@@ -67,9 +116,7 @@ struct connection *queue_take(struct queue *queue, struct idle_list *list)
         list->count++;
         list->since_ms = clock_now_ms();
     } else if (list->is_active) {
-        idle.connection = TAILQ_FIRST(&queue->ready);
-        TAILQ_REMOVE(&queue->ready, idle.connection, links);
-        (void)atomic_fetch_sub(&queue->count, 1);
+        idle.connection = take_first(queue);
     }
     CHECK(pthread_mutex_unlock(&queue->lock) == 0);
     while (must_wait) {
@@ -84,7 +131,7 @@ static void dismiss(struct idle_list *list)
     struct idle_worker *idle = NULL;
     list->is_active = false;
     while ((idle = claim(list)) != NULL) {
-        CHECK(sem_post(&idle->woken) == 0);
+        wake(idle);
     }
 }
 
@@ -128,6 +175,14 @@ bool queue_maybe_dismiss(struct queue *queue,
     return is_unused;
 }
 
+bool queue_has_backlog(struct queue *queue)
+{
+    CHECK(pthread_mutex_lock(&queue->lock) == 0);
+    bool has_backlog = lacks_workers(queue);
+    CHECK(pthread_mutex_unlock(&queue->lock) == 0);
+    return has_backlog;
+}
+
 bool queue_watch(struct queue *queue, bool wants_backlog)
 {
     struct timespec until;
@@ -136,8 +191,7 @@ bool queue_watch(struct queue *queue, bool wants_backlog)
     until.tv_sec++;
     CHECK(pthread_mutex_lock(&queue->lock) == 0);
     queue->wants_backlog = wants_backlog;
-    while (error == 0 && !queue->is_closed &&
-           (!wants_backlog || TAILQ_EMPTY(&queue->ready))) {
+    while (error == 0 && !queue->is_closed && !(wants_backlog && lacks_workers(queue))) {
         error = pthread_cond_timedwait(&queue->changed, &queue->lock, &until);
     }
     queue->wants_backlog = false;

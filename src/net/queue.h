@@ -29,13 +29,21 @@ struct queue {
     struct connection_list ready;
     struct idle_list *lists;
     bool is_closed;
+    bool is_paced;
     bool wants_backlog;
-    atomic_uint count; // of `ready`; may be read without the lock
+    atomic_uint count;               // of `ready`; may be read without the lock
+    const atomic_bool *is_congested; // see queue_pace(); or NULL
 };
 
 void queue_init(struct queue *queue);
 /* Takes the connection. */
 void queue_put(struct queue *queue, struct connection *connection);
+/*
+ * For the listener. While *is_congested, most requests will only wait for admission, so one worker
+ * suffices for many. The queue is then paced: queue_put() wakes no worker, and each call of this
+ * function wakes one. True: call again within milliseconds, because that worker may block.
+ */
+bool queue_pace(struct queue *queue);
 /* Waits for a connection, which the caller then owns. NULL: the list or the queue has ended. */
 struct connection *queue_take(struct queue *queue, struct idle_list *list);
 /* Ends all waits. The connections that are left stay in `ready`. */
@@ -50,7 +58,9 @@ bool queue_maybe_dismiss(struct queue *queue,
                          struct idle_list *list,
                          uint32_t size,
                          uint64_t idle_ms);
-/* Sleeps for a second, or with `wants_backlog` until a connection waits. False: it is closed. */
+/* Whether a connection waits while no worker is idle. */
+bool queue_has_backlog(struct queue *queue);
+/* Sleeps for a second, or with `wants_backlog` until there is one. False: it is closed. */
 bool queue_watch(struct queue *queue, bool wants_backlog);
 
 #endif

@@ -81,7 +81,7 @@ static void *run(void *context)
     while (queue_watch(queue, find_vacant(all) != NULL)) {
         struct slot *vacant = find_vacant(all);
         (void)nanosleep(&pause, NULL);
-        if (vacant != NULL && atomic_load(&queue->count) > 0) {
+        if (vacant != NULL && queue_has_backlog(queue)) {
             grow(all, vacant);
         } else {
             shrink(all);

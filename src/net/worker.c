@@ -110,7 +110,8 @@ static void call_fini(const struct call *call)
         buffer_fini(&call->connection->body);
     }
     if (call->pool != NULL) {
-        pool_leave(call->pool);
+        CHECK(worker->feed.admitted == NULL);
+        worker->feed.admitted = pool_leave(call->pool);
     }
 }
 
@@ -178,10 +179,12 @@ static bool admit(struct call *call, enum http_pool wanted)
         call->full_pool = pool;
         return false;
     }
-    return refuse_and_close(&call->refusal, CS_OVERLOADED,
-                            "this node is already serving %u %s: try again, use "
-                            "another node, or raise server/http/threads",
-                            pool->size, is_long_poll ? "long polls" : "requests");
+    (void)refuse(&call->refusal, CS_OVERLOADED,
+                 "this node is already serving %u %s: try again, use "
+                 "another node, or raise server/http/threads",
+                 pool->size, is_long_poll ? "long polls" : "requests");
+    call->refusal.must_close = !call->request.has_whole_body;
+    return false;
 }
 
 // The listener holds the connection under its limits for incomplete heads.
@@ -340,6 +343,16 @@ static void suspend(struct call *call, struct http_wait *wait)
     waits_add(worker->http->waits, release(call));
 }
 
+// Keeps civetweb's connection if possible, because a new one costs two thread switches.
+static void await_admission(struct call *call)
+{
+    bool can_go_on =
+        call->body.framing.is_keep_alive && is_head_exact(call) && body_skip(&call->body);
+    call_fini(call);
+    pool_await(call->full_pool,
+               can_go_on ? feed_postpone(&call->worker->feed) : release(call));
+}
+
 static void serve(struct http_worker *worker,
                   struct mg_connection *conn,
                   const struct mg_request_info *info)
@@ -359,8 +372,7 @@ static void serve(struct http_worker *worker,
     call.request.has_whole_body = has_whole_body(&call);
     const struct http_reply *reply = run_handler(&call);
     if (call.full_pool != NULL) {
-        call_fini(&call);
-        pool_await(call.full_pool, release(&call));
+        await_admission(&call);
     } else if (call.awaits_body) {
         call_fini(&call);
         connection_await_body(call.connection, (size_t)call.body.framing.content_bytes);

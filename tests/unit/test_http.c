@@ -223,7 +223,7 @@ static void keys_that_wait_leave_a_worker_for_the_rest(void **state)
             &response);
     assert_int_equal(response.status, 429);
     assert_string_equal(response_field(&response, "Retry-After"), "1");
-    assert_string_equal(response_field(&response, "Connection"), "close");
+    assert_string_equal(response_field(&response, "Connection"), "keep-alive");
     assert_non_null(strstr(response_text(&response), "server/http/threads"));
     assert_int_equal(rig_seen_count(&rig), FEW_THREADS - 1);
     struct response ready = {.result.status = CS_OK};

@@ -35,7 +35,7 @@ static void the_share_is_not_exceeded(void **state)
     (void)state;
     fill(3);
     assert_false(pool_enter(&pool));
-    pool_leave(&pool);
+    assert_null(pool_leave(&pool));
     assert_true(pool_enter(&pool));
     assert_false(pool_enter(&pool));
 }
@@ -48,11 +48,13 @@ static void waiting_requests_are_admitted_in_order(void **state)
     pool_await(&pool, &waiting[0]);
     pool_await(&pool, &waiting[1]);
     for (int i = 0; i < 2; i++) {
-        pool_leave(&pool);
+        assert_true(atomic_load(&pool.is_congested));
+        assert_ptr_equal(pool_leave(&pool), &waiting[i]);
+        assert_ptr_equal(waiting[i].pool, &pool);
         assert_false(pool_enter(&pool));
-        expect_next(&waiting[i], &pool);
     }
-    pool_leave(&pool);
+    assert_false(atomic_load(&pool.is_congested));
+    assert_null(pool_leave(&pool));
     pool_await(&pool, &waiting[2]);
     expect_next(&waiting[2], &pool);
 }
@@ -67,6 +69,7 @@ static void a_wait_for_admission_ends(void **state)
     assert_int_equal(atomic_load(&queue.count), 0);
     pool_expire(&pool, 0);
     expect_next(&waiting, NULL);
+    assert_false(atomic_load(&pool.is_congested));
 }
 
 int main(void)

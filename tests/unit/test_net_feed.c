@@ -1,7 +1,9 @@
 // also under: tsan
 // One civetweb worker serves many clients. No byte of one may reach the request of another.
+#include "net/worker.h"
 #include "unit/support/http_rig.h"
 
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <sys/socket.h>
@@ -69,11 +71,69 @@ static void a_pipelined_request_survives_a_change_of_worker(void **state)
     (void)close(client);
 }
 
+// Admitted and waiting.
+static uint32_t count_requests(void)
+{
+    struct pool *pool = &rig.http->regular;
+    assert_int_equal(pthread_mutex_lock(&pool->lock), 0);
+    uint32_t count = atomic_load(&pool->count) + pool->waiting_count;
+    assert_int_equal(pthread_mutex_unlock(&pool->lock), 0);
+    return count;
+}
+
+static void await_requests(uint32_t count)
+{
+    for (int i = 0; i < RIG_PATIENCE_MS && count_requests() != count; i++) {
+        (void)poll(NULL, 0, 1);
+    }
+    assert_int_equal(count_requests(), count);
+}
+
+// The pool has one place. A request keeps it until the rest of its body arrives.
+static void requests_that_wait_for_admission_keep_their_order_and_bodies(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *start;
+        const char *rest;
+        const char *value;
+    } rows[] = {
+        {PUT "Content-Length: 3\r\n\r\n", "one", "one"},
+        {PUT "Content-Length: 3\r\n\r\nt", "wo", "two"},
+        {PUT "Transfer-Encoding: chunked\r\n\r\n1\r\ns\r\n", "2\r\nix\r\n0\r\n\r\n",
+         "six"},
+        {PUT "Connection: close\r\nContent-Length: 3\r\n\r\nte", "n", "ten"},
+        {PUT "Content-Length: 3\r\n\r\nend" VERSION, "", "end"},
+    };
+    enum { ROWS = sizeof rows / sizeof *rows };
+    int clients[ROWS];
+    await_requests(0);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        clients[i] = rig_connect(&rig);
+        rig_send_text(clients[i], rows[i].start);
+        await_requests(i + 1);
+    }
+    rig_ask(&rig, VERSION, &response);
+    assert_int_equal(response.status, 200);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        rig_send_text(clients[i], rows[i].rest);
+        expect(clients[i], 200);
+        if (i != ROWS - 2) { // the last request follows that one at once
+            assert_memory_equal(rig_seen(&rig)->value.data, rows[i].value, 3);
+        }
+    }
+    expect(clients[ROWS - 1], 200);
+    for (uint32_t i = 0; i < ROWS; i++) {
+        (void)close(clients[i]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_rest_of_a_request_never_precedes_another_clients),
         cmocka_unit_test(a_pipelined_request_survives_a_change_of_worker),
+        cmocka_unit_test(requests_that_wait_for_admission_keep_their_order_and_bodies),
     };
     const struct response updated = {.result.status = CS_UPDATED};
     rig_start_with(&rig, 1);
