@@ -3,20 +3,40 @@
 #include "base/clock.h"
 
 #include <poll.h>
+#include <sched.h>
 
 // A busy client's next request arrives within this time. Waiting for it on the same worker saves
 // two thread switches.
 enum { LINGER_MS = 100 };
+// A worker first yields its processor, but only while several other requests are in progress.
+enum { YIELDS = 2, YIELD_SERVING_MIN = 4 };
+
+// If processors are scarce, the request often arrives while other threads run. That is cheaper than
+// sleeping: nobody has to wake this worker, and it does not preempt the engine.
+static void linger(const struct feed *feed, struct connection *kept)
+{
+    struct pollfd polled = {.fd = kept->descriptor, .events = POLLIN};
+    for (int i = 0; i < YIELDS && atomic_load(feed->serving_count) >= YIELD_SERVING_MIN;
+         i++) {
+        (void)sched_yield();
+        if (!connection_receive_head(kept) || kept->head_bytes > 0) {
+            return;
+        }
+    }
+    if (poll(&polled, 1, LINGER_MS) > 0) {
+        (void)connection_receive_head(kept);
+    }
+}
 
 static bool has_next_request(const struct feed *feed, struct connection *kept)
 {
-    struct pollfd polled = {.fd = kept->descriptor, .events = POLLIN};
     if (atomic_load(&feed->queue->count) > 0 || atomic_load(feed->is_ending)) {
         return false; // others were first
     }
-    return kept->head_bytes > 0 ||
-           (feed->is_client_busy && poll(&polled, 1, LINGER_MS) > 0 &&
-            connection_receive_head(kept) && kept->head_bytes > 0);
+    if (kept->head_bytes == 0 && feed->is_client_busy) {
+        linger(feed, kept);
+    }
+    return kept->head_bytes > 0;
 }
 
 static struct connection *await_request(struct feed *feed)

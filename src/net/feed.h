@@ -12,21 +12,22 @@
 
 #include "net/listener.h"
 
-struct feed { // starts zeroed, except the first four
+struct feed { // starts zeroed, except the first five
     struct listener *listener;
     struct queue *queue;
     struct idle_list *idle_list;
-    const atomic_bool *is_ending; // once true, nothing blocks
-    struct connection *serving;   // has the current request; or NULL
-    struct connection *kept;      // had the last request; or NULL
-    struct connection *admitted;  // has the next request, from pool_leave(); or NULL
-    const char *buffer;           // civetweb's, where the head begins
-    size_t fed_bytes;             // of the head
-    uint64_t body_until_ms;       // the deadline for reading from the socket
-    bool is_client_busy;          // its request came soon after the last reply
-    bool is_skipping;             // civetweb gets zeros in place of the body
-    bool is_at_end;               // until feed_restart()
-    bool is_dismissed;            // no further request will come
+    const atomic_uint *serving_count; // of all workers
+    const atomic_bool *is_ending;     // once true, nothing blocks
+    struct connection *serving;       // has the current request; or NULL
+    struct connection *kept;          // had the last request; or NULL
+    struct connection *admitted;      // has the next request, from pool_leave(); or NULL
+    const char *buffer;               // civetweb's, where the head begins
+    size_t fed_bytes;                 // of the head
+    uint64_t body_until_ms;           // the deadline for reading from the socket
+    bool is_client_busy;              // its request came soon after the last reply
+    bool is_skipping;                 // civetweb gets zeros in place of the body
+    bool is_at_end;                   // until feed_restart()
+    bool is_dismissed;                // no further request will come
 };
 
 /* civetweb's recv(), for seam.h. Without a current request, it waits for one. */

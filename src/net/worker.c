@@ -41,6 +41,7 @@ struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
     worker->feed = (struct feed){.listener = http->listener,
                                  .queue = &http->queue,
                                  .idle_list = idle_list,
+                                 .serving_count = &http->serving_count,
                                  .is_ending = &http->is_ending};
     parse_allow_tabs();
     return worker;
