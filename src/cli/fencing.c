@@ -135,7 +135,7 @@ void fencing_wait(const char *innermost,
                   const consens_request_t *request)
 {
     (void)consens_future_get(future);
-    struct consens_answer *answer = &future->outcome.answer;
+    struct consens_answer *answer = &future->outcome->answer;
     if (!needs_txn(innermost, request)) {
         return;
     }

@@ -66,25 +66,13 @@ void batches_fini(struct try_batch *batch)
     buffer_fini(&batch->requests);
 }
 
-/* ---- responses ---- */
-
-struct response_reader batches_open_responses(struct cs_view message)
+uint32_t batches_take_header(struct cs_view *message)
 {
-    struct reader inside = reader_over(message, false);
-    uint32_t count = reader_take_array(&inside, 1, BATCH_TRIES_MAX);
-    return reader_is_at_array(&inside)
-               ? (struct response_reader){inside, count}
-               : (struct response_reader){reader_over(message, false), 1};
-}
-
-struct cs_view batches_take_response(struct response_reader *reader)
-{
-    struct reader *rest = &reader->rest;
-    size_t from = rest->at;
-    if (--reader->count == 0) {
-        rest->at = rest->bytes.bytes; // the last response must end with the message
-    } else {
-        reader_skip(rest);
+    struct reader reader = reader_over(*message, false);
+    uint32_t count = reader_take_array(&reader, 1, BATCH_TRIES_MAX);
+    if (!reader_is_at_array(&reader)) {
+        return 1;
     }
-    return reader_since(rest, from);
+    *message = view_of(message->data + reader.at, reader_bytes_left(&reader));
+    return count;
 }

@@ -48,13 +48,7 @@ bool batches_send(const struct try_batch *batch,
 void batches_clear(struct try_batch *batch);
 void batches_fini(struct try_batch *batch);
 
-struct response_reader { // of one received message, which may also be a plain response
-    struct reader rest;
-    uint32_t count; // responses that are left; at first at least 1
-};
-
-struct response_reader batches_open_responses(struct cs_view message);
-/* The bytes of the next response; empty if the message is malformed. */
-struct cs_view batches_take_response(struct response_reader *reader);
+/* Takes the header off a received batch and returns its count; 1 for a plain response. */
+uint32_t batches_take_header(struct cs_view *message);
 
 #endif

@@ -157,6 +157,8 @@ void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms)
             lose_try(calls, future, calls->links.items[link].error, now_ms);
         }
     }
+    calls->links.items[link].batch_count = 0;
+    calls->links.items[link].has_rejected = false;
     links_avoid(&calls->links, link);
     calls->must_scan = true;
 }
@@ -189,7 +191,7 @@ get_number(struct calls *calls, struct consens_future *future, uint64_t now_ms)
     return false;
 }
 
-/* The link's queue was full, so the last try was not sent. */
+/* The last try had no effect: the link's queue was full, or the node rejected its batch. */
 static void take_back(struct calls *calls, struct call *call, uint64_t now_ms)
 {
     call->is_held = false;
@@ -204,7 +206,7 @@ static void send_batch(struct calls *calls, struct try_batch *batch, uint64_t no
     }
     struct link *link = &calls->links.items[batch->link];
     bool is_sent = batches_send(batch, link, &calls->packed);
-    link->has_sent_batch = link->has_sent_batch || batch->count > 1;
+    link->batch_count += is_sent && batch->count > 1 ? 1 : 0;
     for (uint32_t i = 0; i < batch->count; i++) {
         struct consens_future *future = tries_find(&calls->tries, batch->ids[i]);
         if (future != NULL && is_sent) {
@@ -342,6 +344,7 @@ static void scan_opener(struct calls *calls, uint64_t now_ms)
         struct consens_request *request = request_of(OP_SESSION, NULL, 0, NULL, 0);
         calls->opener =
             future_new(calls->client, request, now_ms + request->base.timeout_ms);
+        consens_request_destroy(&request);
         calls->opener->is_in_flight = true;          // only the I/O thread knows it
         calls->growth_ms = now_ms + GROWTH_PAUSE_MS; // until it succeeds
         calls_take(calls, calls->opener);
@@ -408,10 +411,40 @@ void calls_complete_all(struct calls *calls)
 /* ---- responses --------------------------------------------------------------------- */
 
 /*
- * A node has rejected a whole message, so its response has no id. The response can be matched only
- * if exactly one call is outstanding on this link, and no batch can be meant. Otherwise the
- * rejected tries time out.
+ * The rejection of a batch has no id. But each batch gets one message in return, so when all have
+ * arrived, the merged tries that still lack a response are those that were rejected.
  */
+void calls_end_batch(struct calls *calls, uint32_t link, uint64_t now_ms)
+{
+    struct link *item = &calls->links.items[link];
+    struct consens_future *future = NULL;
+    item->batch_count -= item->batch_count > 0 ? 1 : 0;
+    if (item->batch_count > 0 || !item->has_rejected) {
+        return;
+    }
+    item->has_rejected = false;
+    TAILQ_FOREACH(future, &calls->active, call.links)
+    {
+        struct call *call = &future->call;
+        if (call->state == CALL_SENT && call->link == link && call->is_merged) {
+            take_back(calls, call, now_ms);
+        }
+    }
+}
+
+static void reject_batch(struct calls *calls,
+                         uint32_t link,
+                         const struct response *response,
+                         uint64_t now_ms)
+{
+    links_avoid(&calls->links, link); // so that no further batch follows
+    if (response->applied == CS_APPLIED_NO) {
+        calls->links.items[link].has_rejected = true;
+        calls_end_batch(calls, link, now_ms);
+    }
+}
+
+/* Any other response without an id can be matched only if one call is outstanding on the link. */
 static struct consens_future *find_only(const struct calls *calls, uint32_t link)
 {
     struct consens_future *found = NULL;
@@ -424,7 +457,7 @@ static struct consens_future *find_only(const struct calls *calls, uint32_t link
             found = future;
         }
     }
-    return count == 1 && !calls->links.items[link].has_sent_batch ? found : NULL;
+    return count == 1 ? found : NULL;
 }
 
 static void complete_with_session(struct calls *calls, const struct response *response)
@@ -494,6 +527,10 @@ void calls_receive(struct calls *calls,
                    uint64_t now_ms)
 {
     bool has_no_id = response->id == 0;
+    if (has_no_id && calls->links.items[link].batch_count > 0) {
+        reject_batch(calls, link, response, now_ms);
+        return;
+    }
     struct consens_future *future =
         has_no_id ? find_only(calls, link) : tries_find(&calls->tries, response->id);
     holds_note_response(&calls->links.items[link], response, now_ms);
@@ -534,9 +571,7 @@ void calls_receive(struct calls *calls,
         calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
     }
     if (future != calls->opener) {
-        struct outcome outcome =
-            outcome_from_reply(response, calls->links.items[link].endpoint);
-        complete(calls, future, &outcome);
+        complete_with_result(calls, future, response, calls->links.items[link].endpoint);
     } else if (response->session != 0) {
         complete_with_session(calls, response);
     }

@@ -67,6 +67,8 @@ void calls_receive(struct calls *calls,
                    uint32_t link,
                    const struct response *response,
                    uint64_t now_ms);
+/* All responses of a batch have been handled. */
+void calls_end_batch(struct calls *calls, uint32_t link, uint64_t now_ms);
 /* The link has failed: the calls sent over it will get no response. */
 void calls_lose_link(struct calls *calls, uint32_t link, uint64_t now_ms);
 /* Completes all calls because the client is closing. */

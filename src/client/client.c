@@ -5,6 +5,7 @@
 #include "base/spare.h"
 
 #include <limits.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <unistd.h>
@@ -23,12 +24,9 @@ bool client_take_submitted(struct consens_client *client)
 {
     struct calls *calls = client->calls;
     struct future_list list = STAILQ_HEAD_INITIALIZER(list);
-    uint64_t count = 0;
     client_lock(client);
-    if (client->is_woken) {
-        client->is_woken = false;
-        CHECK(read(client->wake_descriptor, &count, sizeof count) > 0);
-    }
+    client->is_woken = false;
+    client->is_polling = false;
     calls->must_scan = calls->must_scan || client->has_cancelled;
     client->has_cancelled = false;
     STAILQ_CONCAT(&list, &client->submitted);
@@ -45,15 +43,19 @@ bool client_take_submitted(struct consens_client *client)
 /* Returns false at the first response that is invalid. */
 static bool take_responses(struct calls *calls, uint32_t index, uint64_t now_ms)
 {
-    struct response_reader reader = batches_open_responses(
-        view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message)));
-    while (reader.count > 0) {
+    struct cs_view rest =
+        view_of(zmq_msg_data(&calls->message), zmq_msg_size(&calls->message));
+    uint32_t count = batches_take_header(&rest);
+    for (uint32_t i = 1; i <= count; i++) {
         struct response response;
-        if (!response_unpack(batches_take_response(&reader), &response) ||
+        if (!response_take(&rest, &response) || (i == count && rest.bytes > 0) ||
             !outcome_can_decode(&response)) {
             return false;
         }
         calls_receive(calls, index, &response, now_ms);
+    }
+    if (count > 1) {
+        calls_end_batch(calls, index, now_ms);
     }
     return true;
 }
@@ -103,7 +105,9 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
     }
     enum link_state before = link->state;
     bool is_healthy = receive(calls, index, now_ms);
-    if (is_healthy && !link_poll(link, now_ms)) {
+    bool has_no_event = link->is_monitor_quiet;
+    link->is_monitor_quiet = false;
+    if (is_healthy && !has_no_event && !link_poll(link, now_ms)) {
         const char *error = link->error;
         (void)receive(calls, index, now_ms);
         link->error = error;
@@ -144,27 +148,73 @@ uint64_t client_next_ms(const struct consens_client *client)
     return until_ms;
 }
 
-static void wait_for_events(const struct consens_client *client)
+static struct pollfd poll_item_of(void *socket)
 {
-    const struct links *links = &client->calls->links;
-    zmq_pollitem_t items[ITEMS_MAX] = {
-        {.fd = client->wake_descriptor, .events = ZMQ_POLLIN}};
-    int count = 1;
-    for (uint32_t i = 0; i < links->count; i++) {
-        const struct link *link = &links->items[i];
-        if (link->state == LINK_CLOSED) {
-            continue;
-        }
-        items[count++] = (zmq_pollitem_t){.socket = link->dealer, .events = ZMQ_POLLIN};
-        items[count++] = (zmq_pollitem_t){.socket = link->monitor, .events = ZMQ_POLLIN};
-    }
+    struct pollfd item = {.events = POLLIN};
+    size_t bytes = sizeof item.fd;
+    CHECK(zmq_getsockopt(socket, ZMQ_FD, &item.fd, &bytes) == 0);
+    return item;
+}
+
+/* After false, the socket's descriptor signals the next message, unless the socket is used. */
+static bool may_have_input(void *socket)
+{
+    int events = 0;
+    size_t bytes = sizeof events;
+    return zmq_getsockopt(socket, ZMQ_EVENTS, &events, &bytes) != 0 ||
+           (events & ZMQ_POLLIN) != 0;
+}
+
+/* For poll(). Unless it is 0, client_wake() signals the eventfd from now on. */
+static int begin_sleep(struct consens_client *client)
+{
     uint64_t until_ms = client_next_ms(client);
     uint64_t now_ms = clock_now_ms(); // callbacks may have taken long
     uint64_t wait_ms = until_ms > now_ms ? until_ms - now_ms : 0;
-    if (links_are_resolving(links) && wait_ms > LOOKUP_POLL_MS) {
+    if (links_are_resolving(&client->calls->links) && wait_ms > LOOKUP_POLL_MS) {
         wait_ms = LOOKUP_POLL_MS;
     }
-    (void)zmq_poll(items, count, wait_ms < INT_MAX ? (long)wait_ms : -1);
+    client_lock(client);
+    wait_ms = client->is_woken ? 0 : wait_ms;
+    client->is_polling = wait_ms > 0;
+    client_unlock(client);
+    return wait_ms < INT_MAX ? (int)wait_ms : -1;
+}
+
+/*
+ * zmq_poll() would query every socket before and after the sleep, with two system calls each time.
+ * The monitor of a ready link needs no query: link_poll() has read it to the end.
+ */
+static void wait_for_events(struct consens_client *client)
+{
+    const struct links *links = &client->calls->links;
+    struct pollfd items[ITEMS_MAX];
+    struct link *polled[LINKS_MAX];
+    size_t count = 0;
+    bool has_input = false;
+    for (uint32_t i = 0; i < links->count; i++) {
+        struct link *link = &links->items[i];
+        if (link->state == LINK_CLOSED) {
+            continue;
+        }
+        has_input = has_input || may_have_input(link->dealer) ||
+                    (link->state != LINK_READY && may_have_input(link->monitor));
+        items[2 * count] = poll_item_of(link->monitor);
+        items[2 * count + 1] = poll_item_of(link->dealer);
+        polled[count++] = link;
+    }
+    items[2 * count] = (struct pollfd){.fd = client->wake_descriptor, .events = POLLIN};
+    if (poll(items, 2 * count + 1, has_input ? 0 : begin_sleep(client)) < 0) {
+        return;
+    }
+    for (size_t i = 0; i < count; i++) {
+        polled[i]->is_monitor_quiet =
+            polled[i]->state == LINK_READY && items[2 * i].revents == 0;
+    }
+    if (items[2 * count].revents != 0) {
+        uint64_t signal_count = 0;
+        CHECK(read(client->wake_descriptor, &signal_count, sizeof signal_count) > 0);
+    }
 }
 
 static void *run(void *context)
@@ -316,7 +366,8 @@ static const char *find_overload(const struct consens_client *client, size_t byt
 
 static void submit(struct consens_client *client, struct consens_future *future)
 {
-    size_t bytes = future->request->bytes.bytes;
+    size_t bytes = request_payload_bytes(future->request);
+    bool must_signal = false;
     client_lock(client);
     const char *overload = find_overload(client, bytes);
     bool is_closing = client->is_closing;
@@ -326,9 +377,12 @@ static void submit(struct consens_client *client, struct consens_future *future)
         future->is_counted = true;
         future->is_in_flight = true;
         STAILQ_INSERT_TAIL(&client->submitted, future, in_submitted);
-        client_wake(client);
+        must_signal = client_note_work(client);
     }
     client_unlock(client);
+    if (must_signal) {
+        client_signal(client); // without the lock, which the I/O thread needs first
+    }
     if (is_closing || overload != NULL) {
         struct outcome outcome = outcome_of(
             is_closing ? CONSENS_CLOSED : CONSENS_OVERLOADED, CONSENS_APPLIED_NO,
@@ -360,8 +414,7 @@ consens_future_t *consens_send(consens_client_t *client, const consens_request_t
     }
     uint64_t deadline_ms =
         clock_now_ms() + request->base.timeout_ms + request->base.wait_ms;
-    struct consens_future *future =
-        future_new(client, request_copy(request), deadline_ms);
+    struct consens_future *future = future_new(client, request, deadline_ms);
     if (request_op(request) == OP_WATCH) {
         request_refuse(future->request, CONSENS_MALFORMED,
                        "use consens_watch() to start a watch");
@@ -376,7 +429,7 @@ static void notify_end(struct consens_future *future, void *context)
 {
     (void)context;
     const struct consens_event event = {.kind = CONSENS_EVENT_END,
-                                        .answer = &future->outcome.answer};
+                                        .answer = &future->outcome->answer};
     future->on_event(&event, future->event_context);
 }
 
@@ -386,9 +439,9 @@ consens_future_t *consens_watch(consens_client_t *client,
                                 void *context)
 {
     bool is_inherited = client_is_inherited(client);
-    struct consens_future *future =
-        is_inherited ? future_new_in_child(client)
-                     : future_new(client, request_copy(request), UINT64_MAX);
+    struct consens_future *future = is_inherited
+                                        ? future_new_in_child(client)
+                                        : future_new(client, request, UINT64_MAX);
     future->on_event = callback;
     future->event_context = context;
     future->callback = notify_end;

@@ -21,12 +21,30 @@ void complete_silently(struct calls *calls, struct consens_future *future)
     TAILQ_INSERT_TAIL(&calls->completed, future, call.links);
 }
 
+static void amend(struct consens_answer *answer, const struct consens_future *future)
+{
+    answer->try_count = future->call.try_count;
+    if (future->request->base.consistency != CONSENS_LOCAL) {
+        answer->lag_ms = 0; // only a local read can be stale
+    }
+}
+
+void complete_with_result(struct calls *calls,
+                          struct consens_future *future,
+                          const struct response *response,
+                          const char *endpoint)
+{
+    struct outcome *outcome = &future->call.outcome;
+    buffer_fini(&outcome->bytes); // of an earlier refusal
+    outcome_init_from_reply(outcome, response, endpoint, future->result_storage,
+                            sizeof future->result_storage);
+    amend(&outcome->answer, future);
+    complete_silently(calls, future);
+}
+
 void complete(struct calls *calls, struct consens_future *future, struct outcome *outcome)
 {
-    outcome->answer.try_count = future->call.try_count;
-    if (future->request->base.consistency != CONSENS_LOCAL) {
-        outcome->answer.lag_ms = 0; // only a local read can be stale
-    }
+    amend(&outcome->answer, future);
     bool is_irrelevant =
         outcome->answer.code == CONSENS_UNAUTHORIZED || calls->tries.session_count > 0;
     if (future == calls->opener && is_irrelevant) {

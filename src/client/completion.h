@@ -12,6 +12,11 @@
 
 /* Ends a call without a result: it was cancelled, or it has opened a session. */
 void complete_silently(struct calls *calls, struct consens_future *future);
+/* Completes a caller's call with a node's result. */
+void complete_with_result(struct calls *calls,
+                          struct consens_future *future,
+                          const struct response *response,
+                          const char *endpoint);
 /* Takes ownership of the outcome. */
 void complete(struct calls *calls,
               struct consens_future *future,

@@ -55,13 +55,24 @@ void client_unlock(struct consens_client *client)
     CHECK(pthread_mutex_unlock(&client->lock) == 0);
 }
 
-void client_wake(struct consens_client *client)
+bool client_note_work(struct consens_client *client)
+{
+    bool must_signal = client->is_polling;
+    client->is_woken = true;
+    client->is_polling = false;
+    return must_signal;
+}
+
+void client_signal(const struct consens_client *client)
 {
     uint64_t one = 1;
-    if (!client->is_woken) {
-        client->is_woken = true;
-        // write() cannot block, as the count is 0 or 1.
-        CHECK(write(client->wake_descriptor, &one, sizeof one) == (ssize_t)sizeof one);
+    CHECK(write(client->wake_descriptor, &one, sizeof one) == (ssize_t)sizeof one);
+}
+
+void client_wake(struct consens_client *client)
+{
+    if (client_note_work(client)) {
+        client_signal(client);
     }
 }
 
@@ -79,14 +90,36 @@ static bool is_on_io_thread(const struct consens_client *client)
     return pthread_equal(pthread_self(), client->thread) != 0;
 }
 
+/* Takes ownership of the outcome. */
+static struct outcome *box_outcome(struct outcome *outcome)
+{
+    struct outcome *box = calloc(1, sizeof *box);
+    CHECK(box != NULL);
+    outcome_move(box, outcome);
+    return box;
+}
+
+static void free_outcome(struct consens_future *future)
+{
+    if (future->outcome != NULL) {
+        buffer_fini(&future->outcome->bytes);
+    }
+    if (future->outcome != &future->call.outcome) {
+        free(future->outcome);
+    }
+}
+
 struct consens_future *future_new(struct consens_client *client,
-                                  struct consens_request *request,
+                                  const struct consens_request *request,
                                   uint64_t deadline_ms)
 {
-    struct consens_future *future = calloc(1, sizeof *future);
+    struct consens_future *future =
+        malloc(sizeof *future + request_payload_bytes(request));
     CHECK(future != NULL);
+    memset(future, 0, offsetof(struct consens_future, copy));
+    request_init_copy(&future->copy, request, future->arguments);
     future->client = client;
-    future->request = request;
+    future->request = &future->copy;
     future->deadline_ms = deadline_ms;
     atomic_init(&future->is_done, false);
     pthread_condattr_t attributes;
@@ -105,11 +138,12 @@ struct consens_future *future_new_in_child(struct consens_client *client)
     struct consens_future *future = calloc(1, sizeof *future);
     CHECK(future != NULL);
     future->client = client;
-    future->outcome = outcome_of(
+    struct outcome outcome = outcome_of(
         CONSENS_CLOSED, CONSENS_APPLIED_NO,
         "this client belongs to the parent process, so nothing was sent; after "
         "fork() or daemon(), create a new one with consens_client_new()",
         NULL);
+    future->outcome = box_outcome(&outcome);
     atomic_init(&future->is_done, true);
     return future;
 }
@@ -138,9 +172,9 @@ static const struct consens_answer *answer_in_child(const struct consens_future 
 static void destroy_in_child(struct consens_future *future)
 {
     if (atomic_load(&future->is_done)) {
-        outcome_fini(&future->outcome);
+        free_outcome(future);
     }
-    consens_request_destroy(&future->request);
+    request_fini(&future->copy);
     free(future);
 }
 
@@ -157,8 +191,8 @@ static void free_future(struct consens_future *future)
 {
     struct consens_client *client = future->client;
     (void)pthread_cond_destroy(&future->changed);
-    outcome_fini(&future->outcome);
-    consens_request_destroy(&future->request);
+    free_outcome(future);
+    request_fini(&future->copy);
     free(future);
     client_release(client);
 }
@@ -197,18 +231,24 @@ static void uncount(struct consens_future *future)
 {
     if (future->is_counted) {
         future->client->in_flight_count--;
-        future->client->in_flight_bytes -= future->request->bytes.bytes;
+        future->client->in_flight_bytes -= request_payload_bytes(future->request);
         future->is_counted = false;
     }
 }
 
-/* With the lock held. */
+/* With the lock held. The waiting threads must then be woken. */
+static void set_done(struct consens_future *future, struct outcome *outcome)
+{
+    future->outcome = outcome;
+    atomic_store_explicit(&future->is_done, true, memory_order_release);
+    queue_callback(future);
+}
+
+/* With the lock held. Ends a future whose call, if it has one, may still change call.outcome. */
 static void finish(struct consens_future *future, struct outcome *outcome)
 {
-    outcome_move(&future->outcome, outcome);
-    atomic_store(&future->is_done, true);
+    set_done(future, box_outcome(outcome));
     CHECK(pthread_cond_broadcast(&future->changed) == 0);
-    queue_callback(future);
 }
 
 void future_finish(struct consens_future *future, struct outcome *outcome)
@@ -259,8 +299,35 @@ void future_notify(struct consens_future *future, const struct consens_event *ev
     client_unlock(future->client); // the call still refers to the future
 }
 
+/* With the lock held. The I/O thread, which runs this, keeps the client alive. */
+static void end_flight(struct consens_future *future)
+{
+    future->is_in_flight = false;
+    if (is_unused(future)) {
+        free_future(future);
+    }
+}
+
+/* The broadcast is outside the lock, because a thread that wakes needs it first. */
+static void wake_waiters(struct consens_client *client, struct future_queue *awaited)
+{
+    struct consens_future *future = NULL;
+    struct consens_future *next = NULL;
+    TAILQ_FOREACH(future, awaited, call.links)
+    {
+        CHECK(pthread_cond_broadcast(&future->changed) == 0);
+    }
+    client_lock(client);
+    TAILQ_FOREACH_SAFE(future, awaited, call.links, next)
+    {
+        end_flight(future);
+    }
+    client_unlock(client);
+}
+
 void futures_publish(struct consens_client *client, struct future_queue *completed)
 {
+    struct future_queue awaited = TAILQ_HEAD_INITIALIZER(awaited);
     struct consens_future *future = NULL;
     if (TAILQ_EMPTY(completed)) {
         return;
@@ -269,17 +336,21 @@ void futures_publish(struct consens_client *client, struct future_queue *complet
     while ((future = TAILQ_FIRST(completed)) != NULL) {
         TAILQ_REMOVE(completed, future, call.links);
         uncount(future); // first, so that a thread that sees it done can send again
-        future->is_in_flight = false;
         if (future->is_owned && !atomic_load(&future->is_done)) {
-            finish(future, &future->call.outcome);
+            set_done(future, &future->call.outcome);
         } else { // it was cancelled, or has opened a session
             outcome_fini(&future->call.outcome);
         }
-        if (is_unused(future)) {
-            free_future(future); // cannot free the client, whose I/O thread runs this
+        if (future->is_awaited) {
+            TAILQ_INSERT_TAIL(&awaited, future, call.links);
+        } else {
+            end_flight(future);
         }
     }
     client_unlock(client);
+    if (!TAILQ_EMPTY(&awaited)) {
+        wake_waiters(client, &awaited);
+    }
 }
 
 bool client_run_callbacks(struct consens_client *client)
@@ -324,6 +395,7 @@ bool consens_future_wait(consens_future_t *future, uint64_t timeout_ms)
                              .tv_nsec = (long)(until_ms % 1000) * 1000000};
     int result = 0;
     client_lock(future->client);
+    future->is_awaited = true;
     while (!atomic_load(&future->is_done) && result == 0) {
         result = pthread_cond_timedwait(&future->changed, &future->client->lock, &until);
     }
@@ -338,7 +410,7 @@ const struct consens_answer *consens_future_get(consens_future_t *future)
             return NULL;
         }
     }
-    return atomic_load(&future->is_done) ? &future->outcome.answer
+    return atomic_load(&future->is_done) ? &future->outcome->answer
                                          : answer_in_child(future);
 }
 

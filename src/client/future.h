@@ -33,7 +33,8 @@ struct consens_client {
     uint32_t in_flight_count;
     size_t in_flight_bytes;
     uint8_t server_key[CURVE_KEY_BYTES]; // of the last secure connection
-    bool is_woken;
+    bool is_woken;                       // the I/O thread has work that it has not seen
+    bool is_polling;    // it may be asleep, and nobody has signalled wake_descriptor
     bool has_cancelled; // a future, since the I/O thread last looked
     bool is_closing;
     bool is_closed; // the I/O thread has exited
@@ -68,9 +69,11 @@ struct call { // the I/O thread's state of one request
     struct outcome outcome;   // of the last refused try; once completed, of the call
 };
 
-struct consens_future {
+enum { FUTURE_RESULT_BYTES = 256 }; // a larger result needs an allocation of its own
+
+struct consens_future { // one allocation, with the request and a small result
     struct consens_client *client;
-    struct consens_request *request; // constant, like deadline_ms
+    struct consens_request *request; // &copy; constant, like deadline_ms
     uint64_t deadline_ms;
     consens_watch_callback_t *on_event; // constant; NULL unless this is a watch
     void *event_context;
@@ -83,17 +86,23 @@ struct consens_future {
     bool is_sent;      // a write that may have been sent
     bool is_queued;    // in callbacks
     bool is_calling;
-    struct outcome outcome;
+    bool is_awaited; // a thread has waited for `changed`
+    struct outcome
+        *outcome; // once done: call.outcome, or allocated if no call has ended it
     consens_callback_t *callback;
     void *context;
     STAILQ_ENTRY(consens_future) in_submitted;
     TAILQ_ENTRY(consens_future) in_callbacks;
     struct call call;
+    struct consens_request copy;
+    // Only these two are not initialized:
+    _Alignas(max_align_t) uint8_t result_storage[FUTURE_RESULT_BYTES];
+    uint8_t arguments[]; // the request's key and value
 };
 
-/* Takes ownership of `request`. The caller then sets is_owned or is_in_flight. */
+/* Copies the request. The caller then sets is_owned or is_in_flight. */
 struct consens_future *future_new(struct consens_client *client,
-                                  struct consens_request *request,
+                                  const struct consens_request *request,
                                   uint64_t deadline_ms);
 /* The future of a request sent in a child process: already done, and not applied. */
 struct consens_future *future_new_in_child(struct consens_client *client);
@@ -125,6 +134,9 @@ void client_lock(struct consens_client *client);
 void client_unlock(struct consens_client *client);
 /* Wakes the I/O thread. Requires the lock. */
 void client_wake(struct consens_client *client);
+/* client_wake() in two steps. The first requires the lock; true: the second must follow. */
+bool client_note_work(struct consens_client *client);
+void client_signal(const struct consens_client *client);
 /* Drops a reference. The last one frees the client. */
 void client_release(struct consens_client *client);
 

@@ -110,7 +110,6 @@ void link_close(struct link *link)
 {
     close_sockets(link);
     link->is_asking = false;
-    link->has_sent_batch = false;
     link->state = LINK_CLOSED;
 }
 

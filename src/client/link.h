@@ -58,7 +58,10 @@ struct link {
     uint64_t due_ms;
     uint64_t since_ms;      // when connecting began
     uint32_t failure_count; // since it was last ready
-    bool has_sent_batch;    // since it was last closed
+    uint32_t batch_count;   // sent, and neither answered nor rejected
+    bool has_rejected;      // a batch, since batch_count was last 0
+    bool
+        is_monitor_quiet; // the last poll() saw no event: link_poll() can be skipped once
     struct link_health health;
     const char *error; // the reason for the last failure; "": none
     enum link_denial denial;

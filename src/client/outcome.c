@@ -229,6 +229,14 @@ keep_results(struct space *space, struct cs_view rest, uint32_t count)
     return (void *)results;
 }
 
+static const char *default_detail_of(enum cs_status status)
+{
+    return status < CS_STATUS_COUNT
+               ? status_text(status)
+               : "the node responded with a code that this release of libconsens does "
+                 "not know";
+}
+
 /* Without the fields that point to texts and arrays. */
 static struct consens_answer answer_of(const struct response *response)
 {
@@ -263,20 +271,19 @@ static struct consens_answer answer_of(const struct response *response)
     };
 }
 
-struct outcome outcome_from_reply(const struct response *response, const char *endpoint)
+void outcome_init_from_reply(struct outcome *outcome,
+                             const struct response *response,
+                             const char *endpoint,
+                             void *storage,
+                             size_t storage_bytes)
 {
     // In packed items and results, each text has a header that makes up for its terminator.
     enum { TERMINATORS = 8 };
     const struct key_result *result = &response->result;
-    struct outcome outcome = {.answer = answer_of(response)};
-    struct consens_answer *answer = &outcome.answer;
+    struct consens_answer *answer = &outcome->answer;
+    *answer = answer_of(response);
+    outcome->bytes = (struct cs_buffer){0};
     struct cs_view detail = response->detail;
-    if (detail.bytes == 0) {
-        detail = result->status < CS_STATUS_COUNT
-                     ? view_of_text(status_text(result->status))
-                     : view_of_text("the node responded with a code that this release of "
-                                    "libconsens does not know");
-    }
     struct cs_view name = view_of_text(endpoint);
     size_t text_bytes = response->word.bytes + detail.bytes + response->leader.bytes +
                         response->durability.bytes + response->branch.bytes +
@@ -284,13 +291,16 @@ struct outcome outcome_from_reply(const struct response *response, const char *e
                         result->items.bytes + response->results.bytes + TERMINATORS;
     size_t arrays_bytes = 0;
     CHECK(measure(response, &arrays_bytes));
-    uint8_t *start = buffer_extend(&outcome.bytes, arrays_bytes + text_bytes);
+    size_t bytes = arrays_bytes + text_bytes;
+    uint8_t *start =
+        bytes <= storage_bytes ? storage : buffer_extend(&outcome->bytes, bytes);
     struct space space = {.arrays = start, .texts = start + arrays_bytes};
     uint8_t **at = &space.texts;
     answer->items = keep_items(&space, items_of(response).items, answer->item_count);
     answer->results = keep_results(&space, response->results, response->result_count);
     answer->word = keep(at, response->word);
-    answer->detail = keep(at, detail);
+    answer->detail =
+        detail.bytes > 0 ? keep(at, detail) : default_detail_of(result->status);
     answer->leader = keep_if_any(at, response->leader);
     answer->durability = keep_if_any(at, response->durability);
     answer->branch = keep_if_any(at, response->branch);
@@ -298,6 +308,12 @@ struct outcome outcome_from_reply(const struct response *response, const char *e
         result->has_value && response->list_count == 0 ? keep(at, result->value) : NULL;
     answer->owner = keep_if_any(at, result->owner);
     answer->endpoint = keep_if_any(at, name);
+}
+
+struct outcome outcome_from_reply(const struct response *response, const char *endpoint)
+{
+    struct outcome outcome;
+    outcome_init_from_reply(&outcome, response, endpoint, NULL, 0);
     return outcome;
 }
 

@@ -34,17 +34,18 @@ static const enum option_id TEXT_OPTIONS[REQUEST_CONDITIONS] = {
     [REQUEST_END] = OPTION_END,     [REQUEST_OWNED_BY] = OPTION_OWNED_BY,
 };
 
-/* Copies the key and the value into the request's empty buffer. */
-static void own_arguments(struct consens_request *request)
+/* Copies the key and the value to `storage`. */
+static void move_arguments(struct operation *operation, uint8_t *storage)
 {
-    struct operation *operation = &request->base.command.op;
-    size_t bytes = operation->key.bytes + operation->value.bytes;
-    if (bytes > 0) {
-        buffer_append(&request->bytes, operation->key.data, operation->key.bytes);
-        buffer_append(&request->bytes, operation->value.data, operation->value.bytes);
-        operation->key.data = request->bytes.data;
-        operation->value.data = request->bytes.data + operation->key.bytes;
+    if (operation->key.bytes > 0) {
+        memcpy(storage, operation->key.data, operation->key.bytes);
     }
+    if (operation->value.bytes > 0) {
+        memcpy(storage + operation->key.bytes, operation->value.data,
+               operation->value.bytes);
+    }
+    operation->key.data = storage;
+    operation->value.data = storage + operation->key.bytes;
 }
 
 /* Copies the option's text, if it is set, into the request's buffer for it. */
@@ -106,7 +107,10 @@ struct consens_request *request_of(uint32_t operation,
     if (op_takes(operation, TAKES_VALUE)) {
         set_value(request, view_of(value, value_bytes));
     }
-    own_arguments(request);
+    size_t bytes = request_payload_bytes(request);
+    if (bytes > 0) {
+        move_arguments(&request->base.command.op, buffer_extend(&request->bytes, bytes));
+    }
     return request;
 }
 
@@ -355,28 +359,41 @@ void request_pack_txn(const struct consens_request *request, struct cs_buffer *o
     txn_pack(out, &form);
 }
 
-struct consens_request *request_copy(const struct consens_request *request)
+void request_init_copy(struct consens_request *copy,
+                       const struct consens_request *request,
+                       uint8_t *storage)
 {
-    struct consens_request *copy = malloc(sizeof *copy);
-    CHECK(copy != NULL);
-    *copy = (struct consens_request){.base = request->base,
-                                     .delivery = request->delivery,
-                                     .has_write = request->has_write,
-                                     .has_special_option = request->has_special_option,
-                                     .limit = request->limit,
-                                     .actual = request->actual};
+    copy->base = request->base;
+    memset(&copy->bytes, 0, sizeof *copy - offsetof(struct consens_request, bytes));
+    copy->delivery = request->delivery;
+    copy->has_write = request->has_write;
+    copy->has_special_option = request->has_special_option;
+    copy->limit = request->limit;
+    copy->actual = request->actual;
     if (request->refusal != CONSENS_OK) {
         request_refuse(copy, request->refusal, request->reason);
     }
-    own_arguments(copy);
+    move_arguments(&copy->base.command.op, storage);
     for (enum request_text index = 0; index < REQUEST_CONDITIONS; index++) {
-        own_text(copy, index);
+        if (request->texts[index].data != NULL) {
+            own_text(copy, index);
+        }
     }
     if (op_takes(request_op(request), TAKES_BRANCHES)) {
         request_pack_txn(request, &copy->bytes);
         copy->base.command.branches = view_of_buffer(&copy->bytes);
     }
-    return copy;
+}
+
+void request_fini(struct consens_request *request)
+{
+    buffer_fini(&request->bytes);
+    for (int i = 0; i < REQUEST_TEXTS; i++) {
+        if (request->texts[i].data != NULL) {
+            buffer_fini(&request->texts[i]);
+        }
+    }
+    free(request->reason);
 }
 
 void consens_request_destroy(consens_request_t **request_slot)
@@ -385,11 +402,7 @@ void consens_request_destroy(consens_request_t **request_slot)
     if (request == NULL) {
         return;
     }
-    buffer_fini(&request->bytes);
-    for (int i = 0; i < REQUEST_TEXTS; i++) {
-        buffer_fini(&request->texts[i]);
-    }
-    free(request->reason);
+    request_fini(request);
     free(request);
     *request_slot = NULL;
 }

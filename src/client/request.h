@@ -28,10 +28,8 @@ enum request_text { // buffers besides the key and the value
 };
 
 struct consens_request {
-    struct request base; // its views point into the buffers
-    struct cs_buffer
-        bytes; // the key, then the value; in a copy also the packed transaction
-    struct cs_buffer texts[REQUEST_TEXTS];
+    struct request base;    // its views point into the buffers
+    struct cs_buffer bytes; // the key, then the value; in a copy the packed transaction
     enum consens_delivery delivery;
     enum consens_code refusal; // CONSENS_OK, or why it cannot be sent
     char *reason;              // the error message of the refusal
@@ -42,6 +40,7 @@ struct consens_request {
     uint32_t other_count;
     bool has_write;          // in any branch
     bool has_special_option; // one that keeps it out of batches (batches.c)
+    struct cs_buffer texts[REQUEST_TEXTS];
 };
 
 /* Creates a request for any operation (enum op). Ignores a key or value that it does not take. */
@@ -61,14 +60,25 @@ void request_set_option(struct consens_request *request,
 /* Adds a condition to a transaction, or refuses the transaction. */
 void request_add_condition(struct consens_request *txn,
                            const struct condition *condition);
-/* A copy that is ready to be sent. */
-struct consens_request *request_copy(const struct consens_request *request);
+/* Makes a copy that is ready to be sent. It borrows `storage`, of request_payload_bytes(), for its
+ * key and value. */
+void request_init_copy(struct consens_request *copy,
+                       const struct consens_request *request,
+                       uint8_t *storage);
+void request_fini(struct consens_request *request);
 /* Appends a transaction in the form of the client protocol. */
 void request_pack_txn(const struct consens_request *request, struct cs_buffer *out);
 
 static inline uint32_t request_op(const struct consens_request *request)
 {
     return request->base.command.op.number;
+}
+
+/* Of its key and value; in a copy also of the packed transaction. */
+static inline size_t request_payload_bytes(const struct consens_request *request)
+{
+    const struct command *command = &request->base.command;
+    return command->op.key.bytes + command->op.value.bytes + command->branches.bytes;
 }
 
 /* Whether it changes state, so that an attempt without a response may have been applied. */

@@ -521,10 +521,10 @@ static void take_info(struct reader *reader, struct response *out)
     }
 }
 
-bool response_unpack(struct cs_view bytes, struct response *out_response)
+bool response_take(struct cs_view *rest, struct response *out_response)
 {
     struct key_result *result = &out_response->result;
-    struct reader reader = reader_over(bytes, false);
+    struct reader reader = reader_over(*rest, false);
     *out_response = (struct response){.lag_ms = RESPONSE_LAG_UNKNOWN};
     (void)reader_take_array(&reader, RESPONSE_FIELDS, RESPONSE_FIELDS);
     out_response->id = reader_take_u64(&reader, UINT64_MAX);
@@ -544,5 +544,10 @@ bool response_unpack(struct cs_view bytes, struct response *out_response)
             take_info(&reader, out_response);
         }
     }
-    return reader_end(&reader);
+    return advance(rest, &reader);
+}
+
+bool response_unpack(struct cs_view bytes, struct response *out_response)
+{
+    return response_take(&bytes, out_response) && bytes.bytes == 0;
 }

@@ -14,6 +14,8 @@ void response_pack_batch(struct cs_buffer *out, uint32_t response_count);
 void response_pack(struct cs_buffer *out, const struct response *response);
 /* Views point into `bytes`. False: the bytes are malformed. */
 bool response_unpack(struct cs_view bytes, struct response *out_response);
+/* Takes the first response off `rest`. False: none is left, or it is malformed. */
+bool response_take(struct cs_view *rest, struct response *out_response);
 
 /* Appends an item to the value of a list or of a watch event. */
 void response_item_pack(struct cs_buffer *out, const struct response_item *item);

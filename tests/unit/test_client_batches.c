@@ -114,6 +114,29 @@ static void a_large_value_is_read_alone_and_so_are_the_next(void **state)
     destroy_futures();
 }
 
+static void results_of_any_size_outlive_their_message(void **state)
+{
+    struct client_hand *hand = *state;
+    uint8_t value[2 * FUTURE_RESULT_BYTES];
+    for (size_t bytes = 0; bytes < sizeof value; bytes++) {
+        memset(value, (int)bytes, bytes);
+        queue(hand, get());
+        client_hand_pass(hand, 0);
+        client_hand_answer(hand, 0,
+                           &(struct response){.id = expect(hand, 0, OP_GET, 1).ticket,
+                                              .result.has_value = true,
+                                              .result.value = view_of(value, bytes)});
+    }
+    for (size_t bytes = 0; bytes < sizeof value; bytes++) {
+        const struct consens_answer *answer = consens_future_get(futures[bytes]);
+        memset(value, (int)bytes, bytes);
+        value[bytes] = 0;
+        assert_memory_equal(answer->value, value, bytes + 1);
+        assert_memory_equal(futures[bytes]->arguments, "k", 1); // after the storage
+    }
+    destroy_futures();
+}
+
 /* Otherwise the write would be sent again, and applied twice. */
 static void the_rejection_of_a_batch_is_not_taken_for_that_of_another_call(void **state)
 {
@@ -129,6 +152,34 @@ static void the_rejection_of_a_batch_is_not_taken_for_that_of_another_call(void 
     client_hand_pass(hand, 1000);
     assert_true(client_hand_is_quiet(hand, 1));
     assert_false(consens_future_is_done(futures[0]));
+    destroy_futures();
+}
+
+/* The node accepts the first batch, rejects the second, and has a third put that was sent alone. */
+static void a_rejected_batch_is_retried_once_it_is_known_which(void **state)
+{
+    struct client_hand *hand = *state;
+    for (int i = 0; i < 5; i++) {
+        queue(hand, plain_put(1));
+        if (i % 2 == 1 || i == 4) {
+            client_hand_pass(hand, 0);
+        }
+    }
+    client_hand_say(hand, 0, &(struct request){.ticket = 0}, CS_OVERLOADED);
+    assert_true(client_hand_is_quiet(hand, 1));
+    for (int i = 0; i < 2; i++) {
+        const struct request sent = {.ticket = tries_id(&futures[i]->call)};
+        client_hand_say(hand, 0, &sent, CS_CREATED);
+    }
+    calls_end_batch(hand->calls, 0, hand->now_ms);
+    client_hand_pass(hand, 0);
+    for (int i = 2; i < 4; i++) {
+        const struct request sent = expect(hand, 1, OP_PUT, 1);
+        client_hand_say(hand, 1, &sent, CS_FORBIDDEN);
+        assert_true(consens_future_is_done(futures[i]));
+        assert_int_equal(consens_future_get(futures[i])->applied, CONSENS_APPLIED_NO);
+    }
+    assert_true(client_hand_is_quiet(hand, 1));
     destroy_futures();
 }
 
@@ -168,7 +219,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         CLIENT_HAND_TEST(only_calls_that_wait_alike_share_a_message),
         CLIENT_HAND_TEST(a_large_value_is_read_alone_and_so_are_the_next),
+        CLIENT_HAND_TEST(results_of_any_size_outlive_their_message),
         CLIENT_HAND_TEST(the_rejection_of_a_batch_is_not_taken_for_that_of_another_call),
+        CLIENT_HAND_TEST(a_rejected_batch_is_retried_once_it_is_known_which),
         CLIENT_HAND_TEST(a_backlog_opens_sessions_up_to_a_limit_and_they_expire_together),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

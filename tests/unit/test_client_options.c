@@ -19,14 +19,14 @@ static struct request send(const consens_request_t *request)
     const char *reason = "";
     struct request read;
     assert_int_equal(consens_request_check(request), CONSENS_OK);
-    consens_request_t *copy = request_copy(request);
-    struct request wire = copy->base;
+    static uint8_t storage[CONSENS_KEY_BYTES_MAX + CONSENS_VALUE_BYTES_MAX];
+    struct consens_request copy;
+    request_init_copy(&copy, request, storage);
+    struct request wire = copy.base;
     wire.ticket = 1;
-    wire.timeout_ms = copy->base.timeout_ms;
-    wire.wait_ms = copy->base.wait_ms;
     bytes.bytes = 0;
     client_request_pack(&bytes, &wire);
-    consens_request_destroy(&copy);
+    request_fini(&copy);
     if (!client_message_open(view_of_buffer(&bytes), NULL, &message, &reason)) {
         fail_msg("%s", reason);
     }

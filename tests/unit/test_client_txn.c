@@ -20,7 +20,10 @@ static void read_txn(consens_request_t *txn)
     char reason[TXN_REASON_BYTES];
     consens_request_destroy(&sent);
     assert_int_equal(consens_request_check(txn), CONSENS_OK);
-    sent = request_copy(txn);
+    static uint8_t storage[1]; // a txn has no key or value
+    sent = malloc(sizeof *sent);
+    assert_non_null(sent);
+    request_init_copy(sent, txn, storage);
     consens_request_destroy(&txn);
     if (!txn_unpack(sent->base.command.branches, &room, &branches, reason)) {
         fail_msg("%s", reason);
