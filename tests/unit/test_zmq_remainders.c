@@ -15,9 +15,9 @@ static void take(void *context, uint64_t client, struct request *request)
 }
 
 /* Sends a batch of requests that differ in their ids. The port takes it in. */
-static void *send_batch(struct port_rig *rig, struct cs_view behind_id, uint8_t fields)
+static void
+send_from(struct port_rig *rig, void *client, struct cs_view behind_id, uint8_t fields)
 {
-    void *client = port_rig_connect(rig, ZMQ_DEALER);
     const uint8_t head[] = {0xdc, REQUESTS >> 8, REQUESTS & 0xff};
     struct cs_buffer batch = {0};
     buffer_append(&batch, head, sizeof head);
@@ -29,6 +29,12 @@ static void *send_batch(struct port_rig *rig, struct cs_view behind_id, uint8_t 
     port_rig_send(client, (const char *)batch.data, batch.bytes);
     buffer_fini(&batch);
     port_rig_receive(rig);
+}
+
+static void *send_batch(struct port_rig *rig, struct cs_view behind_id, uint8_t fields)
+{
+    void *client = port_rig_connect(rig, ZMQ_DEALER);
+    send_from(rig, client, behind_id, fields);
     return client;
 }
 
@@ -71,6 +77,18 @@ static void others_are_served_beside_a_heavy_batch(void **state)
     }
     assert_int_equal(rig->port->clients.load.bytes, 0);
     assert_int_equal(rig->port->clients.load.requests, 0);
+}
+
+static void remainders_stay_within_the_share_of_their_client(void **state)
+{
+    struct port_rig *rig = *state;
+    void *heavy = port_rig_connect(rig, ZMQ_DEALER);
+    for (uint32_t i = 0; i < LIMIT_CLIENT_REQUESTS_WAITING / REQUESTS + 2; i++) {
+        rig->taken_count = 0;
+        send_from(rig, heavy, view_of_text("\xa6status"), 2);
+    }
+    assert_int_equal(rig->port->clients.load.requests, LIMIT_CLIENT_REQUESTS_WAITING);
+    port_rig_assert_answer(&port_rig_read(rig, heavy)->via.array.ptr[0], 0, "overloaded");
 }
 
 static void a_batch_is_sent_in_order_and_counted_by_operation(void **state)
@@ -122,6 +140,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         PORT_RIG_TEST(a_batch_of_small_requests_takes_one_turn),
         PORT_RIG_TEST(others_are_served_beside_a_heavy_batch),
+        PORT_RIG_TEST(remainders_stay_within_the_share_of_their_client),
         PORT_RIG_TEST(a_batch_is_sent_in_order_and_counted_by_operation),
         PORT_RIG_TEST(the_parts_of_transactions_count),
     };

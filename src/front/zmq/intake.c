@@ -269,19 +269,26 @@ static uint32_t work_of(const struct command *command)
                       WORK_COPIED_BYTES);
 }
 
-/* True: all requests are submitted, and their responses may have ended the call. */
+/*
+ * True: all requests are submitted, and their responses may have ended the call. Requests beyond
+ * the client's share are refused without waiting for a turn, so remainders stay within the share.
+ */
 static bool submit_some(struct router *router,
                         struct call *call,
                         struct client_message *message,
                         const struct router_handler *handler)
 {
-    while (message->taken_count < message->request_count && router->work < WORK_OF_TURN) {
+    while (message->taken_count < message->request_count) {
+        if (router->work >= WORK_OF_TURN &&
+            clients_may_request(&router->clients, call->client)) {
+            return false;
+        }
         uint32_t index = message->taken_count;
         struct request *request = client_message_take(message);
         router->work += work_of(&request->command);
         submit(router, call, index, request, handler);
     }
-    return message->taken_count == message->request_count;
+    return true;
 }
 
 static size_t bytes_left(const struct client_message *message)
