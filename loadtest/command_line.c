@@ -455,6 +455,10 @@ static const char *find_conflict(const struct reading *reading)
     if (is_plain_http && plan->batch > 1) {
         return "--batch requires ZeroMQ";
     }
+    if (plan->batch > 1 && plan->mix[OPERATION_PUT] + plan->mix[OPERATION_CAS] > 0 &&
+        (uint64_t)plan->batch * plan->value_bytes_min > LIMIT_CLIENT_MESSAGE_BYTES) {
+        return "--batch times --value-size exceeds the 4 MiB of a message";
+    }
     if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
         return "--check and cas are not supported for etcd";
     }

@@ -119,13 +119,17 @@ static bool write_report(const char *path,
     }
     bool is_standard = strcmp(path, "-") == 0;
     FILE *file = is_standard ? stdout : fopen(path, "w");
-    if (file == NULL) {
+    bool is_written = file != NULL;
+    if (is_written) {
+        print(file, report);
+        is_written = fflush(file) == 0 && ferror(file) == 0;
+        is_written = (is_standard || fclose(file) == 0) && is_written;
+    }
+    if (!is_written) {
         char words[WORDS_BYTES];
         (void)fprintf(stderr, "loadtest: %s: %s\n", path, words_of(errno, words));
-        return false;
     }
-    print(file, report);
-    return is_standard || fclose(file) == 0;
+    return is_written;
 }
 
 static uint64_t wall_clock_s(void)

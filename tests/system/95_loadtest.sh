@@ -35,6 +35,7 @@ print(eval(sys.argv[2]))' "$work/$1" "$2"
 
 load 'an unknown option is refused' 2 --endpoints tcp://127.0.0.1:1 --bogus 1
 like '... in a sentence' 'loadtest: --bogus.*unknown option' "$(cat "$work/load.err")"
+load 'so is a batch that fits no message' 2 --endpoints tcp://127.0.0.1:1 --batch 1024 --value-size 5000
 load 'a store that is not there' 3 --endpoints "tcp://127.0.0.1:$liar_port" --duration 300ms \
     --timeout 200ms
 
@@ -48,6 +49,7 @@ is '... on a page that needs no other' '1 0' \
     "$(grep -c '^</html>' "$work/zeromq.html") $(grep -cE 'https?://[^w]|src=' "$work/zeromq.html")"
 load 'ZeroMQ: batches' 0 --endpoints "$(endpoints tcp 20000)" --clients 4 --batch 16 \
     --duration 700ms --mix $mix --keys 10 --check --distribution zipf --value-size 16..3000
+load 'a report that cannot be written' 2 --endpoints "$(endpoints tcp 20000)" --duration 200ms --html /dev/full
 load 'HTTP: what is answered is linearizable' 0 --endpoints "$(endpoints http 0)" \
     --clients 8 --duration 1s --mix $mix --keys 10 --check --json "$work/http.json"
 is '... and nothing was garbled' 'True False' \
