@@ -10,7 +10,7 @@
 
 static _Atomic pid_t cached; // 0: none
 
-__attribute__((used, visibility("default"))) pid_t getpid(void)
+pid_t pid_cache_get(void)
 {
     pid_t pid = atomic_load_explicit(&cached, memory_order_relaxed);
     return pid != 0 ? pid : (pid_t)syscall(SYS_getpid);
@@ -24,5 +24,5 @@ static void forget(void)
 void pid_cache_start(void)
 {
     CHECK(pthread_atfork(NULL, NULL, forget) == 0);
-    atomic_store(&cached, getpid());
+    atomic_store(&cached, pid_cache_get());
 }

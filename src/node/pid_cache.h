@@ -5,12 +5,15 @@
  * glibc makes a system call each time. That would be a third of a node's system calls. So the
  * program defines getpid(), and the dynamic linker binds libzmq to it. libconsens does not.
  *
- * Thread: main for pid_cache_start(); any for getpid().
+ * Thread: main for pid_cache_start(); any for pid_cache_get().
  */
 #ifndef CONSENS_NODE_PID_CACHE_H
 #define CONSENS_NODE_PID_CACHE_H
 
-/* Until this call, and in the child of a later fork(), getpid() asks the kernel. */
+#include <sys/types.h>
+
 void pid_cache_start(void);
+/* Before that call, and in the child of a later fork(), it asks the kernel. */
+pid_t pid_cache_get(void);
 
 #endif

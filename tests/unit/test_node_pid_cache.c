@@ -14,16 +14,16 @@
 static void a_parent_and_its_child_each_get_their_own_pid(void **state)
 {
     (void)state;
-    assert_int_equal(getpid(), syscall(SYS_getpid));
+    assert_int_equal(pid_cache_get(), syscall(SYS_getpid));
     pid_cache_start();
     pid_t child = fork();
     if (child == 0) {
-        _exit(getpid() == syscall(SYS_getpid) ? 0 : 1);
+        _exit(pid_cache_get() == syscall(SYS_getpid) ? 0 : 1);
     }
     int status = -1;
     assert_int_equal(waitpid(child, &status, 0), child);
     assert_int_equal(status, 0);
-    assert_int_equal(getpid(), syscall(SYS_getpid));
+    assert_int_equal(pid_cache_get(), syscall(SYS_getpid));
 }
 
 int main(void)
