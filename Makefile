@@ -166,7 +166,7 @@ $(ARCHIVE): $(OBJECTS)
 
 # gcc's release build compiles the files that every put and get passes a second time, for link-time
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
-in = $(patsubst %,src/$(1)/%.c,$(2))
+in = $(wildcard $(patsubst %,src/$(1)/%.c,$(2)))
 HOT := $(call in,front/zmq,calls clients intake responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
     $(call in,service,authorizer barrier callers cluster long_polls read_path reads) \

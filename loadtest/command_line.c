@@ -437,6 +437,17 @@ static const char *find_security_conflict(const struct plan *plan)
                : NULL;
 }
 
+static const char *find_batch_conflict(const struct plan *plan)
+{
+    bool has_values = plan->mix[OPERATION_PUT] + plan->mix[OPERATION_CAS] > 0;
+    if (has_values && plan->batch > 1 &&
+        (uint64_t)plan->batch * plan->value_bytes_min > LIMIT_CLIENT_MESSAGE_BYTES) {
+        return "--batch times --value-size exceeds the 4 MiB of a message";
+    }
+    return plan->rate > 0 && plan->rate < plan->batch ? "--rate must be at least --batch"
+                                                      : NULL;
+}
+
 /* Returns an error message if two options conflict, otherwise NULL. */
 static const char *find_conflict(const struct reading *reading)
 {
@@ -455,10 +466,6 @@ static const char *find_conflict(const struct reading *reading)
     if (is_plain_http && plan->batch > 1) {
         return "--batch requires ZeroMQ";
     }
-    if (plan->batch > 1 && plan->mix[OPERATION_PUT] + plan->mix[OPERATION_CAS] > 0 &&
-        (uint64_t)plan->batch * plan->value_bytes_min > LIMIT_CLIENT_MESSAGE_BYTES) {
-        return "--batch times --value-size exceeds the 4 MiB of a message";
-    }
     if (plan->protocol >= PLAN_ETCD && (plan->must_check || plan->mix[OPERATION_CAS])) {
         return "--check and cas are not supported for etcd";
     }
@@ -475,8 +482,8 @@ static const char *find_conflict(const struct reading *reading)
     if (plan->threads > plan->clients) {
         return "--threads must not exceed --clients";
     }
-    return plan->rate > 0 && plan->rate < plan->batch ? "--rate must be at least --batch"
-                                                      : find_security_conflict(plan);
+    const char *conflict = find_batch_conflict(plan);
+    return conflict != NULL ? conflict : find_security_conflict(plan);
 }
 
 static bool finish_reading(struct reading *reading)

@@ -521,6 +521,21 @@ static void refuse(struct calls *calls,
     complete_refused(calls, future, &refusal);
 }
 
+static void take_result(struct calls *calls,
+                        struct consens_future *future,
+                        uint32_t link,
+                        const struct response *response)
+{
+    if (request_op(future->request) == OP_GET && response->result.has_value) {
+        calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
+    }
+    if (future != calls->opener) {
+        complete_with_result(calls, future, response, calls->links.items[link].endpoint);
+    } else if (response->session != 0) {
+        complete_with_session(calls, response);
+    }
+}
+
 void calls_receive(struct calls *calls,
                    uint32_t link,
                    const struct response *response,
@@ -567,12 +582,5 @@ void calls_receive(struct calls *calls,
         }
         return;
     }
-    if (request_op(future->request) == OP_GET && response->result.has_value) {
-        calls->reads_large_values = response->result.value.bytes > BATCH_VALUE_BYTES;
-    }
-    if (future != calls->opener) {
-        complete_with_result(calls, future, response, calls->links.items[link].endpoint);
-    } else if (response->session != 0) {
-        complete_with_session(calls, response);
-    }
+    take_result(calls, future, link, response);
 }

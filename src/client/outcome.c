@@ -333,6 +333,7 @@ struct outcome outcome_of(enum consens_code code,
     struct cs_view message = view_of_text(detail);
     struct cs_view name = view_of_text(endpoint);
     uint8_t *at = buffer_extend(&outcome.bytes, message.bytes + name.bytes + 2);
+    CHECK(at != NULL);
     outcome.answer.detail = keep(&at, message);
     outcome.answer.endpoint = keep_if_any(&at, name);
     return outcome;

@@ -190,6 +190,11 @@ struct connection *feed_release(struct feed *feed)
     return released;
 }
 
+struct connection *feed_postpone(struct feed *feed)
+{
+    return feed_release(feed);
+}
+
 void feed_keep(struct feed *feed)
 {
     (void)feed_release(feed);
