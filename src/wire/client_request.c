@@ -221,6 +221,7 @@ static bool open_message(struct cs_view bytes,
     bool is_valid = !out_message->is_batch || may_share(&out_message->first);
     for (uint32_t i = 1; i < count; i++) {
         struct request dropped;
+        // cppcheck-suppress uninitvar ; it is only written to
         struct request *request = storage != NULL ? &storage->requests[i] : &dropped;
         if (!take_request(&reader, request, reason)) {
             return false;
