@@ -17,7 +17,9 @@
  *               Once it and all earlier records are durable, step PAXOS_EVENT_PERSISTED with
  *               its token (one event may cover all tokens up to it).
  *   3. SEND     messages_now at any time; messages_after_sync once after_sync_token is durable
- *               (D1). Messages may be lost, duplicated or reordered.
+ *               (D1). Messages may be lost, duplicated or reordered. A ROSTER with is_reply
+ *               goes to the sender of the event's message, whatever `to` is. Any other message
+ *               goes to the address of paxos_route_of(to), if one is known.
  *   4. APPLY    entries up to `decided`, in slot order, each once.
  *   5. ANSWER   reads up to read_ready_id once applied >= read_ready_slot.
  *   6. SERVE    if serve.wanted: send the given slots as PAXOS_ENTRIES (paxos_stamp()).
@@ -62,6 +64,7 @@ enum paxos_event_type {
     PAXOS_EVENT_CUT, // the log is compacted up to `cut`: a durable snapshot covers these
                      // slots, and they are no longer served (S6)
     PAXOS_EVENT_PULL_FAILED, // effects.pull failed; another offer may be taken
+    PAXOS_EVENT_CHANGE,      // `change`: id, name, kind. Repeat it until it has a verdict
 };
 
 struct paxos_event {
@@ -78,6 +81,11 @@ struct paxos_event {
     struct paxos_digest cut_chain; // chain(cut)
     uint32_t waiting_seats;        // PROPOSE: mask of members with waiting clients (A6)
     const struct paxos_message *message;
+    struct paxos_change change;
+    // The switch to changes of members (Z11). The first two are set in every event.
+    bool is_switched; // the caller has applied the entry that switches
+    bool is_applying; // decided entries wait to be applied; that one may be among them
+    bool is_switch;   // PROPOSE: this is such an entry; it needs view.can_switch
 };
 
 /* ---- effects ----------------------------------------------------------------------- */
@@ -114,6 +122,7 @@ enum paxos_refusal { // why an entry was definitely not proposed
     PAXOS_REFUSED_NOT_LEADER,
     PAXOS_REFUSED_WINDOW_FULL,  // too many slots are undecided (A7)
     PAXOS_REFUSED_HANDING_OVER, // another node is about to lead (E8)
+    PAXOS_REFUSED_SWITCH,       // a member has not promised this ballot yet (Z11)
 };
 
 enum paxos_halt {
@@ -127,11 +136,14 @@ enum paxos_halt {
     PAXOS_HALT_REPLACED,   // another directory now has this member index (M5)
     PAXOS_HALT_STATE,      // set by the caller: the state in memory is corrupt
     PAXOS_HALT_OUTVOTED,   // set by the caller: a quorum of peers has another state (S8)
+    PAXOS_HALT_REMOVED,    // this node is no longer a member; not an error (Z7)
+    PAXOS_HALT_RESEATED,   // a learner must restart with the member index halt_peer (Z6)
+    PAXOS_HALT_CALLED,     // a cluster of one is a member of another cluster (Z8)
 };
 
 /*
  * True if the halt means that this data directory is stale (it may not be the newest). The caller
- * then restarts the node as a learner (M1). Any other halt needs an operator.
+ * then restarts the node as a learner (M1).
  */
 bool paxos_halt_is_stale(uint32_t halt);
 
@@ -155,6 +167,11 @@ enum paxos_trace_kind {     // role changes and similar, for logs and tests
     PAXOS_TRACE_NAMED,     // peer = index that a learner gets in this ballot (M2)
     PAXOS_TRACE_MEMBER,    // this learner became a member; slot = length (M4)
     PAXOS_TRACE_PULL,      // this node needs a snapshot of this slot from `peer` (S6)
+    PAXOS_TRACE_ADMITTED,  // peer = member that this node's new Config has added ...
+    PAXOS_TRACE_PROMOTED,  // ... given a vote
+    PAXOS_TRACE_DEMOTED,   // ... made a replica
+    PAXOS_TRACE_REMOVED,   // ... dropped
+    PAXOS_TRACE_ALONE,     // a stale directory goes on as a cluster of one (Z8)
 };
 
 struct paxos_trace {
@@ -197,6 +214,8 @@ struct paxos_effects {
     uint32_t refusal;        // enum paxos_refusal
     uint32_t halt;           // enum paxos_halt
     uint32_t halt_peer;      // member whose message caused the halt
+    struct paxos_change
+        answer; // to a CHANGE event of this or an earlier step; id 0: none
     struct paxos_serve serve;
     struct paxos_pull pull; // always set
     uint32_t trace_count;
@@ -207,12 +226,13 @@ struct paxos_effects {
 
 struct paxos_settings {
     uint32_t seat;
-    uint32_t member_count;
-    struct paxos_id incarnation;      // of the data directory; new for a learner (M1)
-    struct paxos_id fresh_cluster_id; // random; used if this node forms the cluster (C8)
-    uint64_t boot;                    // durable before init
-    uint64_t nonce;                   // random, per process; never 0
-    uint64_t seed;                    // of the jitter generator
+    uint32_t member_count; // of the founders; after a change of members, any above `seat`
+    uint64_t names[PAXOS_MEMBERS_MAX]; // digests, not 0: the founders' and this node's
+    struct paxos_id incarnation;       // of the data directory; new for a learner (M1)
+    struct paxos_id fresh_cluster_id;  // random; used if this node forms the cluster (C8)
+    uint64_t boot;                     // durable before init
+    uint64_t nonce;                    // random, per process; never 0
+    uint64_t seed;                     // of the jitter generator
     uint64_t now_ms;
     uint32_t heartbeat_ms;      // length of an election round; 50
     uint32_t idle_heartbeat_ms; // in an idle group; 0: same as heartbeat_ms
@@ -226,6 +246,8 @@ struct paxos_settings {
     uint32_t message_entries; // per Accept or AcceptSync chunk; >= 1
     uint64_t message_bytes;   // the same in payload bytes; one entry always fits
     bool joins;               // --join: peers may fill an empty directory (M1)
+    bool is_replica;          // --replica: it asks to be admitted without a vote (Z6)
+    bool is_restored;         // the cluster began with a backup: it ignores calls (Z8)
     bool adopts;      // --adopt: directories are trusted as is, and all must promise (M1)
     uint32_t tell_ms; // idle time before decisions are reported (A6); 2. 0: resend_ms
     struct paxos_id origin; // identifies the restored backup (C9); otherwise none
@@ -290,6 +312,11 @@ struct paxos_view {
     cs_slot decided;
     cs_slot sync_length; // leader: S_b
     bool can_propose;    // leader, phase 1 done, window open, not handing over
+    bool can_switch;     // leader: every member has promised its ballot (Z11)
+    bool is_switched;    // members can be changed
+    uint32_t members;    // mask, in paxos_latest_of(); before forming, the founders
+    uint32_t voters;     // those of them that have a vote
+    uint32_t peers;      // mask: other nodes that messages are exchanged with
     bool quorum_heard;   // of voters, self included, in the last two heartbeat rounds; or
                          // its leader hears one
     uint32_t heard_mask; // members heard in those rounds, self included
@@ -360,6 +387,30 @@ struct paxos_digest paxos_chain_at(const struct paxos_core *core, cs_slot slot);
 /* Both are stored in the superblock. Valid until the next step. */
 const struct paxos_config *paxos_config_of(const struct paxos_core *core);
 const struct paxos_watermark *paxos_watermarks_of(const struct paxos_core *core);
+
+/*
+ * The Config of the latest ballot among this node and those that it hears (Z5). Generation 0 may
+ * lack the names. Valid until the next step.
+ */
+const struct paxos_config *paxos_latest_of(const struct paxos_core *core);
+
+/* Masks of member indexes. Pure. */
+uint32_t paxos_config_members(const struct paxos_config *config);
+uint32_t paxos_config_voters(const struct paxos_config *config);
+
+/* True if a Config after a change of members is consistent. It may hold any bytes. Pure. */
+bool paxos_config_is_valid(const struct paxos_config *config);
+
+/* The index of the member with this name digest; PAXOS_MEMBERS_MAX: none. Pure. */
+uint32_t paxos_config_find(const struct paxos_config *config, uint64_t name);
+
+struct paxos_route {             // the node to which messages for a member index go
+    uint64_t name;               // digest; 0: the index is vacant
+    struct paxos_id incarnation; // none before the cluster has formed
+    bool is_applicant; // it is no member yet, and has asked the leader with --join
+};
+
+struct paxos_route paxos_route_of(const struct paxos_core *core, uint32_t seat);
 
 /* Fills in type and header of a message that the caller sends itself (SERVE). */
 void paxos_stamp(const struct paxos_core *core,

@@ -52,20 +52,27 @@ struct paxos_entry {
 };
 
 /*
- * The members of the group. A member index (seat) is a position in the sorted list of configured
- * names, 0..member_count-1. Its member is the data directory with this incarnation (G1). Node
- * numbers are never reused: the first member at an index has index + 1, later ones have larger
- * numbers.
+ * The members of the group. A founder's member index (seat) is its position in the sorted list of
+ * their names; a later member takes a vacant one. The member is the data directory with this
+ * incarnation (G1). Node numbers are never reused: a founder has index + 1, later members have
+ * larger numbers.
  */
 struct paxos_config {
     struct paxos_id cluster_id; // none: the cluster has not formed yet (C8)
     uint32_t epoch;             // 1 once formed
-    uint32_t member_count;
-    uint32_t started;  // 1 once START is durable; no voting before that (C8)
-    uint32_t is_guest; // 1: this node is a learner and does not vote (M1)
+    uint32_t member_count;      // the highest index in use, plus one
+    uint32_t started;           // 1 once START is durable; no voting before that (C8)
+    uint32_t is_guest;          // 1: this node is a learner and does not vote (M1)
     uint32_t node[PAXOS_MEMBERS_MAX];  // by member index
     uint32_t named[PAXOS_MEMBERS_MAX]; // round that appointed each member (M2), or 0
     struct paxos_id incarnation[PAXOS_MEMBERS_MAX]; // by member index
+    // All of the following are 0 until the first change of members (Z1).
+    uint32_t generation; // the number of changes
+    uint32_t vacant;     // mask: indexes below member_count without a member
+    uint32_t learners;   // mask: members without a vote that the leader will promote
+    uint32_t replicas;   // mask: members that stay without a vote
+    uint64_t founders;   // digest of their incarnations: tells copies of a cluster apart
+    uint64_t name[PAXOS_MEMBERS_MAX]; // digests of the members' names; never 0
 };
 
 struct paxos_watermark { // the highest values that a peer has reported of itself (G3)
@@ -109,6 +116,9 @@ enum paxos_message_type {
     PAXOS_PREPARE_MEMBERS, // PREPARE with a Config, once a learner was appointed (M3)
     PAXOS_MEMBERS,         // the sender's Config; a learner asks to be appointed
     PAXOS_OFFER,           // the slots of a FETCH remain only in a snapshot (S6)
+    PAXOS_ROSTER,          // the sender's Config, or its application to join (Z5)
+    PAXOS_CHANGE,          // asks the leader to change a member (Z6)
+    PAXOS_CHANGE_REPLY,
     PAXOS_MESSAGE_TYPES,
 };
 
@@ -168,6 +178,44 @@ struct paxos_members {
     uint64_t answers;           // 0: not a reply
 };
 
+/*
+ * The header's ballot is the accepted ballot that `config` belongs to, or none if the sender cannot
+ * vouch for that. Unlike a stored Config, this one has `founders` and `name` in generation 0, too.
+ */
+struct paxos_roster {
+    struct paxos_config config; // is_guest: the sender applies for the index `from`
+    uint64_t name;              // digest of the sender's
+    uint32_t answering;         // mask: members that reply to the sender's heartbeats
+    uint32_t is_settled; // 1: a quorum has accepted the ballot, and still has a leader
+    uint32_t is_reply;   // 1: it travels back on the connection of the step's message
+    uint32_t joins;      // 1: the sender was started with --join
+    uint32_t is_replica; // 1: ... and with --replica
+};
+
+enum paxos_change_kind {
+    PAXOS_CHANGE_REMOVE = 1,
+    PAXOS_CHANGE_PROMOTE, // gives a learner or a replica a vote
+    PAXOS_CHANGE_DEMOTE,  // makes a voter or a learner a replica
+};
+
+enum paxos_verdict {         // of a settled leader. All but DONE mean: nothing changed
+    PAXOS_VERDICT_NONE = 0,  // not known yet: the request must be repeated
+    PAXOS_VERDICT_DONE,      // the settled Config is as requested
+    PAXOS_VERDICT_UNKNOWN,   // no member has this name
+    PAXOS_VERDICT_LAST,      // it is the only voter
+    PAXOS_VERDICT_DOWN,      // voter `about` is down, so no working one may leave
+    PAXOS_VERDICT_BEHIND,    // the member is down or has not caught up
+    PAXOS_VERDICT_UNREACHED, // the member and voter `about` do not hear each other
+};
+
+struct paxos_change { // CHANGE and CHANGE_REPLY, under the leader's ballot
+    uint64_t id;      // of the request: not 0, and not used again by this member
+    uint64_t name;    // digest of the name of the member to change
+    uint32_t kind;    // enum paxos_change_kind
+    uint32_t verdict; // enum paxos_verdict
+    uint32_t about;   // member index
+};
+
 struct paxos_promise {
     struct paxos_ballot accepted;
     cs_slot length;
@@ -176,6 +224,7 @@ struct paxos_promise {
     struct paxos_digest decided_chain;
     uint32_t abstains; // 1: no vote (P5, M1); only `decided` counts
     uint32_t unused;
+    struct paxos_config config; // of `accepted`; all zero in generation 0 (Z1)
 };
 
 struct paxos_nack {
@@ -192,6 +241,7 @@ struct paxos_accept_sync {
     cs_slot decided;
     uint32_t more; // 1: the entries end below S_b, and the receiver fetches the rest
     uint32_t unused;
+    struct paxos_config config; // of the ballot; all zero in generation 0 (Z1)
 };
 
 struct paxos_accept {
@@ -288,6 +338,8 @@ struct paxos_message {
             uint32_t target;
         } handover;
         struct paxos_members members;
+        struct paxos_roster roster;
+        struct paxos_change change;
         struct paxos_offer offer; // `ballot` is that of the FETCH
     };
 };

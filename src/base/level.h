@@ -11,12 +11,12 @@
 #define CONSENS_BASE_LEVEL_H
 
 /* The minor number equals LEVEL_OWN. */
-#define RELEASE_VERSION "0.4.0"
+#define RELEASE_VERSION "0.5.0"
 
 enum {
     LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
     LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 4,   // the highest level that this release supports
+    LEVEL_OWN = 5,   // the highest level that this release supports
 };
 
 enum {
@@ -37,6 +37,8 @@ enum {
     LEVEL_RANGES = 4,
     // The state of etcd's API: numbered leases, the compaction mark, and the nodes' URLs.
     LEVEL_ETCD = 4,
+    // Members can be added and removed. The slot that raises the level is the switch (Z11).
+    LEVEL_MEMBERS = 5,
 };
 
 /* The first release that supports a level of 2 or higher; %u is the level. */

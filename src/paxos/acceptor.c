@@ -39,6 +39,9 @@ static void send_promise(struct paxos_core *core, const struct paxos_message *me
     out->promise.accepted = core->accepted;
     out->promise.length = core->log.length;
     out->promise.length_chain = log_chain_at(&core->log, core->log.length);
+    if (core->config.generation > 0) {
+        out->promise.config = core->config;
+    }
 }
 
 static void adopt_promise(struct paxos_core *core, struct paxos_ballot ballot)
@@ -60,12 +63,13 @@ void acceptor_receive_prepare(struct paxos_core *core,
                               const struct paxos_message *message)
 {
     struct paxos_ballot ballot = message->ballot;
-    bool has_config = message->type == PAXOS_PREPARE_MEMBERS;
+    bool is_switched = core->roster.is_switched;
+    bool has_config = message->type == PAXOS_PREPARE_MEMBERS && !is_switched;
     const struct paxos_config *config =
-        has_config ? &message->prepare.config : &core->config;
+        has_config ? &message->prepare.config : contacts_at(core, message->from);
     if (ballot.epoch != config->epoch || ballot.round == 0 ||
         ballot.node != config->node[message->from] ||
-        !members_admit_prepare(core, message)) {
+        (!is_switched && !members_admit_prepare(core, message))) {
         return;
     }
     if (ballot_less(ballot, core->promised)) {
@@ -78,6 +82,10 @@ void acceptor_receive_prepare(struct paxos_core *core,
     if (ballot_less(core->promised, ballot)) {
         if (has_config) {
             members_adopt(core, config);
+        }
+        if (!is_switched) {
+            core->known =
+                core->config; // other appointments stay with their holders (Z11)
         }
         adopt_promise(core, ballot);
     }

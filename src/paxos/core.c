@@ -36,6 +36,10 @@ static void recover_state(struct paxos_core *core,
 {
     core->config = recovered->config;
     core->known = recovered->config;
+    uint32_t count = core->config.member_count;
+    core->seat_count =
+        count > core->settings.member_count ? count : core->settings.member_count;
+    core->roster.is_switched = core->config.generation > 0;
     memcpy(core->lives, recovered->lives, sizeof core->lives);
     core->promised = core->promised_durable = recovered->promised;
     core->accepted = core->accepted_durable = recovered->accepted;
@@ -45,7 +49,7 @@ static void recover_state(struct paxos_core *core,
     core->last_token = core->durable_token = recovered->token;
     core->promise_token = core->accepted_token = recovered->token;
     core->disk.block = recovered->block;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         // No peer counts as silent before this node has listened (M2).
         core->peers[seat].heard_ms = core->now_ms;
         // With --adopt the directories may date from different times, so their watermarks of each
@@ -63,7 +67,7 @@ static void start_role(struct paxos_core *core)
     core->is_start_durable = core->config.started != 0;
     core->role = PAXOS_FORMING;
     if (core->is_start_durable) {
-        core->role = core->settings.member_count == 1 ? PAXOS_FOLLOWER : PAXOS_GATED;
+        core->role = gate_is_needed(core) ? PAXOS_GATED : PAXOS_FOLLOWER;
         core->election.fast_rounds = FAST_ROUNDS;
     }
     core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN);
@@ -79,8 +83,6 @@ struct paxos_core *paxos_init(void *memory,
                               const struct paxos_recovered *recovered)
 {
     check_settings(settings);
-    // Quorums are counted over settings.member_count. If Config had a different count, two quorums
-    // might not intersect (T4).
     CHECK(id_is_none(recovered->config.cluster_id) ||
           paxos_config_fits(settings, &recovered->config));
     uint8_t *bytes = memory;
@@ -115,19 +117,6 @@ struct paxos_core *paxos_init(void *memory,
 
 /* ---- shared helpers ---- */
 
-uint32_t core_quorum_promise(const struct paxos_core *core)
-{
-    uint32_t count = core->settings.member_count;
-    // With --adopt any directory may have the newest log, so all must promise (M1).
-    bool needs_all = core->settings.adopts && !core->has_synced;
-    return needs_all ? count : paxos_quorum_promise(count);
-}
-
-uint32_t core_quorum_accept(const struct paxos_core *core)
-{
-    return paxos_quorum_accept(core->settings.member_count);
-}
-
 uint32_t core_own_node(const struct paxos_core *core)
 {
     return core->config.node[core->settings.seat];
@@ -135,11 +124,11 @@ uint32_t core_own_node(const struct paxos_core *core)
 
 uint32_t core_seat_of(const struct paxos_core *core, struct paxos_ballot ballot)
 {
-    if (ballot.round == 0) {
+    if (ballot.round == 0 || ballot.node == 0) {
         return NO_SEAT;
     }
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        if (core->config.node[seat] == ballot.node) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (contacts_at(core, seat)->node[seat] == ballot.node) {
             return seat;
         }
     }
@@ -233,6 +222,7 @@ static void receive_voting(struct paxos_core *core, const struct paxos_message *
 {
     switch ((enum paxos_message_type)message->type) {
     case PAXOS_PREPARE:
+    case PAXOS_PREPARE_MEMBERS: // after the switch
         acceptor_receive_prepare(core, message);
         break;
     case PAXOS_PROMISE:
@@ -268,6 +258,10 @@ static void receive_voting(struct paxos_core *core, const struct paxos_message *
     case PAXOS_OFFER:
         offer_receive(core, message);
         break;
+    case PAXOS_CHANGE:
+    case PAXOS_CHANGE_REPLY:
+        changes_receive(core, message);
+        break;
     case PAXOS_HELLO: // handled earlier
     case PAXOS_HELLO_REPLY:
     case PAXOS_FORM:
@@ -277,8 +271,8 @@ static void receive_voting(struct paxos_core *core, const struct paxos_message *
     case PAXOS_HEARTBEAT_REPLY:
     case PAXOS_FETCH:
     case PAXOS_ENTRIES:
-    case PAXOS_PREPARE_MEMBERS:
     case PAXOS_MEMBERS:
+    case PAXOS_ROSTER:
     case PAXOS_MESSAGE_TYPES:
         break;
     }
@@ -307,8 +301,10 @@ static bool receive_identity(struct paxos_core *core, const struct paxos_message
         members_receive(core, message);
         return true;
     case PAXOS_PREPARE_MEMBERS:
-        acceptor_receive_prepare(core, message);
-        return true;
+        if (!core->roster.is_switched) {
+            acceptor_receive_prepare(core, message);
+        }
+        return !core->roster.is_switched;
     default:
         return false;
     }
@@ -350,17 +346,36 @@ static bool ballots_are_sound(const struct paxos_core *core,
         return is_credible(core, reply->my_ballot) && is_credible(core, reply->leader) &&
                is_credible(core, reply->promised);
     }
-    bool is_prepare =
-        message->type == PAXOS_PREPARE || message->type == PAXOS_PREPARE_MEMBERS;
-    return !is_prepare || is_credible(core, message->ballot);
+    bool raises_round = message->type == PAXOS_PREPARE ||
+                        message->type == PAXOS_PREPARE_MEMBERS ||
+                        message->type == PAXOS_ROSTER;
+    return !raises_round || is_credible(core, message->ballot);
+}
+
+/* A Config that a node may adopt or count in must list the sender. */
+static bool config_is_sound(const struct paxos_core *core,
+                            const struct paxos_message *message)
+{
+    if (message->type != PAXOS_PROMISE && message->type != PAXOS_ACCEPT_SYNC) {
+        return true;
+    }
+    bool is_sync = message->type == PAXOS_ACCEPT_SYNC;
+    const struct paxos_config *config =
+        is_sync ? &message->accept_sync.config : &message->promise.config;
+    return config->generation == 0 ||
+           (paxos_config_is_valid(config) &&
+            id_equal(config->cluster_id, core->config.cluster_id) &&
+            config_lists(config, message->from, message->from_incarnation) &&
+            (!is_sync || config_lists(config, message->to, core->settings.incarnation)));
 }
 
 /* Validates each message before a handler sees it: peers are not trusted (B1). */
 static bool is_sound(const struct paxos_core *core, const struct paxos_message *message)
 {
-    uint32_t seats = core->settings.member_count;
+    uint32_t seats = core->seat_count;
     if (message->from >= seats || message->to != core->settings.seat ||
-        message->from == core->settings.seat || !ballots_are_sound(core, message)) {
+        message->from == core->settings.seat || !ballots_are_sound(core, message) ||
+        !config_is_sound(core, message)) {
         return false;
     }
     bool carries_log = message->type == PAXOS_ACCEPT_SYNC ||
@@ -370,6 +385,17 @@ static bool is_sound(const struct paxos_core *core, const struct paxos_message *
 
 static void receive_message(struct paxos_core *core, const struct paxos_message *message)
 {
+    // A stranger may have any idea of the member indexes.
+    if (message->from >= PAXOS_MEMBERS_MAX) {
+        return;
+    }
+    if (message->type == PAXOS_ROSTER) {
+        if (ballots_are_sound(core, message)) {
+            roster_receive(core, message);
+        }
+        return;
+    }
+    roster_answer_stranger(core, message);
     if (!is_sound(core, message) || receive_identity(core, message) ||
         !core->is_start_durable || !gate_admit(core, message)) {
         return;
@@ -383,6 +409,9 @@ static void receive_tick(struct paxos_core *core)
 {
     if (core->now_ms >= core->next_hello_ms) {
         gate_tick(core);
+    }
+    if (core->now_ms >= core->roster.next_ms) {
+        roster_tick(core);
     }
     if (core->role == PAXOS_FORMING) {
         return;
@@ -400,17 +429,20 @@ static void receive_tick(struct paxos_core *core)
     }
 }
 
-/* True for all but ticks, finished syncs, Hello and heartbeats. */
+/* True for all but ticks, finished syncs, Hello, rosters and heartbeats. */
 static bool is_activity(const struct paxos_event *event)
 {
     if (event->type == PAXOS_EVENT_MESSAGE) {
-        return event->message->type > PAXOS_HEARTBEAT_REPLY;
+        uint32_t type = event->message->type;
+        return type > PAXOS_HEARTBEAT_REPLY && type != PAXOS_ROSTER;
     }
     return event->type != PAXOS_EVENT_TICK && event->type != PAXOS_EVENT_PERSISTED;
 }
 
 static void receive_event(struct paxos_core *core, const struct paxos_event *event)
 {
+    core->roster.is_switched |= event->is_switched;
+    core->roster.is_unapplied = event->is_applying;
     if (is_activity(event)) {
         election_note_activity(core);
     }
@@ -430,7 +462,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
         reads_add(core);
         break;
     case PAXOS_EVENT_PEER_LOST:
-        if (event->peer < core->settings.member_count) {
+        if (event->peer < core->seat_count) {
             election_peer_lost(core, event->peer);
         }
         break;
@@ -457,6 +489,9 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
     case PAXOS_EVENT_PULL_FAILED:
         core->pull = (struct paxos_pull){0};
         break;
+    case PAXOS_EVENT_CHANGE:
+        changes_request(core, &event->change);
+        break;
     }
 }
 
@@ -470,6 +505,7 @@ static void begin_effects(struct paxos_core *core, struct paxos_effects *effects
     effects->proposed_slot = 0;
     effects->refusal = PAXOS_REFUSED_NOT;
     effects->serve = (struct paxos_serve){0};
+    effects->answer = (struct paxos_change){0};
     effects->has_entries = false;
     effects->trace_count = 0;
     core->effects = effects;
@@ -478,8 +514,9 @@ static void begin_effects(struct paxos_core *core, struct paxos_effects *effects
         core->drop_limit = core->staging.from;
     }
     // Evict now, not at the end of the step: the caller still reads the entries that the step's
-    // messages refer to.
-    log_trim_bytes(&core->log, core->settings.ring_bytes, core->drop_limit);
+    // messages refer to. A cluster of one has no lagging peers to keep entries for.
+    uint64_t kept_bytes = contacts_peers(core) != 0 ? core->settings.ring_bytes : 0;
+    log_trim_bytes(&core->log, kept_bytes, core->drop_limit);
 }
 
 /* Invariants that a node can check locally, some against the previous step. */
@@ -504,6 +541,7 @@ static void check_invariants(struct paxos_core *core)
         CHECK(ballot_equal(core->accepted, core->proposer.ballot));
         CHECK(ballot_equal(core->promised, core->proposer.ballot));
         CHECK(log->length >= core->proposer.sync_length);
+        CHECK(contacts_has_vote(core));
     }
     core->last_promised = core->promised;
     core->last_accepted = core->accepted;
@@ -517,6 +555,7 @@ void paxos_step(struct paxos_core *core,
     begin_effects(core, effects);
     // The core's time is monotonic even if the caller's clock is not.
     core->now_ms = event->now_ms > core->now_ms ? event->now_ms : core->now_ms;
+    core->started_ms = core->started_ms != 0 ? core->started_ms : core->now_ms;
     if (core->halt == PAXOS_HALT_NONE) {
         receive_event(core, event);
         receive_tick(core);

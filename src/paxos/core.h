@@ -22,9 +22,76 @@ bool digest_equal(struct paxos_digest left, struct paxos_digest right);
 /* The largest slot that at least `quorum` of `count` slots reach. Sorts `slots`. */
 cs_slot quorum_slot(cs_slot *slots, uint32_t count, uint32_t quorum);
 
+static inline bool mask_has(uint32_t mask, uint32_t seat)
+{
+    return (mask >> seat & 1u) != 0;
+}
+
+uint32_t mask_count(uint32_t mask);
+/* True if the members in `mask` include q1 of `voters`; with --adopt, all of them (M1). */
+bool quorum_promises(const struct paxos_core *core, uint32_t voters, uint32_t mask);
+/* True if they include q2 of `voters`. */
+bool quorum_accepts(uint32_t voters, uint32_t mask);
+
+/* ---- config.c ---- */
+/* True if this directory is the member at this index. */
+bool config_lists(const struct paxos_config *config,
+                  uint32_t seat,
+                  struct paxos_id incarnation);
+/* This node's Config; in generation 0 with the names and the digest of the founders. */
+struct paxos_config config_complete(const struct paxos_core *core);
+/* The next generation, in which this index is vacant. */
+struct paxos_config config_without(const struct paxos_config *config, uint32_t seat);
+/* Makes the applicant the member at this vacant index, without a vote. */
+void config_admit(struct paxos_config *config,
+                  uint32_t seat,
+                  const struct applicant *applicant);
+/* A node number above those of the founders, which are 1 to PAXOS_MEMBERS_MAX. */
+uint32_t config_node_of(struct paxos_id incarnation);
+
+/* ---- contacts.c ---- */
+/* Masks in paxos_latest_of(); before forming, the founders. */
+uint32_t contacts_members(const struct paxos_core *core);
+uint32_t contacts_voters(const struct paxos_core *core);
+/* Mask of the other nodes in that Config or in this node's own. */
+uint32_t contacts_peers(const struct paxos_core *core);
+/* The Config that names the node with which this one exchanges messages at an index. */
+const struct paxos_config *contacts_at(const struct paxos_core *core, uint32_t seat);
+/* True if this directory is a voter in paxos_latest_of(). */
+bool contacts_has_vote(const struct paxos_core *core);
+/* Mask of the peers that replied to a heartbeat within the stall time. */
+uint32_t contacts_answering(const struct paxos_core *core);
+/* Another node holds this Config with this accepted ballot (Z5). */
+void contacts_hear(struct paxos_core *core,
+                   const struct paxos_config *config,
+                   struct paxos_ballot ballot);
+/* Forgets such a Config once its holder is silent. */
+void contacts_expire(struct paxos_core *core);
+/* Makes `config` this node's own, unless its generation is 0. Call it when `accepted` changes. */
+void contacts_install(struct paxos_core *core, const struct paxos_config *config);
+
+/* ---- roster.c ---- */
+/* Sends this node's Config to the members in the mask. */
+void roster_send(struct paxos_core *core, uint32_t seats);
+void roster_tick(struct paxos_core *core);
+void roster_receive(struct paxos_core *core, const struct paxos_message *message);
+/* Tells a directory that is no contact who the members are. The message may have any indexes. */
+void roster_answer_stranger(struct paxos_core *core, const struct paxos_message *message);
+
+/* ---- changes.c ---- */
+/* True if this node leads, and a quorum has acknowledged its ballot (Z4). */
+bool changes_is_settled(const struct paxos_core *core);
+/* Runs after each acknowledgement and sync of a leader. */
+void changes_maybe_settle(struct paxos_core *core);
+/* True if every member has promised this leader's ballot (Z11). */
+bool changes_can_switch(const struct paxos_core *core);
+void changes_note_applicant(struct paxos_core *core, const struct paxos_message *message);
+/* The leader admits or promotes a learner, if that is possible now (Z6). */
+void changes_tick(struct paxos_core *core);
+void changes_request(struct paxos_core *core, const struct paxos_change *change);
+void changes_receive(struct paxos_core *core, const struct paxos_message *message);
+
 /* ---- core.c ---- */
-uint32_t core_quorum_promise(const struct paxos_core *core);
-uint32_t core_quorum_accept(const struct paxos_core *core);
 uint32_t core_own_node(const struct paxos_core *core);
 /* The member index of a ballot's proposer, or NO_SEAT. */
 uint32_t core_seat_of(const struct paxos_core *core, struct paxos_ballot ballot);
@@ -36,6 +103,8 @@ uint32_t core_draw(struct paxos_core *core, uint32_t below);
 struct paxos_message *core_send_now(struct paxos_core *core, uint32_t type, uint32_t to);
 struct paxos_message *
 core_send_after_sync(struct paxos_core *core, uint32_t type, uint32_t to);
+/* The same for a ROSTER to the sender of the step's message. `to` may be any member index. */
+struct paxos_message *core_reply_roster(struct paxos_core *core, uint32_t to);
 /* Emits the step's record, with the next token. A step has at most one record. */
 void core_persist(struct paxos_core *core,
                   uint32_t kind,
@@ -133,6 +202,8 @@ struct paxos_id forming_shown_id(const struct paxos_core *core);
 
 /* ---- gate.c ---- */
 void gate_tick(struct paxos_core *core);
+/* False if this directory is the only voter: no other node can vouch for it. */
+bool gate_is_needed(const struct paxos_core *core);
 bool gate_is_vouched(const struct paxos_core *core);
 void gate_receive_hello(struct paxos_core *core, const struct paxos_message *message);
 void gate_receive_hello_reply(struct paxos_core *core,
@@ -145,7 +216,7 @@ void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark sh
 /* ---- members.c ---- */
 /* True once a learner has been appointed at any index (M2). */
 bool members_are_named(const struct paxos_config *config);
-/* True if this node is a learner and its Config does not list it yet (M1). */
+/* True if this node is a learner that no Config lists yet (M1). */
 bool members_is_unnamed(const struct paxos_core *core);
 // True if any node is known to have appointed this directory at its index.
 bool members_hears_its_name(const struct paxos_core *core);
@@ -260,6 +331,8 @@ void leader_send_decide(struct paxos_core *core, uint32_t seat);
  */
 void leader_probe(struct paxos_core *core, uint32_t seat);
 bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes);
+/* Hands over to any voter that can lead, if there is one (E8). */
+void leader_step_aside(struct paxos_core *core);
 /* True if slots have waited for the stall time without any decision. */
 bool leader_is_stalled(const struct paxos_core *core);
 

@@ -17,14 +17,14 @@ bool election_is_eligible(const struct paxos_core *core)
     const struct election *election = &core->election;
     return core->role >= PAXOS_FOLLOWER && !election->is_resigning &&
            !members_abstains(core) && !core->is_behind && core->pull.slot == 0 &&
-           core->now_ms >= election->cool_until_ms &&
+           contacts_has_vote(core) && core->now_ms >= election->cool_until_ms &&
            core->disk.in_flight_us < DISK_STUCK_US;
 }
 
 /* Follows the largest ballot that a node claims as its own (E1). */
 static void follow_largest(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied && peer->reply.my_ballot.round > 0 &&
             peer->reply.my_ballot.epoch == core->config.epoch &&
@@ -44,7 +44,7 @@ static void return_to_promised(struct paxos_core *core)
 {
     struct election *election = &core->election;
     bool is_led = false;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied && ballot_equal(peer->reply.my_ballot, election->leader)) {
             return;
@@ -68,16 +68,17 @@ static bool is_candidate_happy(const struct paxos_core *core)
         core->now_ms - proposer->progress_ms >= core->settings.stall_ms) {
         return false;
     }
-    uint32_t count = 1;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    uint32_t support = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
-        count += peer->has_replied && !peer->reply.gated &&
-                 !ballot_less(core->election.my_ballot, peer->reply.leader) &&
-                 !ballot_less(core->election.my_ballot, peer->reply.promised);
+        bool supports = peer->has_replied && !peer->reply.gated &&
+                        !ballot_less(core->election.my_ballot, peer->reply.leader) &&
+                        !ballot_less(core->election.my_ballot, peer->reply.promised);
+        support |= (uint32_t)supports << seat;
     }
-    uint32_t quorum =
-        core->role == PAXOS_LEADER ? core_quorum_accept(core) : core_quorum_promise(core);
-    return count >= quorum;
+    uint32_t voters = contacts_voters(core);
+    return core->role == PAXOS_LEADER ? quorum_accepts(voters, support)
+                                      : quorum_promises(core, voters, support);
 }
 
 /* Any other node is happy while a happy node claims the ballot that it follows (E3). */
@@ -86,7 +87,7 @@ static bool is_follower_happy(const struct paxos_core *core)
     if (ballot_less(core->election.leader, core->promised)) {
         return false;
     }
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied && peer->reply.happy &&
             ballot_equal(peer->reply.my_ballot, core->election.leader)) {
@@ -117,8 +118,8 @@ static bool should_take_over(const struct paxos_core *core)
     if (!is_due || !election_is_eligible(core)) {
         return false;
     }
-    uint32_t count = 1;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    uint32_t unhappy = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (!peer->has_replied) {
             continue;
@@ -126,9 +127,9 @@ static bool should_take_over(const struct paxos_core *core)
         if (peer->reply.happy) {
             return false;
         }
-        count += !peer->reply.gated;
+        unhappy |= (uint32_t)!peer->reply.gated << seat;
     }
-    return count >= core_quorum_promise(core);
+    return quorum_promises(core, contacts_voters(core), unhappy);
 }
 
 /*
@@ -218,9 +219,9 @@ static void start_round(struct paxos_core *core)
     election->round_end_ms =
         core->now_ms + length_ms + core_draw(core, length_ms / 10 + 1);
     election_count_heard(core, core->settings.heartbeat_ms);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         core->peers[seat].has_replied = false;
-        if (seat != core->settings.seat) {
+        if (mask_has(contacts_peers(core), seat)) {
             core_send_now(core, PAXOS_HEARTBEAT, seat)->heartbeat.round = election->round;
             links_begin_round(core, seat);
         }
@@ -232,7 +233,7 @@ static void start_round(struct paxos_core *core)
 static uint64_t find_patience_ms(const struct paxos_core *core)
 {
     uint32_t missing = election_heard(core);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
     }
     return core->election.round_began_ms +
@@ -295,13 +296,16 @@ void election_receive_heartbeat(struct paxos_core *core,
     }
 }
 
-/* Halts if this node and another one have decided different entries (I7). */
+/*
+ * Halts if this node and a voter have decided different entries (I7). A node without a vote may
+ * have joined with any directory, so it stops only itself.
+ */
 static void compare_decided(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_heartbeat_reply *reply = &message->heartbeat_reply;
     if (reply->decided >= core->log.base && reply->decided <= core->log.decided &&
         !digest_equal(reply->decided_chain, log_chain_at(&core->log, reply->decided)) &&
-        reply->decided > 0) {
+        reply->decided > 0 && mask_has(contacts_voters(core), message->from)) {
         core_halt(core, PAXOS_HALT_DIVERGED, message->from);
     }
 }

@@ -272,7 +272,7 @@ void fetch_receive_entries(struct paxos_core *core, const struct paxos_message *
 static uint32_t furthest_peer(const struct paxos_core *core)
 {
     uint32_t best = NO_SEAT;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied && peer->reply.decided > core->log.decided &&
             (best == NO_SEAT || peer->reply.decided > core->peers[best].reply.decided)) {

@@ -126,6 +126,11 @@ static bool is_seat_own(const struct paxos_settings *settings,
 bool paxos_config_fits(const struct paxos_settings *settings,
                        const struct paxos_config *config)
 {
+    if (config->generation > 0) {
+        return paxos_config_is_valid(config) &&
+               (config->is_guest != 0 ||
+                config_lists(config, settings->seat, settings->incarnation));
+    }
     return !id_is_none(config->cluster_id) && config->epoch == 1 &&
            config->member_count == settings->member_count &&
            is_seat_own(settings, config);
@@ -188,7 +193,7 @@ void forming_receive_start(struct paxos_core *core, const struct paxos_message *
 static void open_for_votes(struct paxos_core *core)
 {
     core->is_start_durable = true;
-    core->role = core->settings.member_count == 1 ? PAXOS_FOLLOWER : PAXOS_GATED;
+    core->role = gate_is_needed(core) ? PAXOS_GATED : PAXOS_FOLLOWER;
     core->election.my_ballot.epoch = core->config.epoch;
     core->election.leader.epoch = core->config.epoch;
     core->election.round_end_ms = core->now_ms;

@@ -37,12 +37,12 @@ void gate_tick(struct paxos_core *core)
         election_count_heard(core, HELLO_OPEN_MS); // election rounds have not begun yet
     }
     bool is_unnamed = members_is_unnamed(core);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        if (seat != core->settings.seat && is_unnamed) {
+    uint32_t peers = contacts_peers(core);
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (mask_has(peers, seat) && is_unnamed) {
             members_ask(core, seat);
         }
-        if (seat != core->settings.seat &&
-            (!is_unnamed || members_hears_its_name(core))) {
+        if (mask_has(peers, seat) && (!is_unnamed || members_hears_its_name(core))) {
             fill_hello(core, &core_send_now(core, PAXOS_HELLO, seat)->hello);
         }
     }
@@ -62,14 +62,18 @@ void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark sh
     raise_to(&seen->block, shown.block);
     seen->promised =
         ballot_less(seen->promised, shown.promised) ? shown.promised : seen->promised;
-    core->watermarks[seat] = *seen;
+    // The disk keeps watermarks by index, for the members of the Config beside them.
+    if (id_equal(contacts_at(core, seat)->incarnation[seat],
+                 core->config.incarnation[seat])) {
+        core->watermarks[seat] = *seen;
+    }
 }
 
 /* True if Config lists exactly the author's directory (G1). */
 static bool is_member(const struct paxos_core *core, const struct paxos_hello *hello)
 {
-    return core->config_is_durable &&
-           id_equal(hello->incarnation, core->config.incarnation[hello->author]);
+    return core->config_is_durable && config_lists(contacts_at(core, hello->author),
+                                                   hello->author, hello->incarnation);
 }
 
 /*
@@ -131,7 +135,8 @@ static void answer_hello(struct paxos_core *core, const struct paxos_message *me
     reply->author_cluster_id = forming_shown_id(core);
     // A learner may remember too little of the author, so it vouches for no node (M1).
     if (core->config_is_durable && core->config.is_guest == 0) {
-        reply->known_incarnation = core->config.incarnation[hello->author];
+        reply->known_incarnation =
+            contacts_at(core, hello->author)->incarnation[hello->author];
     }
     if (is_member(core, hello) && core->config.is_guest == 0) {
         reply->seen = core->peers[hello->author].seen;
@@ -149,8 +154,8 @@ static void relay_hello(struct paxos_core *core, const struct paxos_message *mes
     }
     peer->relayed_nonce = message->hello.nonce;
     peer->relayed_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        if (seat != core->settings.seat && seat != message->from) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (mask_has(contacts_peers(core), seat) && seat != message->from) {
             struct paxos_message *relayed = core_send_now(core, PAXOS_HELLO, seat);
             relayed->hello = message->hello;
             relayed->hello.relayed = 1;
@@ -162,8 +167,7 @@ static bool hello_is_sound(const struct paxos_core *core,
                            const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
-    if (hello->author >= core->settings.member_count ||
-        hello->author == core->settings.seat) {
+    if (hello->author >= core->seat_count || hello->author == core->settings.seat) {
         return false;
     }
     return hello->relayed != 0 ? hello->author != message->from
@@ -221,13 +225,19 @@ static bool remembers_more(const struct paxos_core *core,
            ballot_less(own.promised, seen->promised) || !is_own_past(core, seen);
 }
 
+bool gate_is_needed(const struct paxos_core *core)
+{
+    return core->config.is_guest != 0 ||
+           contacts_voters(core) != 1u << core->settings.seat;
+}
+
 bool gate_is_vouched(const struct paxos_core *core)
 {
-    uint32_t count = 1;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        count += core->peers[seat].vouched;
+    uint32_t vouchers = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        vouchers |= (uint32_t)core->peers[seat].vouched << seat;
     }
-    return count >= core_quorum_promise(core);
+    return quorum_promises(core, contacts_voters(core), vouchers);
 }
 
 static void count_voucher(struct paxos_core *core, const struct paxos_hello_reply *reply)
@@ -304,7 +314,9 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
     }
     if (!id_equal(reply->known_incarnation, core->settings.incarnation)) {
         // One side does not know the current member at this index yet. The Configs settle it (M5).
-        members_ask(core, reply->author);
+        if (!core->roster.is_switched) {
+            members_ask(core, reply->author);
+        }
     } else if (reply->twin_nonce != 0) {
         core_halt(core, PAXOS_HALT_TWIN, reply->author);
     } else if (remembers_more(core, &reply->seen)) {
@@ -318,7 +330,7 @@ void gate_receive_hello_reply(struct paxos_core *core,
                               const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    uint32_t seats = core->settings.member_count;
+    uint32_t seats = core->seat_count;
     if (reply->author >= seats || reply->about >= seats ||
         reply->author == reply->about) {
         return;
@@ -334,10 +346,10 @@ void gate_receive_hello_reply(struct paxos_core *core,
 bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
 {
     // Only the directory in Config counts, regardless of the sender's address (G1).
-    bool is_named =
-        id_equal(message->cluster_id, core->config.cluster_id) &&
-        id_equal(message->from_incarnation, core->config.incarnation[message->from]) &&
-        id_equal(message->to_incarnation, core->settings.incarnation);
+    bool is_named = id_equal(message->cluster_id, core->config.cluster_id) &&
+                    config_lists(contacts_at(core, message->from), message->from,
+                                 message->from_incarnation) &&
+                    id_equal(message->to_incarnation, core->settings.incarnation);
     if (!is_named || message->epoch != core->config.epoch) {
         return false;
     }

@@ -36,7 +36,7 @@ void leader_become(struct paxos_core *core)
     proposer->commit_progress_ms = core->now_ms;
     core_trace(core, PAXOS_TRACE_LEADING, core->settings.seat, proposer->ballot,
                proposer->sync_length);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (core->peers[seat].has_promised) {
             leader_start_stream(core, seat);
         }
@@ -78,6 +78,10 @@ void leader_propose(struct paxos_core *core, const struct paxos_event *event)
         effects->refusal = PAXOS_REFUSED_HANDING_OVER;
         return;
     }
+    if (event->is_switch && !changes_can_switch(core)) {
+        effects->refusal = PAXOS_REFUSED_SWITCH;
+        return;
+    }
     if (!leader_can_propose(core, event->entry.payload_bytes) ||
         !core_make_room(core, core->log.length + 1)) {
         effects->refusal = PAXOS_REFUSED_WINDOW_FULL;
@@ -92,6 +96,7 @@ void leader_propose(struct paxos_core *core, const struct paxos_event *event)
     log_append(&core->log, &entry);
     log_record(&core->log, entry.slot)->waiting_seats = event->waiting_seats;
     core_persist(core, PAXOS_PERSIST_APPEND, entry.slot, 1);
+    core->proposer.has_proposed_switch |= event->is_switch;
     effects->proposed_slot = entry.slot;
 }
 
@@ -178,6 +183,9 @@ static void send_sync(struct paxos_core *core, uint32_t seat)
         sync >= log->base ? log_chain_at(log, sync) : proposer->sync_chain;
     message->accept_sync.decided = log->decided;
     message->accept_sync.more = end < sync;
+    if (core->config.generation > 0) {
+        message->accept_sync.config = core->config;
+    }
     peer->sent = end < sync ? sync : end;
     peer->has_begun = true;
     peer->is_syncing = end < sync || peer->must_fetch;
@@ -233,6 +241,10 @@ static void pump_peer(struct paxos_core *core, uint32_t seat)
         peer->has_promised = false;
         return;
     }
+    if (!peer->has_begun && !mask_has(contacts_voters(core), seat) &&
+        !changes_is_settled(core)) {
+        return; // its admission may yet be overtaken (Z7)
+    }
     for (int sent = 0; sent < CHUNKS_PER_STEP; sent++) {
         if (!peer->has_begun) {
             send_sync(core, seat);
@@ -261,7 +273,7 @@ uint64_t leader_report_ms(const struct paxos_core *core, uint32_t seat)
 
 void leader_pump(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (core->role == PAXOS_LEADER && core->peers[seat].is_streaming) {
             pump_peer(core, seat);
         }
@@ -303,7 +315,7 @@ waiting_seats_between(const struct paxos_core *core, cs_slot from, cs_slot to)
 
 static void send_decide_to(struct paxos_core *core, uint32_t mask)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if ((mask >> seat & 1u) != 0) {
             leader_send_decide(core, seat);
         }
@@ -313,14 +325,18 @@ static void send_decide_to(struct paxos_core *core, uint32_t mask)
 void leader_decide(struct paxos_core *core)
 {
     cs_slot acked[PAXOS_MEMBERS_MAX];
-    uint32_t count = core->settings.member_count;
-    for (uint32_t seat = 0; seat < count; seat++) {
-        acked[seat] = core->peers[seat].is_streaming ? core->peers[seat].acked : 0;
-    }
     // This node's own vote counts only once it is durable, too (D1).
     bool is_synced = core->durable_token >= core->accepted_token;
-    acked[core->settings.seat] = is_synced ? core->log.durable : 0;
-    cs_slot decided = quorum_slot(acked, count, core_quorum_accept(core));
+    acked[0] = is_synced ? core->log.durable : 0;
+    uint32_t count = 1;
+    uint32_t voters = paxos_config_voters(&core->config);
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (seat != core->settings.seat && mask_has(voters, seat)) {
+            acked[count++] = core->peers[seat].is_streaming ? core->peers[seat].acked : 0;
+        }
+    }
+    changes_maybe_settle(core);
+    cs_slot decided = quorum_slot(acked, count, paxos_quorum_accept(count));
     if (decided <= core->log.decided) {
         return;
     }
@@ -402,14 +418,14 @@ static bool is_fit(const struct paxos_core *core, uint32_t seat, cs_slot slot)
     uint32_t heard = core->election.heard_now | core->election.heard_last;
     return seat != core->settings.seat && peer->is_streaming && peer->has_acked &&
            peer->acked >= slot && (heard >> seat & 1u) != 0 &&
-           peer->reply.disk_us != UINT32_MAX;
+           peer->reply.disk_us != UINT32_MAX && mask_has(contacts_voters(core), seat);
 }
 
 /* The peer with the fastest disk among those that have all decided slots, or NO_SEAT. */
 static uint32_t best_heir(const struct paxos_core *core)
 {
     uint32_t best = NO_SEAT;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (is_fit(core, seat, core->log.decided) &&
             (best == NO_SEAT ||
              core->peers[seat].reply.disk_us < core->peers[best].reply.disk_us)) {
@@ -510,10 +526,18 @@ static void hand_over_to(struct paxos_core *core, uint32_t heir)
     }
 }
 
+void leader_step_aside(struct paxos_core *core)
+{
+    uint32_t heir = best_heir(core);
+    if (heir != NO_SEAT) {
+        hand_over_to(core, heir);
+    }
+}
+
 void leader_hand_over(struct paxos_core *core, uint32_t heir)
 {
     uint32_t leader = core_seat_of(core, core->election.leader);
-    if (heir >= core->settings.member_count) {
+    if (heir >= core->seat_count) {
         return;
     }
     if (core->role == PAXOS_LEADER) {
@@ -546,7 +570,7 @@ void leader_receive_handover(struct paxos_core *core, const struct paxos_message
 
 void leader_tick(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (core->role == PAXOS_LEADER && core->peers[seat].is_streaming) {
             repeat_or_restart(core, seat);
         }
@@ -554,6 +578,10 @@ void leader_tick(struct paxos_core *core)
     if (core->role == PAXOS_LEADER) {
         maybe_resign(core);
         continue_handover(core);
-        members_tick(core);
+        if (core->roster.is_switched) {
+            changes_tick(core);
+        } else {
+            members_tick(core);
+        }
     }
 }

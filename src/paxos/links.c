@@ -16,7 +16,7 @@ uint32_t links_patience_ms(uint32_t round_trip_ms)
 /* The estimate may come from a stall. A peer that has since died must not cost 2 s a round. */
 void links_end_round(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         struct peer *peer = &core->peers[seat];
         if (!peer->has_replied) {
             uint32_t waited_ms = links_patience_ms(peer->link.round_trip_ms);
@@ -71,7 +71,7 @@ void links_note_closed(struct paxos_core *core, uint32_t seat)
 uint32_t links_longest_ms(const struct paxos_core *core, uint32_t seats)
 {
     uint32_t longest_ms = 0;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer_link *link = &core->peers[seat].link;
         if ((seats >> seat & 1u) != 0 && link->round_trip_ms > longest_ms) {
             longest_ms = link->round_trip_ms;

@@ -10,6 +10,7 @@
 
 struct paxos_member {
     uint64_t heard_ms;  // the member's last message, or this node's startup
+    uint64_t boot;      // the highest that it has shown
     bool is_guest;      // the last reply at its address came from a learner (M1)
     bool is_known;      // the fields below are set; for peers, from the last heartbeat
     bool is_gated;      // it does not vote: it is recovering, or it abstains
@@ -39,5 +40,21 @@ struct paxos_sight {
 };
 
 struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat);
+
+enum paxos_obstacle { // to the admission of a learner that is no member yet (Z6)
+    PAXOS_OBSTACLE_NONE = 0,
+    PAXOS_OBSTACLE_NO_LEADER, // members reply, but none that has a leader
+    PAXOS_OBSTACLE_FULL,      // no member index is vacant
+    PAXOS_OBSTACLE_NAME,      // a running member has its name
+    PAXOS_OBSTACLE_UNREACHED, // no member has reached it at its address
+};
+
+struct paxos_standing {
+    uint32_t obstacle;   // by the last reply; NONE also before the first one
+    uint64_t since_ms;   // without a change
+    uint64_t reached_ms; // when a member last sent a message to its address; 0: never
+};
+
+struct paxos_standing paxos_standing_of(const struct paxos_core *core);
 
 #endif

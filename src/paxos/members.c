@@ -3,17 +3,13 @@
 #include <string.h>
 
 /*
- * Members and learners: which directory votes at each member index (M1 to M5).
+ * Learners (M1), and how they replace members until the switch (M2 to M5, Z11). After it, MEMBERS
+ * only shows which directory replies at an address.
  *
  * Each index has one member. A leader may appoint another in a new ballot. Of two members at one
  * index the later counts: the one appointed in the higher round, then the one with the larger node
  * number. A Config only ever changes to later members.
  */
-
-enum {
-    ANSWER_FRESH_MS = 1000,  // a node that replied within this time is reachable
-    MEMBER_SILENT_MS = 3000, // a member silent for this long may be replaced (M2)
-};
 
 bool members_are_named(const struct paxos_config *config)
 {
@@ -59,7 +55,7 @@ bool members_is_unnamed(const struct paxos_core *core)
 {
     uint32_t seat = core->settings.seat;
     return core->config.is_guest != 0 &&
-           !id_equal(core->config.incarnation[seat], core->settings.incarnation);
+           !config_lists(contacts_at(core, seat), seat, core->settings.incarnation);
 }
 
 bool members_hears_its_name(const struct paxos_core *core)
@@ -115,10 +111,19 @@ void members_ask(struct paxos_core *core, uint32_t seat)
  * Records later members that another node has appointed. If one has this node's index, another
  * directory now votes there. The node's own Config changes only with a promise or a ballot (M3).
  */
-static void
-learn(struct paxos_core *core, const struct paxos_config *config, uint32_t from)
+static void learn(struct paxos_core *core,
+                  const struct paxos_config *config,
+                  const struct paxos_message *message)
 {
     uint32_t seat = core->settings.seat;
+    uint32_t from = message->from;
+    // A replaced directory may hold an appointment that never took effect. It must not surface
+    // after the switch (Z11).
+    bool is_outdated = is_older(config, &core->config) &&
+                       !config_lists(&core->config, from, message->from_incarnation);
+    if (core->roster.is_switched || config->generation > 0 || is_outdated) {
+        return;
+    }
     take_later(&core->known, config);
     bool is_replaced =
         core->config_is_durable && !members_is_unnamed(core) &&
@@ -134,7 +139,8 @@ static bool is_of_cluster(const struct paxos_core *core,
                           const struct paxos_config *config)
 {
     return id_equal(config->cluster_id, core->config.cluster_id) &&
-           config->member_count == core->settings.member_count;
+           (core->roster.is_switched ||
+            config->member_count == core->settings.member_count);
 }
 
 void members_receive(struct paxos_core *core, const struct paxos_message *message)
@@ -157,9 +163,10 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
         if (!is_of_cluster(core, &members->config)) {
             return;
         }
-        learn(core, &members->config, message->from);
+        learn(core, &members->config, message);
     }
     core->election.heard_now |= 1u << message->from;
+    core->roster.standing.reached_ms = core->now_ms;
     if (members->answers == core->settings.nonce && is_guest) {
         // The learner was reached at the member's address, as its appointment requires (M2).
         peer->guest = message->from_incarnation;
@@ -203,29 +210,27 @@ void members_tick(struct paxos_core *core)
     if (core->role != PAXOS_LEADER || guests == 0) {
         return;
     }
-    uint32_t count = 1;
+    uint32_t ready = 1u << core->settings.seat;
     for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
         if (seat != core->settings.seat && (guests >> seat & 1u) == 0) {
             // Nodes that do not vote yet do not count: there must be a quorum without them.
             const struct peer *peer = &core->peers[seat];
-            count += is_fresh(core, peer->members_heard_ms) && peer->reply.abstains == 0;
+            bool is_ready =
+                is_fresh(core, peer->members_heard_ms) && peer->reply.abstains == 0;
+            ready |= (uint32_t)is_ready << seat;
             members_ask(core, seat);
         }
     }
     const struct proposer *proposer = &core->proposer;
-    bool is_settled = core->log.decided >= proposer->sync_length &&
-                      proposer->handover_target == NO_SEAT;
-    if (count >= core_quorum_promise(core) && is_settled &&
-        core->effects->persist.kind == PAXOS_PERSIST_NONE) {
+    bool is_settled = changes_is_settled(core) && proposer->handover_target == NO_SEAT;
+    // No learner is appointed once the switch may be in the log (Z11).
+    bool may_be_switched = proposer->has_proposed_switch || core->roster.is_unapplied ||
+                           core->last_decided < proposer->sync_length;
+    if (quorum_promises(core, contacts_voters(core), ready) && is_settled &&
+        !may_be_switched && core->effects->persist.kind == PAXOS_PERSIST_NONE) {
         core->naming = guests;
         proposer_take_over(core);
     }
-}
-
-/* A node number above those of the first members, which are 1 to PAXOS_MEMBERS_MAX. */
-static uint32_t node_of(struct paxos_id incarnation)
-{
-    return (uint32_t)incarnation.low | (PAXOS_MEMBERS_MAX + 1);
 }
 
 void members_renew(struct paxos_core *core, struct paxos_ballot ballot)
@@ -235,7 +240,7 @@ void members_renew(struct paxos_core *core, struct paxos_ballot ballot)
     for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
         if ((core->naming >> seat & 1u) != 0) {
             core->config.incarnation[seat] = core->peers[seat].guest;
-            core->config.node[seat] = node_of(core->peers[seat].guest);
+            core->config.node[seat] = config_node_of(core->peers[seat].guest);
             core->config.named[seat] = ballot.round;
             core_trace(core, PAXOS_TRACE_NAMED, seat, ballot, core->log.length);
         }
@@ -255,7 +260,7 @@ static bool is_sound(const struct paxos_core *core, const struct paxos_message *
     bool is_joining =
         !core->config_is_durable &&
         (core->config.is_guest != 0 || config->named[core->settings.seat] != 0);
-    return config->started != 0 && config->epoch == 1 &&
+    return config->started != 0 && config->epoch == 1 && config->generation == 0 &&
            (is_of_cluster(core, config) ||
             (is_joining && config->member_count == core->settings.member_count)) &&
            id_equal(config->cluster_id, message->cluster_id) &&
@@ -272,7 +277,7 @@ bool members_admit_prepare(struct paxos_core *core, const struct paxos_message *
         return false;
     }
     if (has_config && core->config_is_durable) {
-        learn(core, config, message->from);
+        learn(core, config, message);
     } else if (has_config) {
         core->known = *config;
     }

@@ -24,6 +24,9 @@ static const char *const MESSAGE_NAMES[PAXOS_MESSAGE_TYPES] = {
     [PAXOS_PREPARE_MEMBERS] = "PREPARE_MEMBERS",
     [PAXOS_MEMBERS] = "MEMBERS",
     [PAXOS_OFFER] = "OFFER",
+    [PAXOS_ROSTER] = "ROSTER",
+    [PAXOS_CHANGE] = "CHANGE",
+    [PAXOS_CHANGE_REPLY] = "CHANGE_REPLY",
 };
 
 static const char *const ROLE_NAMES[] = {
@@ -43,6 +46,9 @@ static const char *const HALT_NAMES[] = {
     [PAXOS_HALT_REPLACED] = "replaced",
     [PAXOS_HALT_STATE] = "state",
     [PAXOS_HALT_OUTVOTED] = "outvoted",
+    [PAXOS_HALT_REMOVED] = "removed",
+    [PAXOS_HALT_RESEATED] = "reseated",
+    [PAXOS_HALT_CALLED] = "called",
 };
 
 static const char *const TRACE_NAMES[] = {
@@ -55,7 +61,9 @@ static const char *const TRACE_NAMES[] = {
     [PAXOS_TRACE_FAULTY] = "faulty",       [PAXOS_TRACE_REPAIRED] = "repaired",
     [PAXOS_TRACE_WHOLE] = "whole",         [PAXOS_TRACE_DAMAGED] = "damaged",
     [PAXOS_TRACE_NAMED] = "named",         [PAXOS_TRACE_MEMBER] = "member",
-    [PAXOS_TRACE_PULL] = "pull",
+    [PAXOS_TRACE_PULL] = "pull",           [PAXOS_TRACE_ADMITTED] = "admitted",
+    [PAXOS_TRACE_PROMOTED] = "promoted",   [PAXOS_TRACE_DEMOTED] = "demoted",
+    [PAXOS_TRACE_REMOVED] = "removed",     [PAXOS_TRACE_ALONE] = "alone",
 };
 
 static const char *name_in(const char *const *names, size_t count, uint32_t index)

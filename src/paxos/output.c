@@ -19,7 +19,7 @@ void paxos_stamp(const struct paxos_core *core,
     out_message->epoch = core->config.epoch;
     out_message->cluster_id = core->config.cluster_id;
     out_message->from_incarnation = core->settings.incarnation;
-    out_message->to_incarnation = core->config.incarnation[to];
+    out_message->to_incarnation = contacts_at(core, to)->incarnation[to];
     out_message->boot = core->settings.boot;
 }
 
@@ -28,7 +28,7 @@ static struct paxos_message *send_into(struct paxos_core *core,
                                        uint32_t *count,
                                        uint32_t to)
 {
-    CHECK(to < core->settings.member_count);
+    CHECK(to < core->seat_count);
     CHECK(to != core->settings.seat);
     if (*count == PAXOS_MESSAGES_MAX) {
         return &core->scratch;
@@ -52,6 +52,17 @@ core_send_after_sync(struct paxos_core *core, uint32_t type, uint32_t to)
     struct paxos_message *message =
         send_into(core, effects->messages_after_sync, &effects->after_sync_count, to);
     paxos_stamp(core, type, to, message);
+    return message;
+}
+
+struct paxos_message *core_reply_roster(struct paxos_core *core, uint32_t to)
+{
+    struct paxos_effects *effects = core->effects;
+    struct paxos_message *message = effects->now_count < PAXOS_MESSAGES_MAX
+                                        ? &effects->messages_now[effects->now_count++]
+                                        : &core->scratch;
+    paxos_stamp(core, PAXOS_ROSTER, to, message);
+    message->roster.is_reply = 1;
     return message;
 }
 

@@ -15,7 +15,8 @@ static struct paxos_ballot next_ballot(const struct paxos_core *core)
 {
     uint32_t round = larger(core->promised.round, core->election.leader.round);
     round = larger(round, core->election.my_ballot.round);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    round = larger(round, core->roster.hearsay.ballot.round);
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_replied) {
             round = larger(round, peer->reply.my_ballot.round);
@@ -32,7 +33,7 @@ static struct paxos_ballot next_ballot(const struct paxos_core *core)
 void proposer_send_prepare(struct paxos_core *core, uint32_t seat, bool after_sync)
 {
     // Earlier releases only know the Prepare without a Config.
-    bool has_named = members_are_named(&core->config);
+    bool has_named = members_are_named(&core->config) && core->config.generation == 0;
     uint32_t type = has_named ? PAXOS_PREPARE_MEMBERS : PAXOS_PREPARE;
     struct paxos_message *message = after_sync ? core_send_after_sync(core, type, seat)
                                                : core_send_now(core, type, seat);
@@ -50,7 +51,7 @@ void proposer_send_prepare(struct paxos_core *core, uint32_t seat, bool after_sy
 
 static void forget_peers(struct paxos_core *core)
 {
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         struct peer *peer = &core->peers[seat];
         peer->has_promised = false;
         peer->is_streaming = false;
@@ -69,7 +70,9 @@ void proposer_take_over(struct paxos_core *core)
     if (ballot.round == 0) {
         return; // all 2^32 rounds are exhausted
     }
-    members_renew(core, ballot);
+    if (!core->roster.is_switched) {
+        members_renew(core, ballot);
+    }
     election->my_ballot = ballot;
     election->leader = ballot;
     election->is_happy = true;
@@ -90,8 +93,8 @@ void proposer_take_over(struct paxos_core *core)
                core->log.length);
     core_persist(core, PAXOS_PERSIST_PROMISE, 0, 0);
     core->promise_token = core->last_token;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        if (seat != core->settings.seat) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (mask_has(contacts_peers(core), seat)) {
             proposer_send_prepare(core, seat, true);
         }
     }
@@ -113,13 +116,19 @@ void proposer_step_down(struct paxos_core *core,
 
 /* ---- choosing the best log (P2) ---- */
 
-static uint32_t count_promises(const struct paxos_core *core)
+/* True if a quorum of this Config has promised. Directories count, not indexes (Z5). */
+static bool has_quorum(const struct paxos_core *core, const struct paxos_config *config)
 {
-    uint32_t count = core->proposer.own_promise_durable;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        count += core->peers[seat].has_promised;
+    uint32_t own = core->settings.seat;
+    uint32_t promised = (uint32_t)config_lists(config, own, core->settings.incarnation)
+                        << own;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        bool counts =
+            core->peers[seat].has_promised &&
+            config_lists(config, seat, contacts_at(core, seat)->incarnation[seat]);
+        promised |= (uint32_t)counts << seat;
     }
-    return count;
+    return quorum_promises(core, paxos_config_voters(config), promised);
 }
 
 static bool is_better(const struct paxos_promise *promise,
@@ -130,14 +139,15 @@ static bool is_better(const struct paxos_promise *promise,
     return order > 0 || (order == 0 && promise->length > length);
 }
 
-static void choose_best(struct paxos_core *core)
+/* Returns the accepted ballot of the best log. */
+static struct paxos_ballot choose_best(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
     struct paxos_ballot accepted = core->accepted;
     proposer->best_seat = core->settings.seat;
     proposer->sync_length = core->log.length;
     proposer->sync_chain = log_chain_at(&core->log, core->log.length);
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (peer->has_promised &&
             is_better(&peer->promise, accepted, proposer->sync_length)) {
@@ -147,6 +157,12 @@ static void choose_best(struct paxos_core *core)
             proposer->sync_chain = peer->promise.length_chain;
         }
     }
+    // Phase 1 counts in the Config of the best log (Z2). A promise of generation 0 has none: the
+    // first change keeps the members, so this node's own Config is as good (Z1).
+    const struct paxos_config *config = &core->peers[proposer->best_seat].promise.config;
+    bool is_own = proposer->best_seat == core->settings.seat || config->generation == 0;
+    proposer->config = is_own ? core->config : *config;
+    return accepted;
 }
 
 static void give_up_overtaken(struct paxos_core *core)
@@ -163,7 +179,7 @@ static void give_up_overtaken(struct paxos_core *core)
 static bool all_decided_fit(const struct paxos_core *core, cs_slot *out_decided)
 {
     cs_slot decided = core->log.decided;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
         if (!peer->has_promised || peer->promise.decided < core->log.base) {
             continue;
@@ -187,6 +203,7 @@ static void finish(struct paxos_core *core)
     cs_slot decided = 0;
     struct proposer *proposer = &core->proposer;
     bool hashes = digest_equal(staging_chain(&core->staging), proposer->sync_chain);
+    core->staging.config = proposer->config;
     if (!hashes || !all_decided_fit(core, &decided) ||
         !core_install_staged(core, proposer->ballot)) {
         core->staging.is_active = false;
@@ -237,7 +254,6 @@ static bool holds_best(const struct paxos_core *core)
 static void choose(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
-    choose_best(core);
     proposer->phase = PHASE_FETCH;
     proposer->progress_ms = core->now_ms;
     if (proposer->sync_length < core->log.decided) {
@@ -257,13 +273,63 @@ static void choose(struct paxos_core *core)
     send_fetch(core);
 }
 
+/* How long the new quorum may take to promise: a resend, its round trips and its syncs. */
+static uint64_t wish_patience_ms(const struct paxos_core *core)
+{
+    uint32_t voters = paxos_config_voters(&core->proposer.wish.config);
+    uint64_t disk_us = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        uint32_t sync_us = core->peers[seat].reply.disk_us;
+        if (mask_has(voters, seat) && sync_us != UINT32_MAX && sync_us > disk_us) {
+            disk_us = sync_us;
+        }
+    }
+    uint64_t wait_ms = core->settings.resend_ms + PATIENCE_TRIPS * disk_us / 1000 +
+                       links_patience_ms(links_longest_ms(core, voters));
+    return wait_ms < core->settings.stall_ms / 2 ? wait_ms : core->settings.stall_ms / 2;
+}
+
+/*
+ * Gives the ballot the wished Config if the best log is still of the settled ballot (Z4), and a
+ * quorum of that Config has promised, too (Z6). False: it waits for those promises.
+ */
+static bool grant_or_drop_wish(struct paxos_core *core, struct paxos_ballot best)
+{
+    struct wish *wish = &core->proposer.wish;
+    if (ballot_is_none(wish->parent) || !ballot_equal(wish->parent, best)) {
+        return true;
+    }
+    if (has_quorum(core, &wish->config)) {
+        core->proposer.departed =
+            paxos_config_members(&core->config) & ~paxos_config_members(&wish->config);
+        core->proposer.config = wish->config;
+        return true;
+    }
+    if (wish->until_ms == 0) {
+        wish->until_ms = core->now_ms + wish_patience_ms(core);
+    }
+    if (core->now_ms < wish->until_ms) {
+        return false;
+    }
+    MARK(Z6);
+    core->roster.change_again_ms = core->now_ms + core->settings.stall_ms;
+    return true;
+}
+
 static void maybe_choose(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
-    if (core->role == PAXOS_PREPARING && proposer->phase == PHASE_COLLECT &&
-        proposer->own_promise_durable &&
-        count_promises(core) >= core_quorum_promise(core) &&
-        core->effects->persist.kind == PAXOS_PERSIST_NONE) {
+    if (core->role != PAXOS_PREPARING || proposer->phase != PHASE_COLLECT ||
+        !proposer->own_promise_durable ||
+        core->effects->persist.kind != PAXOS_PERSIST_NONE) {
+        return;
+    }
+    struct paxos_ballot best = choose_best(core);
+    uint32_t seat = core->settings.seat;
+    if (!config_lists(&proposer->config, seat, core->settings.incarnation) ||
+        !mask_has(paxos_config_voters(&proposer->config), seat)) {
+        proposer_step_down(core, proposer->ballot, PAXOS_TRACE_STEP_DOWN);
+    } else if (has_quorum(core, &proposer->config) && grant_or_drop_wish(core, best)) {
         choose(core);
     }
 }
@@ -318,6 +384,12 @@ void proposer_receive_promise(struct paxos_core *core,
     }
     if (promise->abstains != 0 && core->role != PAXOS_LEADER) {
         return; // not a vote (P5); the node later gets the leader's log like any other
+    }
+    if (promise->config.generation > 0) {
+        contacts_hear(core, &promise->config, promise->accepted);
+    }
+    if (!is_for_us(core, message)) {
+        return; // that Config has ended the ballot
     }
     peer->promise = *promise;
     peer->has_promised = true;
@@ -410,9 +482,9 @@ void proposer_tick(struct paxos_core *core)
         return;
     }
     bool is_durable = core->durable_token >= core->promise_token;
-    for (uint32_t seat = 0; seat < core->settings.member_count && is_durable; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count && is_durable; seat++) {
         const struct peer *peer = &core->peers[seat];
-        if (seat != core->settings.seat && !peer->has_promised &&
+        if (mask_has(contacts_peers(core), seat) && !peer->has_promised &&
             core->now_ms >= peer->prepare_sent_ms + core->settings.resend_ms) {
             proposer_send_prepare(core, seat, false); // until it promises (A9)
         }
@@ -423,6 +495,9 @@ void proposer_tick(struct paxos_core *core)
         links_is_overdue(core, proposer->best_seat,
                          proposer->fetch_sent_ms + core->settings.resend_ms)) {
         send_fetch(core);
+    }
+    if (proposer->wish.until_ms != 0) {
+        maybe_choose(core);
     }
     finish_if_complete(core);
 }

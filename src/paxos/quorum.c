@@ -53,6 +53,28 @@ uint32_t paxos_quorum_accept(uint32_t member_count)
     return member_count / 2 + 1;
 }
 
+uint32_t mask_count(uint32_t mask)
+{
+    uint32_t count = 0;
+    for (; mask != 0; mask &= mask - 1) {
+        count++;
+    }
+    return count;
+}
+
+bool quorum_promises(const struct paxos_core *core, uint32_t voters, uint32_t mask)
+{
+    uint32_t count = mask_count(voters);
+    // With --adopt any directory may have the newest log, so all must promise (M1).
+    bool needs_all = core->settings.adopts && !core->has_synced;
+    return mask_count(voters & mask) >= (needs_all ? count : paxos_quorum_promise(count));
+}
+
+bool quorum_accepts(uint32_t voters, uint32_t mask)
+{
+    return mask_count(voters & mask) >= paxos_quorum_accept(mask_count(voters));
+}
+
 cs_slot quorum_slot(cs_slot *slots, uint32_t count, uint32_t quorum)
 {
     CHECK(quorum >= 1);

@@ -57,7 +57,7 @@ void reads_receive(struct paxos_core *core, const struct paxos_message *message)
 static void send_round(struct paxos_core *core)
 {
     core->reads.flying.sent_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         leader_send_decide(core, seat); // an empty Accept that carries the round
     }
 }
@@ -66,7 +66,7 @@ static void send_round(struct paxos_core *core)
 static void repeat_round(struct paxos_core *core)
 {
     core->reads.flying.sent_ms = core->now_ms;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (core->peers[seat].read_round_acked < core->reads.flying.round) {
             leader_probe(core, seat);
         }
@@ -89,19 +89,20 @@ static void launch(struct paxos_core *core)
 
 static bool is_confirmed(const struct paxos_core *core)
 {
-    uint32_t count = 1;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    uint32_t confirmed = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
-        count += seat != core->settings.seat && peer->has_promised &&
-                 peer->read_round_acked >= core->reads.flying.round;
+        bool has_acked =
+            peer->has_promised && peer->read_round_acked >= core->reads.flying.round;
+        confirmed |= (uint32_t)has_acked << seat;
     }
-    return count >= core_quorum_accept(core);
+    return quorum_accepts(paxos_config_voters(&core->config), confirmed);
 }
 
 static void confirm(struct paxos_core *core)
 {
     struct read_group *group = &core->reads.flying;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         if (!group->remote[seat].is_waiting) {
             continue;
         }

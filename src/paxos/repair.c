@@ -54,14 +54,14 @@ static void send_fetch(struct paxos_core *core, uint32_t seat, cs_slot first)
     core->repair.search.asked_ms = core->now_ms;
 }
 
-/* The number of peers with complete logs, according to their heartbeats. */
-static uint32_t count_sound(const struct paxos_core *core)
+/* Mask of the peers with complete logs, according to their heartbeats. */
+static uint32_t find_sound(const struct paxos_core *core)
 {
-    uint32_t count = 0;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        count += seat != core->settings.seat && core->peers[seat].reply.abstains == 0;
+    uint32_t sound = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        sound |= (uint32_t)(core->peers[seat].reply.abstains == 0) << seat;
     }
-    return count;
+    return sound & contacts_peers(core);
 }
 
 /* True if the first part of a copy is staged. Any peer may supply the next part. */
@@ -78,7 +78,7 @@ static bool has_part(const struct paxos_core *core)
 static void maybe_halt(struct paxos_core *core)
 {
     struct repair *repair = &core->repair;
-    bool can_others_lead = count_sound(core) >= core_quorum_promise(core);
+    bool can_others_lead = quorum_promises(core, contacts_voters(core), find_sound(core));
     if (can_others_lead) {
         repair->search.sweeps = 0; // count only sweeps while they cannot lead
     }
@@ -119,18 +119,18 @@ static cs_slot first_wanted(const struct paxos_core *core)
  */
 static void ask_next(struct paxos_core *core, bool skips_lacking, uint32_t late)
 {
-    const struct paxos_settings *settings = &core->settings;
+    uint32_t peers = contacts_peers(core);
     struct repair *repair = &core->repair;
     struct search *search = &repair->search;
-    if (settings->member_count == 1) {
+    if (peers == 0) {
         return; // the caller does not start such a node
     }
-    if (has_part(core) && search_is_everyone(settings, repair->part_lacking)) {
+    if (has_part(core) && search_is_everyone(peers, repair->part_lacking)) {
         give_up_part(core);
     }
     uint32_t lacking = has_part(core) ? repair->part_lacking : search->lacking;
     uint32_t skipped = skips_lacking ? lacking | late : 0;
-    if (search_next(search, settings, lacking, skipped, core->now_ms)) {
+    if (search_next(search, peers, lacking, skipped, core->now_ms)) {
         send_fetch(core, search->seat, first_wanted(core));
     } else {
         repair->start_asked = 0;

@@ -6,10 +6,9 @@ enum {
     ANSWERS_MS = 3000, // after the last sweep, to reply to other searching nodes
 };
 
-bool search_is_everyone(const struct paxos_settings *settings, uint32_t mask)
+bool search_is_everyone(uint32_t peers, uint32_t mask)
 {
-    uint32_t others = ((1u << settings->member_count) - 1u) & ~(1u << settings->seat);
-    return (mask & others) == others;
+    return (mask & peers) == peers;
 }
 
 static void end_sweep(struct search *search, uint64_t now_ms)
@@ -23,21 +22,21 @@ static void end_sweep(struct search *search, uint64_t now_ms)
 }
 
 bool search_next(struct search *search,
-                 const struct paxos_settings *settings,
+                 uint32_t peers,
                  uint32_t lacking,
                  uint32_t skipped,
                  uint64_t now_ms)
 {
-    if (search_is_everyone(settings, lacking)) {
+    if (search_is_everyone(peers, lacking)) {
         end_sweep(search, now_ms);
         return false;
     }
-    if (search_is_everyone(settings, skipped)) {
+    if (search_is_everyone(peers, skipped)) {
         skipped = lacking;
     }
     do {
-        search->seat = (search->seat + 1) % settings->member_count;
-    } while (search->seat == settings->seat || (skipped >> search->seat & 1u) != 0);
+        search->seat = (search->seat + 1) % PAXOS_MEMBERS_MAX;
+    } while (((peers & ~skipped) >> search->seat & 1u) == 0);
     return true;
 }
 

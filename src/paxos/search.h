@@ -19,15 +19,15 @@ struct search {
     uint64_t fails_ms; // when the search fails; set by the last sweep
 };
 
-/* True if the mask contains every peer. */
-bool search_is_everyone(const struct paxos_settings *settings, uint32_t mask);
+/* True if `mask` contains all of `peers`. */
+bool search_is_everyone(uint32_t peers, uint32_t mask);
 
 /*
  * Sets `seat` to the next peer to ask, omitting those in `skipped` unless it contains all peers.
  * False: all peers are in `lacking`. The sweep ends, and the next one starts after a pause.
  */
 bool search_next(struct search *search,
-                 const struct paxos_settings *settings,
+                 uint32_t peers,
                  uint32_t lacking,
                  uint32_t skipped,
                  uint64_t now_ms);

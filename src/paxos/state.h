@@ -40,6 +40,8 @@ enum {
     FETCH_PIECES = 8,               // A8: ... up to this many messages
     HEARD_VOTERS = 8,               // heard_now has a second mask from this bit on
     ASK_AGAIN_MS = 50,              // minimum interval between requests for Prepare
+    ANSWER_FRESH_MS = 1000,         // a node that replied within this time is reachable
+    MEMBER_SILENT_MS = 3000,        // a member silent for this long may be replaced
 };
 
 #define SLOT_MAX (UINT64_MAX / 4) // larger slots are refused, so that sums cannot wrap
@@ -82,7 +84,8 @@ struct staging {
     uint64_t stream;
     cs_slot sync_length; // S_b: entries up to here are needed
     struct paxos_digest sync_chain;
-    cs_slot decided; // the leader's; adopted together with the log
+    cs_slot decided;            // the leader's; adopted together with the log
+    struct paxos_config config; // likewise (Z1), unless its generation is 0
     uint64_t fetch_sent_ms;
     cs_slot from;
     struct paxos_digest from_chain;
@@ -104,6 +107,15 @@ struct peer_link {             // links.c
     uint64_t answers_until_ms; // the peer counts as responsive until then
     uint64_t marked_ms;        // when the last marker was sent
     uint64_t drained_ms;       // send time of the last marker that came back
+};
+
+struct applicant { // a directory that asks the leader for a member index (Z6)
+    struct paxos_id incarnation;
+    uint64_t name;
+    uint64_t since_ms;
+    uint64_t until_ms; // it has stopped asking by then
+    bool joins;
+    bool is_replica;
 };
 
 /* This node's state for one peer. */
@@ -130,6 +142,11 @@ struct peer {
     struct paxos_id guest;     // incarnation that replied at this peer's address
     uint64_t guest_heard_ms;
     uint64_t asked_round; // of its last heartbeat; identifies its release (S6, K3)
+    // changes of members
+    struct applicant applicant;
+    uint32_t answering;          // from its last ROSTER
+    uint64_t roster_sent_ms;     // to it
+    struct paxos_change refused; // its last request that this node refused
     // election
     bool has_replied;                   // to the heartbeat of this round
     struct paxos_heartbeat_reply reply; // the latest
@@ -194,13 +211,21 @@ struct log_clock {          // of a leader (T3)
     uint64_t runs_until_ms; // without another reply by then, the gap does not count
 };
 
+struct wish { // the change of members for which a leader took this ballot (Z4)
+    struct paxos_ballot parent; // its settled ballot; none: there is no wish
+    struct paxos_config config;
+    uint64_t until_ms; // the new quorum must have promised by then (Z6); 0: not set yet
+};
+
 struct proposer {
     uint32_t phase;
     struct paxos_ballot ballot;
     uint64_t progress_ms;
     bool own_promise_durable;
     uint32_t best_seat;
-    cs_slot sync_length; // S_b
+    struct wish wish;
+    struct paxos_config config; // of this ballot, once the best log is chosen
+    cs_slot sync_length;        // S_b
     struct paxos_digest sync_chain;
     uint64_t fetch_sent_ms;
     bool fetch_waits;     // for the disk to catch up
@@ -209,6 +234,9 @@ struct proposer {
     struct log_clock clock;
     uint64_t stream_counter;
     uint64_t commit_progress_ms;
+    uint64_t settled_ms;      // when a quorum had acknowledged this ballot
+    uint32_t departed;        // mask: the member that this ballot has removed
+    bool has_proposed_switch; // (Z11)
     uint32_t handover_target; // NO_SEAT: none
     uint64_t handover_until_ms;
     uint64_t handover_sent_ms;
@@ -292,15 +320,36 @@ struct disk {
     bool is_full; // growing writes are refused (507)
 };
 
+struct
+    hearsay { // the Config of a ballot above `accepted`, as long as its holder is heard (Z5)
+    struct paxos_ballot ballot; // none: there is none
+    struct paxos_config config;
+    uint64_t until_ms;
+};
+
+struct roster {
+    bool is_switched;  // members change by Z1 to Z10, no longer by M2 to M4 (Z11)
+    bool is_unapplied; // a slot decided before this step may not be applied yet
+    struct hearsay hearsay;
+    struct paxos_ballot settled; // the largest ballot known to be settled
+    uint64_t next_ms;            // of roster_tick()
+    uint64_t change_again_ms;    // after a change that was dropped
+    bool is_called;              // a member has sent a ROSTER since startup (Z8)
+    struct paxos_standing standing;
+};
+
 struct paxos_core {
     struct paxos_settings settings;
     struct paxos_effects *effects; // during a step only
     uint64_t now_ms;
+    uint64_t started_ms; // of the first step: no message was heard before it
     uint64_t random;
     uint32_t role;
     uint32_t halt;
     uint32_t halt_peer;
 
+    uint32_t seat_count; // no higher member index has been used since startup
+    struct roster roster;
     struct paxos_config config;
     struct paxos_config known; // the latest known member at each index
     uint32_t naming;           // mask of learners that the next ballot appoints (M2)
@@ -338,7 +387,7 @@ struct paxos_core {
     uint64_t next_resend_ms;
     uint64_t next_hello_ms;
     struct peer peers[PAXOS_MEMBERS_MAX];
-    struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX]; // copy for the caller
+    struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX]; // of the members in `config`
     struct paxos_message scratch; // sink for messages beyond PAXOS_MESSAGES_MAX
 
     // values of the previous step, for check_invariants()

@@ -129,6 +129,7 @@ static void stage(struct paxos_core *core, const struct paxos_message *message)
     staging->sync_length = sync.sync_length;
     staging->sync_chain = sync.sync_chain;
     staging->decided = sync.decided;
+    staging->config = sync.config;
     stage_entries(core, message, known);
 }
 

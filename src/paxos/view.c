@@ -8,7 +8,8 @@
 static uint32_t find_voters(const struct paxos_core *core)
 {
     bool votes = core->role >= PAXOS_FOLLOWER && !members_abstains(core);
-    return election_heard(core) >> HEARD_VOTERS | (uint32_t)votes << core->settings.seat;
+    uint32_t heard = election_heard(core) >> HEARD_VOTERS;
+    return (heard | (uint32_t)votes << core->settings.seat) & contacts_voters(core);
 }
 
 static bool is_quorum_heard(const struct paxos_core *core)
@@ -22,11 +23,7 @@ static bool is_quorum_heard(const struct paxos_core *core)
     // A recovering node is about to vote if it hears enough voters.
     uint32_t voters = find_voters(core);
     voters |= (uint32_t)!members_abstains(core) << core->settings.seat;
-    uint32_t count = 0;
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
-        count += voters >> seat & 1u;
-    }
-    return count >= paxos_quorum_accept(core->settings.member_count);
+    return quorum_accepts(contacts_voters(core), voters);
 }
 
 static uint64_t next_tick_ms(const struct paxos_core *core)
@@ -35,7 +32,7 @@ static uint64_t next_tick_ms(const struct paxos_core *core)
     if (core->role == PAXOS_FORMING) {
         return next;
     }
-    for (uint32_t seat = 0; seat < core->settings.member_count; seat++) {
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         uint64_t tell_ms = leader_report_ms(core, seat);
         next = tell_ms < next ? tell_ms : next;
     }
@@ -66,6 +63,11 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .decided = core->log.decided,
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
+        .can_switch = !core->roster.is_switched && changes_can_switch(core),
+        .is_switched = core->roster.is_switched,
+        .members = contacts_members(core),
+        .voters = contacts_voters(core),
+        .peers = contacts_peers(core),
         .quorum_heard = is_quorum_heard(core),
         .heard_mask = election_heard(core),
         .voter_mask = find_voters(core),
@@ -80,8 +82,7 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         view.lost_last = core->repair.last;
         view.held = core->repair.length;
     }
-    view.heard_mask |= 1u << core->settings.seat;
-    view.heard_mask &= (1u << core->settings.member_count) - 1u;
+    view.heard_mask = (view.heard_mask & view.peers) | 1u << core->settings.seat;
     // Without a live leader, requests cannot be forwarded.
     bool is_self = view.leader_seat == core->settings.seat;
     bool is_there = is_self ? core->role == PAXOS_LEADER : is_led(core, view.leader_seat);
@@ -122,6 +123,7 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
         (is_self ? election->round : peer->asked_round) / PAXOS_ROUND_OFFERS;
     struct paxos_member member = {
         .heard_ms = is_self ? core->now_ms : peer->heard_ms,
+        .boot = is_self ? core->settings.boot : peer->seen.boot,
         .is_guest = !is_self && peer->guest_heard_ms > peer->heard_ms,
         .is_known = is_self || peer->reply.round != 0,
         .is_gated = peer->reply.gated != 0,

@@ -300,6 +300,8 @@ fail_dark(struct world *world, const struct node *node, uint64_t client, const c
                 (unsigned long long)world->watchers[client - FIRST_CLIENT].known, what);
 }
 
+enum { PENDING_MS = 20 };
+
 void watchers_judge_turn(struct world *world, struct node *node)
 {
     struct watched_node *own = &node->watched;
@@ -320,7 +322,10 @@ void watchers_judge_turn(struct world *world, struct node *node)
             watcher->asked_ms == 0 || replica_halt(node->replica) != PAXOS_HALT_NONE) {
             continue;
         }
-        if (own->cut_off_ms != 0 && now_ms > own->cut_off_ms + ADMISSION_GRACE_MS) {
+        // A new watch is refused at the next check of the pending ones.
+        bool is_new = now_ms <= watcher->asked_ms + PENDING_MS;
+        if (own->cut_off_ms != 0 && now_ms > own->cut_off_ms + ADMISSION_GRACE_MS &&
+            !is_new) {
             fail_dark(world, node, FIRST_CLIENT + i,
                       "its watch goes on without a quorum");
         }

@@ -1,0 +1,353 @@
+#include "paxos/core.h"
+
+/*
+ * The leader's side of changing members (Z3, Z4, Z6). A settled leader changes one member by taking
+ * a new ballot with a wish; proposer.c grants or drops it at the end of phase 1.
+ */
+
+bool changes_is_settled(const struct paxos_core *core)
+{
+    return core->role == PAXOS_LEADER &&
+           ballot_equal(core->roster.settled, core->proposer.ballot);
+}
+
+void changes_maybe_settle(struct paxos_core *core)
+{
+    if (changes_is_settled(core) || core->durable_token < core->accepted_token) {
+        return;
+    }
+    // Decided slots prove nothing here: a new leader inherits them (Z4).
+    uint32_t acked = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        acked |= (uint32_t)core->peers[seat].has_acked << seat;
+    }
+    if (!quorum_accepts(paxos_config_voters(&core->config), acked)) {
+        return;
+    }
+    core->roster.settled = core->proposer.ballot;
+    core->proposer.settled_ms = core->now_ms;
+    if (core->config.generation > 0) {
+        roster_send(core, contacts_peers(core) | core->proposer.departed);
+    }
+}
+
+bool changes_can_switch(const struct paxos_core *core)
+{
+    uint32_t promised = 1u << core->settings.seat;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        promised |= (uint32_t)core->peers[seat].has_promised << seat;
+    }
+    return core->role == PAXOS_LEADER && (contacts_members(core) & ~promised) == 0;
+}
+
+static bool may_change(const struct paxos_core *core)
+{
+    return changes_is_settled(core) && core->roster.is_switched &&
+           core->proposer.handover_target == NO_SEAT && !core->election.is_resigning &&
+           core->now_ms >= core->roster.change_again_ms &&
+           core->effects->persist.kind == PAXOS_PERSIST_NONE;
+}
+
+/*
+ * The first change only gives Config the form that promises carry (Z1). The caller finds its own
+ * change still undone, and begins it again.
+ */
+static void begin(struct paxos_core *core, const struct paxos_config *next)
+{
+    struct wish wish = {.parent = core->proposer.ballot, .config = *next};
+    if (core->config.generation == 0) {
+        wish.config = config_complete(core);
+        wish.config.generation = 1;
+    }
+    if (paxos_config_is_valid(next) && paxos_config_is_valid(&wish.config)) {
+        proposer_take_over(core);
+        core->proposer.wish = wish;
+    }
+}
+
+/* ---- the state of the members ---- */
+
+/* Mask of the voters that would promise now, the leader included. */
+static uint32_t find_working(const struct paxos_core *core)
+{
+    uint32_t working = contacts_answering(core);
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        working &= ~((uint32_t)(core->peers[seat].reply.gated != 0) << seat);
+    }
+    return (working | 1u << core->settings.seat) & paxos_config_voters(&core->config);
+}
+
+static uint32_t lowest(uint32_t mask)
+{
+    uint32_t seat = 0;
+    while (seat < NO_SEAT && !mask_has(mask, seat)) {
+        seat++;
+    }
+    return seat;
+}
+
+/* True if the member follows this ballot, lacks less than a window, and could lead. */
+static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer *peer = &core->peers[seat];
+    const struct slot_log *log = &core->log;
+    return mask_has(contacts_answering(core), seat) && peer->is_streaming &&
+           peer->has_acked && peer->reply.gated == 0 &&
+           peer->reply.disk_us != UINT32_MAX && peer->acked >= log->base &&
+           log->length - peer->acked <= core->settings.window_entries &&
+           log_bytes_between(log, peer->acked, log->length) <=
+               core->settings.window_bytes;
+}
+
+/*
+ * Mask of the working voters that this member does not hear. They matter only if its vote enlarges
+ * the quorum: the next election may then need it.
+ */
+static uint32_t find_unreached(const struct paxos_core *core, uint32_t seat)
+{
+    uint32_t count = mask_count(paxos_config_voters(&core->config));
+    bool enlarges = paxos_quorum_accept(count + 1) > paxos_quorum_accept(count);
+    return enlarges ? find_working(core) & ~core->peers[seat].answering : 0;
+}
+
+static void promote(struct paxos_core *core, uint32_t seat)
+{
+    struct paxos_config next = config_complete(core);
+    next.generation++;
+    next.learners &= ~(1u << seat);
+    next.replicas &= ~(1u << seat);
+    begin(core, &next);
+}
+
+/* ---- joining ---- */
+
+/* True if the index is vacant and the name is new, or if its member has this name and is silent. */
+static bool is_available(const struct paxos_core *core, uint32_t seat, uint64_t name)
+{
+    const struct paxos_config config = config_complete(core);
+    uint32_t named = paxos_config_find(&config, name);
+    if (named == NO_SEAT) {
+        return !mask_has(paxos_config_members(&config), seat);
+    }
+    return named == seat && seat != core->settings.seat &&
+           core->now_ms >= core->peers[seat].heard_ms + MEMBER_SILENT_MS;
+}
+
+/* True if this directory has just replied at the address of the index. */
+static bool is_reached(const struct paxos_core *core, uint32_t seat, struct paxos_id who)
+{
+    const struct peer *peer = &core->peers[seat];
+    return id_equal(peer->guest, who) &&
+           core->now_ms <= peer->guest_heard_ms + ANSWER_FRESH_MS;
+}
+
+void changes_note_applicant(struct paxos_core *core, const struct paxos_message *message)
+{
+    const struct paxos_roster *roster = &message->roster;
+    uint32_t seat = message->from;
+    struct paxos_id who = message->from_incarnation;
+    if (core->role != PAXOS_LEADER || !is_available(core, seat, roster->name) ||
+        config_lists(&core->config, seat, who)) {
+        return;
+    }
+    // Of two applicants for one index, each gets some time to be reached.
+    struct applicant *applicant = &core->peers[seat].applicant;
+    bool is_new = !id_equal(applicant->incarnation, who);
+    if (is_new && core->now_ms < applicant->until_ms && !is_reached(core, seat, who) &&
+        core->now_ms < applicant->since_ms + MEMBER_SILENT_MS) {
+        return;
+    }
+    *applicant = (struct applicant){
+        .incarnation = who,
+        .name = roster->name,
+        .since_ms = is_new ? core->now_ms : applicant->since_ms,
+        .until_ms = core->now_ms + ANSWER_FRESH_MS,
+        .joins = roster->joins != 0,
+        .is_replica = roster->is_replica != 0 || mask_has(core->config.replicas, seat),
+    };
+    core->seat_count = seat < core->seat_count ? core->seat_count : seat + 1;
+    members_ask(core, seat);
+}
+
+/* An applicant never inherits the vote of the member that it replaces (Z3). */
+static bool maybe_admit(struct paxos_core *core, uint32_t seat)
+{
+    struct applicant *applicant = &core->peers[seat].applicant;
+    if (core->now_ms >= applicant->until_ms) {
+        return false;
+    }
+    if (!is_available(core, seat, applicant->name)) {
+        applicant->until_ms = 0; // the member is back, and gets its messages again
+        return false;
+    }
+    if (!is_reached(core, seat, applicant->incarnation)) {
+        return false;
+    }
+    const struct paxos_config config = config_complete(core);
+    struct paxos_config next = config_without(&config, seat);
+    config_admit(&next, seat, applicant);
+    begin(core, &next);
+    return core->role != PAXOS_LEADER;
+}
+
+/* Promotes a learner if the cluster could lose a node once all that are ready have a vote. */
+static void maybe_promote(struct paxos_core *core)
+{
+    uint32_t ready = 0;
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        bool is_ready = mask_has(core->config.learners, seat) &&
+                        has_caught_up(core, seat) && find_unreached(core, seat) == 0;
+        ready |= (uint32_t)is_ready << seat;
+    }
+    uint32_t voters = paxos_config_voters(&core->config) | ready;
+    uint32_t working = find_working(core) | ready;
+    if (ready != 0 && mask_count(working) > paxos_quorum_accept(mask_count(voters))) {
+        promote(core, lowest(ready));
+    }
+}
+
+void changes_tick(struct paxos_core *core)
+{
+    if (!may_change(core)) {
+        return;
+    }
+    for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        if (maybe_admit(core, seat)) {
+            return;
+        }
+    }
+    maybe_promote(core);
+}
+
+/* ---- requests of an administrator ---- */
+
+static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t seat)
+{
+    return kind == PAXOS_CHANGE_REMOVE    ? seat == NO_SEAT
+           : kind == PAXOS_CHANGE_PROMOTE ? mask_has(paxos_config_voters(config), seat)
+                                          : mask_has(config->replicas, seat);
+}
+
+/* Sets the verdict and `about` if the change could stop the cluster, now or at the next fault. */
+static void
+find_refusal(const struct paxos_core *core, uint32_t seat, struct paxos_change *change)
+{
+    uint32_t voters = paxos_config_voters(&core->config);
+    uint32_t working = find_working(core);
+    bool is_promotion = change->kind == PAXOS_CHANGE_PROMOTE;
+    change->about = seat;
+    if (is_promotion && !has_caught_up(core, seat)) {
+        change->verdict = PAXOS_VERDICT_BEHIND;
+    } else if (is_promotion && find_unreached(core, seat) != 0) {
+        change->verdict = PAXOS_VERDICT_UNREACHED;
+        change->about = lowest(find_unreached(core, seat));
+    } else if (!is_promotion && voters == 1u << seat) {
+        change->verdict = PAXOS_VERDICT_LAST;
+    } else if (!is_promotion && mask_has(working, seat) && working != voters) {
+        change->verdict = PAXOS_VERDICT_DOWN;
+        change->about = lowest(voters & ~working);
+    }
+}
+
+static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
+{
+    struct paxos_config next = config_complete(core);
+    if (kind == PAXOS_CHANGE_PROMOTE) {
+        promote(core, seat);
+    } else if (seat == core->settings.seat) {
+        leader_step_aside(core); // the request is repeated to the next leader
+    } else if (kind == PAXOS_CHANGE_REMOVE) {
+        next = config_without(&next, seat);
+        begin(core, &next);
+    } else {
+        next.generation++;
+        next.learners &= ~(1u << seat);
+        next.replicas |= 1u << seat;
+        begin(core, &next);
+    }
+}
+
+/* Returns the request with its verdict, or takes the next step towards it. */
+static struct paxos_change
+judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request)
+{
+    struct paxos_change change = {request->id, request->name, request->kind, 0, 0};
+    if (core->peers[from].refused.id == request->id) {
+        return core->peers[from].refused; // a repetition must not undo a refusal
+    }
+    if (!changes_is_settled(core) || !core->election.is_happy) {
+        return change;
+    }
+    const struct paxos_config config = config_complete(core);
+    uint32_t seat = paxos_config_find(&config, change.name);
+    if (is_done(&config, change.kind, seat)) {
+        change.verdict = PAXOS_VERDICT_DONE;
+        return change;
+    }
+    if (seat == NO_SEAT) {
+        change.verdict = PAXOS_VERDICT_UNKNOWN;
+    } else {
+        find_refusal(core, seat, &change);
+    }
+    if (change.verdict == PAXOS_VERDICT_NONE) {
+        if (may_change(core)) {
+            carry_out(core, change.kind, seat);
+        }
+    } else if (core->now_ms < core->proposer.settled_ms + core->settings.stall_ms / 2) {
+        change.verdict = PAXOS_VERDICT_NONE; // members still catch up with the ballot
+    } else {
+        core->peers[from].refused = change;
+    }
+    return change;
+}
+
+static bool is_sound(const struct paxos_change *change)
+{
+    return change->id != 0 && change->kind >= PAXOS_CHANGE_REMOVE &&
+           change->kind <= PAXOS_CHANGE_DEMOTE &&
+           change->verdict <= PAXOS_VERDICT_UNREACHED && change->about < NO_SEAT;
+}
+
+static void answer(struct paxos_core *core, struct paxos_change change)
+{
+    if (change.verdict != PAXOS_VERDICT_NONE) {
+        core->effects->answer = change;
+    }
+}
+
+void changes_request(struct paxos_core *core, const struct paxos_change *change)
+{
+    uint32_t leader = core_seat_of(core, core->election.leader);
+    if (!core->roster.is_switched || !is_sound(change)) {
+        return;
+    }
+    if (core->role == PAXOS_LEADER) {
+        answer(core, judge(core, core->settings.seat, change));
+    } else if (leader != NO_SEAT && leader != core->settings.seat) {
+        struct paxos_message *message = core_send_now(core, PAXOS_CHANGE, leader);
+        message->ballot = core->election.leader;
+        message->change = *change;
+    }
+}
+
+void changes_receive(struct paxos_core *core, const struct paxos_message *message)
+{
+    if (!is_sound(&message->change)) {
+        return;
+    }
+    if (message->type == PAXOS_CHANGE_REPLY) {
+        answer(core, message->change);
+        return;
+    }
+    // A delayed request must not act under a later ballot.
+    if (!ballot_equal(message->ballot, core->proposer.ballot)) {
+        return;
+    }
+    struct paxos_change change = judge(core, message->from, &message->change);
+    if (change.verdict != PAXOS_VERDICT_NONE) {
+        struct paxos_message *out =
+            core_send_now(core, PAXOS_CHANGE_REPLY, message->from);
+        out->ballot = message->ballot;
+        out->change = change;
+    }
+}
