@@ -94,7 +94,7 @@ enum op_target { // of an HTTP request
  *
  *   name     the word in the client protocol and in transactions
  *   number   identifies a write in the log, so it never changes
- *   level    the cluster level that a write requires (base/level.h)
+ *   level    the cluster level that a write or an order requires (base/level.h)
  *   state    STATE(effect, ownership, check, size): `check` and `size` name functions of
  *            kv/operations.c, which find a reason to refuse it and the size of the new value
  *   http     HTTP(method, targets, selector): the selector is a query parameter, or NULL
@@ -194,6 +194,16 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
+#define MEMBER_OPS(X) /* the key is a member's name; service/member_changes.c */         \
+    X(MEMBER_REMOVE, member_remove, 33, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
+      TAKES_KEY,                                                                         \
+      RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)         \
+    X(MEMBER_PROMOTE, member_promote, 34, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,       \
+      TAKES_KEY,                                                                         \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)           \
+    X(MEMBER_DEMOTE, member_demote, 35, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
+      TAKES_KEY,                                                                         \
+      RETURNS_DATA, NO_STATE, HTTP("POST", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)
 #define OPS(X) CLI_OPS(X) LOCAL_OPS(X)                                                   \
     X(HEAD, head, 9, LEVEL_PLAIN, OP_IS_READ, NEEDS_READ, READS_KEY,                     \
       RETURNS_STATUS, NO_STATE, NO_HTTP, LIBRARY(KEY), NO_CLI)                           \
@@ -216,14 +226,14 @@ enum op_target { // of an HTTP request
       HTTP("GET", ON_KEY | ON_PREFIX, "watch"), LIBRARY(KEY), NO_CLI)                    \
     X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
-    USER_OPS(X) ETCD_OPS(X)
+    USER_OPS(X) ETCD_OPS(X) MEMBER_OPS(X)
 // clang-format on
 
 enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 34 // larger than any
+        OP_NUMBERS = 37 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates
@@ -268,6 +278,13 @@ static inline bool op_is_write(uint32_t number)
 static inline bool op_changes_users(uint32_t number)
 {
     return number == OP_TOKEN_ADD || number == OP_TOKEN_RM;
+}
+
+/* True for MEMBER_OPS. */
+static inline bool op_changes_members(uint32_t number)
+{
+    return number == OP_MEMBER_REMOVE || number == OP_MEMBER_PROMOTE ||
+           number == OP_MEMBER_DEMOTE;
 }
 
 /* True for the writes of ETCD_OPS. */

@@ -69,7 +69,9 @@ enum cs_applied { CS_APPLIED_NO, CS_APPLIED_YES, CS_APPLIED_UNKNOWN };
       "the store has not reached that revision")                                    \
     X(CS_NO_KEY, "no_key", 409, NO, false, "a key that must exist is missing")      \
     X(CS_NO_LEASE, "no_lease", 409, NO, false,                                      \
-      "the lease does not exist, or has expired")
+      "the lease does not exist, or has expired")                                   \
+    X(CS_CHANGE_REFUSED, "change_refused", 409, NO, false,                          \
+      "this change of members could stop the cluster")
 // clang-format on
 
 enum cs_status {
