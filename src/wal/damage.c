@@ -353,7 +353,7 @@ end_by_superblock(struct scan *scan, uint64_t segment, uint64_t from)
     if (superblock->floor_block <= scan->wal->block) {
         return fail_damaged(scan);
     }
-    if (scan->wal->settings.is_alone && has_more_than_floor(scan, segment, from)) {
+    if (wal_is_alone(scan->wal) && has_more_than_floor(scan, segment, from)) {
         return fail_end_lost(scan);
     }
     // New blocks follow the damaged bytes, which stay as evidence.

@@ -36,5 +36,5 @@ const char *wal_advice(const struct wal *wal)
     if (wal->is_inspected) {
         return "Nothing was changed.";
     }
-    return wal->settings.is_alone ? WAL_KEEP_DIRECTORY_ALONE : WAL_KEEP_DIRECTORY;
+    return wal_is_alone(wal) ? WAL_KEEP_DIRECTORY_ALONE : WAL_KEEP_DIRECTORY;
 }

@@ -1,39 +1,17 @@
 #include "wal/halted.h"
 
 #include "wal/segment.h"
+#include "wal/small_file.h"
 
 #include <errno.h>
 #include <stdio.h>
 #include <stdlib.h>
-#include <string.h>
-
-static const char NEW_NAME[] = HALTED_NAME "-new";
-
-static int write_page(const struct files *files, int handle, const char *text)
-{
-    uint8_t *page = segment_alloc(HALTED_BYTES);
-    memset(page, 0, HALTED_BYTES);
-    (void)snprintf((char *)page, HALTED_BYTES, "%.*s\n", HALTED_BYTES - 2, text);
-    int64_t written = files->write_at(files->context, handle, page, HALTED_BYTES, 0);
-    free(page);
-    int error = files_write_error(written, HALTED_BYTES);
-    return error == 0 ? -files->sync_file(files->context, handle) : error;
-}
 
 int halted_write(const struct files *files, const char *text)
 {
-    // A crash during an earlier write may have left this file.
-    (void)files->remove_file(files->context, NEW_NAME);
-    int handle = files->open_file(files->context, NEW_NAME, true);
-    if (handle < 0) {
-        return -handle;
-    }
-    int error = write_page(files, handle, text);
-    (void)files->close_file(files->context, handle);
-    if (error == 0) {
-        error = -files->rename_file(files->context, NEW_NAME, HALTED_NAME);
-    }
-    return error == 0 ? -files->sync_directory(files->context) : error;
+    char line[HALTED_BYTES];
+    (void)snprintf(line, sizeof line, "%.*s\n", HALTED_BYTES - 2, text);
+    return small_file_replace(files, HALTED_NAME, view_of_text(line));
 }
 
 /*

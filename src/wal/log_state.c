@@ -66,7 +66,7 @@ static bool take_state(struct log_state *state, const struct record *record)
 {
     struct log_state unpacked = *state;
     if (record->state.bytes > 0 &&
-        !record_unpack_state(record->state.data, &unpacked.config, unpacked.watermarks)) {
+        !record_unpack_state(record->state, &unpacked.config, unpacked.watermarks)) {
         return false;
     }
     if (record->state.bytes > 0) {
@@ -122,6 +122,8 @@ bool log_state_apply(struct log_state *state, const struct record *record)
     state->truncation_count += truncates ? 1 : 0;
     state->promised = persist->promised;
     state->accepted = persist->accepted;
+    state->config_ballot =
+        record->state.bytes > 0 ? persist->accepted : state->config_ballot;
     state->decided = decided;
     state->length = persist->length;
     state->chain = persist->chain;

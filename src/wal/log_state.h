@@ -16,10 +16,11 @@ struct log_state {
     struct paxos_ballot accepted;
     cs_slot decided;
     cs_slot length;
-    struct paxos_digest chain; // chain(length)
-    uint64_t token;            // of the last record that has one
-    uint64_t truncation_count; // how many records replaced a suffix of the log
-    uint64_t state_token;      // of the last record with config and watermarks
+    struct paxos_digest chain;         // chain(length)
+    uint64_t token;                    // of the last record that has one
+    uint64_t truncation_count;         // how many records replaced a suffix of the log
+    uint64_t state_token;              // of the last record with config and watermarks
+    struct paxos_ballot config_ballot; // `accepted` in the last PROMISE, SYNC or CONFIG
     struct paxos_config config;
     struct paxos_watermark watermarks[PAXOS_MEMBERS_MAX];
 };

@@ -42,7 +42,7 @@ static enum wal_status check_no_gap(struct wal *wal, const struct catalog *catal
         "them are needed. Nothing was changed. Move the file back, or copy it from a "
         "backup of this node that also has log-%010" PRIu64 ".%s",
         missing, missing + 1,
-        wal->settings.is_alone || wal->is_inspected
+        wal_is_alone(wal) || wal->is_inspected
             ? ""
             : " If it is lost, keep this directory and start with --join on an empty "
               "one.");

@@ -21,7 +21,7 @@ struct queued_record *queued_record_new(const struct paxos_persist *persist,
                                         const struct paxos_watermark *watermarks)
 {
     uint32_t count = persist->entry_count;
-    size_t prefix_bytes = record_prefix_bytes(persist);
+    size_t prefix_bytes = record_prefix_bytes(persist, config);
     struct queued_record *record =
         malloc(sizeof *record + count * sizeof(struct shared *) + prefix_bytes);
     CHECK(record != NULL);

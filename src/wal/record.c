@@ -6,7 +6,7 @@
  *    8   8  token
  *   16   8  first slot
  *   24   4  number of entries
- *   28   4  bytes of config and watermarks: 0 or RECORD_STATE_BYTES (400)
+ *   28   4  bytes of config and watermarks: 0, 400, or 480 after a change of members
  *   32  12  promised, after this record (epoch, round, node); REPAIR, NOTE: not read
  *   44  12  accepted; REPAIR, NOTE: not read
  *   56   8  decided
@@ -41,7 +41,7 @@ enum { RECORD_ALIGN_BYTES = 8 };
 _Static_assert(WAL_BLOCK_BODY_MAX >= LIMIT_RING_BYTES + LIMIT_WINDOW_BYTES +
                                          2 * LIMIT_ENTRY_BYTES +
                                          LIMIT_RING_ENTRIES * RECORD_ENTRY_BYTES +
-                                         RECORD_HEAD_BYTES + RECORD_STATE_BYTES,
+                                         RECORD_HEAD_BYTES + RECORD_STATE_BYTES_MAX,
                "the longest SYNC record");
 
 static size_t aligned(size_t bytes)
@@ -73,15 +73,22 @@ bool record_writes_slots(uint32_t kind)
 
 /* ---- packing ----------------------------------------------------------------------- */
 
-static uint8_t *put_head(uint8_t *at, const struct paxos_persist *persist, size_t bytes)
+size_t record_state_bytes(const struct paxos_config *config)
 {
-    bool has_state = record_has_state(persist->kind);
+    return config->generation > 0 ? RECORD_STATE_BYTES_MAX : RECORD_STATE_BYTES;
+}
+
+static uint8_t *put_head(uint8_t *at,
+                         const struct paxos_persist *persist,
+                         size_t bytes,
+                         size_t state_bytes)
+{
     field_put_u32(&at, (uint32_t)bytes);
     field_put_u32(&at, persist->kind);
     field_put_u64(&at, persist->token);
     field_put_u64(&at, persist->first_slot);
     field_put_u32(&at, persist->entry_count);
-    field_put_u32(&at, has_state ? (uint32_t)RECORD_STATE_BYTES : 0);
+    field_put_u32(&at, (uint32_t)state_bytes);
     field_put_ballot(&at, persist->promised);
     field_put_ballot(&at, persist->accepted);
     field_put_u64(&at, persist->decided);
@@ -100,10 +107,11 @@ static uint8_t *put_entry(uint8_t *at, const struct paxos_entry *entry)
     return at;
 }
 
-size_t record_prefix_bytes(const struct paxos_persist *persist)
+size_t record_prefix_bytes(const struct paxos_persist *persist,
+                           const struct paxos_config *config)
 {
     return RECORD_HEAD_BYTES + (size_t)persist->entry_count * RECORD_ENTRY_BYTES +
-           (record_has_state(persist->kind) ? (size_t)RECORD_STATE_BYTES : 0);
+           (record_has_state(persist->kind) ? record_state_bytes(config) : 0);
 }
 
 size_t record_pack_prefix(uint8_t *to,
@@ -115,17 +123,18 @@ size_t record_pack_prefix(uint8_t *to,
     bool has_state = record_has_state(persist->kind);
     CHECK(has_state || record_writes_slots(persist->kind));
     CHECK(persist->entry_count == 0 || record_writes_slots(persist->kind));
-    size_t exact = record_prefix_bytes(persist);
+    size_t exact = record_prefix_bytes(persist, config);
     for (uint32_t i = 0; i < persist->entry_count; i++) {
         CHECK(entries[i].slot == persist->first_slot + i);
         exact += entries[i].payload_bytes;
     }
     size_t bytes = aligned(exact);
     CHECK(bytes <= UINT32_MAX);
-    uint8_t *at = put_head(to, persist, bytes);
+    size_t state_bytes = has_state ? record_state_bytes(config) : 0;
+    uint8_t *at = put_head(to, persist, bytes, state_bytes);
     if (has_state) {
         record_pack_state(at, config, watermarks);
-        at += RECORD_STATE_BYTES;
+        at += state_bytes;
     }
     for (uint32_t i = 0; i < persist->entry_count; i++) {
         at = put_entry(at, &entries[i]);
@@ -141,7 +150,7 @@ void wal_pack_record(struct cs_buffer *out,
                      const struct paxos_watermark *watermarks)
 {
     size_t start = out->bytes;
-    uint8_t *prefix = buffer_extend(out, record_prefix_bytes(persist));
+    uint8_t *prefix = buffer_extend(out, record_prefix_bytes(persist, config));
     size_t end = start + record_pack_prefix(prefix, persist, entries, config, watermarks);
     for (uint32_t i = 0; i < persist->entry_count; i++) {
         CHECK(entries[i].payload_bytes == payloads[i].bytes);
@@ -151,12 +160,24 @@ void wal_pack_record(struct cs_buffer *out,
     memset(buffer_extend(out, padding_bytes), 0, padding_bytes);
 }
 
+static void put_members(uint8_t *at, const struct paxos_config *config)
+{
+    field_put_u32(&at, config->generation);
+    field_put_u32(&at, config->vacant);
+    field_put_u32(&at, config->learners);
+    field_put_u32(&at, config->replicas);
+    field_put_u64(&at, config->founders);
+    for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        field_put_u64(&at, config->name[i]);
+    }
+}
+
 /*
- * Config and watermarks, little endian, RECORD_STATE_BYTES. There are 7 seats:
+ * Config and watermarks, little endian. There are 7 seats:
  *
  *    0  16  cluster id
  *   16   4  epoch
- *   20   4  number of members
+ *   20   4  highest seat in use, plus one
  *   24   4  1: the cluster has started (C8)
  *   28   4  1: this node is a learner (M1)
  *   32  28  node number of each seat's member, 4 bytes each
@@ -167,6 +188,13 @@ void wal_pack_record(struct cs_buffer *out,
  *              8   8  block: likewise
  *             16  12  promised: likewise (epoch, round, node)
  *             28   4  round of the ballot that named the member; 0: a founding member
+ *
+ * The rest is present only after a change of members (Z1):
+ *
+ *  400   4  generation, not 0
+ *  404  12  masks of seats: vacant, learners, replicas
+ *  416   8  digest of the founders' incarnations
+ *  424  56  digest of each member's name, 8 bytes each
  */
 void record_pack_state(uint8_t *to,
                        const struct paxos_config *config,
@@ -193,15 +221,31 @@ void record_pack_state(uint8_t *to,
         field_put_u32(&at, config->named[i]);
     }
     CHECK(at == to + RECORD_STATE_BYTES);
+    if (config->generation > 0) {
+        put_members(at, config);
+    }
 }
 
 /* ---- unpacking --------------------------------------------------------------------- */
 
-bool record_unpack_state(const uint8_t *from,
+static bool take_members(const uint8_t *at, struct paxos_config *config)
+{
+    config->generation = field_take_u32(&at);
+    config->vacant = field_take_u32(&at);
+    config->learners = field_take_u32(&at);
+    config->replicas = field_take_u32(&at);
+    config->founders = field_take_u64(&at);
+    for (int i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        config->name[i] = field_take_u64(&at);
+    }
+    return config->generation > 0 && paxos_config_is_valid(config);
+}
+
+bool record_unpack_state(struct cs_view state,
                          struct paxos_config *out_config,
                          struct paxos_watermark *out_watermarks)
 {
-    const uint8_t *at = from;
+    const uint8_t *at = state.data;
     *out_config = (struct paxos_config){0};
     out_config->cluster_id = field_take_id(&at);
     out_config->epoch = field_take_u32(&at);
@@ -222,7 +266,8 @@ bool record_unpack_state(const uint8_t *from,
         out_config->named[i] = field_take_u32(&at);
     }
     return out_config->member_count <= PAXOS_MEMBERS_MAX && out_config->started <= 1 &&
-           out_config->is_guest <= 1;
+           out_config->is_guest <= 1 &&
+           (state.bytes == RECORD_STATE_BYTES || take_members(at, out_config));
 }
 
 static void take_head(const uint8_t *at, struct record *record, uint32_t *out_state_bytes)
@@ -264,7 +309,9 @@ bool record_unpack(struct cs_view rest, struct record *out_record)
     if (!has_state && !record_writes_slots(persist->kind)) {
         return false;
     }
-    if (state_bytes != (has_state ? (uint32_t)RECORD_STATE_BYTES : 0) ||
+    bool is_state =
+        state_bytes == RECORD_STATE_BYTES || state_bytes == RECORD_STATE_BYTES_MAX;
+    if ((has_state ? !is_state : state_bytes != 0) ||
         (persist->entry_count > 0 && !record_writes_slots(persist->kind))) {
         return false;
     }

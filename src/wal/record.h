@@ -19,6 +19,8 @@ enum {
     RECORD_CONFIG_BYTES = 176,
     RECORD_WATERMARKS_BYTES = 32 * PAXOS_MEMBERS_MAX,
     RECORD_STATE_BYTES = RECORD_CONFIG_BYTES + RECORD_WATERMARKS_BYTES,
+    RECORD_MEMBERS_BYTES = 24 + 8 * PAXOS_MEMBERS_MAX, // follow after a change of members
+    RECORD_STATE_BYTES_MAX = RECORD_STATE_BYTES + RECORD_MEMBERS_BYTES,
 };
 
 struct record { // views into the bytes it was unpacked from
@@ -30,7 +32,8 @@ struct record { // views into the bytes it was unpacked from
 };
 
 /* The size of a record without its payloads and padding. */
-size_t record_prefix_bytes(const struct paxos_persist *persist);
+size_t record_prefix_bytes(const struct paxos_persist *persist,
+                           const struct paxos_config *config);
 /* Packs that part, and returns the size of the whole record. */
 size_t record_pack_prefix(uint8_t *to,
                           const struct paxos_persist *persist,
@@ -85,12 +88,14 @@ bool record_take_entry(struct record_cursor *cursor,
                        struct paxos_entry *out_entry,
                        struct cs_view *out_payload);
 
-/* Packs config and watermarks into RECORD_STATE_BYTES, also for the superblock. */
+/* RECORD_STATE_BYTES until the first change of members, then RECORD_STATE_BYTES_MAX. */
+size_t record_state_bytes(const struct paxos_config *config);
+/* Packs config and watermarks into that many bytes, also for the superblock. */
 void record_pack_state(uint8_t *to,
                        const struct paxos_config *config,
                        const struct paxos_watermark *watermarks);
-/* Returns false if the config is invalid. */
-bool record_unpack_state(const uint8_t *from,
+/* `state` has one of the two sizes. Returns false if the config is invalid. */
+bool record_unpack_state(struct cs_view state,
                          struct paxos_config *out_config,
                          struct paxos_watermark *out_watermarks);
 

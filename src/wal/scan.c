@@ -318,7 +318,7 @@ apply_decision(struct scan *scan, enum recovery_decision decision, bool *out_con
         return damage_skip(scan, out_continues);
     case RECOVERY_AMNESIA:
         scan->result->is_short = true;
-        return scan->wal->settings.is_alone ? fail_short(scan) : WAL_OK;
+        return wal_is_alone(scan->wal) ? fail_short(scan) : WAL_OK;
     case RECOVERY_ACCEPT:
     case RECOVERY_FORMAT:
     case RECOVERY_OTHER:

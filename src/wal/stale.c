@@ -28,6 +28,18 @@ note_stale(struct wal_recovery *out, enum wal_staleness kind, const char *format
     va_end(arguments);
 }
 
+/*
+ * True if the recovered Config is that of the accepted ballot (Z1). Headers repeat the ballot after
+ * damage, but only the superblock and a record hold its Config.
+ */
+static bool has_config_of_ballot(const struct wal *wal)
+{
+    const struct log_state *state = &wal->state;
+    int order = paxos_ballot_compare(wal->superblock.accepted, state->accepted);
+    return order == 0 || (order < 0 && paxos_ballot_compare(state->config_ballot,
+                                                            state->accepted) == 0);
+}
+
 void stale_check_agreement(struct wal *wal,
                            const struct scan_result *result,
                            struct wal_recovery *out)
@@ -52,6 +64,11 @@ void stale_check_agreement(struct wal *wal,
                    " is older than the log: it is from boot %" PRIu64
                    ", the log from boot %" PRIu64,
                    superblock->boot, result->record_boot);
+    }
+    if (!has_config_of_ballot(wal)) {
+        note_stale(out, WAL_STALE_MIXED,
+                   "the log and the " SUPERBLOCK_NAME
+                   " are from different ballots, so the members are not known");
     }
 }
 
@@ -140,13 +157,13 @@ void stale_check_ready(const struct wal *wal,
  * True if the node has followed a leader, or received a new incarnation, since --adopt took effect.
  * A longer log does not prove that during phase 1, which also fetches entries.
  */
-static bool has_progressed(const struct wal *wal)
+static bool has_progressed(const struct wal *wal, uint32_t seat)
 {
     const struct adoption *adoption = &wal->superblock.adoption;
     const struct log_state *state = &wal->state;
     bool is_following = paxos_ballot_compare(state->promised, state->accepted) == 0;
     bool has_new_leader = paxos_ballot_compare(state->accepted, adoption->accepted) != 0;
-    bool is_renamed = state->config.node[wal->settings.seat] != adoption->node;
+    bool is_renamed = state->config.node[seat] != adoption->node;
     return has_new_leader || is_renamed ||
            (is_following && state->length > adoption->length);
 }
@@ -157,18 +174,18 @@ static bool decide_adoption(struct wal *wal, enum wal_staleness staleness)
     const struct wal_settings *settings = &wal->settings;
     const struct log_state *state = &wal->state;
     struct adoption *adoption = &wal->superblock.adoption;
-    bool has_past =
-        state->config.started != 0 && settings->seat < state->config.member_count;
+    uint32_t seat = wal_find_seat(wal, &state->config);
+    bool has_past = state->config.started != 0 && seat < state->config.member_count;
     if (!settings->adopts || !settings->adopts_once) {
         *adoption = (struct adoption){0};
         return settings->adopts && has_past && !settings->is_restart;
     }
     if (adoption->stage == ADOPTION_NONE && has_past) {
         *adoption = (struct adoption){.stage = ADOPTION_BEGUN,
-                                      .node = state->config.node[settings->seat],
+                                      .node = state->config.node[seat],
                                       .accepted = state->accepted,
                                       .length = state->length};
-    } else if (!has_past || staleness != WAL_STALE_NONE || has_progressed(wal)) {
+    } else if (!has_past || staleness != WAL_STALE_NONE || has_progressed(wal, seat)) {
         adoption->stage = ADOPTION_OVER;
     }
     // A peer has just proved the directory stale: adopting it again would loop forever.
@@ -177,8 +194,8 @@ static bool decide_adoption(struct wal *wal, enum wal_staleness staleness)
 }
 
 /*
- * A single node stays a voter, because it has no peers to learn from. So does a node that has never
- * voted: it cannot have forgotten anything.
+ * A node that has never voted cannot have forgotten anything. An only voter is no exception: its
+ * cluster may have grown since (Z8).
  */
 enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
 {
@@ -186,7 +203,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
     struct paxos_config *config = &wal->state.config;
     out->is_adopted = decide_adoption(wal, out->staleness);
     if (out->is_adopted) {
-        struct paxos_id member = config->incarnation[settings->seat];
+        struct paxos_id member = config->incarnation[wal_find_seat(wal, config)];
         config->is_guest = 0;
         wal->superblock.member = member;
         if (field_same_id(member, wal->superblock.incarnation)) {
@@ -194,7 +211,7 @@ enum wal_status stale_set_membership(struct wal *wal, struct wal_recovery *out)
         }
         return WAL_OK;
     }
-    if (out->staleness == WAL_STALE_NONE || settings->is_alone || config->started == 0) {
+    if (out->staleness == WAL_STALE_NONE || config->started == 0) {
         return WAL_OK;
     }
     // Writes the whole recovered state, not only the new config. With an older token in the

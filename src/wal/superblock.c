@@ -3,8 +3,8 @@
  * endian:
  *
  *    0   8  "CNSSUPER"
- *    8   4  format version: 4 if there is an origin, else 3 if the log begins after a
- *           snapshot, else 2 if there are learners or named members, else 1
+ *    8   4  format version: 5 after a change of members, else 4 if there is an origin, else 3 if
+ *           the log begins after a snapshot, else 2 if there are learners or named members, else 1
  *   12   4  zero
  *   16  16  XXH3-128 of bytes 32 .. 4095, seeded by the version. The same in all versions
  *   32   8  sequence: increases with each write
@@ -30,7 +30,8 @@
  * 1648   8  number of the last obsolete segment
  * 1656  16  origin, if a restore wrote that snapshot (C9); else zero
  * 1672  28  --adopt (M6): stage, node number, accepted, length. Release d24b885 ignores it
- * 1700      zeros up to 4 KiB
+ * 1700  80  version 5: the rest of the config (record.c)
+ * 1780      zeros up to 4 KiB
  *
  * All versions have this layout. Releases that knew only version 1 left zeros from byte
  * 560 on.
@@ -58,6 +59,7 @@ enum {
     DIGEST_AT_BYTES = 16,
     DIGESTED_FROM_BYTES = 32,
     STATE_AT_BYTES = 160,
+    MEMBERS_AT_BYTES = 1700,
     HALF_COPIES = SUPERBLOCK_COPIES / 2,
     SEGMENTS_MAX = INT32_MAX, // deleted segments in a valid superblock
     ALL_COPIES = (1 << SUPERBLOCK_COPIES) - 1,
@@ -84,7 +86,8 @@ static struct cs_digest digest_of(const uint8_t *page, uint32_t version)
 /*
  * Higher versions make earlier releases refuse the directory. Version 2: they would let a learner
  * vote, and mistake a named member for its predecessor. Version 3: they would miss the deleted
- * segments. Version 4: they would form a cluster with empty directories.
+ * segments. Version 4: they would form a cluster with empty directories. Version 5: they would
+ * count every seat as a voter.
  */
 static uint32_t version_of(const struct superblock *superblock)
 {
@@ -93,6 +96,9 @@ static uint32_t version_of(const struct superblock *superblock)
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         has_learners = has_learners || superblock->config.named[seat] != 0;
     }
+    if (superblock->config.generation > 0) {
+        return SUPERBLOCK_CHANGE_VERSION;
+    }
     if (!field_same_id(superblock->base.origin, (struct paxos_id){0})) {
         return SUPERBLOCK_ORIGIN_VERSION;
     }
@@ -100,6 +106,26 @@ static uint32_t version_of(const struct superblock *superblock)
         return SUPERBLOCK_BASE_VERSION;
     }
     return has_learners ? SUPERBLOCK_MEMBER_VERSION : SUPERBLOCK_FORMAT_VERSION;
+}
+
+/* The config has two places, because its second part was added to a fixed layout. */
+static void pack_state(uint8_t *page, const struct superblock *superblock)
+{
+    uint8_t state[RECORD_STATE_BYTES_MAX] = {0};
+    record_pack_state(state, &superblock->config, superblock->watermarks);
+    memcpy(page + STATE_AT_BYTES, state, RECORD_STATE_BYTES);
+    memcpy(page + MEMBERS_AT_BYTES, state + RECORD_STATE_BYTES, RECORD_MEMBERS_BYTES);
+}
+
+static bool unpack_state(const uint8_t *page, struct superblock *out)
+{
+    uint8_t state[RECORD_STATE_BYTES_MAX];
+    memcpy(state, page + STATE_AT_BYTES, RECORD_STATE_BYTES);
+    memcpy(state + RECORD_STATE_BYTES, page + MEMBERS_AT_BYTES, RECORD_MEMBERS_BYTES);
+    bool is_changed = load_u32(page + sizeof MAGIC) == SUPERBLOCK_CHANGE_VERSION;
+    return record_unpack_state(
+        view_of(state, is_changed ? sizeof state : RECORD_STATE_BYTES), &out->config,
+        out->watermarks);
 }
 
 static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
@@ -122,7 +148,7 @@ static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
     field_put_chain(&at, superblock->chain);
     field_put_u64(&at, superblock->token);
     CHECK(at == page + STATE_AT_BYTES);
-    record_pack_state(at, &superblock->config, superblock->watermarks);
+    pack_state(page, superblock);
     at += RECORD_STATE_BYTES;
     field_put_id(&at, superblock->member);
     field_put_u64(&at, superblock->directory_id);
@@ -140,7 +166,7 @@ static struct cs_digest pack(uint8_t *page, const struct superblock *superblock)
     field_put_u32(&at, superblock->adoption.node);
     field_put_ballot(&at, superblock->adoption.accepted);
     field_put_u64(&at, superblock->adoption.length);
-    CHECK(at <= page + SUPERBLOCK_COPY_BYTES);
+    CHECK(at == page + MEMBERS_AT_BYTES);
     struct cs_digest digest = digest_of(page, version);
     at = page + DIGEST_AT_BYTES;
     field_put_digest(&at, digest);
@@ -162,7 +188,7 @@ static bool unpack(const uint8_t *page, struct superblock *out)
     out->length = field_take_u64(&at);
     out->chain = field_take_chain(&at);
     out->token = field_take_u64(&at);
-    bool is_valid = record_unpack_state(at, &out->config, out->watermarks);
+    bool is_valid = unpack_state(page, out);
     at += RECORD_STATE_BYTES;
     out->member = field_take_id(&at);
     out->directory_id = field_take_u64(&at);
@@ -299,7 +325,7 @@ enum superblock_status superblock_read(struct superblock_file *file,
         return file->error == 0 ? SUPERBLOCK_BROKEN : SUPERBLOCK_UNREADABLE;
     }
     if (copies[pair].version < SUPERBLOCK_FORMAT_VERSION ||
-        copies[pair].version > SUPERBLOCK_ORIGIN_VERSION) {
+        copies[pair].version > SUPERBLOCK_CHANGE_VERSION) {
         return SUPERBLOCK_OTHER;
     }
     file->current_mask = equals_of(copies, pair);

@@ -19,6 +19,7 @@ enum {
     SUPERBLOCK_MEMBER_VERSION = 2, // learners or named members; old releases refuse it
     SUPERBLOCK_BASE_VERSION = 3,   // the log begins after a snapshot; likewise
     SUPERBLOCK_ORIGIN_VERSION = 4, // a restore wrote that snapshot (C9); likewise
+    SUPERBLOCK_CHANGE_VERSION = 5, // the members have changed (Z1); likewise
 };
 
 #define SUPERBLOCK_NAME         "superblock"

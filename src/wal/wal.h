@@ -46,10 +46,11 @@ struct wal_settings {
     // The boot number increases by this random number plus one, so that two copies of a directory
     // diverge. Tests use 0.
     uint64_t boot_step;
-    bool is_alone; // a single-node cluster: no peer can detect a lost end of the log
+    bool is_alone; // no peers are configured; read only while no Config is known
     struct paxos_id fresh_incarnation; // for a new directory or a stale one
-    uint32_t seat;                     // this node's; read only if `adopts`
-    bool adopts;                       // --adopt: the directory counts as the newest
+    uint32_t seat;                     // this node's until the first change of members
+    uint64_t name; // its digest, which identifies the seat after that (paxos_config.name)
+    bool adopts;   // --adopt: the directory counts as the newest
     bool adopts_once; // the flag may be left in a unit file: it acts only once (M6)
     bool is_restart;  // this process has opened the directory before
     struct progress *progress; // or NULL
@@ -66,7 +67,8 @@ struct wal_settings {
 #define WAL_KEEP_DIRECTORY_ALONE                                                         \
     "Nothing was changed. Keep this directory: it still holds the rest of the data. "    \
     "To continue without it, move it aside and restore a backup (consens snapshot "      \
-    "restore); writes made after the backup will be missing."
+    "restore); writes made after the backup will be missing. If other nodes have "       \
+    "joined since, use --join instead."
 
 struct wal;
 

@@ -58,7 +58,7 @@ static void pack_again(const struct record *record, struct cs_buffer *out)
     }
     CHECK(!record_take_entry(&cursor, &entries[count], &payloads[count]));
     if (record->state.bytes > 0) {
-        (void)record_unpack_state(record->state.data, &config, watermarks);
+        (void)record_unpack_state(record->state, &config, watermarks);
     }
     wal_pack_record(out, &record->persist, entries, payloads, &config, watermarks);
     free(entries);

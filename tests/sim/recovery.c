@@ -345,8 +345,7 @@ void recovery_take_memory(struct cs_view records, struct memory *memory)
     struct paxos_config config;
     struct paxos_watermark seen[PAXOS_MEMBERS_MAX];
     while (records.bytes > 0 && record_unpack(records, &record)) {
-        if (record.state.bytes > 0 &&
-            record_unpack_state(record.state.data, &config, seen)) {
+        if (record.state.bytes > 0 && record_unpack_state(record.state, &config, seen)) {
             *memory = memory_of(&config, seen);
         }
         records = view_of(records.data + record.bytes, records.bytes - record.bytes);

@@ -1,0 +1,48 @@
+#include "wal/small_file.h"
+
+#include "wal/segment.h"
+
+#include "base/check.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+
+static int write_pages(const struct files *files, int handle, struct cs_view content)
+{
+    size_t bytes =
+        (content.bytes + FILES_ALIGN_BYTES - 1) / FILES_ALIGN_BYTES * FILES_ALIGN_BYTES;
+    uint8_t *pages = segment_alloc(bytes);
+    memcpy(pages, content.data, content.bytes);
+    memset(pages + content.bytes, 0, bytes - content.bytes);
+    int64_t written = files->write_at(files->context, handle, pages, bytes, 0);
+    free(pages);
+    int error = files_write_error(written, bytes);
+    return error == 0 ? -files->sync_file(files->context, handle) : error;
+}
+
+int small_file_replace(const struct files *files,
+                       const char *name,
+                       struct cs_view content)
+{
+    CHECK(content.bytes > 0);
+    char new_name[FILES_NAME_BYTES];
+    (void)snprintf(new_name, sizeof new_name, "%s-new", name);
+    // An earlier attempt may have left this file. Its removal must be durable first: otherwise,
+    // after a crash, the rename could apply to that attempt.
+    bool was_left = files->remove_file(files->context, new_name) == 0;
+    int error = was_left ? -files->sync_directory(files->context) : 0;
+    if (error != 0) {
+        return error;
+    }
+    int handle = files->open_file(files->context, new_name, true);
+    if (handle < 0) {
+        return -handle;
+    }
+    error = write_pages(files, handle, content);
+    (void)files->close_file(files->context, handle);
+    if (error == 0) {
+        error = -files->rename_file(files->context, new_name, name);
+    }
+    return error == 0 ? -files->sync_directory(files->context) : error;
+}
