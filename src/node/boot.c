@@ -413,8 +413,13 @@ static enum engine_exit replay_some(struct engine *engine,
 
 static void create_replica(struct engine *engine)
 {
+    struct address_book book = {0};
+    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
+        address_book_list(&book, seat, engine->seat_names[seat],
+                          engine->seat_addresses[seat]);
+    }
     struct replica_settings settings = {
-        .seat_names = engine->seat_names,
+        .book = &book,
         .requests_waiting_max = LIMIT_REQUESTS_WAITING,
         .request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING,
         .batch_commands_max = LIMIT_BATCH_COMMANDS,

@@ -117,6 +117,7 @@ void effects_step(struct replica *replica,
     keep_payloads(replica, event, payloads);
     note_replaced(replica, length_before);
     persist(replica);
+    members_note_step(replica);
     send_all(replica);
     apply_decided(replica);
     if (replica->halt != PAXOS_HALT_NONE) {
@@ -131,6 +132,9 @@ void effects_step(struct replica *replica,
         .ready_slot = effects->read_ready_slot,
     };
     replica->observer.advanced(replica->observer.context, &barriers);
+    if (effects->answer.id != 0 && replica->observer.change_judged != NULL) {
+        replica->observer.change_judged(replica->observer.context, &effects->answer);
+    }
     if (effects->serve.wanted) {
         serve_fetch(replica, &effects->serve);
     }

@@ -10,9 +10,21 @@ const struct replica_settings *replica_settings_of(const struct replica *replica
     return &replica->settings;
 }
 
+const struct card *replica_card(const struct replica *replica, uint32_t seat)
+{
+    static const struct card NONE;
+    return seat < PAXOS_MEMBERS_MAX ? &replica->members.book.cards[seat] : &NONE;
+}
+
+const struct address_book *replica_book(const struct replica *replica)
+{
+    return &replica->members.book;
+}
+
 const char *replica_name(const struct replica *replica, uint32_t seat)
 {
-    return replica->settings.seat_names[seat];
+    const char *name = replica_card(replica, seat)->name;
+    return name[0] != '\0' ? name : "?";
 }
 
 const char *replica_own_name(const struct replica *replica)

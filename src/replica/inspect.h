@@ -9,6 +9,7 @@
 
 #include "kv/kv.h"
 #include "wal/wal.h"
+#include "wire/card.h"
 #include "wire/exposition.h"
 
 #include <consens/paxos.h>
@@ -26,7 +27,9 @@ struct replica;
 
 struct replica_settings {
     struct paxos_settings core;
-    const char *const *seat_names; // member_count of them; they must outlive the replica
+    // Read only during replica_new(). It has this node's card, which gets core.incarnation and
+    // core.boot. A digest in core.names that is 0 is taken from the card of its seat.
+    const struct address_book *book;
     // Limit the node's own requests, and separately the writes that peers have forwarded.
     uint32_t requests_waiting_max;
     uint64_t request_bytes_waiting_max;
@@ -48,6 +51,10 @@ struct replica_settings {
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);
+/* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
+const struct card *replica_card(const struct replica *replica, uint32_t seat);
+const struct address_book *replica_book(const struct replica *replica);
+/* The name on that card, or "?". */
 const char *replica_name(const struct replica *replica, uint32_t seat);
 const char *replica_own_name(const struct replica *replica);
 /* NULL: no leader is known. */

@@ -399,6 +399,17 @@ void output_append_slots(struct replica *replica,
 /* Writes the peers' watermarks to the log from time to time. */
 void output_note_watermarks(struct replica *replica);
 
+/* ---- members.c: names and addresses (Z9) ---- */
+
+struct members {
+    struct address_book book;
+    bool is_routed;
+};
+
+void members_init(struct replica *replica);
+/* Call after a step of the core, before its messages are sent. */
+void members_note_step(struct replica *replica);
+
 /* ---- the replica ---- */
 
 struct replica {
@@ -447,6 +458,7 @@ struct replica {
     struct freshness freshness;
     struct voter_log voter_logs[PAXOS_MEMBERS_MAX];
     struct output output;
+    struct members members;
 
     struct wire_frame frame; // the one being received; too large for the stack
 };

@@ -20,7 +20,7 @@ static void check_settings(const struct replica_settings *settings)
     CHECK(settings->batch_commands_max > 0);
     CHECK(settings->batch_commands_max <= LIMIT_BATCH_COMMANDS);
     CHECK(settings->batch_bytes_max <= LIMIT_ENTRY_BYTES);
-    CHECK(settings->seat_names != NULL);
+    CHECK(settings->book != NULL);
 }
 
 static void make_core(struct replica *replica, const struct paxos_recovered *recovered)
@@ -53,6 +53,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     CHECK(replica != NULL);
     replica->settings = *settings;
     replica->callbacks = *callbacks;
+    members_init(replica);
     replica->has_space = true;
     replica->now_ms = settings->core.now_ms;
     replica->liveness.quorum_ms = settings->core.now_ms;
@@ -413,6 +414,12 @@ void replica_ask_barrier(struct replica *replica)
 void replica_hand_over(struct replica *replica, uint32_t seat)
 {
     const struct paxos_event event = {.type = PAXOS_EVENT_HAND_OVER, .peer = seat};
+    step(replica, event, replica->now_ms);
+}
+
+void replica_change(struct replica *replica, const struct paxos_change *change)
+{
+    const struct paxos_event event = {.type = PAXOS_EVENT_CHANGE, .change = *change};
     step(replica, event, replica->now_ms);
 }
 

@@ -36,6 +36,13 @@ struct replica_callbacks {
     void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
     // Sends a heartbeat, which should overtake other frames (E9). NULL: send_peer is used.
     void (*send_urgent)(void *context, uint32_t seat, struct cs_view frame);
+    // Sends a frame to the sender of the frame that is being handled (Z5). Optional.
+    void (*reply_peer)(void *context, struct cs_view frame);
+    // Frames for the seat now go to this node; `address` NULL: nowhere. It is called at the first
+    // tick and on each change, before the frames that need it. Optional.
+    void (*route)(void *context, uint32_t seat, const char *name, const char *address);
+    // The book has changed, and members can be changed (Z9, Z11). Optional.
+    void (*store_book)(void *context, const struct address_book *book);
     // Completed by replica_on_durable().
     void (*append_log)(void *context, struct queued_record **record);
     // Completed by replica_on_slice() with the same cookie.
@@ -81,6 +88,9 @@ struct replica_observer {
                           uint64_t request_id,
                           const struct snapshot_notice *part,
                           uint64_t revision);
+    // The verdict on a replica_change() with this id. It may come during that call, and more
+    // than once. Optional.
+    void (*change_judged)(void *context, const struct paxos_change *change);
 };
 
 /* ---- start ---- */
@@ -168,6 +178,8 @@ void replica_ask_barrier(struct replica *replica);
 void replica_flush_writes(struct replica *replica);
 /* Transfers leadership, or asks the leader to. The request may be lost. */
 void replica_hand_over(struct replica *replica, uint32_t seat);
+/* Asks the leader to change a member (Z6). Repeat it every 20 ms or so until it is judged. */
+void replica_change(struct replica *replica, const struct paxos_change *change);
 /* Works on snapshots, the disk budget and reports; more slowly while requests wait. */
 void replica_flush_background(struct replica *replica, bool is_busy);
 uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy);

@@ -120,7 +120,7 @@ static void write_members(const struct replica *replica, struct json *json)
     json_open_array(json, "members");
     for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
         json_open_object(json, NULL);
-        json_put_text(json, "name", settings->seat_names[seat]);
+        json_put_text(json, "name", replica_name(replica, seat));
         json_put_bool(json, "heard", is_heard(replica, seat));
         json_close_object(json);
     }
@@ -339,7 +339,7 @@ static void write_peers(const struct replica *replica, struct cs_buffer *out)
     struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
                                     "1 if this node is in contact with the peer.");
     for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
-        const struct metric_label peer[] = {{"peer", settings->seat_names[seat]}, {0}};
+        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         if (seat != settings->core.seat) {
             metric_add(&heard, peer, is_heard(replica, seat));
         }
@@ -353,7 +353,7 @@ static void write_peers_lag(const struct replica *replica, struct cs_buffer *out
         metric_of(out, "gauge", "consens_peer_lag_slots",
                   "Number of committed slots that the peer lacks, as last reported.");
     for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
-        const struct metric_label peer[] = {{"peer", settings->seat_names[seat]}, {0}};
+        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         bool is_known = member.is_known && !member.is_guest && member.has_behind;
         if (seat != settings->core.seat && is_known) {

@@ -11,6 +11,8 @@
 
 #include <consens/paxos.h>
 
+struct reader;
+
 enum { CARD_NAME_BYTES = 64, CARD_ADDRESS_BYTES = 272 }; // with the final NUL
 
 /* The texts are printable ASCII without spaces or quotes. An address may be "": not known. */
@@ -35,6 +37,17 @@ struct address_book { // the content of the file `members`
 
 /* For paxos_config.name; never 0. */
 uint64_t card_name_digest(const char *name);
+
+/* Gives a seat the card and addresses that settings with this name and peer address yield. */
+void address_book_list(struct address_book *book,
+                       uint32_t seat,
+                       const char *name,
+                       const char *peer);
+
+/* Appends the card to `out`. */
+void card_pack(struct cs_buffer *out, const struct card *card);
+/* Fails the reader unless a valid card follows. Sets every byte of `out_card`. */
+void card_take(struct reader *reader, struct card *out_card);
 
 /* Replaces the content of `out`. The bytes end with a checksum. */
 void address_book_pack(struct cs_buffer *out, const struct address_book *book);

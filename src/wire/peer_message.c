@@ -59,6 +59,12 @@ _Static_assert(WIRE_FORWARD_COMMANDS_MAX * 9 + FIXED_FRAME_BYTES_MAX <= LIMIT_FR
     PAIR(config.cluster_id), U32(config.epoch), COUNT(config.member_count), \
     FLAG(config.started), NAMED(config, 0), NAMED(config, 1), NAMED(config, 2), \
     NAMED(config, 3), NAMED(config, 4), NAMED(config, 5), NAMED(config, 6)
+#define MASK(member)   {AT(member), 4, (1U << PAXOS_MEMBERS_MAX) - 1}
+#define CHANGED(config) \
+    CONFIG(config), U32(config.generation), MASK(config.vacant), MASK(config.learners), \
+    MASK(config.replicas), U64(config.founders), U64(config.name[0]), U64(config.name[1]), \
+    U64(config.name[2]), U64(config.name[3]), U64(config.name[4]), U64(config.name[5]), \
+    U64(config.name[6])
 // NOLINTEND(bugprone-macro-parentheses)
 
 #define OWNER struct paxos_message
@@ -154,6 +160,17 @@ static const struct field MEMBERS[] = {
     U64(members.answers),
 };
 
+static const struct field ROSTER[] = {
+    CHANGED(roster.config), FLAG(roster.config.is_guest), U64(roster.name),
+    MASK(roster.answering), FLAG(roster.is_settled), FLAG(roster.is_reply),
+    FLAG(roster.joins), FLAG(roster.is_replica),
+};
+
+static const struct field CHANGE[] = {
+    U64(change.id), U64(change.name), U32(change.kind), U32(change.verdict),
+    COUNT(change.about),
+};
+
 #undef OWNER
 #define OWNER struct wire_forward
 
@@ -224,6 +241,9 @@ static const struct fields FIELDS_BY_TYPE[PAXOS_MESSAGE_TYPES] = {
     [PAXOS_PREPARE_MEMBERS] = FIELDS_OF(PREPARE_MEMBERS),
     [PAXOS_MEMBERS] = FIELDS_OF(MEMBERS),
     [PAXOS_OFFER] = FIELDS_OF(OFFER),
+    [PAXOS_ROSTER] = FIELDS_OF(ROSTER),
+    [PAXOS_CHANGE] = FIELDS_OF(CHANGE),
+    [PAXOS_CHANGE_REPLY] = FIELDS_OF(CHANGE),
 };
 
 /* ---- packing ----------------------------------------------------------------------- */

@@ -134,6 +134,10 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                                                 .order_snapshot = order_snapshot,
                                                 .set_base = set_base,
                                                 .trace = trace};
+    struct address_book book = {0};
+    for (uint32_t i = 0; i < machines->count; i++) {
+        address_book_list(&book, i, SEAT_NAMES[i], SEAT_NAMES[i]);
+    }
     struct replica_settings settings = {
         .core = {.seat = machine->seat,
                  .member_count = machines->count,
@@ -152,7 +156,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                  .message_entries = WINDOW_ENTRIES,
                  .message_bytes = PAYLOAD_BYTES,
                  .joins = machine->joins},
-        .seat_names = SEAT_NAMES,
+        .book = &book,
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
         .batch_commands_max = 8,

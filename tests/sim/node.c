@@ -94,9 +94,14 @@ static void make_settings(struct world *world,
 {
     const struct swarm *swarm = &world->swarm;
     struct random *random = &node->identity_random;
+    static struct address_book book; // replica_new() copies it
+    book = (struct address_book){0};
+    for (uint32_t seat = 0; seat < swarm->node_count; seat++) {
+        address_book_list(&book, seat, seat_names[seat], seat_names[seat]);
+    }
     *settings = (struct replica_settings){
         .core = swarm->core,
-        .seat_names = seat_names,
+        .book = &book,
         .requests_waiting_max = swarm->requests_waiting_max,
         .request_bytes_waiting_max = 1024 * 1024,
         .batch_commands_max = swarm->batch_commands_max,

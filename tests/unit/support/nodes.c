@@ -310,9 +310,13 @@ void nodes_start(struct nodes *nodes,
         .set_base = set_base,
         .trace = trace,
     };
+    struct address_book book = {0};
+    for (uint32_t i = 0; i < nodes->count; i++) {
+        address_book_list(&book, i, NAMES[i], NAMES[i]);
+    }
     struct replica_settings settings = {
         .core = core_settings(nodes, seat, boot),
-        .seat_names = NAMES,
+        .book = &book,
         .requests_waiting_max = nodes->requests_waiting_max,
         .request_bytes_waiting_max = 1024 * 1024,
         .batch_commands_max = nodes->batch_commands_max,

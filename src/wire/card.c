@@ -1,0 +1,137 @@
+/*
+ * card.c - the encoding of cards and of the address book, in msgpack.
+ *
+ *   card   [name peer http client secure incarnation(2) boot has_joined]
+ *   book   version own_seat, then for each of the PAXOS_MEMBERS_MAX seats: card dialed listed;
+ *          then 8 bytes: XXH3-64 of all that, little endian; then any number of zeros
+ *
+ * Texts are bin, all else are integers; each form is the shortest. A text is valid if it fits its
+ * field and has only the characters that card.h allows.
+ */
+#include "wire/card.h"
+
+#include "base/check.h"
+#include "base/digest.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
+
+#include <stdio.h>
+
+enum { BOOK_VERSION = 1, CARD_FIELDS = 9, CHECKSUM_BYTES = 8 };
+
+uint64_t card_name_digest(const char *name)
+{
+    uint64_t digest = digest_64(name, strlen(name), 0);
+    return digest != 0 ? digest : 1;
+}
+
+void address_book_list(struct address_book *book,
+                       uint32_t seat,
+                       const char *name,
+                       const char *peer)
+{
+    CHECK(seat < PAXOS_MEMBERS_MAX);
+    struct card card = {0};
+    (void)snprintf(card.name, sizeof card.name, "%s", name);
+    (void)snprintf(card.peer, sizeof card.peer, "%s", peer);
+    book->cards[seat] = card;
+    memcpy(book->dialed[seat], card.peer, sizeof card.peer);
+    memcpy(book->listed[seat], card.peer, sizeof card.peer);
+}
+
+static bool is_plain(struct cs_view text)
+{
+    for (size_t i = 0; i < text.bytes; i++) {
+        uint8_t byte = text.data[i];
+        if (byte <= ' ' || byte > '~' || byte == '"' || byte == '\\') {
+            return false;
+        }
+    }
+    return true;
+}
+
+/* A text that no reader would accept is left out, so that it cannot spoil a whole frame. */
+static void put_text(msgpack_packer *packer, const char *text)
+{
+    struct cs_view view = view_of_text(text);
+    writer_put_bytes(packer, is_plain(view) ? view : view_of_text(""));
+}
+
+static void take_text(struct reader *reader, size_t capacity_bytes, char *out_text)
+{
+    struct cs_view text = reader_take_bytes(reader, capacity_bytes - 1);
+    memset(out_text, 0, capacity_bytes);
+    if (!is_plain(text)) {
+        reader->has_failed = true;
+    } else if (text.bytes > 0) {
+        memcpy(out_text, text.data, text.bytes);
+    }
+}
+
+void card_pack(struct cs_buffer *out, const struct card *card)
+{
+    msgpack_packer packer = writer_over(out);
+    writer_put_array(&packer, CARD_FIELDS);
+    put_text(&packer, card->name);
+    put_text(&packer, card->peer);
+    put_text(&packer, card->http);
+    put_text(&packer, card->client);
+    put_text(&packer, card->secure);
+    writer_put_u64(&packer, card->incarnation.high);
+    writer_put_u64(&packer, card->incarnation.low);
+    writer_put_u64(&packer, card->boot);
+    writer_put_u64(&packer, card->has_joined ? 1 : 0);
+}
+
+void card_take(struct reader *reader, struct card *out_card)
+{
+    memset(out_card, 0, sizeof *out_card);
+    (void)reader_take_array(reader, CARD_FIELDS, CARD_FIELDS);
+    take_text(reader, sizeof out_card->name, out_card->name);
+    take_text(reader, sizeof out_card->peer, out_card->peer);
+    take_text(reader, sizeof out_card->http, out_card->http);
+    take_text(reader, sizeof out_card->client, out_card->client);
+    take_text(reader, sizeof out_card->secure, out_card->secure);
+    out_card->incarnation.high = reader_take_u64(reader, UINT64_MAX);
+    out_card->incarnation.low = reader_take_u64(reader, UINT64_MAX);
+    out_card->boot = reader_take_u64(reader, UINT64_MAX);
+    out_card->has_joined = reader_take_u64(reader, 1) == 1;
+}
+
+void address_book_pack(struct cs_buffer *out, const struct address_book *book)
+{
+    out->bytes = 0;
+    msgpack_packer packer = writer_over(out);
+    writer_put_u64(&packer, BOOK_VERSION);
+    writer_put_u64(&packer, book->own_seat);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        card_pack(out, &book->cards[seat]);
+        put_text(&packer, book->dialed[seat]);
+        put_text(&packer, book->listed[seat]);
+    }
+    uint64_t checksum = digest_64(out->data, out->bytes, 0);
+    store_u64(buffer_extend(out, CHECKSUM_BYTES), checksum);
+}
+
+bool address_book_unpack(struct cs_view bytes, struct address_book *out_book)
+{
+    struct reader reader = reader_over(bytes, true);
+    memset(out_book, 0, sizeof *out_book);
+    uint64_t version = reader_take_u64(&reader, UINT64_MAX);
+    out_book->own_seat = (uint32_t)reader_take_u64(&reader, PAXOS_MEMBERS_MAX - 1);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        card_take(&reader, &out_book->cards[seat]);
+        take_text(&reader, CARD_ADDRESS_BYTES, out_book->dialed[seat]);
+        take_text(&reader, CARD_ADDRESS_BYTES, out_book->listed[seat]);
+    }
+    if (reader.has_failed || version != BOOK_VERSION ||
+        reader_bytes_left(&reader) < CHECKSUM_BYTES) {
+        return false;
+    }
+    for (size_t at = reader.at + CHECKSUM_BYTES; at < bytes.bytes; at++) {
+        if (bytes.data[at] != 0) {
+            return false;
+        }
+    }
+    return digest_64(bytes.data, reader.at, 0) == load_u64(bytes.data + reader.at);
+}
