@@ -211,6 +211,11 @@ void explain_halt(const struct engine *engine, struct error *out)
     case PAXOS_HALT_LOST:
         explain_lost(engine, out);
         break;
+    case PAXOS_HALT_REMOVED:
+    case PAXOS_HALT_RESEATED:
+    case PAXOS_HALT_CALLED:
+        (void)error_set(out, "the members of the cluster have changed");
+        break;
     case PAXOS_HALT_STATE:
         (void)error_set(
             out,

@@ -45,8 +45,8 @@ static void ask(struct replica *replica, uint32_t seat)
 static void ask_next(struct replica *replica, uint32_t skipped)
 {
     struct search *search = &replica->repair.search;
-    const struct paxos_settings *settings = &replica->settings.core;
-    if (search_next(search, settings, search->lacking, skipped, replica->now_ms)) {
+    uint32_t peers = replica->view.peers;
+    if (search_next(search, peers, search->lacking, skipped, replica->now_ms)) {
         ask(replica, search->seat);
     }
 }
