@@ -117,6 +117,47 @@ static void draw_members(uint64_t *seed, struct paxos_members *members)
     members->answers = draw_any_width(seed);
 }
 
+static uint32_t draw_mask(uint64_t *seed)
+{
+    return draw_below(seed, 1U << PAXOS_MEMBERS_MAX);
+}
+
+static void draw_changed(uint64_t *seed, struct paxos_config *config)
+{
+    draw_config(seed, config);
+    draw_named(seed, config);
+    config->generation = draw_u32(seed) | 1;
+    config->vacant = draw_mask(seed);
+    config->learners = draw_mask(seed);
+    config->replicas = draw_mask(seed);
+    config->founders = draw_any_width(seed);
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        config->name[i] = draw_any_width(seed);
+    }
+}
+
+static void draw_roster(uint64_t *seed, struct paxos_roster *roster)
+{
+    draw_changed(seed, &roster->config);
+    roster->config.generation *= draw_below(seed, 2);
+    roster->config.is_guest = draw_below(seed, 2);
+    roster->name = draw_any_width(seed);
+    roster->answering = draw_mask(seed);
+    roster->is_settled = draw_below(seed, 2);
+    roster->is_reply = draw_below(seed, 2);
+    roster->joins = draw_below(seed, 2);
+    roster->is_replica = draw_below(seed, 2);
+}
+
+static void draw_change(uint64_t *seed, struct paxos_change *change)
+{
+    change->id = draw_any_width(seed);
+    change->name = draw_any_width(seed);
+    change->kind = draw_u32(seed);
+    change->verdict = draw_u32(seed);
+    change->about = draw_below(seed, PAXOS_MEMBERS_MAX);
+}
+
 static void draw_heartbeat_reply(uint64_t *seed, struct paxos_heartbeat_reply *reply)
 {
     reply->round = draw_any_width(seed);
@@ -201,6 +242,13 @@ static void draw_member(uint64_t *seed, struct paxos_message *message)
         return;
     case PAXOS_MEMBERS:
         draw_members(seed, &message->members);
+        return;
+    case PAXOS_ROSTER:
+        draw_roster(seed, &message->roster);
+        return;
+    case PAXOS_CHANGE:
+    case PAXOS_CHANGE_REPLY:
+        draw_change(seed, &message->change);
         return;
     case PAXOS_PROMISE:
         draw_promise(seed, &message->promise);
