@@ -172,6 +172,11 @@ struct curve_pair secret_node_pair(const struct secret *secret, const char *node
     return derive_pair(secret, label);
 }
 
+struct curve_pair secret_common_pair(const struct secret *secret)
+{
+    return derive_pair(secret, "any node");
+}
+
 struct curve_pair secret_port_pair(const struct secret *secret)
 {
     return derive_pair(secret, "client port");

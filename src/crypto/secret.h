@@ -8,6 +8,7 @@
  * never change: tokens, CA files and the nodes of other releases depend on them.
  *
  *   consens 1 node NAME     a node's CURVE key for its peers
+ *   consens 1 any node      the CURVE key with which a node dials a peer that may not know its name
  *   consens 1 client port   the CURVE key of every node's client port
  *   consens 1 root token    the secret of the root token
  *   consens 1 authority     the seed of the CA's key (authority.h)
@@ -50,6 +51,7 @@ void secret_derive(const struct secret *secret,
                    uint8_t *out,
                    size_t bytes);
 struct curve_pair secret_node_pair(const struct secret *secret, const char *node_name);
+struct curve_pair secret_common_pair(const struct secret *secret);
 struct curve_pair secret_port_pair(const struct secret *secret);
 struct token secret_root_token(const struct secret *secret);
 void secret_fingerprint(const struct secret *secret,

@@ -500,13 +500,13 @@ static enum engine_exit
 open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
 {
     const struct settings *settings = engine->settings;
-    const char *endpoints[SETTINGS_NODES_MAX] = {0};
+    const struct settings_node *own = &settings->nodes[settings->node_index];
     struct peers_settings peers_settings = {
-        .seat = settings->node_index,
-        .seat_count = settings->node_count,
-        .names = engine->seat_names,
-        .bind_endpoint = settings->nodes[settings->node_index].peer,
-        .endpoints = endpoints,
+        .name = own->name,
+        .bind_endpoint = own->peer,
+        .advertised_endpoint = own->peer_advertise,
+        .is_port_optional =
+            !settings->is_join && replica_view(engine->replica)->peers == 0,
         .frame_bytes_max = LIMIT_FRAME_BYTES,
         .queue_messages_max = LIMIT_PEER_QUEUE_MESSAGES,
         .faults = settings->faults,
@@ -514,9 +514,10 @@ open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
         .zap = engine->zap,
         .is_mixed = settings_security(settings) == SETTINGS_MIXED,
     };
-    for (uint32_t seat = 0; seat < settings->node_count; seat++) {
-        endpoints[seat] = settings->nodes[seat].peer_advertise;
-        peers_settings.is_ipv6_only[seat] = members_is_ipv6_only(&settings->nodes[seat]);
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        if (members_is_ipv6_only(&settings->nodes[i])) {
+            peers_settings.ipv6_only_names[i] = settings->nodes[i].name;
+        }
     }
     engine->peers = peers_open(zmq_context, &peers_settings, out_error);
     return engine->peers != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_PORT_BUSY;
@@ -530,7 +531,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
         engine->zap = zap_open(zmq_context, out_error);
         code = engine->zap != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
     }
-    if (code == ENGINE_EXIT_OK && engine->settings->node_count > 1) {
+    if (code == ENGINE_EXIT_OK) {
         code = open_peers(engine, zmq_context, out_error);
     }
     if (code == ENGINE_EXIT_OK) {

@@ -37,9 +37,8 @@ struct engine_input { // the polled sockets, by their indexes in the set
     uint32_t routers[ROUTERS_MAX];
     uint32_t router_monitors[ROUTERS_MAX]; // of those on TCP
     uint32_t zap;
-    uint32_t frames;        // messages from peers
-    uint32_t first_monitor; // the monitors report lost connections to peers
-    uint32_t monitor_count;
+    uint32_t frames; // messages from peers
+    uint32_t dialed; // lost connections to peers, and replies
 };
 
 struct engine {
@@ -63,7 +62,7 @@ struct engine {
     struct service *service;
     struct step_trace *step_trace;       // NULL unless CONSENS_TRACE is set
     struct zap *zap;                     // NULL without a secret
-    struct peers *peers;                 // NULL in a single-node cluster
+    struct peers *peers;                 // NULL until boot_connect()
     struct router *routers[ROUTERS_MAX]; // by enum engine_router; NULL if unused
     struct engine_input input;           // filled in by engine_run()
     int wake_fd;                         // eventfd, written by engine_ask_stop()

@@ -17,6 +17,18 @@ static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
     peers_send_urgent(engine->peers, seat, frame);
 }
 
+static void reply_peer(void *context, struct cs_view frame)
+{
+    struct engine *engine = context;
+    peers_reply(engine->peers, frame);
+}
+
+static void route(void *context, uint32_t seat, const char *name, const char *address)
+{
+    struct engine *engine = context;
+    peers_route(engine->peers, seat, name, address);
+}
+
 static void append_log(void *context, struct queued_record **record)
 {
     struct engine *engine = context;
@@ -134,6 +146,8 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .context = engine,
         .send_peer = send_peer,
         .send_urgent = send_urgent,
+        .reply_peer = reply_peer,
+        .route = route,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = order_snapshot,

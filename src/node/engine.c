@@ -286,21 +286,21 @@ static void drain_lost_peers(struct engine *engine)
 
 static void reconnect_peers(struct engine *engine)
 {
+    if (replica_view(engine->replica)->is_switched) {
+        peers_switch(engine->peers);
+    }
     if (peers_reconnect(engine->peers, clock_now_ms())) {
-        void *sockets[PEERS_SOCKETS_MAX] = {0};
-        (void)peers_sockets(engine->peers, sockets);
-        poll_set_replace_socket(&engine->input.set, engine->input.frames, sockets[0]);
+        poll_set_replace_socket(&engine->input.set, engine->input.frames,
+                                peers_socket(engine->peers));
     }
 }
 
-static bool has_lost_peers(const struct engine_input *input)
+static void drain_replies(struct engine *engine)
 {
-    for (uint32_t i = 0; i < input->monitor_count; i++) {
-        if (poll_set_is_ready(&input->set, input->first_monitor + i)) {
-            return true;
-        }
+    struct cs_view frame = {0};
+    while (peers_receive_reply(engine->peers, &frame)) {
+        replica_on_frame(engine->replica, frame, NULL, clock_now_ms());
     }
-    return false;
 }
 
 static void drain_inputs(struct engine *engine)
@@ -317,15 +317,14 @@ static void drain_inputs(struct engine *engine)
     if (engine->exit_code != ENGINE_EXIT_OK) {
         return;
     }
-    if (engine->peers != NULL && poll_set_is_ready(&input->set, input->frames)) {
+    if (poll_set_is_ready(&input->set, input->frames)) {
         drain_frames(engine);
     }
-    if (has_lost_peers(input)) {
+    if (poll_set_is_ready(&input->set, input->dialed)) {
         drain_lost_peers(engine);
     }
-    if (engine->peers != NULL) {
-        reconnect_peers(engine);
-    }
+    reconnect_peers(engine);
+    drain_replies(engine);
     if (engine->zap != NULL && poll_set_is_ready(&input->set, input->zap)) {
         zap_receive(engine->zap, clock_now_ms());
         poll_set_ask(&engine->input.set, input->zap);
@@ -417,16 +416,8 @@ static void fill_poll_set(struct engine *engine)
     if (engine->zap != NULL) {
         input->zap = poll_set_add_socket(&input->set, zap_socket(engine->zap));
     }
-    if (engine->peers == NULL) {
-        return;
-    }
-    void *sockets[PEERS_SOCKETS_MAX] = {0};
-    input->monitor_count = peers_sockets(engine->peers, sockets) - 1;
-    input->frames = poll_set_add_socket(&input->set, sockets[0]);
-    input->first_monitor = input->frames + 1;
-    for (uint32_t i = 0; i < input->monitor_count; i++) {
-        (void)poll_set_add_socket(&input->set, sockets[i + 1]);
-    }
+    input->frames = poll_set_add_socket(&input->set, peers_socket(engine->peers));
+    input->dialed = poll_set_add_descriptor(&input->set, peers_descriptor(engine->peers));
 }
 
 int engine_run(struct engine *engine)

@@ -47,12 +47,11 @@ struct resource_needs resources_count_needs(const struct settings *settings)
 {
     uint32_t workers = settings_http_workers(settings);
     // CURVE runs on the I/O thread. With their own, the peers do not wait for clients' traffic.
-    uint32_t peer_threads =
-        settings->secret[0] != '\0' && settings->node_count > 1 ? 1 : 0;
+    uint32_t peer_threads = settings->secret[0] != '\0' ? 1 : 0;
     struct resource_needs needs = {
         .io_threads = 1 + peer_threads,
         .open_files = settings_count_files(settings) + CLIENT_FILES_MIN,
-        .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * settings->node_count +
+        .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * SETTINGS_NODES_MAX +
                    settings->http_threads + LIMIT_HTTP_STREAMS + OTHER_SOCKETS,
         .threads =
             OTHER_THREADS + peer_threads + (has_ample_threads(workers) ? 0 : workers),

@@ -4,6 +4,9 @@
  * A method is CURVE with one line of the secret file, or plain. The dialling node cannot know which
  * one the peer expects, so it tries them in turn. Only failures that persist are reported.
  *
+ * Each line has two keys to dial with. Earlier releases accept only that of this node's name, and a
+ * peer that does not know the name accepts only the common one. If one is denied, the other follows.
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_PEERS_DIALING_H
@@ -32,6 +35,8 @@ struct dialing {
     uint32_t seat;                // of the peer
     bool allows_plain;
     uint32_t method;
+    bool is_common;                      // the method uses the common key
+    bool was_denied;                     // ... after the peer has denied the other one
     uint8_t server_key[CURVE_KEY_BYTES]; // of the method, unless that is plain
     struct dialing_streak {              // the failures since the last success
         uint32_t count;
@@ -54,8 +59,14 @@ void dialing_prepare(const struct dialing *dialing, void *dealer);
 /* Call it when the keys have changed. False: the line in use is gone, so disconnect. */
 bool dialing_follow_keys(struct dialing *dialing);
 
+/*
+ * True if a completed handshake is no success yet: the peer does not know this node's name, and no
+ * node has reported that members can change.
+ */
+bool dialing_is_tentative(const struct dialing *dialing);
+
 void dialing_succeed(struct dialing *dialing);
-/* Moves on to the next method. Returns the time at which to try it. */
+/* Moves on to the next key or method. Returns the time at which to try it. */
 uint64_t
 dialing_fail(struct dialing *dialing, enum dialing_failure failure, uint64_t now_ms);
 

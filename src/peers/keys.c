@@ -2,38 +2,47 @@
 
 #include "base/check.h"
 
+#include <stdio.h>
 #include <string.h>
 
-void peer_keys_init(struct peer_keys *keys,
-                    struct keyring *keyring,
-                    const char *const *names,
-                    uint32_t seat_count,
-                    uint32_t seat)
+void peer_keys_init(struct peer_keys *keys, struct keyring *keyring, const char *own_name)
 {
-    CHECK(seat < seat_count && seat_count <= PEERS_SEATS_MAX);
-    *keys = (struct peer_keys){.keyring = keyring,
-                               .names = names,
-                               .seat_count = seat_count,
-                               .seat = seat};
+    *keys = (struct peer_keys){.keyring = keyring, .own_name = own_name};
     CHECK(peer_keys_refresh(keys));
+}
+
+static bool has_name(const struct peer_keys *keys, uint32_t seat)
+{
+    return keys->names[seat][0] != '\0';
+}
+
+static void derive_seat(struct peer_keys *keys, uint32_t seat)
+{
+    for (uint32_t line = 0; has_name(keys, seat) && line < keys->secrets.count; line++) {
+        const struct curve_pair pair =
+            secret_node_pair(&keys->secrets.lines[line], keys->names[seat]);
+        memcpy(keys->public_keys[line][seat], pair.public_key, CURVE_KEY_BYTES);
+    }
+}
+
+void peer_keys_set_name(struct peer_keys *keys, uint32_t seat, const char *name)
+{
+    CHECK(seat < PEERS_SEATS_MAX);
+    (void)snprintf(keys->names[seat], sizeof keys->names[seat], "%s", name);
+    derive_seat(keys, seat);
 }
 
 bool peer_keys_refresh(struct peer_keys *keys)
 {
-    struct secrets secrets;
-    if (!keyring_refresh(keys->keyring, &keys->generation, &secrets)) {
+    if (!keyring_refresh(keys->keyring, &keys->generation, &keys->secrets)) {
         return false;
     }
-    keys->line_count = secrets.count;
-    for (uint32_t line = 0; line < secrets.count; line++) {
-        for (uint32_t seat = 0; seat < keys->seat_count; seat++) {
-            const struct curve_pair pair =
-                secret_node_pair(&secrets.lines[line], keys->names[seat]);
-            memcpy(keys->public_keys[line][seat], pair.public_key, CURVE_KEY_BYTES);
-            if (seat == keys->seat) {
-                keys->own[line] = pair;
-            }
-        }
+    for (uint32_t line = 0; line < keys->secrets.count; line++) {
+        keys->own[line] = secret_node_pair(&keys->secrets.lines[line], keys->own_name);
+        keys->common[line] = secret_common_pair(&keys->secrets.lines[line]);
+    }
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        derive_seat(keys, seat);
     }
     return true;
 }
@@ -42,12 +51,13 @@ bool peer_keys_find(const struct peer_keys *keys,
                     const uint8_t key[CURVE_KEY_BYTES],
                     uint32_t *out_seat)
 {
-    for (uint32_t seat = 0; seat < keys->seat_count; seat++) {
-        if (seat != keys->seat &&
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        if (has_name(keys, seat) &&
             memcmp(keys->public_keys[0][seat], key, CURVE_KEY_BYTES) == 0) {
             *out_seat = seat;
             return true;
         }
     }
-    return false;
+    *out_seat = PEERS_NO_SEAT;
+    return memcmp(keys->common[0].public_key, key, CURVE_KEY_BYTES) == 0;
 }

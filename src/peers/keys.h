@@ -1,7 +1,8 @@
 /*
  * keys.h - the CURVE keys of all nodes, for each line of the secret file.
  *
- * Both ends of a connection use keys of the same line, which is the listening node's first.
+ * Both ends of a connection use keys of the same line, which is the listening node's first. A node
+ * listens with the key of its name. It dials with that, or with the common key of all nodes.
  *
  * Thread: any; each thread needs its own struct peer_keys.
  */
@@ -11,30 +12,35 @@
 #include "base/curve.h"
 #include "crypto/keyring.h"
 
-enum { PEERS_SEATS_MAX = 7 };
+enum { PEERS_SEATS_MAX = 7, PEERS_NO_SEAT = PEERS_SEATS_MAX, PEERS_NAME_BYTES = 64 };
 
 struct peer_keys {
     struct keyring *keyring;
-    const char *const *names; // by seat
-    uint32_t seat_count;
-    uint32_t seat; // of this node
+    const char *own_name;
+    char names[PEERS_SEATS_MAX][PEERS_NAME_BYTES]; // of the peers; "": none
+    bool is_switched;                              // see peers_switch()
     uint64_t generation;
-    uint32_t line_count;
+    struct secrets secrets;
     struct curve_pair own[SECRETS_MAX];
+    struct curve_pair common[SECRETS_MAX];
     uint8_t public_keys[SECRETS_MAX][PEERS_SEATS_MAX][CURVE_KEY_BYTES];
 };
 
-/* The keyring and the names must outlive the keys. */
+/* The keyring and the name must outlive the keys. */
 void peer_keys_init(struct peer_keys *keys,
                     struct keyring *keyring,
-                    const char *const *names,
-                    uint32_t seat_count,
-                    uint32_t seat);
+                    const char *own_name);
+
+/* Derives the keys of the peer in this seat. With "" the seat has none. */
+void peer_keys_set_name(struct peer_keys *keys, uint32_t seat, const char *name);
 
 /* Returns true if the secrets have changed. Otherwise it costs one atomic load. */
 bool peer_keys_refresh(struct peer_keys *keys);
 
-/* True if the key may connect to this node: it is another node's, of the first line. */
+/*
+ * True if the key may connect to this node: it is of the first line, and is a peer's or the common
+ * one. The common key has PEERS_NO_SEAT.
+ */
 bool peer_keys_find(const struct peer_keys *keys,
                     const uint8_t key[CURVE_KEY_BYTES],
                     uint32_t *out_seat);

@@ -8,6 +8,7 @@
 #include "peers/lookup.h"
 
 #include <arpa/inet.h>
+#include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
@@ -23,8 +24,9 @@ enum {
     HANDSHAKE_MS = 2000,       // ... or if the other end accepts it and stays silent
     CURVE_HANDSHAKE_MS = 4000, // CURVE needs more round trips
     RETRY_MS = 2000,           // between lookups, and between calls of zmq_connect()
-    NAME_BYTES = 64,           // of a node, with its NUL
+    NAME_BYTES = PEERS_NAME_BYTES,
     RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
+    DRAIN_MAX = 1024, // responses of one dealer at a time
     ENDPOINT_BYTES = 2 * ADDRESS_TEXT_BYTES,
     EVENTS = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
              ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
@@ -32,7 +34,7 @@ enum {
 };
 
 struct peer {
-    const char *name;
+    char name[NAME_BYTES];
     void *dealer;
     void *urgent;           // a second dealer, for frames that must not queue
     void *monitor;          // a PAIR socket with events of the dealer's connections
@@ -48,11 +50,13 @@ struct peer {
     bool is_secure;                // see peer_is_secure()
     uint64_t retry_at_ms;          // while it is not up
     uint64_t now_ms;               // of the last peer_reconnect()
+    struct cs_buffer reply;        // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
     uint64_t dialled_ms; // the time of the last zmq_connect()
     struct attempt {     // the dealer's current TCP connection
         uint64_t connected_ms;
+        uint64_t established_ms;
         bool is_established; // its handshake has succeeded
         enum dialing_failure failure;
     } attempt;
@@ -93,15 +97,18 @@ static void *open_dealer(void *zmq_context, const struct peer_settings *settings
     socket_set(dealer, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
     socket_set(dealer, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
     socket_set(dealer, ZMQ_SNDHWM, (int)settings->queue_messages_max);
-    socket_set(dealer, ZMQ_RCVHWM, 1); // only names are received
+    socket_set(dealer, ZMQ_RCVHWM, PEER_RESPONSES_MAX);
     return dealer;
 }
 
 static bool
 open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *settings)
 {
+    // zmq_close() releases an endpoint late, so its name is never used again.
+    static atomic_ullong opened_count;
     char endpoint[ENDPOINT_BYTES];
-    (void)snprintf(endpoint, sizeof endpoint, "inproc://consens-peer-%p", (void *)peer);
+    (void)snprintf(endpoint, sizeof endpoint, "inproc://consens-peer-%llu",
+                   atomic_fetch_add(&opened_count, 1));
     peer->dealer = open_dealer(zmq_context, settings);
     peer->urgent = open_dealer(zmq_context, settings);
     if (peer->dealer == NULL || peer->urgent == NULL ||
@@ -199,7 +206,7 @@ struct peer *peer_open(void *zmq_context,
     }
     struct peer *peer = calloc(1, sizeof *peer);
     CHECK(peer != NULL);
-    peer->name = settings->name;
+    (void)snprintf(peer->name, sizeof peer->name, "%s", settings->name);
     dialing_init(&peer->dialing, settings->keys, settings->seat, settings->is_mixed);
     if (!open_sockets(peer, zmq_context, settings)) {
         (void)error_set(out_error,
@@ -209,6 +216,8 @@ struct peer *peer_open(void *zmq_context,
         peer_close(&peer);
         return NULL;
     }
+    // A descriptor reports input only after a read has found none.
+    (void)zmq_recv(peer->monitor, NULL, 0, ZMQ_DONTWAIT);
     if (address.name[0] != '\0') {
         address.prefers_ipv6 = settings->is_ipv6_only;
         peer->lookup = lookup_new(&address);
@@ -237,12 +246,17 @@ void peer_close(struct peer **peer_slot)
         (void)zmq_close(peer->monitor);
     }
     task_destroy(&peer->lookup);
+    buffer_fini(&peer->reply);
     free(peer);
 }
 
-void *peer_monitor(const struct peer *peer)
+void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS])
 {
-    return peer->monitor;
+    void *const sockets[PEER_SOCKETS] = {peer->monitor, peer->dealer, peer->urgent};
+    for (size_t i = 0; i < PEER_SOCKETS; i++) {
+        size_t bytes = sizeof out_descriptors[i];
+        CHECK(zmq_getsockopt(sockets[i], ZMQ_FD, &out_descriptors[i], &bytes) == 0);
+    }
 }
 
 const struct address *peer_address(const struct peer *peer)
@@ -298,7 +312,7 @@ static bool receive_event(void *monitor, uint16_t *out_event, uint32_t *out_valu
 }
 
 /* The length of PEER_SECURE_SUFFIX if the response ends with it, otherwise 0. */
-static int measure_suffix(const char response[RESPONSE_BYTES], int bytes)
+static int measure_suffix(const char *response, int bytes)
 {
     const int length = (int)strlen(PEER_SECURE_SUFFIX);
     bool has_suffix =
@@ -318,36 +332,68 @@ static void read_name(const char *text, int bytes, char out_name[NAME_BYTES])
                    is_name ? text : "no node");
 }
 
-static void take_responses(struct peer *peer)
+static void take_name(struct peer *peer, const char *response, int bytes)
 {
-    char response[RESPONSE_BYTES];
     char name[NAME_BYTES];
-    int bytes = zmq_recv(peer->dealer, response, sizeof response, ZMQ_DONTWAIT);
-    for (; bytes >= 0;
-         bytes = zmq_recv(peer->dealer, response, sizeof response, ZMQ_DONTWAIT)) {
-        int suffix_bytes = measure_suffix(response, bytes);
-        read_name(response, bytes - suffix_bytes, name);
-        peer->is_looped = peer->is_looped || bytes == 0; // its own name query
-        bool is_expected = strcmp(name, peer->name) == 0;
-        peer->is_state_logged = true;
-        if (is_expected && !peer->is_up) {
-            peer->is_up = true;
-            peer->is_secure = suffix_bytes > 0;
-            peer->wrong_name[0] = '\0';
-            log_line(LOG_LEVEL_INFO, "event=peer_connected peer=%s address=%s",
-                     peer->name, peer->text);
-        } else if (!is_expected && strcmp(name, peer->wrong_name) != 0) {
-            memcpy(peer->wrong_name, name, sizeof name);
-            log_line(LOG_LEVEL_WARN,
-                     "event=peer_mistaken peer=%s address=%s meaning=\"this address "
-                     "answers as %s, not %s\"",
-                     peer->name, peer->text, name, peer->name);
+    int suffix_bytes = measure_suffix(response, bytes);
+    read_name(response, bytes - suffix_bytes, name);
+    peer->is_looped = peer->is_looped || bytes == 0; // its own name query
+    bool is_expected = strcmp(name, peer->name) == 0;
+    peer->is_state_logged = true;
+    if (is_expected && !peer->is_up && !dialing_is_tentative(&peer->dialing)) {
+        peer->is_up = true;
+        peer->is_secure = suffix_bytes > 0;
+        peer->wrong_name[0] = '\0';
+        dialing_succeed(&peer->dialing);
+        log_line(LOG_LEVEL_INFO, "event=peer_connected peer=%s address=%s", peer->name,
+                 peer->text);
+    } else if (!is_expected && strcmp(name, peer->wrong_name) != 0) {
+        memcpy(peer->wrong_name, name, sizeof name);
+        log_line(LOG_LEVEL_WARN,
+                 "event=peer_mistaken peer=%s address=%s meaning=\"this address "
+                 "answers as %s, not %s\"",
+                 peer->name, peer->text, name, peer->name);
+    }
+}
+
+/* The rest of a longer queue waits for the next peer_reconnect(). */
+static void drain_dealer(struct peer *peer, void *dealer)
+{
+    zmq_msg_t message;
+    (void)zmq_msg_init(&message);
+    for (int i = 0; i < DRAIN_MAX; i++) {
+        int bytes = zmq_msg_recv(&message, dealer, ZMQ_DONTWAIT);
+        const char *response = zmq_msg_data(&message);
+        if (bytes < 0) {
+            break;
+        }
+        if (bytes > 1 && response[0] == PEER_REPLY_MARK) {
+            peer->reply.bytes = 0;
+            buffer_append(&peer->reply, response + 1, (size_t)bytes - 1);
+        } else if (dealer == peer->dealer) {
+            take_name(peer, response, bytes);
+        } else {
+            peer->is_looped = true; // no node sends its name on this connection
         }
     }
-    // No node sends on this connection. libzmq would not close it while frames are unread.
-    while (zmq_recv(peer->urgent, response, sizeof response, ZMQ_DONTWAIT) >= 0) {
-        peer->is_looped = true;
+    CHECK(zmq_msg_close(&message) == 0);
+}
+
+static void take_responses(struct peer *peer)
+{
+    drain_dealer(peer, peer->dealer);
+    drain_dealer(peer, peer->urgent);
+}
+
+bool peer_take_reply(struct peer *peer, struct cs_buffer *out_frame)
+{
+    if (peer->reply.bytes == 0) {
+        return false;
     }
+    buffer_fini(out_frame);
+    *out_frame = peer->reply;
+    peer->reply = (struct cs_buffer){0};
+    return true;
 }
 
 static void mark_lost(struct peer *peer)
@@ -369,6 +415,7 @@ static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
         *attempt = (struct attempt){.connected_ms = peer->now_ms};
     } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
         attempt->is_established = true;
+        attempt->established_ms = peer->now_ms;
     } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_AUTH) {
         attempt->failure = DIALING_DENIED;
     } else if (event == ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL &&
@@ -416,9 +463,12 @@ bool peer_receive_lost(struct peer *peer)
             failure = peer->attempt.failure;
         } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
             is_refused = false;
-            dialing_succeed(&peer->dialing);
+            if (!dialing_is_tentative(&peer->dialing)) {
+                dialing_succeed(&peer->dialing);
+            }
         }
     }
+    take_responses(peer);
     if (is_lost) {
         mark_lost(peer);
     }
@@ -492,6 +542,16 @@ static void maybe_redial_urgent(struct peer *peer)
     }
 }
 
+/* A peer that can change members would have replied by now. This one drops the frames. */
+static void maybe_end_tentative(struct peer *peer)
+{
+    if (dialing_is_tentative(&peer->dialing) && peer->attempt.is_established &&
+        peer->now_ms >= peer->attempt.established_ms + DIALING_QUIET_MS) {
+        peer->attempt.is_established = false;
+        take_refusal(peer, DIALING_DENIED);
+    }
+}
+
 void peer_reconnect(struct peer *peer, uint64_t now_ms)
 {
     if (peer->now_ms == 0) { // peer_open() has no clock
@@ -500,6 +560,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     }
     peer->now_ms = now_ms;
     take_responses(peer);
+    maybe_end_tentative(peer);
     if (peer->dial_at_ms != 0 && now_ms >= peer->dial_at_ms) {
         dial(peer);
     }

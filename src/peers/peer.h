@@ -5,6 +5,10 @@
  * host name is resolved again and a missing connection is reopened every 2 s. Frames are sent
  * meanwhile too.
  *
+ * The listening node may also reply to a frame, on either connection. PEER_REPLY_MARK precedes such
+ * a reply, which distinguishes it from a name, and from the frames of a socket that is connected to
+ * itself.
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_PEERS_PEER_H
@@ -21,10 +25,14 @@
 // frame its own memory only if it exceeds the read buffer of 8 KiB.
 enum { PEER_LARGE_FRAME_BYTES = 16 * 1024 };
 
+enum { PEER_REPLY_MARK = 1 };
+enum { PEER_RESPONSES_MAX = 16 }; // names and replies in the queue of one connection
+enum { PEER_SOCKETS = 3 };
+
 struct peer;
 
 struct peer_settings {
-    const char *name;     // of the node; must outlive the peer
+    const char *name;     // of the node
     const char *endpoint; // tcp://host:port
     bool is_ipv6_only;    // the node accepts no IPv4, whatever its host name resolves to
     uint32_t frame_bytes_max;
@@ -43,8 +51,8 @@ struct peer *peer_open(void *zmq_context,
                        struct error *out_error);
 void peer_close(struct peer **peer);
 
-/* A socket that becomes readable when a connection closes. */
-void *peer_monitor(const struct peer *peer);
+/* The ZMQ_FD of each socket. Call peer_receive_lost() when one is readable. */
+void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]);
 
 /* Drops the frame if there is no connection, or if its queue is full. */
 void peer_send(struct peer *peer, struct cs_view frame);
@@ -53,8 +61,13 @@ void peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
 /* Sends on the second connection, which bypasses the first one's queue; falls back to the first. */
 void peer_send_urgent(struct peer *peer, struct cs_view frame);
 
-/* Drains the monitor. Returns true if a connection has closed. */
+/* Drains all sockets. Returns true if a connection has closed. */
 bool peer_receive_lost(struct peer *peer);
+/*
+ * Replaces the content of `out_frame` by the last reply that peer_receive_lost() or
+ * peer_reconnect() has read. Earlier replies are lost. False: there is none.
+ */
+bool peer_take_reply(struct peer *peer, struct cs_buffer *out_frame);
 
 /* Tries to reach the peer unless it is connected. Call it often. */
 void peer_reconnect(struct peer *peer, uint64_t now_ms);

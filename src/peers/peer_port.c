@@ -16,7 +16,8 @@ enum {
         2000, // zmq_unbind() frees the port late, so a bind may fail for a while
     LOG_INTERVAL_MS = 60 * 1000,
     TEXT_BYTES = 128,
-    USER_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key in Z85
+    OPTIONAL_BIND_MS = 1000, // between attempts to bind a port that was never bound
+    LINE_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key in Z85
 };
 
 struct peer_port {
@@ -27,13 +28,17 @@ struct peer_port {
     struct guard *guard;                 // only with CURVE
     char bound[TEXT_BYTES];              // the endpoint as libzmq names it; "": not bound
     uint8_t public_key[CURVE_KEY_BYTES]; // with CURVE
+    char line_id[LINE_ID_LENGTH + 1];    // that key as text
     zmq_msg_t connection;                // of the last frame
     zmq_msg_t frame;
     uint64_t now_ms; // of the last update
+    bool was_bound;
+    uint64_t bind_at_ms; // the next attempt, unless it was ever bound
     uint64_t log_bind_at_ms;
     uint64_t log_sender_at_ms;
 };
 
+/* The User-Id of a connection names the line of its keys, and the seat of the dialling key. */
 static enum zap_verdict judge(void *context, struct zap_request *request)
 {
     const struct peer_port *port = context;
@@ -41,8 +46,11 @@ static enum zap_verdict judge(void *context, struct zap_request *request)
     if (!peer_keys_find(port->settings.keys, request->key, &seat)) {
         return ZAP_REFUSE;
     }
-    _Static_assert(sizeof request->user_id > USER_ID_LENGTH, "a key fits a user id");
-    CHECK(zmq_z85_encode(request->user_id, request->key, CURVE_KEY_BYTES) != NULL);
+    _Static_assert(sizeof request->user_id > LINE_ID_LENGTH + 1, "both fit a user id");
+    const uint8_t *line_key = port->settings.keys->own[0].public_key;
+    CHECK(zmq_z85_encode(request->user_id, line_key, CURVE_KEY_BYTES) != NULL);
+    request->user_id[LINE_ID_LENGTH] = (char)('0' + seat);
+    request->user_id[LINE_ID_LENGTH + 1] = '\0';
     return ZAP_ADMIT;
 }
 
@@ -62,8 +70,9 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     }
     const struct curve_pair *own = &settings->keys->own[0];
     memcpy(port->public_key, own->public_key, CURVE_KEY_BYTES);
+    CHECK(zmq_z85_encode(port->line_id, own->public_key, CURVE_KEY_BYTES) != NULL);
     zap_require(port->router, CURVE_PORT_PEER, own->secret_key);
-    if (port->guard == NULL) {
+    if (port->guard == NULL && settings->endpoint[0] != '\0') {
         port->guard = guard_open(CURVE_PORT_PEER, settings->endpoint);
     }
 }
@@ -78,10 +87,29 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
         return false;
     }
     CHECK(zmq_getsockopt(port->router, ZMQ_LAST_ENDPOINT, port->bound, &bytes) == 0);
+    port->was_bound = true;
     if (port->settings.keys != NULL) {
         log_line(LOG_LEVEL_INFO, "event=peer_port transport=%s",
                  is_curve(port) ? "curve" : "plain");
     }
+    return true;
+}
+
+static bool bind_first(struct peer_port *port, struct error *out_error)
+{
+    struct error why = {0};
+    if (port->settings.endpoint[0] == '\0') {
+        (void)error_set(&why, "this node has no peer address; set one with `peer`");
+    } else if (bind_port(port, &why)) {
+        return true;
+    }
+    if (!port->settings.is_optional) {
+        return error_set(out_error, "%s", why.text);
+    }
+    log_line(LOG_LEVEL_WARN,
+             "event=peer_port_closed meaning=\"this node serves, but no other node can "
+             "join it\" reason=\"%s\"",
+             why.text);
     return true;
 }
 
@@ -97,7 +125,7 @@ static void *open_router(void *zmq_context,
     peer_set_socket_options(router, zmq_context, settings->keys != NULL);
     socket_limit_frames(router, (int64_t)settings->frame_bytes_max + overhead_bytes);
     socket_set(router, ZMQ_RCVHWM, (int)settings->queue_messages_max);
-    socket_set(router, ZMQ_SNDHWM, 1); // it sends only this node's name
+    socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);
     socket_set(router, ZMQ_BACKLOG, LISTEN_BACKLOG);
     socket_set(router, ZMQ_IPV6, strchr(settings->endpoint, '[') != NULL);
     return router;
@@ -135,7 +163,7 @@ struct peer_port *peer_port_open(void *zmq_context,
     if (settings->keys != NULL) {
         zap_serve(settings->zap, CURVE_PORT_PEER, judge, port);
     }
-    if (!open_routers(port, zmq_context, out_error) || !bind_port(port, out_error)) {
+    if (!open_routers(port, zmq_context, out_error) || !bind_first(port, out_error)) {
         peer_port_close(&port);
     }
     return port;
@@ -185,10 +213,11 @@ static bool skip_rest(void *socket, zmq_msg_t *message)
 static bool find_seat(const struct peer_port *port, uint32_t *out_seat)
 {
     const char *user_id = zmq_msg_gets(&port->frame, "User-Id");
-    uint8_t key[CURVE_KEY_BYTES];
-    return user_id != NULL && strlen(user_id) == USER_ID_LENGTH &&
-           zmq_z85_decode(key, user_id) != NULL &&
-           peer_keys_find(port->settings.keys, key, out_seat);
+    if (user_id == NULL || strncmp(user_id, port->line_id, LINE_ID_LENGTH) != 0) {
+        return false;
+    }
+    *out_seat = (uint32_t)(user_id[LINE_ID_LENGTH] - '0');
+    return *out_seat <= PEERS_NO_SEAT;
 }
 
 static void log_wrong_sender(struct peer_port *port, uint32_t seat)
@@ -197,6 +226,13 @@ static void log_wrong_sender(struct peer_port *port, uint32_t seat)
         return;
     }
     port->log_sender_at_ms = port->now_ms + LOG_INTERVAL_MS;
+    if (seat == PEERS_NO_SEAT) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=peer_unlisted meaning=\"a node has this cluster's secret, but "
+                 "not the name of a member, and its messages are dropped. Use the same "
+                 "node names everywhere. A new node can join from cluster level 5 on\"");
+        return;
+    }
     const char *name = port->settings.keys->names[seat];
     log_line(
         LOG_LEVEL_WARN,
@@ -212,6 +248,9 @@ static bool is_authentic(struct peer_port *port, struct cs_view frame)
     uint32_t sender = 0;
     if (!find_seat(port, &seat)) {
         return false;
+    }
+    if (port->settings.keys->is_switched) {
+        return true; // seats change their names, and the core answers strangers (Z5)
     }
     if (wire_read_sender(frame, &sender) && sender != seat) {
         log_wrong_sender(port, seat);
@@ -260,6 +299,24 @@ struct shared *peer_port_share_frame(struct peer_port *port)
                         free_message, message);
 }
 
+static void respond(struct peer_port *port, const void *data, size_t bytes)
+{
+    if (zmq_send(port->router, zmq_msg_data(&port->connection),
+                 zmq_msg_size(&port->connection), ZMQ_SNDMORE | ZMQ_DONTWAIT) >= 0) {
+        (void)zmq_send(port->router, data, bytes, ZMQ_DONTWAIT);
+    }
+}
+
+void peer_port_reply(struct peer_port *port, struct cs_view frame)
+{
+    const uint8_t mark = PEER_REPLY_MARK;
+    struct cs_buffer reply = {0};
+    buffer_append(&reply, &mark, sizeof mark);
+    buffer_append(&reply, frame.data, frame.bytes);
+    respond(port, reply.data, reply.bytes);
+    buffer_fini(&reply);
+}
+
 void peer_port_send_name(struct peer_port *port)
 {
     const struct peer_port_settings *settings = &port->settings;
@@ -267,9 +324,7 @@ void peer_port_send_name(struct peer_port *port)
     char response[TEXT_BYTES];
     (void)snprintf(response, sizeof response, "%s%s", settings->name,
                    is_secure ? PEER_SECURE_SUFFIX : "");
-    if (zmq_msg_send(&port->connection, port->router, ZMQ_SNDMORE | ZMQ_DONTWAIT) >= 0) {
-        (void)zmq_send(port->router, response, strlen(response), ZMQ_DONTWAIT);
-    }
+    respond(port, response, strlen(response));
 }
 
 static bool is_outdated(const struct peer_port *port, bool needs_curve)
@@ -290,7 +345,9 @@ static void drain_unused(const struct peer_port *port)
 static void bind_again(struct peer_port *port)
 {
     struct error why;
-    if (!bind_port(port, &why) && port->now_ms >= port->log_bind_at_ms) {
+    port->bind_at_ms = port->was_bound ? 0 : port->now_ms + OPTIONAL_BIND_MS;
+    if (!bind_port(port, &why) && port->was_bound &&
+        port->now_ms >= port->log_bind_at_ms) {
         port->log_bind_at_ms = port->now_ms + LOG_INTERVAL_MS;
         log_line(
             LOG_LEVEL_ERROR,
@@ -300,25 +357,31 @@ static void bind_again(struct peer_port *port)
     }
 }
 
-bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
+/* Returns true if it has changed the mechanism or the key. */
+static bool follow_keys(struct peer_port *port, bool has_secure_peer)
 {
-    if (port->settings.keys == NULL) {
-        return false;
-    }
-    port->now_ms = now_ms;
     bool needs_curve = !port->settings.is_mixed || has_secure_peer;
-    if (is_outdated(port, needs_curve)) {
+    bool must_change = is_outdated(port, needs_curve);
+    if (must_change) {
         CHECK(port->bound[0] == '\0' || zmq_unbind(port->router, port->bound) == 0);
         port->bound[0] = '\0';
-        port->log_bind_at_ms = now_ms + BIND_QUIET_MS;
+        port->log_bind_at_ms = port->now_ms + BIND_QUIET_MS;
         set_mechanism(port, needs_curve);
     }
     drain_unused(port);
     if (port->guard != NULL) {
-        guard_review(port->guard, now_ms);
+        guard_review(port->guard, port->now_ms);
     }
-    if (port->bound[0] != '\0') {
-        return false;
+    return must_change;
+}
+
+bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
+{
+    port->now_ms = now_ms;
+    bool has_changed = port->settings.keys != NULL && follow_keys(port, has_secure_peer);
+    if (port->bound[0] != '\0' || port->settings.endpoint[0] == '\0' ||
+        now_ms < port->bind_at_ms) {
+        return has_changed;
     }
     bind_again(port);
     return true;

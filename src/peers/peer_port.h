@@ -18,7 +18,8 @@ struct peer_port;
 
 struct peer_port_settings { // the pointers must outlive the port
     const char *name;       // of this node
-    const char *endpoint;   // tcp://127.0.0.1:13000, numeric
+    const char *endpoint;   // tcp://127.0.0.1:13000, numeric; "": none
+    bool is_optional;       // failing to bind is only a warning
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct peer_keys *keys; // NULL: this node has no secret
@@ -35,14 +36,16 @@ void peer_port_close(struct peer_port **port);
 void *peer_port_socket(const struct peer_port *port);
 
 /*
- * Returns false if no frame is pending. The frame is valid until the next call. With CURVE it comes
- * from the node that it names as its sender. An empty frame asks for peer_port_send_name().
+ * Returns false if no frame is pending. The frame is valid until the next call. With CURVE its
+ * sender has the current secret, and until the switch it is the node that the frame names. An empty
+ * frame asks for peer_port_send_name().
  */
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
 /* A reference to the memory of the last frame, or NULL if that is small. */
 struct shared *peer_port_share_frame(struct peer_port *port);
-/* Responds to the last frame. Its sender asks again if the response is lost. */
+/* Both respond to the last frame. Its sender asks again if the response is lost. */
 void peer_port_send_name(struct peer_port *port);
+void peer_port_reply(struct peer_port *port, struct cs_view frame);
 
 /*
  * Follows the first line of the keys, and `has_secure_peer` in mixed mode. Call it in every turn.

@@ -5,17 +5,33 @@
 #include "peers/peer.h"
 #include "peers/peer_port.h"
 
+#include <errno.h>
+#include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
+#include <sys/epoll.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
 enum { RECONNECT_POLL_MS = 100 }; // between two calls of peer_reconnect()
 
+struct route {
+    char name[PEERS_NAME_BYTES];
+    char address[ADDRESS_NAMED_TEXT_BYTES]; // "": the seat has no route
+    bool is_failure_logged;
+};
+
 struct peers {
+    void *zmq_context;
     struct peers_settings settings;
     struct peer_keys keys; // if there is a keyring
     struct peer_port *port;
-    struct peer *others[PEERS_SEATS_MAX]; // by seat; NULL: this node's own
+    struct route routes[PEERS_SEATS_MAX];
+    struct peer
+        *others[PEERS_SEATS_MAX]; // by seat; NULL: no route, or it could not be opened
+    int epoll;                    // of the sockets of `others`
+    struct cs_buffer reply;       // of the last peers_receive_reply()
+    bool can_reply;               // the last frame came from the port
     bool has_secure_peer;
     uint64_t reconnect_at_ms;
     // This node's listen address, if other machines cannot reach it. Port 0: they can, or the
@@ -28,45 +44,115 @@ static const struct peer_keys *keys_of(const struct peers *peers)
     return peers->settings.keyring == NULL ? NULL : &peers->keys;
 }
 
-static bool open_port(struct peers *peers, void *zmq_context, struct error *out_error)
+static bool open_port(struct peers *peers, struct error *out_error)
 {
     const struct peers_settings *settings = &peers->settings;
     const struct peer_port_settings port_settings = {
-        .name = settings->names[settings->seat],
+        .name = settings->name,
         .endpoint = settings->bind_endpoint,
+        .is_optional = settings->is_port_optional,
         .frame_bytes_max = settings->frame_bytes_max,
         .queue_messages_max = settings->queue_messages_max,
         .keys = keys_of(peers),
         .zap = settings->zap,
         .is_mixed = settings->is_mixed,
     };
-    peers->port = peer_port_open(zmq_context, &port_settings, out_error);
+    peers->port = peer_port_open(peers->zmq_context, &port_settings, out_error);
     return peers->port != NULL;
 }
 
-static bool open_others(struct peers *peers, void *zmq_context, struct error *out_error)
+static bool is_ipv6_only(const struct peers *peers, const char *name)
 {
-    const struct peers_settings *settings = &peers->settings;
-    for (uint32_t seat = 0; seat < settings->seat_count; seat++) {
-        struct peer_settings peer_settings = {
-            .name = settings->names[seat],
-            .endpoint = settings->endpoints[seat],
-            .is_ipv6_only = settings->is_ipv6_only[seat],
-            .frame_bytes_max = settings->frame_bytes_max,
-            .queue_messages_max = settings->queue_messages_max,
-            .keys = keys_of(peers),
-            .seat = seat,
-            .is_mixed = settings->is_mixed,
-        };
-        if (seat == settings->seat) {
-            continue;
-        }
-        peers->others[seat] = peer_open(zmq_context, &peer_settings, out_error);
-        if (peers->others[seat] == NULL) {
-            return false;
+    for (size_t i = 0; i < PEERS_SEATS_MAX; i++) {
+        const char *listed = peers->settings.ipv6_only_names[i];
+        if (listed != NULL && strcmp(listed, name) == 0) {
+            return true;
         }
     }
-    return true;
+    return false;
+}
+
+/* Adds the peer's sockets to the epoll set, or deletes them. False: it has failed for one. */
+static bool watch(const struct peers *peers, const struct peer *peer, int operation)
+{
+    int descriptors[PEER_SOCKETS];
+    bool is_done = true;
+    peer_descriptors(peer, descriptors);
+    for (size_t i = 0; i < PEER_SOCKETS; i++) {
+        struct epoll_event event = {.events = EPOLLIN};
+        is_done =
+            epoll_ctl(peers->epoll, operation, descriptors[i], &event) == 0 && is_done;
+    }
+    return is_done;
+}
+
+static void close_other(struct peers *peers, uint32_t seat)
+{
+    if (peers->others[seat] != NULL) {
+        // zmq_close() closes the descriptors later, and signals them meanwhile.
+        (void)watch(peers, peers->others[seat], EPOLL_CTL_DEL);
+        peer_close(&peers->others[seat]);
+    }
+}
+
+/* Opens the seat's route unless it is open. After a failure, peers_reconnect() tries again. */
+static void maybe_open_other(struct peers *peers, uint32_t seat)
+{
+    struct route *route = &peers->routes[seat];
+    if (peers->others[seat] != NULL || route->address[0] == '\0') {
+        return;
+    }
+    const struct peer_settings settings = {
+        .name = route->name,
+        .endpoint = route->address,
+        .is_ipv6_only = is_ipv6_only(peers, route->name),
+        .frame_bytes_max = peers->settings.frame_bytes_max,
+        .queue_messages_max = peers->settings.queue_messages_max,
+        .keys = keys_of(peers),
+        .seat = seat,
+        .is_mixed = peers->settings.is_mixed,
+    };
+    struct error why = {0};
+    peers->others[seat] = peer_open(peers->zmq_context, &settings, &why);
+    if (peers->others[seat] != NULL &&
+        !watch(peers, peers->others[seat], EPOLL_CTL_ADD)) {
+        (void)error_set(&why, "cannot poll its sockets: out of memory or epoll watches");
+        close_other(peers, seat);
+    }
+    if (peers->others[seat] == NULL && !route->is_failure_logged) {
+        route->is_failure_logged = true;
+        log_line(LOG_LEVEL_ERROR, "event=peer_unusable peer=%s", route->name);
+        log_message("%s", why.text);
+    }
+}
+
+void peers_route(struct peers *peers,
+                 uint32_t seat,
+                 const char *name,
+                 const char *address)
+{
+    CHECK(seat < PEERS_SEATS_MAX);
+    struct route *old = &peers->routes[seat];
+    struct route route = {0};
+    if (address != NULL && address[0] != '\0') {
+        (void)snprintf(route.name, sizeof route.name, "%s", name);
+        (void)snprintf(route.address, sizeof route.address, "%s", address);
+    }
+    if (strcmp(route.name, old->name) == 0 && strcmp(route.address, old->address) == 0) {
+        return;
+    }
+    close_other(peers, seat);
+    *old = route;
+    if (keys_of(peers) != NULL) {
+        peer_keys_set_name(&peers->keys, seat, route.name);
+    }
+    maybe_open_other(peers, seat);
+    peers->reconnect_at_ms = 0; // begins the lookup of a host name
+}
+
+void peers_switch(struct peers *peers)
+{
+    peers->keys.is_switched = true;
 }
 
 /*
@@ -77,7 +163,7 @@ static bool open_others(struct peers *peers, void *zmq_context, struct error *ou
 static void check_listener(struct peers *peers)
 {
     const struct peers_settings *settings = &peers->settings;
-    const char *advertised = settings->endpoints[settings->seat];
+    const char *advertised = settings->advertised_endpoint;
     struct address bound = {0};
     struct address given = {0};
     struct error ignored = {0};
@@ -102,17 +188,22 @@ struct peers *peers_open(void *zmq_context,
                          const struct peers_settings *settings,
                          struct error *out_error)
 {
-    CHECK(settings->seat_count <= PEERS_SEATS_MAX);
-    CHECK(settings->seat < settings->seat_count);
     struct peers *peers = calloc(1, sizeof *peers);
     CHECK(peers != NULL);
     peers->settings = *settings;
+    peers->zmq_context = zmq_context;
     if (settings->keyring != NULL) {
-        peer_keys_init(&peers->keys, settings->keyring, settings->names,
-                       settings->seat_count, settings->seat);
+        peer_keys_init(&peers->keys, settings->keyring, settings->name);
     }
-    if (!open_port(peers, zmq_context, out_error) ||
-        !open_others(peers, zmq_context, out_error)) {
+    peers->epoll = epoll_create1(EPOLL_CLOEXEC);
+    if (peers->epoll < 0) {
+        (void)error_set(
+            out_error,
+            "cannot poll the sockets to the other nodes (errno %d). Raise the "
+            "limit of open files (ulimit -n)",
+            errno);
+    }
+    if (peers->epoll < 0 || !open_port(peers, out_error)) {
         peers_close(&peers);
         return NULL;
     }
@@ -127,23 +218,25 @@ void peers_close(struct peers **peers_slot)
         return;
     }
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
-        peer_close(&peers->others[seat]);
+        close_other(peers, seat);
     }
     peer_port_close(&peers->port);
+    if (peers->epoll >= 0) {
+        (void)close(peers->epoll);
+    }
+    buffer_fini(&peers->reply);
     free(peers);
     *peers_slot = NULL;
 }
 
-uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX])
+void *peers_socket(const struct peers *peers)
 {
-    uint32_t count = 0;
-    out_sockets[count++] = peer_port_socket(peers->port);
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
-        if (peers->others[seat] != NULL) {
-            out_sockets[count++] = peer_monitor(peers->others[seat]);
-        }
-    }
-    return count;
+    return peer_port_socket(peers->port);
+}
+
+int peers_descriptor(const struct peers *peers)
+{
+    return peers->epoll;
 }
 
 static bool is_isolated(const struct peers *peers)
@@ -154,10 +247,9 @@ static bool is_isolated(const struct peers *peers)
 
 static bool may_send(const struct peers *peers, uint32_t seat, struct cs_view frame)
 {
-    CHECK(seat < peers->settings.seat_count);
-    CHECK(seat != peers->settings.seat);
+    CHECK(seat < PEERS_SEATS_MAX);
     CHECK(frame.bytes > 0 && frame.bytes <= peers->settings.frame_bytes_max);
-    return !is_isolated(peers);
+    return peers->others[seat] != NULL && !is_isolated(peers);
 }
 
 void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
@@ -188,10 +280,12 @@ bool peers_receive(struct peers *peers, struct cs_view *out_frame)
             continue;
         }
         if (out_frame->bytes > 0) {
+            peers->can_reply = true;
             return true;
         }
         peer_port_send_name(peers->port);
     }
+    peers->can_reply = false;
     return false;
 }
 
@@ -200,9 +294,30 @@ struct shared *peers_share_frame(struct peers *peers)
     return peer_port_share_frame(peers->port);
 }
 
+void peers_reply(struct peers *peers, struct cs_view frame)
+{
+    if (peers->can_reply && !is_isolated(peers)) {
+        peer_port_reply(peers->port, frame);
+    }
+}
+
+bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
+{
+    peers->can_reply = false;
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        // The frame moves here, because handling it may close its route.
+        struct peer *peer = peers->others[seat];
+        if (peer != NULL && peer_take_reply(peer, &peers->reply) && !is_isolated(peers)) {
+            *out_frame = view_of_buffer(&peers->reply);
+            return true;
+        }
+    }
+    return false;
+}
+
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat)
 {
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         if (peers->others[seat] != NULL && peer_receive_lost(peers->others[seat])) {
             *out_seat = seat;
             return true;
@@ -231,24 +346,24 @@ static bool is_on_this_machine(const struct address *address)
 /* The usual cause: Debian maps a machine's own name to 127.0.1.1. */
 static void log_hidden(const struct peers *peers, uint32_t seat)
 {
-    const char *const *names = peers->settings.names;
+    const char *name = peers->routes[seat].name;
     char own[ADDRESS_TEXT_BYTES];
     char other[ADDRESS_TEXT_BYTES];
     address_format("", &peers->hidden, own, sizeof own);
     address_format("", peer_address(peers->others[seat]), other, sizeof other);
-    log_line(LOG_LEVEL_WARN, "event=hidden address=%s peer=%s peer_address=%s", own,
-             names[seat], other);
+    log_line(LOG_LEVEL_WARN, "event=hidden address=%s peer=%s peer_address=%s", own, name,
+             other);
     log_message(
         "%s listens for the other nodes on %s, which is reachable only from this "
         "machine, but %s is at %s and cannot connect to it. Often /etc/hosts maps a "
         "machine's own name to a loopback address (127.0.1.1): put the machine's real "
         "address there, or in this node's `peer` setting, and restart the node",
-        names[peers->settings.seat], own, names[seat], other);
+        peers->settings.name, own, name, other);
 }
 
 static void warn_if_hidden(struct peers *peers)
 {
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         const struct peer *peer = peers->others[seat];
         const struct address *address = peer == NULL ? NULL : peer_address(peer);
         if (peers->hidden.port != 0 && address != NULL && !is_on_this_machine(address)) {
@@ -261,7 +376,8 @@ static void warn_if_hidden(struct peers *peers)
 static void reconnect_others(struct peers *peers, uint64_t now_ms)
 {
     peers->has_secure_peer = false;
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        maybe_open_other(peers, seat);
         struct peer *peer = peers->others[seat];
         if (peer != NULL) {
             peer_reconnect(peer, now_ms);
@@ -275,7 +391,7 @@ static void follow_keyring(struct peers *peers)
     if (keys_of(peers) == NULL || !peer_keys_refresh(&peers->keys)) {
         return;
     }
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         if (peers->others[seat] != NULL) {
             peer_follow_keys(peers->others[seat]);
         }
@@ -295,7 +411,7 @@ bool peers_reconnect(struct peers *peers, uint64_t now_ms)
 
 bool peers_explain(const struct peers *peers, struct error *out)
 {
-    for (uint32_t seat = 0; seat < peers->settings.seat_count; seat++) {
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         if (peers->others[seat] != NULL && peer_explain(peers->others[seat], out)) {
             return true;
         }

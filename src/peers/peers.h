@@ -17,20 +17,16 @@
 
 #include <stdbool.h>
 
-enum {
-    PEERS_SOCKETS_MAX = PEERS_SEATS_MAX
-}; // the ROUTER and a monitor for each other seat
-
 struct peers;
 struct zap;
 
-struct peers_settings {
-    uint32_t seat;
-    uint32_t seat_count;
-    const char *const *names;           // by seat; must outlive the peers
-    const char *bind_endpoint;          // tcp://127.0.0.1:13000, numeric
-    const char *const *endpoints;       // by seat: tcp://host:port for the other nodes
-    bool is_ipv6_only[PEERS_SEATS_MAX]; // by seat: the node accepts no IPv4
+struct peers_settings {        // the texts must outlive the peers
+    const char *name;          // of this node
+    const char *bind_endpoint; // tcp://127.0.0.1:13000, numeric; "": none
+    const char *advertised_endpoint;
+    bool is_port_optional; // a single node serves without its peer port
+    // The names of nodes that accept no IPv4, whatever their host names resolve to. NULL: unused.
+    const char *ipv6_only_names[PEERS_SEATS_MAX];
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct fault_switch *faults; // NULL: no fault injection
@@ -39,15 +35,32 @@ struct peers_settings {
     bool is_mixed; // with a keyring: plain connections are allowed too
 };
 
-/* Returns NULL and sets out_error on failure. */
+/* No seat has a route at first. Returns NULL and sets out_error on failure. */
 struct peers *peers_open(void *zmq_context,
                          const struct peers_settings *settings,
                          struct error *out_error);
 void peers_close(struct peers **peers);
 
-/* Sockets to poll for input: the first delivers frames, the others report lost connections. */
-uint32_t peers_sockets(struct peers *peers, void *out_sockets[PEERS_SOCKETS_MAX]);
+/*
+ * Frames for the seat go to the node `name` at `address`, tcp://host:port. NULL or "" closes the
+ * route. Repeating a route changes nothing. An unusable address is logged.
+ */
+void peers_route(struct peers *peers,
+                 uint32_t seat,
+                 const char *name,
+                 const char *address);
+/*
+ * Call it once members can change (Z11). From then on, a node with the secret may send from any
+ * seat and under any name.
+ */
+void peers_switch(struct peers *peers);
 
+/* Poll this socket for input, then call peers_receive(). */
+void *peers_socket(const struct peers *peers);
+/* Poll this descriptor for input, then call peers_receive_lost() until it returns false. */
+int peers_descriptor(const struct peers *peers);
+
+/* A frame for a seat without a route is dropped. */
 void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame);
 /* Takes the memory of a large frame instead of copying it, and leaves its buffer zeroed. */
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
@@ -57,13 +70,20 @@ void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
 /* A reference that keeps that frame valid for longer, or NULL if it is small enough to copy. */
 struct shared *peers_share_frame(struct peers *peers);
+/* Sends a small frame back on the connection of the last one, unless that was a reply itself. */
+void peers_reply(struct peers *peers, struct cs_view frame);
 /* Returns true if a connection to `out_seat` has closed; it may already be back. */
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat);
 /*
  * Tries to reach disconnected peers, and follows the keyring. Call it in every turn, at least ten
- * times a second. Returns true if it has used or replaced the first of peers_sockets().
+ * times a second. Returns true if it has used or replaced peers_socket().
  */
 bool peers_reconnect(struct peers *peers, uint64_t now_ms);
+/*
+ * Like peers_receive(), for the replies that the last two functions have read. Only a peer's latest
+ * one is kept. Call it in every turn; it makes no system call.
+ */
+bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame);
 
 /* Appends why a peer refuses this node's handshakes, and what to do. False: none does. */
 bool peers_explain(const struct peers *peers, struct error *out);
