@@ -36,17 +36,18 @@ groups:
             No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
             the peer ports. If a majority of the disks is lost, see "Recover from failures" in the operations manual.
 
-      # A cluster of one or two nodes never tolerates a failure, so it does not alert.
+      # A cluster of one or two voters never tolerates a failure, so it does not alert.
       - alert: ConsensNoFailureTolerated
         expr: >-
           max by (job, cluster) (consens_failures_tolerated and consens_is_leader == 1) == 0
           and on (job, cluster) count without (peer) (consens_peer_heard) >= 2
+          unless on (job, cluster) count without (member) (consens_member_info{membership="voter"}) < 3
         for: 5m
         labels: {severity: warning}
         annotations:
           summary: '{{ or $labels.cluster $labels.job }} cannot lose another node.'
           description: >-
-            One more failure will make the cluster unavailable. Restart no healthy node; repair or replace the
+            One more failure will make the cluster unavailable. Restart no healthy node; repair, replace or remove the
             members that "consens status" lists as neither leader nor follower.
 
       - alert: ConsensPeerUnreachable

@@ -43,7 +43,7 @@ tests:
           - {labels: '{alertname="ConsensNoLeader", job="consens", cluster="east"}', value: 1}
           - {labels: '{alertname="ConsensNoLeader", job="consens-c"}', value: 1}
 
-  - name: the leader's count of tolerated failures alerts, unless the cluster has under three nodes
+  - name: the leader's count of tolerated failures alerts, unless the cluster has under three voters
     interval: 1m
     input_series:
       - {series: 'consens_is_leader{job="consens-a", instance="n1"}', values: 1+0x15}
@@ -57,6 +57,11 @@ tests:
       - {series: 'consens_is_leader{job="consens-c", instance="n1"}', values: 1+0x15}
       - {series: 'consens_failures_tolerated{job="consens-c", instance="n1"}', values: 0+0x15}
       - {series: 'consens_peer_heard{job="consens-c", instance="n1", peer="n2"}', values: 1+0x15}
+      - {series: 'consens_is_leader{job="consens-d", instance="n1"}', values: 1+0x15}
+      - {series: 'consens_failures_tolerated{job="consens-d", instance="n1"}', values: 0+0x15}
+      - {series: 'consens_peer_heard{job="consens-d", instance="n1", peer="n2"}', values: 1+0x15}
+      - {series: 'consens_peer_heard{job="consens-d", instance="n1", peer="n3"}', values: 1+0x15}
+      - {series: 'consens_member_info{job="consens-d", instance="n1", member="n1", membership="voter"}', values: 1+0x15}
       - {series: 'consens_is_leader{job="consens-b", instance="n2"}', values: 0+0x15}
       - {series: 'consens_failures_tolerated{job="consens-b", instance="n2"}', values: 0+0x15}
     promql_expr_test:

@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "service/seats.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
@@ -19,9 +20,9 @@ enum kind { // of the data directory at a member's address
 };
 
 struct survey {
-    uint32_t seats[KINDS]; // bit masks; they include this node only if it is a learner
-    uint32_t count;        // of members
-    uint32_t own;          // mask
+    uint32_t seats[KINDS]; // masks of voters; with this node only if it is a learner
+    uint32_t count;        // of voters
+    uint32_t own;          // mask; 0: this node's seat has no vote
     bool is_learner;
     bool has_config;
     bool is_restored;
@@ -32,19 +33,12 @@ uint32_t
 advice_add_names(const struct replica *replica, uint32_t seats, struct error *out)
 {
     uint32_t count = 0;
-    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
-         seat++) {
-        if ((seats >> seat & 1u) != 0) {
-            error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, seat));
-            count++;
-        }
+    SEATS_FOREACH(seat, seats & seats_of_members(replica))
+    {
+        error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, seat));
+        count++;
     }
     return count;
-}
-
-static uint32_t count_seats(uint32_t seats)
-{
-    return (uint32_t)__builtin_popcount(seats);
 }
 
 static enum kind find_kind_of_restored(const struct replica *replica,
@@ -92,9 +86,10 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
 static struct survey take_survey(const struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
     struct survey survey = {
-        .count = replica_settings_of(replica)->core.member_count,
-        .own = 1u << replica_settings_of(replica)->core.seat,
+        .count = seats_count(voters),
+        .own = voters & 1u << replica_settings_of(replica)->core.seat,
         .is_learner = config->is_guest != 0,
         .has_config = config->member_count > 0,
         .is_restored =
@@ -102,12 +97,11 @@ static struct survey take_survey(const struct replica *replica)
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;
-    for (uint32_t seat = 0; seat < survey.count; seat++) {
-        if (seat != replica_settings_of(replica)->core.seat) {
-            survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
-            forming |=
-                paxos_sight_of(replica_core(replica), seat).is_forming ? 1u << seat : 0;
-        }
+    SEATS_FOREACH(seat, voters & ~survey.own)
+    {
+        survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
+        forming |= (uint32_t)paxos_sight_of(replica_core(replica), seat).is_forming
+                   << seat;
     }
     if (survey.is_learner) {
         survey.seats[survey.has_config ? COPY : EMPTY] |= survey.own;
@@ -118,8 +112,7 @@ static struct survey take_survey(const struct replica *replica)
     return survey;
 }
 
-/* Appends `before`, the names and `after`, unless `seats` is empty. */
-static void add_seats(const struct replica *replica,
+void advice_add_seats(const struct replica *replica,
                       const char *before,
                       uint32_t seats,
                       const char *after,
@@ -147,12 +140,12 @@ static void add_findings(const struct replica *replica,
     };
     bool has_some = false;
     for (enum kind kind = COPY; kind < KINDS; kind++) {
-        add_seats(replica, has_some ? "; " : " (", survey->seats[kind], FINDINGS[kind],
-                  out);
+        advice_add_seats(replica, has_some ? "; " : " (", survey->seats[kind],
+                         FINDINGS[kind], out);
         has_some = has_some || survey->seats[kind] != 0;
     }
-    add_seats(replica, has_some ? "; no response from " : " (no response from ",
-              survey->seats[UNREACHABLE], "", out);
+    advice_add_seats(replica, has_some ? "; no response from " : " (no response from ",
+                     survey->seats[UNREACHABLE], "", out);
     error_add(out, "%s", has_some || survey->seats[UNREACHABLE] != 0 ? ")" : "");
 }
 
@@ -172,7 +165,7 @@ static void add_forming_steps(const struct replica *replica,
 {
     if (survey->is_begun && survey->seats[UNREACHABLE] != 0) {
         // The cluster may have started on those nodes and accepted writes.
-        add_seats(replica, ". Start ", survey->seats[UNREACHABLE], " first", out);
+        advice_add_seats(replica, ". Start ", survey->seats[UNREACHABLE], " first", out);
         return;
     }
     if (survey->is_begun) {
@@ -182,13 +175,13 @@ static void add_forming_steps(const struct replica *replica,
         return;
     }
     if (survey->is_restored || survey->seats[RESTORED] != 0) {
-        add_seats(replica, ". To continue, stop ",
-                  survey->is_restored ? mismatched : survey->own,
-                  ", move the data aside and restore there", out);
+        advice_add_seats(replica, ". To continue, stop ",
+                         survey->is_restored ? mismatched : survey->own,
+                         ", move the data aside and restore there", out);
     }
     if (survey->is_restored && survey->seats[OTHER_CLUSTER] != 0) {
-        add_seats(replica, ". To rejoin that cluster, start ", survey->own,
-                  " with --join on an empty directory", out);
+        advice_add_seats(replica, ". To rejoin that cluster, start ", survey->own,
+                         " with --join on an empty directory", out);
     }
 }
 
@@ -221,9 +214,9 @@ static void add_recovery_steps(const struct replica *replica,
     uint32_t own = survey->is_learner ? 0 : survey->own;
     uint32_t survivors = survey->seats[MEMBER] | survey->seats[COPY] | own;
     uint32_t count = survey->count;
-    bool have_data = count_seats(survivors | survey->seats[UNREACHABLE]) == count;
+    bool have_data = seats_count(survivors | survey->seats[UNREACHABLE]) == count;
     bool are_most_copies =
-        count - count_seats(survey->seats[COPY]) < paxos_quorum_promise(count);
+        count - seats_count(survey->seats[COPY]) < paxos_quorum_promise(count);
     if (have_data && are_most_copies) {
         error_add(out,
                   ". If the originals are lost, start all nodes with --adopt: the "
@@ -237,7 +230,7 @@ static void add_recovery_steps(const struct replica *replica,
     }
     error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
                    "`consens recover FILE --config CONFIG --node NAME`");
-    add_seats(replica, " on ", survivors, "", out);
+    advice_add_seats(replica, " on ", survivors, "", out);
     error_add(out, ": it writes a backup to restore");
 }
 
@@ -245,10 +238,11 @@ static bool
 add_formed(const struct replica *replica, const struct survey *survey, struct error *out)
 {
     uint32_t count = survey->count;
-    uint32_t voters = count_seats(survey->seats[MEMBER]) + (survey->is_learner ? 0 : 1);
+    uint32_t voters =
+        seats_count(survey->seats[MEMBER] | (survey->is_learner ? 0 : survey->own));
     uint32_t foreign = find_foreign(survey);
     // Unreachable nodes alone have their own error message. A happy node knows of a quorum.
-    bool has_learners = voters + count_seats(survey->seats[UNREACHABLE]) < count;
+    bool has_learners = voters + seats_count(survey->seats[UNREACHABLE]) < count;
     if (has_learners && voters < paxos_quorum_promise(count) &&
         !replica_view(replica)->happy) {
         error_add(out, "too few voters remain: %u of %u", voters, count);
@@ -262,8 +256,8 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
     error_add(out, "not all nodes belong to the cluster of %s",
               replica_own_name(replica));
     add_findings(replica, survey, out);
-    add_seats(replica, ". To keep this cluster, start ", foreign,
-              " with --join on an empty directory", out);
+    advice_add_seats(replica, ". To keep this cluster, start ", foreign,
+                     " with --join on an empty directory", out);
     if (survey->seats[RESTORED] != 0) {
         error_add(out, ". To form a new cluster, restore the other nodes too");
     }

@@ -14,6 +14,13 @@
 uint32_t
 advice_add_names(const struct replica *replica, uint32_t seats, struct error *out);
 
+/* Appends `before`, the names and `after`, unless `seats` is empty. */
+void advice_add_seats(const struct replica *replica,
+                      const char *before,
+                      uint32_t seats,
+                      const char *after,
+                      struct error *out);
+
 /*
  * Appends the problem, its cause and its remedy, based on the data directories that the peers
  * report. The text has no final period and is short, because HTTP errors are truncated to 320

@@ -2,6 +2,7 @@
 
 #include "kv/etcd.h"
 #include "paxos/member.h"
+#include "service/seats.h"
 
 #include <stdlib.h>
 
@@ -53,8 +54,8 @@ static void announce(struct announcer *announcer)
 
 static bool has_old_member(const struct replica *replica)
 {
-    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
-         seat++) {
+    SEATS_FOREACH(seat, replica_view(replica)->members)
+    {
         struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         if (member.is_known && member.level < LEVEL_ETCD) {
             return true;

@@ -1,7 +1,7 @@
 #include "service/cluster.h"
 
 #include "kv/etcd.h"
-#include "paxos/member.h"
+#include "service/seats.h"
 #include "wire/cluster.h"
 
 enum { NODE_BITS = 20 }; // of a term; the round has the 32 above them
@@ -33,14 +33,6 @@ void cluster_stamp(const struct replica *replica,
     response->term = cluster_term_of(replica_view(replica)->accepted);
 }
 
-static bool is_learner(const struct replica *replica, uint32_t seat)
-{
-    const struct paxos_core *core = replica_core(replica);
-    return seat == replica_settings_of(replica)->core.seat
-               ? paxos_config_of(core)->is_guest != 0
-               : paxos_member_of(core, seat).is_guest;
-}
-
 bool cluster_is_full(const struct replica *replica)
 {
     uint64_t bytes = kv_bytes(replica_state(replica)) + kv_growth_max(1, 1);
@@ -49,20 +41,20 @@ bool cluster_is_full(const struct replica *replica)
 }
 
 void cluster_write_report(const struct replica *replica,
-                          const struct service_settings *settings,
                           enum sight sight,
                           struct cs_buffer *out)
 {
     const struct kv *kv = replica_state(replica);
-    struct cluster_report report = {.member_count =
-                                        replica_settings_of(replica)->core.member_count};
-    for (uint32_t seat = 0; seat < report.member_count; seat++) {
-        struct cluster_member *member = &report.members[seat];
+    struct cluster_report report = {0};
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        struct cluster_member *member = &report.members[report.member_count++];
         member->name = view_of_text(replica_name(replica, seat));
         member->url = kv_url_of(kv, member->name);
-        member->is_learner = sight != SEES_NOTHING && is_learner(replica, seat);
-        if (sight == SEES_ALL && settings->seat_addresses != NULL) {
-            member->peer = view_of_text(settings->seat_addresses[seat]);
+        member->is_learner =
+            sight != SEES_NOTHING && seats_membership(replica, seat) != MEMBERSHIP_VOTER;
+        if (sight == SEES_ALL) {
+            member->peer = view_of_text(replica_card(replica, seat)->peer);
         }
     }
     if (sight != SEES_NOTHING) {

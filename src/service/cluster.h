@@ -21,10 +21,10 @@ bool cluster_is_full(const struct replica *replica);
 
 /*
  * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
- * the leader, the learners and is_full; the right monitor adds peer addresses, slots and bytes.
+ * the leader, the members without a vote and is_full; the right monitor adds peer addresses,
+ * slots and bytes.
  */
 void cluster_write_report(const struct replica *replica,
-                          const struct service_settings *settings,
                           enum sight sight,
                           struct cs_buffer *out);
 

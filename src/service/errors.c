@@ -1,17 +1,23 @@
 #include "service/errors.h"
+#include "paxos/member.h"
 #include "service/advice.h"
+#include "service/seats.h"
 
 uint32_t errors_add_unreachable(const struct replica *replica, struct error *out)
 {
-    uint32_t heard =
-        replica_view(replica)->heard_mask | 1u << replica_settings_of(replica)->core.seat;
-    return advice_add_names(replica, ~heard, out);
+    return advice_add_names(replica, seats_of_unheard(replica), out);
+}
+
+const char *errors_voters_word(const struct replica *replica)
+{
+    const struct paxos_view *view = replica_view(replica);
+    return view->voters == view->members ? "nodes" : "voters";
 }
 
 bool errors_add_learners(const struct replica *replica, struct error *out)
 {
-    uint32_t learners =
-        replica_view(replica)->heard_mask & ~replica_view(replica)->voter_mask;
+    const struct paxos_view *view = replica_view(replica);
+    uint32_t learners = view->voters & view->heard_mask & ~view->voter_mask;
     uint32_t count = advice_add_names(replica, learners, out);
     if (count > 0) {
         error_add(out, " %s not vote at present: see /-/status there for the reason",
@@ -23,14 +29,17 @@ bool errors_add_learners(const struct replica *replica, struct error *out)
 void errors_add_no_quorum(const struct replica *replica, struct error *out)
 {
     struct error names = {0};
-    uint32_t unreachable = errors_add_unreachable(replica, &names);
-    uint32_t member_count = replica_settings_of(replica)->core.member_count;
-    uint32_t quorum = paxos_quorum_accept(member_count);
+    uint32_t voters = replica_view(replica)->voters;
+    uint32_t unreachable =
+        advice_add_names(replica, voters & seats_of_unheard(replica), &names);
+    uint32_t voter_count = seats_count(voters);
+    uint32_t quorum = paxos_quorum_accept(voter_count);
     if (unreachable > 0) {
-        error_add(out, "%u of %u nodes cannot be reached from %s (no response from %s); ",
-                  unreachable, member_count, replica_own_name(replica), names.text);
+        error_add(out, "%u of %u %s cannot be reached from %s (no response from %s); ",
+                  unreachable, voter_count, errors_voters_word(replica),
+                  replica_own_name(replica), names.text);
     }
-    if (member_count - unreachable >= quorum && errors_add_learners(replica, out)) {
+    if (voter_count - unreachable >= quorum && errors_add_learners(replica, out)) {
         error_add(out, "; ");
     }
     error_add(
@@ -41,9 +50,22 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
             : "Local reads (consistency=local) still work");
 }
 
+static const char *const OBSTACLES[] = {
+    [PAXOS_OBSTACLE_NO_LEADER] = "the cluster has no leader that could admit it",
+    [PAXOS_OBSTACLE_FULL] = "the cluster has the largest number of members. Remove one",
+    [PAXOS_OBSTACLE_NAME] = "a running member has its name. Stop that, or choose another",
+    [PAXOS_OBSTACLE_UNREACHED] = "the leader has not reached it at its peer address. If "
+                                 "this persists, check that address and the network",
+};
+
 static void add_learner(const struct replica *replica, struct error *out)
 {
     const char *own = replica_own_name(replica);
+    uint32_t obstacle = paxos_standing_of(replica_core(replica)).obstacle;
+    if (obstacle != PAXOS_OBSTACLE_NONE) {
+        error_add(out, "%s has not joined yet: %s", own, OBSTACLES[obstacle]);
+        return;
+    }
     if (replica_view(replica)->role >= PAXOS_FOLLOWER) {
         error_add(out,
                   "%s is a learner and is catching up with the other nodes (slot "
@@ -110,7 +132,7 @@ static void add_starting(const struct replica *replica, struct error *out)
 {
     const char *own = replica_own_name(replica);
     struct error unreachable = {0};
-    uint32_t member_count = replica_settings_of(replica)->core.member_count;
+    uint32_t voters = replica_view(replica)->voters;
     if (errors_add_repair(replica, out)) {
         return;
     }
@@ -118,7 +140,7 @@ static void add_starting(const struct replica *replica, struct error *out)
         error_add(out,
                   "%s is waiting for the cluster to form: all %u nodes must be running "
                   "for the first start",
-                  own, member_count);
+                  own, seats_count(voters));
     } else if (replica_settings_of(replica)->core.adopts) {
         error_add(out,
                   "%s was started with --adopt and must first contact all other nodes. "
@@ -126,7 +148,8 @@ static void add_starting(const struct replica *replica, struct error *out)
                   own);
     } else {
         error_add(out, "%s has just started and must first contact %u other nodes", own,
-                  paxos_quorum_promise(member_count) - 1);
+                  paxos_quorum_promise(seats_count(voters)) -
+                      seats_has(voters, replica_settings_of(replica)->core.seat));
     }
     if (errors_add_unreachable(replica, &unreachable) > 0) {
         error_add(out, " (no response from %s)", unreachable.text);
@@ -162,6 +185,11 @@ static void add_timed_out(const struct replica *replica,
                   "the snapshot of %s was not ready in time and is still being created. "
                   "Retry the request",
                   own);
+    } else if (state == WAITER_CHANGE_QUEUED) {
+        error_add(out,
+                  "%s could not begin this change of members in time: it was waiting for "
+                  "an earlier one, or for cluster level %d. Nothing was changed; retry",
+                  own, LEVEL_MEMBERS);
     } else if (waiter != NULL && waiter->item == NULL) {
         error_add(out,
                   "the leader did not confirm this read to %s in time. Retry, or read "
@@ -184,6 +212,13 @@ add_unknown(const struct replica *replica, const struct waiter *waiter, struct e
                   "%s did not become the leader in time, but may still do so. /-/members "
                   "shows the leader and the lag of %s",
                   target, target);
+        return;
+    }
+    if (waiter != NULL && waiter->state == WAITER_CHANGING) {
+        error_add(out,
+                  "%s did not see this change of members complete, but it may still do "
+                  "so. Repeat the request, or check /-/members",
+                  replica_own_name(replica));
         return;
     }
     error_add(out,
@@ -212,7 +247,7 @@ static void add_disk_full(const struct replica *replica,
               ". Reads still work, and so do deletes while the existing log segments "
               "have space; the last is reserved for deletes. Free space on that disk, "
               "or delete keys to shrink the next snapshot");
-    if (!is_of_leader && replica_settings_of(replica)->core.member_count > 1) {
+    if (!is_of_leader && replica_view(replica)->peers != 0) {
         error_add(out, ". Another node may have space");
     }
 }
@@ -270,7 +305,8 @@ void errors_set_status(const struct replica *replica,
         add_starting(replica, out);
     } else if (status == CS_STOPPING) {
         error_add(out, "%s %s; use another node", own,
-                  replica_received(replica)->slot == 0
+                  replica_halt(replica) == PAXOS_HALT_REMOVED ? "is no longer a member"
+                  : replica_received(replica)->slot == 0
                       ? "is shutting down"
                       : "is restarting to load a snapshot from the other nodes");
     } else if (status == CS_OVERLOADED) {

@@ -19,7 +19,9 @@ void errors_set_status(const struct replica *replica,
 void errors_add_no_quorum(const struct replica *replica, struct error *out);
 /* Appends the names of the unreachable peers. Returns their number. */
 uint32_t errors_add_unreachable(const struct replica *replica, struct error *out);
-/* Names the nodes that are reachable but do not vote. Returns false if there are none. */
+/* "nodes" if all members have a vote, otherwise "voters". */
+const char *errors_voters_word(const struct replica *replica);
+/* Names the voters that are reachable but do not vote now. Returns false if there are none. */
 bool errors_add_learners(const struct replica *replica, struct error *out);
 /* Explains why this node does not vote or serve yet. Returns false if it does. */
 bool errors_add_repair(const struct replica *replica, struct error *out);

@@ -2,19 +2,9 @@
 
 #include "paxos/member.h"
 #include "service/advice.h"
+#include "service/seats.h"
 
 enum { SILENT_MS = 1000 }; // a node unreachable for this long is refused as target
-
-static uint32_t find_seat(const struct replica *replica, struct cs_view name)
-{
-    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
-         seat++) {
-        if (view_is_text(name, replica_name(replica, seat))) {
-            return seat;
-        }
-    }
-    return NO_SEAT;
-}
 
 /*
  * True once the member has completed phase 1 and this node has adopted its log; requests then go
@@ -49,6 +39,12 @@ maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
     if (is_led_by(handovers->replica, waiter->target)) {
         error_add(&message, "%s is %s the leader", target, was_asked ? "now" : "already");
         responder_finish_text(handovers->responder, waiter, CS_OK, message.text);
+    } else if (!seats_has(replica_view(handovers->replica)->voters, waiter->target)) {
+        error_add(&message,
+                  "%s cannot become the leader: it has no vote. Promote it first",
+                  target);
+        responder_finish_text(handovers->responder, waiter, CS_PRECONDITION,
+                              message.text);
     } else if (was_asked &&
                (silence_ms > 0 || replica_lacks_quorum(handovers->replica))) {
         error_add(&message,
@@ -78,7 +74,7 @@ void handover_add(struct handovers *handovers,
         return;
     }
     waiter->state = WAITER_HANDOVER;
-    waiter->target = find_seat(handovers->replica, request->command.op.key);
+    waiter->target = seats_find(handovers->replica, request->command.op.key);
     if (waiter->target == NO_SEAT) {
         struct error message = {.text = "no node has that name; the members are "};
         (void)advice_add_names(handovers->replica, UINT32_MAX, &message);

@@ -1,6 +1,7 @@
 #include "service/health.h"
 #include "paxos/member.h"
 #include "service/errors.h"
+#include "service/seats.h"
 
 /* True if slots that the leader reported as decided are still unapplied after the stall time. */
 static bool is_catching_up(const struct replica *replica)
@@ -90,11 +91,10 @@ bool health_is_ready(const struct replica *replica)
 
 uint32_t health_count_tolerated(const struct replica *replica)
 {
-    uint32_t quorum =
-        paxos_quorum_accept(replica_settings_of(replica)->core.member_count);
+    uint32_t quorum = paxos_quorum_accept(seats_count(replica_view(replica)->voters));
     uint32_t working =
         replica_view(replica)->voter_mask & ~replica_liveness_of(replica)->stuck_mask;
-    uint32_t voters = (uint32_t)__builtin_popcount(working);
+    uint32_t voters = seats_count(working);
     return voters > quorum ? voters - quorum : 0;
 }
 

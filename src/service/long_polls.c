@@ -1,6 +1,7 @@
 #include "service/long_polls.h"
 
 #include "base/digest.h"
+#include "service/seats.h"
 
 enum { YIELD_MS = 5 }; // enough for a follower to learn a decision (A6) and forward
 
@@ -83,9 +84,11 @@ void long_polls_wake_queue(struct long_polls *polls, struct queue *queue)
  */
 static void plan_yield(const struct long_polls *polls, struct queue *queue)
 {
-    const struct paxos_settings *self = &replica_settings_of(polls->replica)->core;
+    uint32_t own = 1u << replica_settings_of(polls->replica)->core.seat;
+    uint32_t members = replica_view(polls->replica)->members | own;
     uint64_t revision = kv_revision(replica_state(polls->replica));
-    if (digest_words(&revision, 1).low % self->member_count == self->seat) {
+    if (digest_words(&revision, 1).low % seats_count(members) ==
+        seats_count(members & (own - 1))) {
         queue->yield_until_ms = 0;
     } else if (queue->yield_until_ms == 0) {
         queue->yield_until_ms = replica_now_ms(polls->replica) + YIELD_MS;

@@ -98,7 +98,7 @@ void responder_finish(struct responder *responder,
                       struct waiter *waiter,
                       struct response *response)
 {
-    bool is_change = waiter->item != NULL || waiter->state == WAITER_HANDOVER;
+    bool is_change = waiter->item != NULL || waiter_has_ordered(waiter);
     bool is_outcome =
         is_change && status_applied(response->result.status) != CS_APPLIED_NO;
     if (is_outcome || !responder_maybe_end_revoked(responder, waiter)) {
@@ -214,6 +214,9 @@ static enum cs_status status_at_deadline(const struct replica *replica,
     if (waiter->item != NULL && write_item_is_in_flight(waiter->item)) {
         return CS_UNKNOWN;
     }
+    if (waiter->state == WAITER_CHANGING) {
+        return CS_UNKNOWN;
+    }
     uint32_t role = replica_view(replica)->role;
     if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||
         (waiter->state == WAITER_BACKUP && role != PAXOS_FORMING &&
@@ -233,4 +236,14 @@ void responder_finish_late(struct responder *responder, struct waiter *waiter)
 {
     responder_finish_error(responder, waiter,
                            status_at_deadline(responder->replica, waiter));
+}
+
+void responder_finish_all(struct responder *responder)
+{
+    struct waiter *waiter = NULL;
+    while ((waiter = waiters_first_due(&responder->waiters, UINT64_MAX)) != NULL) {
+        bool is_open = waiter_has_ordered(waiter) ||
+                       (waiter->item != NULL && write_item_is_in_flight(waiter->item));
+        responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
+    }
 }

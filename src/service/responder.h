@@ -77,6 +77,8 @@ void responder_finish_error(struct responder *responder,
                             enum cs_status status);
 /* The request's deadline has passed. */
 void responder_finish_late(struct responder *responder, struct waiter *waiter);
+/* Ends every pending request, because this node will apply nothing more. */
+void responder_finish_all(struct responder *responder);
 /* Returns true if it has ended the request with 401. A write must not be in flight. */
 bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter);
 /* Removes a request without a response. */

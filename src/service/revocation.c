@@ -1,9 +1,9 @@
 #include "service/revocation.h"
 
-/* A write in flight and a transfer of leadership may take effect, so they get their outcome. */
+/* A write in flight, a handover and a change of members may take effect: they get their outcome. */
 static void visit_waiter(struct responder *responder, struct waiter *waiter)
 {
-    if (waiter->state == WAITER_FREE || waiter->state == WAITER_HANDOVER ||
+    if (waiter->state == WAITER_FREE || waiter_has_ordered(waiter) ||
         (waiter->item != NULL && write_item_is_in_flight(waiter->item))) {
         return;
     }

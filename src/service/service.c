@@ -83,6 +83,11 @@ static bool snapshot_read(void *context,
     return backups_take_part(&service->backups, request_id, part, revision);
 }
 
+static void change_judged(void *context, const struct paxos_change *change)
+{
+    member_changes_take_verdict(&((struct service *)context)->changes, change);
+}
+
 /* ---- start and end ---- */
 
 static void connect_parts(struct service *service)
@@ -105,6 +110,8 @@ static void connect_parts(struct service *service)
                                           .barrier = barrier};
     places_init(&service->writes.places);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
+    service->changes =
+        (struct member_changes){.replica = replica, .responder = responder};
     service->backups =
         (struct backups){.replica = replica, .responder = responder, .barrier = barrier};
     watches_init(&service->watches, responder);
@@ -154,6 +161,7 @@ struct service *service_new(struct replica *replica,
         .write_refused = write_refused,
         .advanced = advanced,
         .snapshot_read = snapshot_read,
+        .change_judged = change_judged,
     };
     replica_observe(replica, &observer);
     return service;
@@ -236,8 +244,7 @@ serve_cluster(struct service *service, uint64_t client, const struct request *re
 {
     struct responder *responder = &service->responder;
     struct cs_buffer report = {0};
-    cluster_write_report(service->replica, &service->settings, responder->identity.sight,
-                         &report);
+    cluster_write_report(service->replica, responder->identity.sight, &report);
     responder_send_public(responder, client, request->ticket, view_of_buffer(&report));
     buffer_fini(&report);
 }
@@ -264,7 +271,11 @@ dispatch(struct service *service, uint64_t client, const struct request *request
         }
         return;
     case OP_IS_ORDER:
-        handover_add(&service->handovers, client, request);
+        if (op_changes_members(request->command.op.number)) {
+            member_changes_add(&service->changes, client, request);
+        } else {
+            handover_add(&service->handovers, client, request);
+        }
         return;
     case OP_IS_FILE:
         backups_add(&service->backups, client, request);
@@ -437,10 +448,21 @@ static bool is_revision_complete(const struct replica *replica)
     return kv_marked_count(replica_state(replica)) == 0;
 }
 
+/* A removal is no crash: each client learns at once that it must use another node. */
+static void maybe_take_leave(struct service *service)
+{
+    if (replica_halt(service->replica) == PAXOS_HALT_REMOVED) {
+        member_changes_note_removed(&service->changes);
+        responder_finish_all(&service->responder);
+        watches_stop(&service->watches);
+    }
+}
+
 void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
     if (!replica_flush_slots(replica, now_ms)) {
+        maybe_take_leave(service);
         return;
     }
     revocation_flush(&service->revocation);
@@ -461,6 +483,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     }
     replica_flush_writes(replica);
     handover_flush(&service->handovers);
+    member_changes_flush(&service->changes);
     replica_flush_background(replica, service->responder.waiters.count > 0);
     if (is_revision_complete(replica)) {
         watches_flush(&service->watches);
@@ -485,6 +508,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
     next_ms = earlier(next_ms, authorizer_next_ms(&service->authorizer));
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
+    next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
     next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));
     next_ms = earlier(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =

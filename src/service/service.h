@@ -114,7 +114,10 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
 
 /* ---- turns ---- */
 
-/* These also drive the replica. A turn ticks if a tick is due, and ends with a flush. */
+/*
+ * These also drive the replica. A turn ticks if a tick is due, and ends with a flush.
+ * The flush after PAXOS_HALT_REMOVED responds to the pending requests.
+ */
 uint64_t service_next_tick_ms(const struct service *service);
 void service_on_tick(struct service *service, uint64_t now_ms);
 void service_flush(struct service *service, uint64_t now_ms);

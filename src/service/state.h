@@ -11,6 +11,7 @@
 #include "service/authorizer.h"
 #include "service/backups.h"
 #include "service/handover.h"
+#include "service/member_changes.h"
 #include "service/read_path.h"
 #include "service/revocation.h"
 #include "service/watches.h"
@@ -27,6 +28,7 @@ struct service {
     struct read_path reads;
     struct write_path writes;
     struct handovers handovers;
+    struct member_changes changes;
     struct backups backups;
     struct watches watches;
     struct admission admission;

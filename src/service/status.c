@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "paxos/member.h"
 #include "service/health.h"
+#include "service/seats.h"
 #include "wire/traffic.h"
 #include "wire/user.h"
 
@@ -19,22 +20,32 @@ static const char *role_word(const struct replica *replica)
     return is_guest ? "guest" : paxos_role_name(replica_view(replica)->role);
 }
 
+static void write_cluster_id(const struct replica *replica, struct json *json)
+{
+    struct paxos_id id = paxos_config_of(replica_core(replica))->cluster_id;
+    char hex[33];
+    (void)snprintf(hex, sizeof hex, "%016llx%016llx", (unsigned long long)id.high,
+                   (unsigned long long)id.low);
+    json_put_text(json, "cluster_id", hex);
+}
+
+static uint32_t generation_of(const struct replica *replica)
+{
+    return paxos_latest_of(replica_core(replica))->generation;
+}
+
 static void write_identity(const struct status_facts *facts, struct json *json)
 {
     const struct replica *replica = facts->replica;
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     const struct service_settings *settings = facts->settings;
-    char hex[33];
-    (void)snprintf(hex, sizeof hex, "%016llx%016llx",
-                   (unsigned long long)config->cluster_id.high,
-                   (unsigned long long)config->cluster_id.low);
     json_put_text(json, "name",
                   settings->cluster_name != NULL ? settings->cluster_name : "");
     json_put_text(json, "node", replica_own_name(replica));
     json_put_u64(json, "seat", replica_settings_of(replica)->core.seat);
     json_put_text(json, "role", role_word(replica));
     json_put_text(json, "leader", replica_leader_name(replica));
-    json_put_text(json, "cluster_id", hex);
+    write_cluster_id(replica, json);
     json_put_u64(json, "epoch", config->epoch);
     json_put_text(json, "version", settings->version);
     json_put_u64(json, "level", LEVEL_OWN);
@@ -116,16 +127,20 @@ static bool is_heard(const struct replica *replica, uint32_t seat)
 
 static void write_members(const struct replica *replica, struct json *json)
 {
-    const struct replica_settings *settings = replica_settings_of(replica);
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    json_put_text(json, "membership", seats_membership_word(replica, own));
+    json_put_u64(json, "generation", generation_of(replica));
     json_open_array(json, "members");
-    for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
         json_open_object(json, NULL);
         json_put_text(json, "name", replica_name(replica, seat));
         json_put_bool(json, "heard", is_heard(replica, seat));
         json_close_object(json);
     }
     json_close_array(json);
-    json_put_u64(json, "quorum", paxos_quorum_accept(settings->core.member_count));
+    json_put_u64(json, "quorum",
+                 paxos_quorum_accept(seats_count(replica_view(replica)->voters)));
     json_put_u64(json, "failures_tolerated", health_count_tolerated(replica));
 }
 
@@ -202,12 +217,17 @@ static void write_version(const struct status_facts *facts,
                                         : NULL);
 }
 
+static void write_address(struct json *json, const char *field, const char *address)
+{
+    json_put_text(json, field, address[0] != '\0' ? address : NULL);
+}
+
 static void
 write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
 {
     const struct replica *replica = facts->replica;
-    const char *const *addresses = facts->settings->seat_addresses;
-    const char *const *urls = facts->settings->seat_urls;
+    const struct card *card = replica_card(replica, seat);
+    const char *dialed = replica_book(replica)->dialed[seat];
     const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
     bool is_silent = !is_heard(replica, seat);
     bool is_known = member.is_known && !member.is_guest;
@@ -216,7 +236,7 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     json_put_text(json, "name", replica_name(replica, seat));
     json_put_u64(json, "seat", seat);
     json_put_text(json, "role", member_role(replica, seat, &member));
-    json_put_text(json, "address", addresses != NULL ? addresses[seat] : NULL);
+    write_address(json, "address", dialed[0] != '\0' ? dialed : card->peer);
     json_put_u64_or_null(json, "durable", is_known, member.durable);
     json_put_u64_or_null(json, "decided", is_known, member.decided);
     json_put_u64_or_null(json, "behind", is_known && !is_silent && member.has_behind,
@@ -227,7 +247,11 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
                          member.round_trip_ms);
     json_put_u64_or_null(json, "level", is_known, member.level);
     write_version(facts, seat, is_known ? member.level : 0, json);
-    json_put_text(json, "url", urls != NULL ? urls[seat] : NULL);
+    write_address(json, "url", card->http);
+    write_address(json, "client", card->client);
+    write_address(json, "client_secure", card->secure);
+    write_address(json, "peer", card->peer);
+    json_put_text(json, "membership", seats_membership_word(replica, seat));
     json_close_object(json);
 }
 
@@ -240,11 +264,14 @@ static enum cs_status respond_members(const struct status_facts *facts,
     json_put_text(&json, "node", replica_own_name(replica));
     json_put_text(&json, "leader", replica_leader_name(replica));
     json_open_array(&json, "members");
-    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
-         seat++) {
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
         write_member(facts, seat, &json);
     }
     json_close_array(&json);
+    write_cluster_id(replica, &json);
+    json_put_u64(&json, "level", kv_level(replica_state(replica)));
+    json_put_u64(&json, "generation", generation_of(replica));
     json_close_object(&json);
     return CS_OK;
 }
@@ -333,12 +360,30 @@ static void write_lag(const struct replica *replica, struct cs_buffer *out)
     }
 }
 
+static void write_memberships(const struct replica *replica, struct cs_buffer *out)
+{
+    struct metric info = metric_of(out, "gauge", "consens_member_info",
+                                   "1 for each member: a voter, a learner or a replica.");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        const struct metric_label labels[] = {
+            {"member", replica_name(replica, seat)},
+            {"membership", seats_membership_word(replica, seat)},
+            {0},
+        };
+        metric_add(&info, labels, 1);
+    }
+    metric_write_gauge(out, "consens_members_generation",
+                       "Rises with each change of members.", generation_of(replica));
+}
+
 static void write_peers(const struct replica *replica, struct cs_buffer *out)
 {
     const struct replica_settings *settings = replica_settings_of(replica);
     struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
                                     "1 if this node is in contact with the peer.");
-    for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         if (seat != settings->core.seat) {
             metric_add(&heard, peer, is_heard(replica, seat));
@@ -352,7 +397,8 @@ static void write_peers_lag(const struct replica *replica, struct cs_buffer *out
     struct metric lag =
         metric_of(out, "gauge", "consens_peer_lag_slots",
                   "Number of committed slots that the peer lacks, as last reported.");
-    for (uint32_t seat = 0; seat < settings->core.member_count; seat++) {
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
         const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
         bool is_known = member.is_known && !member.is_guest && member.has_behind;
@@ -404,6 +450,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_state(facts, out);
     write_snapshots(replica, out);
     write_lag(replica, out);
+    write_memberships(replica, out);
     write_peers(replica, out);
     write_peers_lag(replica, out);
     metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);

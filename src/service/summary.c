@@ -1,6 +1,7 @@
 /* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
 #include "service/cluster.h"
 #include "service/health.h"
+#include "service/seats.h"
 
 /* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
 static void add_clause(const struct replica *replica,
@@ -20,18 +21,19 @@ static void add_clause(const struct replica *replica,
     }
 }
 
-/* Names the members that do not count as voters. */
+/* Names the members that are unreachable, and the voters that do not count. */
 static struct error list_faults(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
-    uint32_t all = (1u << replica_settings_of(replica)->core.member_count) - 1;
+    uint32_t all = seats_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     uint32_t heard = all & (view->heard_mask | own);
     // A node that does not vote may not learn whether the others do.
     uint32_t voters = (view->voter_mask & own) != 0 ? view->voter_mask : heard;
     struct error faults = {0};
     add_clause(replica, all & ~heard, "is unreachable", "are unreachable", &faults);
-    add_clause(replica, heard & ~voters, "does not vote", "do not vote", &faults);
+    add_clause(replica, heard & view->voters & ~voters, "does not vote", "do not vote",
+               &faults);
     add_clause(replica, heard & voters & replica_liveness_of(replica)->stuck_mask,
                "has stopped storing writes", "have stopped storing writes", &faults);
     return faults;
@@ -70,9 +72,11 @@ static const char *find_obstacle(const struct replica *replica)
 static void
 add_faulty(const struct replica *replica, const char *faults, struct error *out)
 {
+    const struct paxos_view *view = replica_view(replica);
     uint32_t tolerated = health_count_tolerated(replica);
     if (tolerated == 0) {
-        error_add(out, "%s: the cluster works, but cannot lose another node", faults);
+        error_add(out, "%s: the cluster works, but cannot lose another %s", faults,
+                  view->voters == view->members ? "node" : "voter");
     } else {
         error_add(out, "%s: the cluster works, and can lose %u more", faults, tolerated);
     }
@@ -81,15 +85,26 @@ add_faulty(const struct replica *replica, const char *faults, struct error *out)
 static void
 add_complete(const struct replica *replica, const char *state, struct error *out)
 {
-    uint32_t count = replica_settings_of(replica)->core.member_count;
+    const struct paxos_view *view = replica_view(replica);
+    uint32_t count = seats_count(view->voters);
+    uint32_t others = seats_of_members(replica) & ~view->voters;
+    const char *noun = others == 0 ? "node" : "voter";
     if (count == 1) {
-        error_add(out, "The only node is %s, and the cluster cannot lose it", state);
+        error_add(out, "The only %s is %s, and the cluster cannot lose it", noun, state);
     } else if (count == 2) {
-        error_add(out, "Both nodes are %s, and the cluster cannot lose either", state);
+        error_add(out, "Both %ss are %s, and the cluster cannot lose either", noun,
+                  state);
     } else {
-        error_add(out, "All %u nodes are %s, and the cluster can lose %u", count, state,
-                  health_count_tolerated(replica));
+        error_add(out, "All %u %ss are %s, and the cluster can lose %u", count, noun,
+                  state, health_count_tolerated(replica));
     }
+    uint32_t replicas = others & paxos_latest_of(replica_core(replica))->replicas;
+    struct error rest = {0};
+    add_clause(replica, others & ~replicas,
+               count == 1 ? "votes once a third node is ready" : "does not vote yet",
+               "do not vote yet", &rest);
+    add_clause(replica, replicas, "is a replica", "are replicas", &rest);
+    error_add(out, "%s%s", others != 0 ? "; " : "", rest.text);
 }
 
 const char *

@@ -5,6 +5,7 @@
  *   read:      NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION] -> [READY: for budget]
  *   long poll: HELD until its key changes; after a timeout it passes a barrier like a read
  *   transfer:  HANDOVER, until the target is the leader
+ *   members:   CHANGE_QUEUED -> CHANGING, from the first attempt to the leader's verdict
  *   backup:    BACKUP, until a part of a snapshot has been read
  *
  * The state also determines the response at the deadline (responder.c).
@@ -39,6 +40,8 @@ enum waiter_state {
     WAITER_HANDOVER,
     WAITER_HELD,
     WAITER_BACKUP,
+    WAITER_CHANGE_QUEUED,
+    WAITER_CHANGING,
 };
 
 struct request_name { // identifies a request for cancellation
@@ -75,8 +78,8 @@ struct waiter {
     bool is_cancellable; // request_needs_client(); only such a request can be held
 
     // All but plain writes
-    // Reads: the bytes of the views in `read`. Writes: the key of their queue. A small buffer is
-    // kept for the next request.
+    // Reads: the bytes of the views in `read`. Writes: the key of their queue. Changes: the member's
+    // name, with a NUL. A small buffer is kept for the next request.
     struct cs_buffer key;
     struct waiter *list_next;
     struct waiter *list_previous;
@@ -89,7 +92,7 @@ struct waiter {
                             // BACKUP: of the snapshot; 0: none yet
     cs_slot min_slot;       // BACKUP: the snapshot must include this slot
     uint64_t offset;        // BACKUP: of the part
-    uint32_t target;        // HANDOVER: member index
+    uint32_t target;        // HANDOVER, changes: member index; NO_SEAT: not known
     struct read read;
     struct page_scan *scan; // READY reads; NULL: none is in progress
     uint64_t scan_revision;
@@ -109,6 +112,12 @@ struct waiter {
     bool has_unless_revision; // reads that wait for a change
     uint64_t unless_revision;
 };
+
+/* True if a handover or a change of members may already take effect. */
+static inline bool waiter_has_ordered(const struct waiter *waiter)
+{
+    return waiter->state == WAITER_HANDOVER || waiter->state == WAITER_CHANGING;
+}
 
 struct waiters {
     void *memory; // of the table, which is aligned within it

@@ -4,6 +4,7 @@
 #include "service/advice.h"
 #include "service/errors.h"
 #include "service/health.h"
+#include "service/seats.h"
 
 enum {
     ROUND_TRIP_WARNING_MS = 500, // the election timers adapt up to this round trip
@@ -24,8 +25,11 @@ static bool add_unreachable(const struct replica *replica, struct error *out)
     }
     error_add(out,
               " cannot be reached from %s. Start any node that is down; otherwise "
-              "check its log and the network",
-              replica_own_name(replica));
+              "check its log and the network%s",
+              replica_own_name(replica),
+              replica_view(replica)->is_switched
+                  ? ". `consens member rm` removes a node that will not return"
+                  : "");
     return true;
 }
 
@@ -54,8 +58,8 @@ static bool add_stuck(const struct replica *replica, struct error *out)
 
 static bool add_slow_link(const struct replica *replica, struct error *out)
 {
-    for (uint32_t seat = 0; seat < replica_settings_of(replica)->core.member_count;
-         seat++) {
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
         uint32_t trip_ms = paxos_member_of(replica_core(replica), seat).round_trip_ms;
         if ((replica_view(replica)->heard_mask >> seat & 1u) != 0 &&
             trip_ms > ROUND_TRIP_WARNING_MS &&
@@ -130,12 +134,13 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     if (advice_add_names(replica, replica_differing(replica), &names) > 0) {
         WARN(list, WARNING_DIFFERS, replica_own_name(replica), names.text);
     }
-    uint32_t count = replica_settings_of(replica)->core.member_count;
-    if (count % 2 == 0) {
+    uint32_t count = seats_count(replica_view(replica)->voters);
+    if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
         WARN(list,
-             "a cluster of %u nodes tolerates %u failures, the same as a cluster of %u: "
-             "use an odd number of nodes",
-             count, count - paxos_quorum_accept(count), count - 1);
+             "a cluster of %u %s tolerates %u failures, the same as a cluster of %u: "
+             "use an odd number of %s",
+             count, errors_voters_word(replica), count - paxos_quorum_accept(count),
+             count - 1, errors_voters_word(replica));
     }
 }
 

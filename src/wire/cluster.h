@@ -14,7 +14,7 @@ struct cluster_member {
     struct cs_view name;
     struct cs_view peer; // tcp://host:port
     struct cs_view url;  // of etcd's API; empty: it has none
-    bool is_learner;     // as far as this node knows
+    bool is_learner;     // or a replica, as far as this node knows
 };
 
 struct cluster_report {    // views are borrowed

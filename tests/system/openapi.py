@@ -138,6 +138,9 @@ def check_pages():
     check(302, "GET", "/-/ui")
     check(302, "GET", "/", "", None, {"Sec-Fetch-Mode": "navigate"})
     check(200, "POST", "/-/leader", "?to=" + json.load(send("GET", "/-/status"))["leader"])
+    check(200, "POST", "/-/members/{member}/promote", name=json.load(send("GET", "/-/members"))["leader"])
+    check(404, "POST", "/-/members/{member}/demote", name="none")
+    check(404, "DELETE", "/-/members/{member}", name="none")
     check(400, "GET", "/{key}", "?none", None, {"Accept": "text/plain"})
     check(414, "GET", "/{key}", name="k" * 1025)
 

@@ -1,5 +1,5 @@
 /*
- * cluster.c - the member list, the Maintenance service, and gRPC's health check.
+ * cluster.c - the members, the Maintenance service, and gRPC's health check.
  */
 #include "wire/cluster.h"
 
@@ -9,6 +9,9 @@
 struct query { // the state of a call that needs the node's report
     const ProtobufCMessage *request;
     void (*finish)(struct etcd_call *call, const struct cluster_report *report);
+    // Of MemberRemove and MemberPromote
+    uint32_t operation;
+    struct cluster_report *after; // the members that the change leads to
 };
 
 static void
@@ -63,6 +66,18 @@ static size_t make_list(struct etcd_call *call, struct cs_view text, char ***out
     return text.bytes > 0 ? 1 : 0;
 }
 
+/* NULL: no member has this id. */
+static const struct cluster_member *find_member(const struct cluster_report *report,
+                                                uint64_t id)
+{
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        if (call_member_id(report->members[i].name) == id) {
+            return &report->members[i];
+        }
+    }
+    return NULL;
+}
+
 /* ---- MemberList ---- */
 
 static void finish_members(struct etcd_call *call, const struct cluster_report *report)
@@ -88,11 +103,92 @@ static void finish_members(struct etcd_call *call, const struct cluster_report *
 
 static void receive_members(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){message, finish_members});
+    begin(call, (struct query){.request = message, .finish = finish_members});
 }
 
 const struct etcd_handler etcd_members_handler = {.state_bytes = sizeof(struct query),
                                                   .receive = receive_members};
+
+/* ---- MemberRemove and MemberPromote ---- */
+
+static struct cs_view keep(struct etcd_call *call, struct cs_view text)
+{
+    return view_of_text(copy_text(call, text));
+}
+
+/* Made in advance, because a node that has removed itself gives no further report. */
+static struct cluster_report *predict(struct etcd_call *call,
+                                      const struct cluster_report *report,
+                                      const struct cluster_member *changed)
+{
+    const struct query *query = call->state;
+    struct cluster_report *after = arena_reserve(&call->arena, sizeof *after);
+    after->member_count = 0;
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct cluster_member *member = &report->members[i];
+        if (member != changed || query->operation == OP_MEMBER_PROMOTE) {
+            after->members[after->member_count++] = (struct cluster_member){
+                .name = keep(call, member->name),
+                .peer = keep(call, member->peer),
+                .url = keep(call, member->url),
+                .is_learner = member->is_learner && member != changed,
+            };
+        }
+    }
+    return after;
+}
+
+static void
+take_change(struct etcd_call *call, void *context, const struct response *response)
+{
+    const struct query *query = context;
+    enum cs_status status = response->result.status;
+    if (status == CS_NOT_FOUND) {
+        call_end(call, FAILURE_NO_MEMBER);
+    } else if (status == CS_CHANGE_REFUSED && query->operation == OP_MEMBER_PROMOTE) {
+        call_end(call, FAILURE_LEARNER_BEHIND); // clients retry after this one
+    } else if (call_check(call, response)) {
+        finish_members(call, query->after);
+    }
+}
+
+static void change_member(struct etcd_call *call, const struct cluster_report *report)
+{
+    struct query *query = call->state;
+    const struct cluster_member *member =
+        find_member(report, ((const Pb__MemberRequest *)query->request)->id);
+    if (member == NULL) {
+        call_end(call, FAILURE_NO_MEMBER);
+    } else if (query->operation == OP_MEMBER_PROMOTE && !member->is_learner) {
+        call_end(call, FAILURE_NO_LEARNER);
+    } else {
+        struct request request = {
+            .command.op = {.number = query->operation, .key = member->name}};
+        query->after = predict(call, report, member);
+        (void)call_ask(call, &request, take_change, query);
+    }
+}
+
+static void receive_remove(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){.request = message,
+                               .finish = change_member,
+                               .operation = OP_MEMBER_REMOVE});
+}
+
+static void receive_promote(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    begin(call, (struct query){.request = message,
+                               .finish = change_member,
+                               .operation = OP_MEMBER_PROMOTE});
+}
+
+const struct etcd_handler etcd_member_remove_handler = {.state_bytes =
+                                                            sizeof(struct query),
+                                                        .receive = receive_remove};
+const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
+                                                             sizeof(struct query),
+                                                         .receive = receive_promote};
 
 /* ---- Status ---- */
 
@@ -119,17 +215,14 @@ static void finish_status(struct etcd_call *call, const struct cluster_report *r
                         (unsigned long long)call->header.member_id);
         errors[reply.n_errors++] = copy_text(call, view_of_text(alarm.text));
     }
-    for (uint32_t i = 0; i < report->member_count; i++) {
-        if (call_member_id(report->members[i].name) == call->header.member_id) {
-            reply.islearner = report->members[i].is_learner;
-        }
-    }
+    const struct cluster_member *own = find_member(report, call->header.member_id);
+    reply.islearner = own == NULL || own->is_learner;
     call_reply(call, &reply.base);
 }
 
 static void receive_status(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){message, finish_status});
+    begin(call, (struct query){.request = message, .finish = finish_status});
 }
 
 const struct etcd_handler etcd_status_handler = {.state_bytes = sizeof(struct query),
@@ -165,7 +258,7 @@ static void receive_alarm(struct etcd_call *call, const ProtobufCMessage *messag
                              "of the node, which `consens status` shows"));
         return;
     }
-    begin(call, (struct query){message, finish_alarm});
+    begin(call, (struct query){.request = message, .finish = finish_alarm});
 }
 
 const struct etcd_handler etcd_alarm_handler = {.state_bytes = sizeof(struct query),
@@ -183,7 +276,7 @@ static void finish_defragment(struct etcd_call *call, const struct cluster_repor
 
 static void receive_defragment(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){message, finish_defragment});
+    begin(call, (struct query){.request = message, .finish = finish_defragment});
 }
 
 const struct etcd_handler etcd_defragment_handler = {.state_bytes = sizeof(struct query),
@@ -195,21 +288,18 @@ static void move_leader(struct etcd_call *call, const struct cluster_report *rep
 {
     const struct query *query = call->state;
     uint64_t target = ((const Pb__MoveLeaderRequest *)query->request)->targetid;
-    for (uint32_t i = 0; i < report->member_count; i++) {
-        const struct cluster_member *member = &report->members[i];
-        if (call_member_id(member->name) == target && !member->is_learner) {
-            struct request request = {
-                .command.op = {.number = OP_LEADER, .key = member->name}};
-            (void)call_ask(call, &request, call_reply_header, NULL);
-            return;
-        }
+    const struct cluster_member *member = find_member(report, target);
+    if (member == NULL || member->is_learner) {
+        call_end(call, FAILURE_BAD_TRANSFEREE);
+        return;
     }
-    call_end(call, FAILURE_BAD_TRANSFEREE);
+    struct request request = {.command.op = {.number = OP_LEADER, .key = member->name}};
+    (void)call_ask(call, &request, call_reply_header, NULL);
 }
 
 static void receive_move_leader(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){message, move_leader});
+    begin(call, (struct query){.request = message, .finish = move_leader});
 }
 
 const struct etcd_handler etcd_move_leader_handler = {.state_bytes = sizeof(struct query),

@@ -37,6 +37,7 @@ struct failure {
 #define FAILURE_BAD_PASSWORD                                                             \
     FAILURE(INVALID_ARGUMENT, "authentication failed, invalid user ID or password")
 #define FAILURE_NO_LEASE       FAILURE(NOT_FOUND, "requested lease not found")
+#define FAILURE_NO_MEMBER      FAILURE(NOT_FOUND, "member not found")
 #define FAILURE_DENIED         FAILURE(PERMISSION_DENIED, "permission denied")
 #define FAILURE_NO_SPACE                                                                 \
     FAILURE(RESOURCE_EXHAUSTED, "mvcc: database space exceeded")
@@ -45,6 +46,11 @@ struct failure {
 #define FAILURE_NO_AUTH                                                                  \
     FAILURE(FAILED_PRECONDITION, "authentication is not enabled")
 #define FAILURE_BAD_TRANSFEREE FAILURE(FAILED_PRECONDITION, "bad leader transferee")
+#define FAILURE_NO_LEARNER                                                               \
+    FAILURE(FAILED_PRECONDITION, "can only promote a learner member")
+#define FAILURE_LEARNER_BEHIND                                                           \
+    FAILURE(FAILED_PRECONDITION,                                                         \
+            "can only promote a learner member which is in sync with leader")
 #define FAILURE_COMPACTED                                                                \
     FAILURE(OUT_OF_RANGE, "mvcc: required revision has been compacted")
 #define FAILURE_FUTURE                                                                   \

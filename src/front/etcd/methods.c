@@ -18,9 +18,11 @@
     .grpc_path = (grpc), .json_path = (json), .request = &pb__empty__descriptor,         \
     .advice = (text)
 
-static const char MEMBERS[] =
-    "the members are fixed in the configuration. Replace a node with `consens server "
-    "--join`; to change their number, use `consens snapshot save` and `restore`";
+static const char JOINING[] =
+    "a new node adds itself. Start it with `consens server --join=URL`, where URL is the "
+    "HTTP address of any member";
+static const char MOVING[] =
+    "a node tells the others its addresses. Restart it with the new ones";
 static const char USERS[] =
     "a user is a token with its own rights, and there are no roles. Use `consens token "
     "add`, `consens token ls` and `consens token rm`";
@@ -52,6 +54,10 @@ static const struct etcd_method METHODS[] = {
     {METHOD(LEASE "LeaseLeases", "/kv/lease/leases", empty, leases)},
     {METHOD(CLUSTER "MemberList", "/cluster/member/list", empty, members),
      .is_public = true},
+    {METHOD(CLUSTER "MemberRemove", "/cluster/member/remove", member_request,
+            member_remove)},
+    {METHOD(CLUSTER "MemberPromote", "/cluster/member/promote", member_request,
+            member_promote)},
     {METHOD(MAINTENANCE "Status", "/maintenance/status", empty, status)},
     {METHOD(MAINTENANCE "Alarm", "/maintenance/alarm", alarm_request, alarm)},
     {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment)},
@@ -76,10 +82,8 @@ static const struct etcd_method METHODS[] = {
 
     {REFUSED(KV "RangeStream", NULL, "use Range with `limit`, or `consens export`")},
     {REFUSED("/grpc.health.v1.Health/Watch", NULL, "use Check, or `consens status`")},
-    {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", MEMBERS)},
-    {REFUSED(CLUSTER "MemberRemove", "/cluster/member/remove", MEMBERS)},
-    {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MEMBERS)},
-    {REFUSED(CLUSTER "MemberPromote", "/cluster/member/promote", MEMBERS)},
+    {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", JOINING)},
+    {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},
     {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot",
              "use `consens snapshot save`")},
     {REFUSED(MAINTENANCE "Hash", "/maintenance/hash", HASHES)},

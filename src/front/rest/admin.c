@@ -99,25 +99,40 @@ bool admin_serve_report(struct exchange *exchange)
     return forward(exchange, exchange->route.operation);
 }
 
-// The engine responds once the leader transfer is complete.
-bool admin_serve_leader(struct exchange *exchange)
+// The engine responds once the order is carried out. `field` gets the name of the node.
+static bool serve_order(struct exchange *exchange, const char *field, struct cs_view name)
 {
-    struct cs_view name = exchange->options.to;
-    struct request request = {.command = {.op.number = OP_LEADER, .op.key = name}};
+    struct request request = {
+        .command.op = {.number = exchange->route.operation, .key = name}};
     struct response response;
     if (!serve_call(exchange, &request, &response)) {
         return false;
     }
     exchange->labels.leader = response.leader;
+    if (response.result.status == CS_NOT_FOUND) {
+        return refuse(&exchange->refusal, CS_NOT_FOUND,
+                      "no member has this name: GET /-/members lists them");
+    }
     if (response.result.status != CS_OK) {
         exchange->refusal.status = response.result.status;
         refusal_take_detail(&exchange->refusal, response.detail);
         return false;
     }
     struct json json = open_body(exchange);
-    json_put_string(&json, "leader", name);
+    json_put_string(&json, field, name);
     json_put_string(&json, "detail", response.result.value);
     return close_body(exchange, &json);
+}
+
+bool admin_serve_leader(struct exchange *exchange)
+{
+    return serve_order(exchange, "leader", exchange->options.to);
+}
+
+bool admin_serve_member(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    return serve_order(exchange, "member", view_of(route->key, route->key_bytes));
 }
 
 // Lists every limit that a user can reach. The names follow base/limits.h.

@@ -22,6 +22,7 @@ bool admin_serve_version(struct exchange *exchange);
 bool admin_serve_limits(struct exchange *exchange);
 bool admin_serve_report(struct exchange *exchange);
 bool admin_serve_leader(struct exchange *exchange);
+bool admin_serve_member(struct exchange *exchange);
 bool metrics_serve(struct exchange *exchange);
 
 /* Whether a person has opened `/` in a browser, as opposed to a program that lists all keys. */

@@ -148,6 +148,8 @@ static bool dispatch(struct exchange *exchange)
         return admin_serve_report(exchange);
     case ROUTE_LEADER:
         return admin_serve_leader(exchange);
+    case ROUTE_MEMBER:
+        return admin_serve_member(exchange);
     case ROUTE_METRICS:
         return metrics_serve(exchange);
     case ROUTE_SNAPSHOT:

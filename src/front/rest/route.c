@@ -10,6 +10,8 @@
 #define SERVER_METHODS "GET, HEAD, OPTIONS"
 #define POST_METHODS   "POST, OPTIONS"
 #define TOKEN_METHODS  "PUT, POST, DELETE, OPTIONS"
+#define MEMBER_METHODS "DELETE, OPTIONS"
+#define MEMBERS_PREFIX "/-/members/"
 #define SERVER_PREFIX  "/-/"
 #define KEY_PREFIX     "/-/kv/"
 #define TOKENS_PREFIX  "/-/tokens/"
@@ -79,7 +81,7 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
     }
     return refuse(refusal, CS_NOT_FOUND,
                   "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX
-                  "NAME, /-/openapi.json",
+                  "NAME, " MEMBERS_PREFIX "NAME, /-/openapi.json",
                   shown, pages);
 }
 
@@ -141,12 +143,37 @@ static bool find_token(struct cs_view path, struct route *route, struct refusal 
     return decode_key(view_of(path.data + skipped, path.bytes - skipped), route, refusal);
 }
 
+static bool find_member(struct cs_view path, struct route *route, struct refusal *refusal)
+{
+    size_t skipped = strlen(MEMBERS_PREFIX);
+    struct cs_view name = view_of(path.data + skipped, path.bytes - skipped);
+    const uint8_t *slash = memchr(name.data, '/', name.bytes);
+    name.bytes = slash != NULL ? (size_t)(slash - name.data) : name.bytes;
+    skipped += name.bytes;
+    struct cs_view verb = view_of(path.data + skipped, path.bytes - skipped);
+    route->kind = ROUTE_MEMBER;
+    route->allow = verb.bytes == 0 ? MEMBER_METHODS : POST_METHODS;
+    route->operation = view_is_text(verb, "/promote")  ? OP_MEMBER_PROMOTE
+                       : view_is_text(verb, "/demote") ? OP_MEMBER_DEMOTE
+                                                       : OP_MEMBER_REMOVE;
+    // Not 404, which a script would take for a member that is already removed.
+    if (name.bytes == 0 || (verb.bytes > 0 && route->operation == OP_MEMBER_REMOVE)) {
+        return refuse(refusal, CS_MALFORMED,
+                      "use DELETE " MEMBERS_PREFIX "NAME, POST " MEMBERS_PREFIX
+                      "NAME/promote or POST " MEMBERS_PREFIX "NAME/demote");
+    }
+    return decode_key(name, route, refusal);
+}
+
 // Sets kind, allow and key, and the operation of a page.
 static bool find_path(struct cs_view path, struct route *route, struct refusal *refusal)
 {
     bool is_any_key = has_prefix(path, KEY_PREFIX);
     if (has_prefix(path, TOKENS_PREFIX)) {
         return find_token(path, route, refusal);
+    }
+    if (has_prefix(path, MEMBERS_PREFIX)) {
+        return find_member(path, route, refusal);
     }
     if (has_prefix(path, SERVER_PREFIX) && !is_any_key) {
         return find_page(path, route, refusal);

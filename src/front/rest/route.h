@@ -27,6 +27,7 @@ enum route_kind {
     ROUTE_LIMITS,
     ROUTE_REPORT, // the engine responds with the page
     ROUTE_LEADER,
+    ROUTE_MEMBER, // the key is its name
     ROUTE_SNAPSHOT,
     ROUTE_TOKEN, // the key is its name
     ROUTE_ASSET,

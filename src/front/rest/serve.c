@@ -98,6 +98,10 @@ static bool refuse_timeout(struct exchange *exchange, uint32_t operation)
         return refuse(refusal, CS_UNKNOWN,
                       SERVE_TIMED_OUT ": check /-/members for the current leader");
     }
+    if (op_changes_members(operation)) {
+        return refuse(refusal, CS_UNKNOWN,
+                      SERVE_TIMED_OUT ": check /-/members, or repeat the request");
+    }
     if (op_is_write(operation)) {
         return refuse(refusal, CS_UNKNOWN,
                       SERVE_TIMED_OUT ": the write may or may not have been applied");

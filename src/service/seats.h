@@ -1,0 +1,50 @@
+/*
+ * seats.h - the present members, as this node knows them. Sets of members are bit masks by seat,
+ * which have gaps once a member has been removed.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_SEATS_H
+#define CONSENS_SERVICE_SEATS_H
+
+#include "replica/inspect.h"
+
+enum membership { MEMBERSHIP_VOTER, MEMBERSHIP_LEARNER, MEMBERSHIP_REPLICA };
+
+static inline bool seats_has(uint32_t seats, uint32_t seat)
+{
+    return (seats >> seat & 1u) != 0;
+}
+
+static inline uint32_t seats_count(uint32_t seats)
+{
+    return (uint32_t)__builtin_popcount(seats);
+}
+
+/* The lowest of the seats from `seat` on, or NO_SEAT. */
+static inline uint32_t seats_next(uint32_t seats, uint32_t seat)
+{
+    while (seat < NO_SEAT && !seats_has(seats, seat)) {
+        seat++;
+    }
+    return seat;
+}
+
+/* Declares `seat`. Evaluates `seats` in each round. */
+#define SEATS_FOREACH(seat, seats)                                                       \
+    for (uint32_t seat = seats_next(seats, 0); (seat) < NO_SEAT;                         \
+         (seat) = seats_next(seats, (seat) + 1))
+
+/* The members whose names are known. A joining node may lack some until a member responds. */
+uint32_t seats_of_members(const struct replica *replica);
+/* The members that are unreachable from this node. */
+uint32_t seats_of_unheard(const struct replica *replica);
+/* NO_SEAT: no member has this name. */
+uint32_t seats_find(const struct replica *replica, struct cs_view name);
+
+/* A node on an empty or stale directory is a learner, even in the seat of a voter (M1). */
+enum membership seats_membership(const struct replica *replica, uint32_t seat);
+/* "voter", "learner" or "replica". */
+const char *seats_membership_word(const struct replica *replica, uint32_t seat);
+
+#endif
