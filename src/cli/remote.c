@@ -21,7 +21,7 @@ int remote_connect(const struct remote *remote, consens_client_t **out_client)
 {
     struct target target;
     int code = target_find(remote->command, &remote->target, &target);
-    *out_client = code == CLI_OK ? target_connect(&target, UINT32_MAX) : NULL;
+    *out_client = code == CLI_OK ? target_connect(&target, TARGET_ANY_NODE) : NULL;
     return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
 }
 
@@ -34,6 +34,9 @@ int remote_exit_code(const struct consens_answer *answer)
     }
     if (answer->code <= CONSENS_DELETED) {
         return CLI_OK;
+    }
+    if (strcmp(answer->word, status_word(CS_CHANGE_REFUSED)) == 0) {
+        return CLI_CONFLICT; // libconsens has no code for it
     }
     switch ((int)answer->code) {
     case CONSENS_NOT_FOUND:

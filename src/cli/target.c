@@ -395,6 +395,8 @@ consens_client_t *target_connect(const struct target *target, uint32_t mask)
     consens_client_t *client = client_new(&chosen, &target->credential, &error);
     if (client == NULL) {
         (void)fail(target->command, CLI_USAGE, &error);
+    } else if (mask != TARGET_ANY_NODE) {
+        consens_client_set_discovery(client, false);
     }
     return client;
 }

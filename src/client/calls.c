@@ -293,6 +293,7 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     }
     uint64_t margin_ms = wait_ms / MARGIN_SHARE;
     margin_ms = margin_ms < MARGIN_MAX_MS ? margin_ms : MARGIN_MAX_MS;
+    calls->discovery.is_busy = true;
     call->try_count++;
     call->link = index;
     call->state = CALL_SENT;
@@ -542,6 +543,12 @@ void calls_receive(struct calls *calls,
                    uint64_t now_ms)
 {
     bool has_no_id = response->id == 0;
+    if (response->id == DISCOVERY_ID) {
+        calls->must_scan =
+            discovery_receive(&calls->discovery, &calls->links, link, response) ||
+            calls->must_scan;
+        return;
+    }
     if (has_no_id && calls->links.items[link].batch_count > 0) {
         reject_batch(calls, link, response, now_ms);
         return;

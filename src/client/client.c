@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/spare.h"
+#include "config/environment.h"
 
 #include <limits.h>
 #include <poll.h>
@@ -131,14 +132,18 @@ bool client_serve(struct consens_client *client, uint64_t now_ms)
     if (links_take_names(&calls->links)) {
         calls->must_scan = true;
     }
+    discovery_switch(&calls->discovery, &calls->links, atomic_load(&client->discovers),
+                     now_ms);
     calls_scan(calls, now_ms);
+    discovery_run(&calls->discovery, &calls->links, now_ms);
     return client_run_callbacks(client);
 }
 
 uint64_t client_next_ms(const struct consens_client *client)
 {
     const struct calls *calls = client->calls;
-    uint64_t until_ms = calls_next_ms(calls);
+    uint64_t poll_ms = discovery_next_ms(&calls->discovery);
+    uint64_t until_ms = calls_next_ms(calls) < poll_ms ? calls_next_ms(calls) : poll_ms;
     for (uint32_t i = 0; i < calls->links.count; i++) {
         const struct link *link = &calls->links.items[i];
         if (link->state == LINK_CONNECTING && link->due_ms < until_ms) {
@@ -250,6 +255,14 @@ static bool has_resources(struct error *out_error)
            error_set(out_error, "cannot create a client: no thread could be started");
 }
 
+static bool is_discovery_allowed(void)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *value = environment_read("CONSENS_DISCOVERY", text);
+    return value == NULL || (strcmp(value, "off") != 0 && strcmp(value, "false") != 0 &&
+                             strcmp(value, "0") != 0);
+}
+
 static bool start(struct consens_client *client,
                   const struct endpoints *endpoints,
                   const struct credential *credential,
@@ -261,6 +274,7 @@ static bool start(struct consens_client *client,
         return error_set(out_error, "%s", shortage);
     }
     client->calls->links.credential = *credential;
+    atomic_store(&client->discovers, is_discovery_allowed());
     if (!links_await_address(&client->calls->links, out_error)) {
         return false;
     }
@@ -326,6 +340,17 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
         (void)snprintf(out_error, error_bytes, "%s", error.text);
     }
     return client;
+}
+
+void consens_client_set_discovery(consens_client_t *client, bool is_on)
+{
+    if (client_is_inherited(client)) {
+        return;
+    }
+    atomic_store(&client->discovers, is_on);
+    client_lock(client);
+    client_wake(client);
+    client_unlock(client);
 }
 
 void consens_client_destroy(consens_client_t **client_slot)

@@ -26,6 +26,7 @@ struct consens_client {
     struct calls *calls;              // belongs to the I/O thread, and outlives it
     int wake_descriptor;              // eventfd that wakes the I/O thread
     _Atomic uint64_t reference_count; // one for the caller's handle, one for each future
+    atomic_bool discovers;            // consens_client_set_discovery()
     pthread_mutex_t lock;
     // Guarded by lock:
     struct future_list submitted;

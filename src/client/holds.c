@@ -1,5 +1,6 @@
 #include "client/holds.h"
 
+#include "client/links.h"
 #include "client/tries.h"
 
 enum {
@@ -21,18 +22,6 @@ void holds_begin(struct consens_future *future)
     } else if (request->base.wait_ms > 0) {
         future->call.hold_until_ms = future->deadline_ms - request->base.timeout_ms;
     }
-}
-
-/* Sends an operation without key or options, best effort. */
-static void notify(struct link *link, uint32_t operation, uint64_t id)
-{
-    const struct request request = {.ticket = id,
-                                    .command = {.op.number = operation},
-                                    .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS};
-    struct cs_buffer packed = {0};
-    client_request_pack(&packed, &request);
-    (void)link_send(link, view_of_buffer(&packed));
-    buffer_fini(&packed);
 }
 
 static uint64_t later(uint64_t left_ms, uint64_t right_ms)
@@ -82,7 +71,7 @@ holds_probe(struct link *link, const struct consens_future *future, uint64_t now
     uint64_t probe_ms = later(silent_since_ms(health, call) + timeout_ms / PROBE_SHARE,
                               health->probed_ms + pause_ms);
     if (now_ms >= probe_ms) {
-        notify(link, OP_READY, READY_ID);
+        (void)links_send_operation(link, OP_READY, READY_ID);
         health->probed_ms = now_ms;
         health->doubt_ms = health->doubt_ms != 0 ? health->doubt_ms : now_ms;
         probe_ms = now_ms + pause_ms;
@@ -113,7 +102,7 @@ void holds_note_response(struct link *link,
 void holds_end(struct link *link, struct call *call)
 {
     if (call->is_held && link->state == LINK_READY) {
-        notify(link, OP_CANCEL, tries_id(call));
+        (void)links_send_operation(link, OP_CANCEL, tries_id(call));
     }
     call->is_held = false;
 }

@@ -51,8 +51,15 @@ struct link_health {    // of the link's node; see holds.h
     bool is_unready;    // it has refused a probe since ready_ms
 };
 
+struct link_report {     // what `endpoints` has shown on this connection; see discovery.h
+    uint64_t asked_ms;   // of the request that has no response yet; 0: none
+    bool has_responded;  // to any such request
+    bool is_unsupported; // by the node's release
+    bool is_member;      // of the client's cluster
+};
+
 struct link {
-    const char *endpoint;             // as the caller wrote it
+    const char *endpoint;             // as the caller or a node wrote it
     char address[HOST_ADDRESS_BYTES]; // for ZeroMQ; "": none at the moment
     enum link_state state;
     uint64_t due_ms;
@@ -63,6 +70,7 @@ struct link {
     bool
         is_monitor_quiet; // the last poll() saw no event: link_poll() can be skipped once
     struct link_health health;
+    struct link_report report;
     const char *error; // the reason for the last failure; "": none
     enum link_denial denial;
     uint64_t failure_number;       // of its last failure, among those of all links

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "wire/client_request.h"
 
 #include <poll.h>
 #include <stdio.h>
@@ -12,6 +13,7 @@ enum {
     FIRST_LOOKUP_MS = 500, // after that, requests wait for the name server
     LOOKUP_PAUSE_MS = 500,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
+    LEARNED_WAIT_MS = 50,    // for learned links, before a given one is used again
 };
 
 static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
@@ -36,40 +38,58 @@ static void *open_context(void)
     return zmq_context;
 }
 
+/* `first` and `count` of the name are set, and its links are closed and have no address. */
+static void
+set_endpoint(struct links *links, struct name *name, const struct endpoint *endpoint)
+{
+    bool is_url = endpoint->locate != NULL;
+    bool is_name = is_url || endpoint->address.name[0] != '\0';
+    *name = (struct name){.endpoint = *endpoint,
+                          .task = is_name ? host_new(endpoint) : NULL,
+                          .first = name->first,
+                          .count = name->count,
+                          .must_look_up = is_name,
+                          .awaited_ms = is_url ? clock_now_ms() : 0};
+    for (uint32_t i = 0; i < name->count; i++) {
+        struct link *link = &links->items[name->first + i];
+        *link = (struct link){.endpoint = name->endpoint.name,
+                              .error = "",
+                              .credential = &links->credential,
+                              .socket_count = link->socket_count};
+    }
+    if (!is_name) {
+        struct link *link = &links->items[name->first];
+        address_format("tcp://", &endpoint->address, link->address, sizeof link->address);
+        links->address_count++;
+    }
+}
+
+static struct name *add_name(struct links *links, uint32_t link_count)
+{
+    struct name *name = &links->names[links->name_count++];
+    name->first = links->count;
+    name->count = link_count;
+    links->count += link_count;
+    return name;
+}
+
 bool links_init(struct links *links, const struct endpoints *endpoints)
 {
     links->zmq_context = open_context();
     if (links->zmq_context == NULL) {
         return false;
     }
-    links->endpoints = *endpoints;
     for (uint32_t i = 0; i < endpoints->count; i++) {
         const struct endpoint *endpoint = &endpoints->items[i];
-        struct name *name = &links->names[i];
-        bool is_url = endpoint->locate != NULL;
-        bool is_name = is_url || endpoint->address.name[0] != '\0';
-        name->task = is_name ? host_new(endpoint) : NULL;
-        name->awaited_ms = is_url ? clock_now_ms() : 0;
-        name->must_look_up = is_name;
-        name->first = links->count;
-        name->count = is_name ? HOST_ADDRESSES_MAX : 1;
-        links->count += name->count;
+        bool is_name = endpoint->locate != NULL || endpoint->address.name[0] != '\0';
+        (void)add_name(links, is_name ? HOST_ADDRESSES_MAX : 1);
     }
-    links->items = calloc(links->count, sizeof *links->items);
+    links->given_name_count = links->name_count;
+    links->given_count = links->count;
+    links->items = calloc(links->count + LEARNED_LINKS_MAX, sizeof *links->items);
     CHECK(links->items != NULL);
     for (uint32_t i = 0; i < endpoints->count; i++) {
-        const struct name *name = &links->names[i];
-        for (uint32_t k = 0; k < name->count; k++) {
-            links->items[name->first + k].endpoint = links->endpoints.items[i].name;
-            links->items[name->first + k].error = "";
-            links->items[name->first + k].credential = &links->credential;
-        }
-        if (name->task == NULL) {
-            struct link *link = &links->items[name->first];
-            address_format("tcp://", &endpoints->items[i].address, link->address,
-                           sizeof link->address);
-            links->address_count++;
-        }
+        set_endpoint(links, &links->names[i], &endpoints->items[i]);
     }
     return true;
 }
@@ -79,7 +99,7 @@ void links_fini(struct links *links)
     for (uint32_t i = 0; i < links->count; i++) {
         link_close(&links->items[i]);
     }
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->name_count; i++) {
         task_destroy(&links->names[i].task);
     }
     free(links->items);
@@ -93,9 +113,9 @@ void links_fini(struct links *links)
 static uint64_t look_up(struct links *links, uint64_t now_ms)
 {
     uint64_t again_ms = UINT64_MAX;
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->name_count; i++) {
         struct name *name = &links->names[i];
-        if (!name->must_look_up || name->is_resolving) {
+        if (!name->must_look_up || name->is_resolving || name->is_former) {
             continue;
         }
         if (now_ms < name->due_ms) {
@@ -163,7 +183,7 @@ take_addresses(struct links *links, const struct name *name, const struct host *
 bool links_take_names(struct links *links)
 {
     bool is_any = false;
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->name_count; i++) {
         struct name *name = &links->names[i];
         struct host host;
         if (!name->is_resolving || !host_take(name->task, &host)) {
@@ -186,7 +206,7 @@ bool links_take_names(struct links *links)
 bool links_are_resolving(const struct links *links)
 {
     bool is_any = false;
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->name_count; i++) {
         is_any = is_any || links->names[i].is_resolving;
     }
     return is_any;
@@ -204,16 +224,89 @@ bool links_await_address(struct links *links, struct error *out_error)
             (void)poll(NULL, 0, 1);
         }
     }
-    bool is_usable = links->address_count > 0;
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
-        is_usable = is_usable || links->names[i].is_down;
+    bool may_work = links->address_count > 0;
+    for (uint32_t i = 0; i < links->name_count; i++) {
+        may_work = may_work || links->names[i].is_down;
     }
-    const struct endpoint *endpoint = &links->endpoints.items[0];
-    return is_usable ||
+    const struct endpoint *endpoint = &links->names[0].endpoint;
+    return may_work ||
            error_set(out_error, "invalid endpoint \"%s\": %s%s", endpoint->name,
                      links->names[0].error,
                      endpoint->locate == NULL ? "; check the name or write the IP address"
                                               : "");
+}
+
+/* ---- learned endpoints ------------------------------------------------------------- */
+
+static bool is_listed(const struct endpoints *endpoints, const char *text)
+{
+    bool is_any = false;
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        is_any = is_any || strcmp(endpoints->items[i].name, text) == 0;
+    }
+    return is_any;
+}
+
+static bool is_given(const struct links *links, const char *text)
+{
+    bool is_any = false;
+    for (uint32_t i = 0; i < links->given_count; i++) {
+        const struct link *link = &links->items[i];
+        is_any = is_any || strcmp(link->address, text) == 0 ||
+                 strcmp(link->endpoint, text) == 0;
+    }
+    return is_any;
+}
+
+/* Frees a former member's name for another one. False: calls may be in flight on its links. */
+static bool vacate(struct links *links, struct name *name)
+{
+    for (uint32_t i = 0; i < name->count; i++) {
+        if (links->items[name->first + i].state != LINK_CLOSED) {
+            return false;
+        }
+    }
+    take_addresses(links, name, &(struct host){0});
+    task_destroy(&name->task);
+    name->is_resolving = false;
+    name->error[0] = '\0';
+    return true;
+}
+
+static void add_learned(struct links *links, const struct endpoint *endpoint)
+{
+    struct name *vacant = NULL;
+    for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
+        struct name *name = &links->names[i];
+        if (name->is_former && vacate(links, name)) {
+            vacant = name;
+        } else if (strcmp(name->endpoint.name, endpoint->name) == 0) {
+            name->is_former = false;
+            return;
+        }
+    }
+    if (vacant == NULL && links->name_count < links->given_name_count + LEARNED_MAX) {
+        vacant = add_name(links, LEARNED_ADDRESSES_MAX);
+    }
+    if (vacant != NULL) {
+        set_endpoint(links, vacant, endpoint);
+    }
+}
+
+void links_learn(struct links *links, const struct endpoints *learned)
+{
+    for (uint32_t i = links->given_name_count; i < links->name_count; i++) {
+        struct name *name = &links->names[i];
+        name->is_former = name->is_former || !is_listed(learned, name->endpoint.name);
+        if (name->is_former) {
+            (void)vacate(links, name);
+        }
+    }
+    for (uint32_t i = 0; i < learned->count; i++) {
+        if (!is_given(links, learned->items[i].name)) {
+            add_learned(links, &learned->items[i]);
+        }
+    }
 }
 
 /* ---- links ------------------------------------------------------------------------- */
@@ -228,16 +321,60 @@ static uint32_t endpoint_index_of(const struct links *links, uint32_t index)
     return found;
 }
 
+static bool is_former(const struct links *links, uint32_t index)
+{
+    return links->names[endpoint_index_of(links, index)].is_former;
+}
+
+static bool is_usable(const struct links *links, uint32_t index)
+{
+    const struct link *link = &links->items[index];
+    return link->state == LINK_READY &&
+           (!links_is_learned(links, index) ||
+            (link->report.is_member && !is_former(links, index)));
+}
+
+void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms)
+{
+    struct link *link = &links->items[index];
+    if (link->state == LINK_CLOSED && link->address[0] != '\0' &&
+        now_ms >= link->due_ms && !is_former(links, index)) {
+        link->report = (struct link_report){0};
+        link_connect(link, links->zmq_context, now_ms);
+    }
+}
+
+bool links_send_operation(struct link *link, uint32_t operation, uint64_t id)
+{
+    const struct request request = {.ticket = id,
+                                    .command = {.op.number = operation},
+                                    .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS};
+    struct cs_buffer packed = {0};
+    client_request_pack(&packed, &request);
+    bool is_sent = link_send(link, view_of_buffer(&packed));
+    buffer_fini(&packed);
+    return is_sent;
+}
+
 bool links_choose(struct links *links,
                   uint64_t failover_ms,
                   uint64_t now_ms,
                   uint32_t *out_index,
                   uint64_t *out_again_ms)
 {
+    uint64_t learned_ms = 0; // until then, a learned link may become usable
     *out_again_ms = look_up(links, now_ms);
     for (uint32_t i = 0; i < links->count; i++) {
         uint32_t index = (links->preferred + i) % links->count;
         struct link *link = &links->items[index];
+        bool is_learned = links_is_learned(links, index);
+        if (!is_learned && now_ms < learned_ms) {
+            *out_again_ms = earlier(*out_again_ms, learned_ms);
+            return false;
+        }
+        if (is_learned && is_former(links, index)) {
+            continue;
+        }
         if (link->address[0] == '\0') {
             uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
             uint64_t skip_ms = since_ms + earlier(failover_ms, URL_HEAD_START_MS);
@@ -247,10 +384,8 @@ bool links_choose(struct links *links,
             }
             continue;
         }
-        if (link->state == LINK_CLOSED && now_ms >= link->due_ms) {
-            link_connect(link, links->zmq_context, now_ms);
-        }
-        if (link->state == LINK_READY) {
+        links_maybe_connect(links, index, now_ms);
+        if (is_usable(links, index)) {
             links->preferred = index; // or links_avoid() would not move on from it
             *out_index = index;
             return true;
@@ -258,6 +393,9 @@ bool links_choose(struct links *links,
         uint64_t until_ms = link->since_ms + failover_ms;
         if (link->state == LINK_CLOSED) {
             *out_again_ms = earlier(*out_again_ms, link->due_ms);
+        } else if (is_learned) {
+            until_ms = link->since_ms + earlier(failover_ms, LEARNED_WAIT_MS);
+            learned_ms = until_ms > learned_ms ? until_ms : learned_ms;
         } else if (now_ms < until_ms) {
             *out_again_ms = earlier(*out_again_ms, until_ms);
             return false;
@@ -284,6 +422,7 @@ void links_fail(struct links *links, uint32_t index, uint64_t now_ms)
 
 bool links_are_denied(const struct links *links, uint64_t since)
 {
+    bool has_given = false;
     bool is_by_all = true;
     bool is_unknown_user = false;
     for (uint32_t i = 0; i < links->count; i++) {
@@ -291,29 +430,37 @@ bool links_are_denied(const struct links *links, uint64_t since)
         if (link->address[0] == '\0') {
             continue;
         }
-        if (link->state == LINK_READY || link->failure_number <= since) {
+        bool has_failed = link->failure_number > since;
+        if (is_usable(links, i) || (!has_failed && !links_is_learned(links, i))) {
             return false;
         }
-        is_by_all = is_by_all && link->denial >= LINK_DENIED;
-        is_unknown_user = is_unknown_user || link->denial == LINK_UNKNOWN_USER;
+        if (!links_is_learned(links, i)) {
+            has_given = true;
+            is_by_all = is_by_all && link->denial >= LINK_DENIED;
+        }
+        is_unknown_user =
+            is_unknown_user || (has_failed && link->denial == LINK_UNKNOWN_USER);
     }
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->given_name_count; i++) {
         const struct name *name = &links->names[i];
         if (name->is_resolving && links->items[name->first].address[0] == '\0') {
             return false; // its node has not been tried
         }
     }
-    return is_unknown_user || (is_by_all && links->address_count > 0);
+    return is_unknown_user || (is_by_all && has_given);
 }
 
 bool links_have_denial(const struct links *links)
 {
     bool is_any = false;
     for (uint32_t i = 0; i < links->count; i++) {
-        if (links->items[i].state == LINK_READY) {
+        if (is_usable(links, i)) {
             return false;
         }
-        is_any = is_any || links->items[i].denial >= LINK_DENIED;
+        // A learned address may lead to another cluster, whose denial means nothing.
+        is_any = is_any || links->items[i].denial >= (links_is_learned(links, i)
+                                                          ? LINK_UNKNOWN_USER
+                                                          : LINK_DENIED);
     }
     return is_any;
 }
@@ -337,16 +484,16 @@ static bool is_blocked(const struct links *links, uint32_t index)
     const struct link *link = &links->items[index];
     uint32_t endpoint = endpoint_index_of(links, index);
     return link->error[0] != '\0' && link->denial == LINK_NOT_DENIED &&
-           links->endpoints.items[endpoint].locate != NULL &&
+           links->names[endpoint].endpoint.locate != NULL &&
            links->names[endpoint].error[0] == '\0';
 }
 
 void links_add_errors(const struct links *links, struct error *message)
 {
     const char *separator = ": ";
-    for (uint32_t i = 0; i < links->endpoints.count; i++) {
+    for (uint32_t i = 0; i < links->name_count; i++) {
         const struct name *name = &links->names[i];
-        const struct endpoint *endpoint = &links->endpoints.items[i];
+        const struct endpoint *endpoint = &name->endpoint;
         if (name->error[0] != '\0') {
             error_add(message, "%s%s: %s", separator, endpoint->name, name->error);
             separator = "; ";

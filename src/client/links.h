@@ -1,5 +1,6 @@
 /*
  * links.h - a client's links, one per address of its endpoints. Chooses the link for each call.
+ * The endpoints that the caller gave come first, and the learned ones (discovery.h) follow.
  *
  * Thread: the client's I/O thread, once it has started.
  */
@@ -8,9 +9,16 @@
 
 #include "client/link.h"
 
-enum { LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX };
+enum {
+    LEARNED_MAX = 10,          // seven members, and former ones that are still connected
+    LEARNED_ADDRESSES_MAX = 2, // of one host name
+    LEARNED_LINKS_MAX = LEARNED_MAX * LEARNED_ADDRESSES_MAX,
+    LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX + LEARNED_LINKS_MAX,
+};
 
-struct name {            // the host name or the URL of an endpoint
+struct name {            // an endpoint, and the lookup of its host name or URL
+    struct endpoint endpoint;
+    bool is_former;      // it was learned, and is no member's any more
     struct task *task;   // resolves it; NULL: it is a numeric client port
     uint32_t first;      // index of its first link
     uint32_t count;      // one link per possible address
@@ -24,10 +32,12 @@ struct name {            // the host name or the URL of an endpoint
 
 struct links {
     void *zmq_context;
-    struct endpoints endpoints;
-    struct name names[CONSENS_ENDPOINTS_MAX]; // of the endpoints
-    struct link *items;                       // in the order of the endpoints
+    struct name names[CONSENS_ENDPOINTS_MAX + LEARNED_MAX];
+    uint32_t name_count;
+    uint32_t given_name_count;
+    struct link *items; // in the order of the names
     uint32_t count;
+    uint32_t given_count; // links of the given endpoints
     uint32_t address_count;       // links that have an address
     uint32_t preferred;           // is tried first
     struct credential credential; // set before the first connection
@@ -46,9 +56,23 @@ bool links_take_names(struct links *links);
 /* True while a lookup runs: links_take_names() must then be polled. */
 bool links_are_resolving(const struct links *links);
 
+/* Replaces the learned endpoints. One that equals a given endpoint is left out. */
+void links_learn(struct links *links, const struct endpoints *learned);
+
+static inline bool links_is_learned(const struct links *links, uint32_t index)
+{
+    return index >= links->given_count;
+}
+
+/* Connects a closed link that has an address, unless it failed recently. */
+void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);
+/* Sends an operation without key or options. Returns false if the link's queue is full. */
+bool links_send_operation(struct link *link, uint32_t operation, uint64_t id);
+
 /* Finds the first ready link, starting at the preferred one, and makes it the preferred link. Waits
- * up to failover_ms for a link that is connecting, and skips one that failed recently. Returns
- * false if none is ready; call again at *out_again_ms, or after a connection event. */
+ * up to failover_ms for a link that is connecting, and skips one that failed recently. Learned links
+ * connect all at once and get less time, as none may be reachable. Returns false if no link is
+ * ready; call again at *out_again_ms, or after a connection event. */
 bool links_choose(struct links *links,
                   uint64_t failover_ms,
                   uint64_t now_ms,
@@ -59,7 +83,7 @@ void links_avoid(struct links *links, uint32_t index);
 /* Closes a failed link, whose `error` is set, and schedules a new lookup of its name. */
 void links_fail(struct links *links, uint32_t index, uint64_t now_ms);
 /* True if it is useless to wait for a connection. Only failures after `since`, an earlier
- * failure_count, are considered: every node has denied the credential, or one knows that the token
+ * failure_count, are considered: every given node has denied the credential, or one knows that the token
  * is invalid and the others have failed too. */
 bool links_are_denied(const struct links *links, uint64_t since);
 /* True if no link is ready, and the last failure of one was a denial. */

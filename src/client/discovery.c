@@ -1,0 +1,180 @@
+#include "client/discovery.h"
+
+#include "wire/endpoints.h"
+
+#include <string.h>
+
+enum {
+    // Polling intervals. A command that ends sooner than the first one never polls.
+    BUSY_MS = 100,
+    IDLE_MS = 1000,
+    SILENCE_MS = 3000, // without a response, after which the next node is polled
+    REVISIT_MS = 5000,
+};
+
+void discovery_switch(struct discovery *discovery,
+                      struct links *links,
+                      bool is_on,
+                      uint64_t now_ms)
+{
+    if (discovery->is_on != is_on) {
+        *discovery = (struct discovery){.is_on = is_on, .polled_ms = now_ms};
+        links_learn(links, &(struct endpoints){0});
+    }
+}
+
+/* ---- requests ---------------------------------------------------------------------- */
+
+static void ask(struct link *link, uint64_t now_ms)
+{
+    struct link_report *report = &link->report;
+    if (link->state == LINK_READY && report->asked_ms == 0 && !report->is_unsupported &&
+        links_send_operation(link, OP_ENDPOINTS, DISCOVERY_ID)) {
+        report->asked_ms = now_ms;
+    }
+}
+
+static void poll_preferred(struct links *links, uint64_t now_ms)
+{
+    uint32_t index = 0;
+    uint64_t again_ms = 0;
+    if (!links_choose(links, LINK_CONNECT_MS, now_ms, &index, &again_ms)) {
+        return;
+    }
+    struct link *link = &links->items[index];
+    if (link->report.asked_ms != 0 && now_ms - link->report.asked_ms >= SILENCE_MS) {
+        links_avoid(links, index);
+    }
+    ask(link, now_ms);
+}
+
+/* The caller may have chosen its endpoints because they are near, so the client returns to them. */
+static void revisit(struct discovery *discovery, struct links *links, uint64_t now_ms)
+{
+    if (!links_is_learned(links, links->preferred)) {
+        discovery->revisit_ms = now_ms + REVISIT_MS;
+    }
+    if (now_ms < discovery->revisit_ms) {
+        return;
+    }
+    discovery->revisit_ms = now_ms + REVISIT_MS;
+    for (uint32_t i = 0; i < links->given_count; i++) {
+        links_maybe_connect(links, i, now_ms);
+        ask(&links->items[i], now_ms);
+    }
+}
+
+void discovery_run(struct discovery *discovery, struct links *links, uint64_t now_ms)
+{
+    if (!discovery->is_on) {
+        return;
+    }
+    bool is_due = now_ms >= discovery_next_ms(discovery);
+    if (is_due) {
+        discovery->is_busy = false;
+        discovery->polled_ms = now_ms;
+        poll_preferred(links, now_ms);
+        revisit(discovery, links, now_ms);
+    }
+    for (uint32_t i = links->given_count; i < links->count; i++) {
+        struct link *link = &links->items[i];
+        if (!link->report.has_responded || (is_due && !link->report.is_member)) {
+            ask(link, now_ms);
+        }
+    }
+}
+
+uint64_t discovery_next_ms(const struct discovery *discovery)
+{
+    if (!discovery->is_on) {
+        return UINT64_MAX;
+    }
+    return discovery->polled_ms + (discovery->is_busy ? BUSY_MS : IDLE_MS);
+}
+
+/* ---- responses --------------------------------------------------------------------- */
+
+static bool is_loopback(const struct link *link)
+{
+    struct address address;
+    struct error ignored = {0};
+    return address_read("tcp://", link->address, &address, &ignored) &&
+           address_is_loopback(&address);
+}
+
+/* A loopback address that another machine reports does not lead to that machine. */
+static bool
+read_endpoint(struct cs_view text, const struct link *source, struct endpoint *out)
+{
+    struct error ignored = {0};
+    *out = (struct endpoint){0};
+    if (text.bytes == 0 || text.bytes >= sizeof out->name) {
+        return false;
+    }
+    memcpy(out->name, text.data, text.bytes);
+    return address_read("tcp://", out->name, &out->address, &ignored) &&
+           !address_is_any(&out->address) &&
+           (!address_is_loopback(&out->address) || is_loopback(source));
+}
+
+static void learn(struct links *links,
+                  const struct link *source,
+                  const struct endpoints_report *report)
+{
+    struct endpoints learned = {0};
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        const struct member_ports *member = &report->members[i];
+        bool is_secure = links->credential.key_count > 0 && member->secure.bytes > 0;
+        if (read_endpoint(is_secure ? member->secure : member->client, source,
+                          &learned.items[learned.count])) {
+            learned.count++;
+        }
+    }
+    links_learn(links, &learned);
+}
+
+/* A given endpoint that is in use decides which cluster is meant, as after a restore. */
+static void adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster)
+{
+    discovery->cluster = cluster;
+    discovery->generation = 0;
+    for (uint32_t i = links->given_count; i < links->count; i++) {
+        links->items[i].report.is_member = false;
+    }
+}
+
+bool discovery_receive(struct discovery *discovery,
+                       struct links *links,
+                       uint32_t index,
+                       const struct response *response)
+{
+    struct link *link = &links->items[index];
+    struct endpoints_report report = {0};
+    bool is_learned = links_is_learned(links, index);
+    link->report.asked_ms = 0;
+    link->report.has_responded = true;
+    link->report.is_unsupported = response->result.status == CS_MALFORMED;
+    if (!discovery->is_on || response->result.status != CS_OK ||
+        !endpoints_report_unpack(response->result.value, &report)) {
+        return false;
+    }
+    if (!is_learned && index == links->preferred && report.cluster != 0 &&
+        report.cluster != discovery->cluster) {
+        adopt_cluster(discovery, links, report.cluster);
+    }
+    bool was_member = link->report.is_member;
+    link->report.is_member = report.cluster != 0 && report.cluster == discovery->cluster;
+    if (!link->report.is_member) {
+        return false;
+    }
+    if (!is_learned && report.is_ready && links_is_learned(links, links->preferred)) {
+        links->preferred = index;
+    }
+    uint32_t address_count = links->address_count;
+    bool is_news = report.generation > discovery->generation;
+    if (report.generation >= discovery->generation) {
+        discovery->generation = report.generation;
+        learn(links, link, &report);
+    }
+    return !was_member || is_news || links->address_count != address_count;
+}

@@ -1,0 +1,43 @@
+/*
+ * discovery.h - learns the client ports of the cluster's present members, so that a client outlives
+ * the endpoints that it was given.
+ *
+ * The client polls its preferred node with `endpoints`. A learned address is only a hint: from the
+ * client's machine it may lead nowhere, or to another cluster. So its link carries no call until
+ * the node there has reported the same cluster, on the same connection.
+ *
+ * Thread: the client's I/O thread.
+ */
+#ifndef CONSENS_CLIENT_DISCOVERY_H
+#define CONSENS_CLIENT_DISCOVERY_H
+
+#include "api/response.h"
+#include "client/links.h"
+
+enum { DISCOVERY_ID = 2 }; // of its requests; smaller than the id of any call
+
+struct discovery {       // begins as all zeros, which is off
+    bool is_on;
+    bool is_busy;        // a call was sent since the last poll
+    uint64_t polled_ms;  // the last poll, or the start
+    uint64_t revisit_ms; // when the given endpoints are tried again
+    uint64_t cluster;    // of the learned addresses; 0: none
+    uint64_t generation;
+};
+
+/* Turning it off forgets the learned addresses. A call in flight there still completes. */
+void discovery_switch(struct discovery *discovery,
+                      struct links *links,
+                      bool is_on,
+                      uint64_t now_ms);
+/* Sends the requests that are due. Call it in every turn, after the calls were scanned. */
+void discovery_run(struct discovery *discovery, struct links *links, uint64_t now_ms);
+/* When discovery_run() is due if no message or connection event arrives. */
+uint64_t discovery_next_ms(const struct discovery *discovery);
+/* Handles the response with DISCOVERY_ID. Returns true if waiting calls may have a new link. */
+bool discovery_receive(struct discovery *discovery,
+                       struct links *links,
+                       uint32_t index,
+                       const struct response *response);
+
+#endif

@@ -1,0 +1,55 @@
+/*
+ * endpoints.c - an endpoints report as bytes. Later releases may append fields to both arrays.
+ *
+ *   report  94 cluster generation is_ready [member...]
+ *   member  92 client secure
+ */
+#include "wire/endpoints.h"
+
+#include "base/check.h"
+#include "wire/reader.h"
+#include "wire/writer.h"
+
+enum { REPORT_FIELDS = 4, MEMBER_FIELDS = 2, FIELDS_MAX = 64 };
+
+void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report *report)
+{
+    CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
+    msgpack_packer packer = writer_over(out);
+    writer_put_array(&packer, REPORT_FIELDS);
+    writer_put_u64(&packer, report->cluster);
+    writer_put_u64(&packer, report->generation);
+    writer_put_u64(&packer, report->is_ready);
+    writer_put_array(&packer, report->member_count);
+    for (uint32_t i = 0; i < report->member_count; i++) {
+        writer_put_array(&packer, MEMBER_FIELDS);
+        writer_put_bytes(&packer, report->members[i].client);
+        writer_put_bytes(&packer, report->members[i].secure);
+    }
+}
+
+static void skip_fields(struct reader *reader, uint32_t count, uint32_t known_count)
+{
+    for (uint32_t i = known_count; i < count; i++) {
+        reader_skip(reader);
+    }
+}
+
+bool endpoints_report_unpack(struct cs_view bytes, struct endpoints_report *out_report)
+{
+    struct reader reader = reader_over(bytes, false);
+    *out_report = (struct endpoints_report){0};
+    uint32_t fields = reader_take_array(&reader, REPORT_FIELDS, FIELDS_MAX);
+    out_report->cluster = reader_take_u64(&reader, UINT64_MAX);
+    out_report->generation = reader_take_u64(&reader, UINT64_MAX);
+    out_report->is_ready = reader_take_u64(&reader, 1) == 1;
+    out_report->member_count = reader_take_array(&reader, 0, PAXOS_MEMBERS_MAX);
+    for (uint32_t i = 0; i < out_report->member_count; i++) {
+        uint32_t member_fields = reader_take_array(&reader, MEMBER_FIELDS, FIELDS_MAX);
+        out_report->members[i].client = reader_take_bytes(&reader, SIZE_MAX);
+        out_report->members[i].secure = reader_take_bytes(&reader, SIZE_MAX);
+        skip_fields(&reader, member_fields, MEMBER_FIELDS);
+    }
+    skip_fields(&reader, fields, REPORT_FIELDS);
+    return reader_end(&reader);
+}
