@@ -1,5 +1,5 @@
 /*
- * cluster.c - `consens status`, `consens member ls` and `consens leader`.
+ * cluster.c - `consens status`, `consens member` and `consens leader`.
  */
 #include "base/escape.h"
 #include "base/log.h"
@@ -132,7 +132,7 @@ static void print_status(const struct remote *remote, const struct consens_answe
 
 /* ---- members, as a table ---- */
 
-enum { ROWS_MAX = 16, COLUMNS = 7, CELL_BYTES = 160, FIELDS_MAX = 64 };
+enum { ROWS_MAX = 16, COLUMNS = 8, CELL_BYTES = 160, FIELDS_MAX = 64 };
 
 static const struct {
     const char *field;
@@ -142,7 +142,7 @@ static const struct {
     {"name", "NAME", false},         {"role", "ROLE", false},
     {"address", "ADDRESS", false},   {"durable", "DURABLE", true},
     {"decided", "DECIDED", true},    {"behind", "BEHIND", true},
-    {"unheard_ms", "UNHEARD", true},
+    {"unheard_ms", "UNHEARD", true}, {"membership", "MEMBERSHIP", false},
 };
 
 struct rows {
@@ -228,11 +228,13 @@ static int width_of(const struct rows *rows, uint32_t column)
 
 static void print_rows(const struct rows *rows)
 {
+    // Earlier releases do not report the membership.
+    uint32_t columns = rows->cells[0][COLUMNS - 1][0] != '\0' ? COLUMNS : COLUMNS - 1;
     for (uint32_t line = 0; line <= rows->count; line++) {
-        for (uint32_t column = 0; column + 1 < COLUMNS; column++) {
+        for (uint32_t column = 0; column + 1 < columns; column++) {
             (void)printf("%-*s  ", width_of(rows, column), cell_at(rows, line, column));
         }
-        (void)puts(cell_at(rows, line, COLUMNS - 1));
+        (void)puts(cell_at(rows, line, columns - 1));
     }
 }
 
@@ -406,26 +408,78 @@ int cli_run_status(int argc, char **argv)
                : remote_run(&remote, consens_request_status(), print_status, print_value);
 }
 
+/* Removing is idempotent: a retry whose first response was lost finds no such member. */
+static int change_member(struct remote *remote, const char *name)
+{
+    consens_client_t *client = NULL;
+    int code = remote_connect(remote, &client);
+    if (code != CLI_OK) {
+        return code;
+    }
+    consens_future_t *future = remote_call(
+        remote, client, request_of(remote->operation, name, strlen(name), NULL, 0));
+    consens_client_destroy(&client);
+    if (future == NULL) {
+        return CLI_USAGE;
+    }
+    const struct consens_answer *answer = consens_future_get(future);
+    bool is_absent =
+        remote->operation == OP_MEMBER_REMOVE && answer->code == CONSENS_NOT_FOUND;
+    code = is_absent ? CLI_OK : remote_check(remote, answer);
+    if (code == CLI_OK && !remote->is_quiet) {
+        if (remote->is_json) {
+            remote_print_json(remote, answer);
+        } else if (is_absent) {
+            (void)printf("%s is not a member; \"consens member ls\" lists them\n", name);
+        } else {
+            print_value(remote, answer);
+        }
+        code = console_flush(code);
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+/* Returns 0 if there is no such subcommand. */
+static uint32_t find_member_operation(const char *word)
+{
+    static const struct {
+        const char *word;
+        uint32_t operation;
+    } SUBCOMMANDS[] = {
+        {"ls", OP_MEMBERS},           {"list", OP_MEMBERS},
+        {"rm", OP_MEMBER_REMOVE},     {"remove", OP_MEMBER_REMOVE},
+        {"promote", OP_MEMBER_PROMOTE}, {"demote", OP_MEMBER_DEMOTE},
+    };
+    for (size_t i = 0; i < sizeof SUBCOMMANDS / sizeof *SUBCOMMANDS; i++) {
+        if (strcmp(word, SUBCOMMANDS[i].word) == 0) {
+            return SUBCOMMANDS[i].operation;
+        }
+    }
+    return 0;
+}
+
 int cli_run_member(int argc, char **argv)
 {
     struct remote remote;
-    const char *subcommand = NULL;
-    for (int i = 1; i < argc && subcommand == NULL; i++) {
-        subcommand =
-            strcmp(argv[i], "ls") == 0 ? cli_take_argument(&argc, argv, i) : NULL;
-    }
     int code = remote_parse_options(&remote, TAKES_NOTHING, argc, argv);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    if (subcommand == NULL || remote.arguments.count > 0) {
-        log_message("consens member: the only subcommand is \"consens member ls\"; the "
-                    "members are fixed when a cluster is created");
-        return CLI_USAGE;
+    const struct cli_arguments arguments = remote.arguments;
+    remote.arguments.count = 0; // they must not be printed as a key
+    remote.operation = arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
+    if (remote.operation == OP_MEMBERS && arguments.count == 1) {
+        return remote_run(&remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0),
+                          print_members, print_value);
     }
-    remote.operation = OP_MEMBERS;
-    return remote_run(&remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0), print_members,
-                      print_value);
+    if (op_changes_members(remote.operation) && arguments.count == 2 &&
+        arguments.values[1][0] != '\0') {
+        return change_member(&remote, arguments.values[1]);
+    }
+    log_message("consens member: expected ls, rm NAME, promote NAME or demote NAME. To add "
+                "a member, start it with \"consens server --join=URL\"");
+    return CLI_USAGE;
 }
 
 int cli_run_leader(int argc, char **argv)

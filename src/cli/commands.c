@@ -83,7 +83,11 @@ static const struct cli_command COMMANDS[] = {
       "usage: consens dev [N] [OPTIONS]\n"
       "\n"
       "Runs N nodes (1 to 7, default 3) on this machine until Ctrl-C. n1 serves HTTP\n"
-      "on port 3000, n2 on 4000, and so on. The data survives a restart.\n"
+      "on port 3000, n2 on 4000, and so on. The data and the members survive a restart.\n"
+      "\n"
+      "While it runs, it reads these commands from stdin:\n"
+      "  add [replica]       start a further node, which joins the cluster\n"
+      "  rm NAME             remove a node; likewise promote NAME, demote NAME and ls\n"
       "\n"
       "  --data DIR          data directory. Default: ./consens-dev\n"
       "  --port BASE         HTTP port of n1; each further node adds 1000. A node's\n"
@@ -217,17 +221,27 @@ static const struct cli_command COMMANDS[] = {
      .operation = OP_STATUS,
      .run = cli_run_status},
     {.name = "member",
-     .about = "list the members of the cluster",
-     .usage = "usage: consens member ls [OPTIONS]\n",
+     .about = "list, remove, promote or demote the members of the cluster",
+     .usage =
+      "usage: consens member ls [OPTIONS]\n"
+      "       consens member rm|promote|demote NAME [OPTIONS]\n",
      .notes =
       "\n"
-      "Shows the cluster as seen by the first endpoint that responds. The ROLE\n"
-      "\"guest\" is a learner, which does not vote. DURABLE and DECIDED are log slots,\n"
-      "BEHIND is the number of decided slots that a node lacks, and UNHEARD the\n"
-      "milliseconds since its last message. \"-\" means unknown.\n",
+      "ls shows the cluster as seen by the first endpoint that responds. DURABLE and\n"
+      "DECIDED are log slots, BEHIND is the number of decided slots that a node lacks,\n"
+      "and UNHEARD the milliseconds since its last message. MEMBERSHIP is voter,\n"
+      "learner (no vote yet) or replica (no vote). \"-\" means unknown.\n"
+      "\n"
+      "rm removes a member, which then exits. promote gives a member a vote, and demote\n"
+      "makes it a replica. They need the right admin, and may be repeated. A change\n"
+      "that could stop the cluster is refused. To add a member, start it with\n"
+      "\"consens server --join=URL\".\n"
+      "\n"
+      "Exit codes: 0 done (rm: or NAME is not a member), 1 no such member, 3 refused,\n"
+      "4 nothing was changed, 5 the change may still happen.\n",
      .is_client = true,
      .operation = OP_MEMBERS,
-     .words = "ls ",
+     .words = "ls rm promote demote ",
      .run = cli_run_member},
     {.name = "leader",
      .about = "transfer leadership to a node",

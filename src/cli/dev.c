@@ -1,8 +1,6 @@
 /*
- * dev.c - `consens dev`: parses the options, checks the ports and writes the configuration file.
+ * dev.c - `consens dev`: parses the options, and chooses the nodes and their ports.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
-
 #include "cli/dev.h"
 
 #include "base/log.h"
@@ -11,27 +9,18 @@
 #include "config/address.h"
 #include "config/members.h"
 #include "config/value.h"
-#include "fs/files.h"
 
-#include <errno.h>
 #include <stdio.h>
-#include <stdlib.h>
-#include <sys/stat.h>
-#include <unistd.h>
 
 enum {
     DEFAULT_NODES = 3,
     DEFAULT_PORT = 3000,
-    PORT_STEP = 1000, // between the HTTP ports of consecutive nodes
     EVERY_MIN_MS = 1000,
     EVERY_MAX_MS = 3600000,
-    DIRECTORY_MODE = 0700,
 };
 
 struct dev_options { // NULL: not given
     const char *port;
-    const char *log_level;
-    bool adopts;
     bool has_etcd;
     const char *every;
     const char *faults[DEV_FAULTS];
@@ -48,36 +37,46 @@ static uint32_t read_number(const char *text, uint32_t max)
     return value_parse(&rule, text, &value, &unused) ? (uint32_t)value.number : 0;
 }
 
-static bool read_count(const struct cli_arguments *arguments, struct dev *dev)
+static bool read_count(const struct cli_arguments *arguments, uint32_t *out_count)
 {
     if (!cli_allow_arguments("dev", arguments, 1, "see \"consens help dev\"")) {
         return false;
     }
-    dev->count = arguments->count == 0
+    *out_count = arguments->count == 0
                      ? DEFAULT_NODES
                      : read_number(arguments->values[0], SETTINGS_NODES_MAX);
-    if (dev->count == 0) {
+    if (*out_count == 0) {
         log_message("consens dev: \"%s\" is not a number of nodes: use 1 to %d, as "
                     "in \"consens dev 3\"",
                     arguments->values[0], SETTINGS_NODES_MAX);
     }
-    return dev->count != 0;
+    return *out_count != 0;
+}
+
+/* The number of the last member. */
+static uint32_t find_last(const struct dev *dev)
+{
+    uint32_t number = SETTINGS_NODES_MAX;
+    while (number > 1 && dev->nodes[number - 1].origin == DEV_ABSENT) {
+        number--;
+    }
+    return number;
 }
 
 static bool read_port(const struct dev_options *options, struct dev *dev)
 {
     const char *text = options->port;
-    uint32_t max = ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - PORT_STEP * (dev->count - 1);
+    uint32_t max = ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
     uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
     if (port == 0) {
         log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
                     "because %u nodes need ports up to BASE + %u",
-                    text, max, dev->count, ADDRESS_PORT_MAX - max);
+                    text, max, find_last(dev), ADDRESS_PORT_MAX - max);
     }
-    for (uint32_t i = 0; i < dev->count; i++) {
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
         struct dev_node *node = &dev->nodes[i];
         node->number = i + 1;
-        node->port = port + i * PORT_STEP;
+        node->port = port + i * DEV_PORT_STEP;
         if (options->has_etcd) {
             node->etcd_port = port == DEFAULT_PORT
                                   ? MEMBERS_ETCD_PORT + i * MEMBERS_ETCD_STEP
@@ -95,13 +94,17 @@ static bool read_fault(enum dev_fault fault, const char *text, struct dev *dev)
     if (text == NULL) {
         return true;
     }
-    uint32_t number = read_number(text, dev->count);
+    uint32_t number = read_number(text, find_last(dev));
     if (number == 0) {
         log_message("consens dev: --%s \"%s\" is not a node: use 1 to %u", NAMES[fault],
-                    text, dev->count);
+                    text, find_last(dev));
         return false;
     }
-    if (fault == DEV_PARTITION && dev->count == 1) {
+    if (dev->nodes[number - 1].origin == DEV_ABSENT) {
+        log_message("consens dev: --%s: n%u has been removed", NAMES[fault], number);
+        return false;
+    }
+    if (fault == DEV_PARTITION && dev_count_members(dev) == 1) {
         log_message("consens dev: --partition needs at least two nodes");
         return false;
     }
@@ -135,137 +138,39 @@ static bool read_faults(const struct dev_options *options, struct dev *dev)
     return true;
 }
 
-/* ---- ports and files ---------------------------------------------------------------- */
+/* ---- the command -------------------------------------------------------------------- */
 
-static bool check_ports(const struct dev *dev)
+static int prepare(const struct dev_options *options,
+                   const struct cli_arguments *arguments,
+                   struct dev *dev)
 {
-    static const char *const USES[] = {"HTTP", "between nodes", "msgpack over ZeroMQ",
-                                       "etcd's API"};
-    for (uint32_t i = 0; i < dev->count; i++) {
-        const struct dev_node *node = &dev->nodes[i];
-        const uint32_t ports[] = {node->port, node->port + MEMBERS_PEER_STEP,
-                                  node->port + MEMBERS_CLIENT_STEP, node->etcd_port};
-        for (size_t j = 0; j < sizeof ports / sizeof ports[0] && ports[j] != 0; j++) {
-            uint32_t port = ports[j];
-            int error = dev_try_port(port);
-            if (error != 0) {
-                log_message("consens dev: port %u of %s (%s) cannot be used: %s. "
-                            "Stop the process that listens there, or choose other "
-                            "ports with --port BASE (%s uses BASE, the next node "
-                            "BASE + %d)",
-                            port, node->name, USES[j],
-                            error == EADDRINUSE ? "it is in use"
-                                                : files_strerror(error).text,
-                            dev->nodes[0].name, PORT_STEP);
-                return false;
-            }
+    uint32_t count = 0;
+    if (!read_count(arguments, &count)) {
+        return CLI_USAGE;
+    }
+    int code = dev_read_members(dev);
+    if (code != CLI_OK) {
+        return code;
+    }
+    uint32_t existing = dev_count_members(dev);
+    for (uint32_t i = 0; existing == 0 && i < count; i++) {
+        dev->nodes[i].origin = DEV_FOUNDER;
+    }
+    if (existing != 0 && existing != count && arguments->count > 0) {
+        log_message("consens dev: %s holds a cluster of %u, not %u; run \"consens dev %u\" "
+                    "and type add or rm there, or choose another directory with --data",
+                    dev->data, existing, count, existing);
+        return CLI_USAGE;
+    }
+    if (!read_port(options, dev) || !read_faults(options, dev)) {
+        return CLI_USAGE;
+    }
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        if (dev->nodes[i].origin != DEV_ABSENT && !dev_check_ports(&dev->nodes[i])) {
+            return CLI_UNAVAILABLE;
         }
     }
-    return true;
-}
-
-/* Returns the number of nodes in an earlier run's configuration file, or 0 without one. */
-static uint32_t count_existing_nodes(const struct dev *dev)
-{
-    static struct settings settings;
-    struct settings_source source = {.file = dev->config, .is_any_node = true};
-    struct error unused = {0};
-    if (access(dev->config, F_OK) != 0 ||
-        settings_load(&source, &settings, unused.text, sizeof unused.text) != 0) {
-        return 0;
-    }
-    return settings.node_count;
-}
-
-/* True if the file has contents, but its first line does not say that this command wrote it. */
-static bool is_foreign(const char *path)
-{
-    char line[256] = "";
-    FILE *file = fopen(path, "re");
-    if (file == NULL) {
-        return errno != ENOENT;
-    }
-    bool has_line = fgets(line, sizeof line, file) != NULL;
-    (void)fclose(file);
-    return has_line && (line[0] != '#' || strstr(line, "`consens dev`") == NULL);
-}
-
-/* False: see errno. */
-static bool write_config(const struct dev *dev, const char *directory)
-{
-    FILE *file = fopen(dev->config, "we");
-    if (file == NULL) {
-        return false;
-    }
-    (void)fputs("# Overwritten by each start of `consens dev`. To run a single node:\n"
-                "#   consens server --config FILE --node n1\n\n"
-                "cluster\n    name = \"dev\"\n    node\n",
-                file);
-    for (uint32_t i = 0; i < dev->count; i++) {
-        (void)fprintf(file, "        %s\n            http = \"127.0.0.1:%u\"\n",
-                      dev->nodes[i].name, dev->nodes[i].port);
-        if (dev->nodes[i].etcd_port != 0) {
-            (void)fprintf(file, "            etcd = \"127.0.0.1:%u\"\n",
-                          dev->nodes[i].etcd_port);
-        }
-    }
-    (void)fprintf(file, "\nserver\n    data = \"%s\"\n", directory);
-    return fclose(file) == 0;
-}
-
-static int make_files(struct dev *dev)
-{
-    if (mkdir(dev->data, DIRECTORY_MODE) != 0 && errno != EEXIST) {
-        log_message("consens dev: the data directory %s cannot be created: %s", dev->data,
-                    files_strerror(errno).text);
-        return CLI_UNUSABLE;
-    }
-    char *directory = realpath(dev->data, NULL);
-    int written = snprintf(dev->config, sizeof dev->config, "%s/consens.cfg", dev->data);
-    if (directory == NULL || (size_t)written >= sizeof dev->config) {
-        log_message("consens dev: the data directory %s cannot be used: %s", dev->data,
-                    files_strerror(directory == NULL ? errno : ENAMETOOLONG).text);
-        free(directory);
-        return CLI_UNUSABLE;
-    }
-    uint32_t existing = count_existing_nodes(dev);
-    int code = CLI_OK;
-    if (is_foreign(dev->config)) {
-        log_message("consens dev: %s was not written by this command, which would "
-                    "overwrite it; choose another directory with --data, or start its "
-                    "nodes with \"consens server --config\"",
-                    dev->config);
-        code = CLI_USAGE;
-    } else if (existing != 0 && existing != dev->count) {
-        log_message("consens dev: %s holds a cluster of %u, which cannot be resized; "
-                    "run \"consens dev %u\", remove the directory, or choose another "
-                    "one with --data",
-                    dev->data, existing, existing);
-        code = CLI_USAGE;
-    } else if (!write_config(dev, directory)) {
-        log_message("consens dev: %s cannot be written: %s", dev->config,
-                    files_strerror(errno).text);
-        code = CLI_UNUSABLE;
-    }
-    free(directory);
-    return code;
-}
-
-static int load_settings(const struct dev_options *options, struct dev *dev)
-{
-    struct error error = {0};
-    for (uint32_t i = 0; i < dev->count; i++) {
-        struct dev_node *node = &dev->nodes[i];
-        struct settings_source source = {.file = dev->config,
-                                         .node = node->name,
-                                         .log_level = options->log_level,
-                                         .is_adopt = options->adopts};
-        if (settings_load(&source, &node->settings, error.text, sizeof error.text) != 0) {
-            log_message("%s", error.text);
-            return CLI_USAGE;
-        }
-    }
-    return CLI_OK;
+    return dev_write_members(dev);
 }
 
 int cli_run_dev(int argc, char **argv)
@@ -277,13 +182,13 @@ int cli_run_dev(int argc, char **argv)
         {"data", .value = &dev.data},
         {"port", .value = &given.port},
         {"etcd", .flag = &given.has_etcd},
-        {"log-level", .value = &given.log_level},
+        {"log-level", .value = &dev.log_level},
         {"every", .value = &given.every},
         {"kill", .value = &given.faults[DEV_KILL]},
         {"pause", .value = &given.faults[DEV_PAUSE]},
         {"partition", .value = &given.faults[DEV_PARTITION]},
         {"slow-disk", .value = &given.faults[DEV_SLOW_DISK]},
-        {"adopt", .flag = &given.adopts},
+        {"adopt", .flag = &dev.adopts},
         {0},
     };
     struct cli_arguments arguments = {0};
@@ -291,11 +196,6 @@ int cli_run_dev(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
-    if (!read_count(&arguments, &dev) || !read_port(&given, &dev) ||
-        !read_faults(&given, &dev)) {
-        return CLI_USAGE;
-    }
-    code = check_ports(&dev) ? make_files(&dev) : CLI_UNAVAILABLE;
-    code = code == CLI_OK ? load_settings(&given, &dev) : code;
+    code = prepare(&given, &arguments, &dev);
     return code == CLI_OK ? dev_run(&dev) : code;
 }

@@ -65,8 +65,9 @@ static _Noreturn void run_child(struct dev_node *node, int output, const sigset_
     CHECK(dup2(output, STDOUT_FILENO) >= 0);
     CHECK(dup2(output, STDERR_FILENO) >= 0);
     CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
-    // No other thread exists yet. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    exit(server_run(&node->settings, RELEASE_VERSION));
+    int code = server_run(&node->settings, RELEASE_VERSION);
+    // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    exit(code == 0 && server_was_removed() ? DEV_EXIT_REMOVED : code);
 }
 
 bool dev_node_start(struct dev_node *node, const sigset_t *mask)
@@ -97,6 +98,23 @@ bool dev_node_start(struct dev_node *node, const sigset_t *mask)
     // A restarted node must not wait for the others to adopt.
     node->settings.is_adopt = false;
     return true;
+}
+
+pid_t dev_start_member_command(char *config, char *word, char *name)
+{
+    (void)fflush(NULL);
+    pid_t pid = fork();
+    if (pid != 0) {
+        return pid;
+    }
+    char *words[] = {(char[]){"consens"}, (char[]){"member"}, (char[]){"--config"},
+                     config, word, name, NULL};
+    CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+    // These are meant for another cluster. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
+    (void)unsetenv("CONSENS_TOKEN");
+    (void)unsetenv("CONSENS_CA");
+    exit(cli_main(name != NULL ? 6 : 5, words));
+    // NOLINTEND(concurrency-mt-unsafe)
 }
 
 void dev_node_signal(const struct dev_node *node, int number)

@@ -18,9 +18,16 @@
 #include <stdbool.h>
 #include <sys/types.h>
 
-enum { DEV_NODE_NAME_BYTES = 16 };
+enum {
+    DEV_NODE_NAME_BYTES = 16,
+    DEV_EXIT_REMOVED = 100, // of a child, instead of 0: its node is no member any more
+};
+
+enum dev_origin { DEV_ABSENT, DEV_FOUNDER, DEV_ADDED, DEV_ADDED_REPLICA };
 
 struct dev_node {
+    enum dev_origin origin;
+    bool is_joining;                // it was added in this run, and has not been ready yet
     char name[DEV_NODE_NAME_BYTES]; // n1
     uint32_t number;                // 1
     uint32_t port;                  // of HTTP
@@ -41,6 +48,8 @@ void dev_node_fini(struct dev_node *node);
 
 /* `mask` is the child's signal mask. False: see errno. */
 bool dev_node_start(struct dev_node *node, const sigset_t *mask);
+/* Runs `consens member WORD [NAME]` against the nodes of the file. Returns its pid, or -1. */
+pid_t dev_start_member_command(char *config, char *word, char *name);
 /* Does nothing if the node is not running. */
 void dev_node_signal(const struct dev_node *node, int number);
 /* True: the process has exited, and *out_status is its waitpid(2) status. */

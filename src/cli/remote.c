@@ -35,9 +35,6 @@ int remote_exit_code(const struct consens_answer *answer)
     if (answer->code <= CONSENS_DELETED) {
         return CLI_OK;
     }
-    if (strcmp(answer->word, status_word(CS_CHANGE_REFUSED)) == 0) {
-        return CLI_CONFLICT; // libconsens has no code for it
-    }
     switch ((int)answer->code) {
     case CONSENS_NOT_FOUND:
         return CLI_NOT_FOUND;
@@ -47,6 +44,7 @@ int remote_exit_code(const struct consens_answer *answer)
     case CONSENS_NO_OWNER:
     case CONSENS_NO_NUMBER:
     case CONSENS_TOO_MANY:
+    case CONSENS_CHANGE_REFUSED:
         return CLI_CONFLICT;
     case CONSENS_MALFORMED:
     case CONSENS_TOO_LARGE:

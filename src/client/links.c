@@ -13,7 +13,7 @@ enum {
     FIRST_LOOKUP_MS = 500, // after that, requests wait for the name server
     LOOKUP_PAUSE_MS = 500,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
-    LEARNED_WAIT_MS = 50,    // for learned links, before a given one is used again
+    HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
 };
 
 static uint64_t earlier(uint64_t left_ms, uint64_t right_ms)
@@ -362,17 +362,12 @@ bool links_choose(struct links *links,
                   uint32_t *out_index,
                   uint64_t *out_again_ms)
 {
-    uint64_t learned_ms = 0; // until then, a learned link may become usable
+    uint64_t reserved_ms = 0; // until then, an earlier link has precedence
     *out_again_ms = look_up(links, now_ms);
     for (uint32_t i = 0; i < links->count; i++) {
         uint32_t index = (links->preferred + i) % links->count;
         struct link *link = &links->items[index];
-        bool is_learned = links_is_learned(links, index);
-        if (!is_learned && now_ms < learned_ms) {
-            *out_again_ms = earlier(*out_again_ms, learned_ms);
-            return false;
-        }
-        if (is_learned && is_former(links, index)) {
+        if (links_is_learned(links, index) && is_former(links, index)) {
             continue;
         }
         if (link->address[0] == '\0') {
@@ -385,6 +380,10 @@ bool links_choose(struct links *links,
             continue;
         }
         links_maybe_connect(links, index, now_ms);
+        if (is_usable(links, index) && now_ms < reserved_ms) {
+            *out_again_ms = earlier(*out_again_ms, reserved_ms);
+            return false;
+        }
         if (is_usable(links, index)) {
             links->preferred = index; // or links_avoid() would not move on from it
             *out_index = index;
@@ -393,9 +392,9 @@ bool links_choose(struct links *links,
         uint64_t until_ms = link->since_ms + failover_ms;
         if (link->state == LINK_CLOSED) {
             *out_again_ms = earlier(*out_again_ms, link->due_ms);
-        } else if (is_learned) {
-            until_ms = link->since_ms + earlier(failover_ms, LEARNED_WAIT_MS);
-            learned_ms = until_ms > learned_ms ? until_ms : learned_ms;
+        } else if (links->count > links->given_count) {
+            until_ms = link->since_ms + earlier(failover_ms, HEAD_START_MS);
+            reserved_ms = until_ms > reserved_ms ? until_ms : reserved_ms;
         } else if (now_ms < until_ms) {
             *out_again_ms = earlier(*out_again_ms, until_ms);
             return false;

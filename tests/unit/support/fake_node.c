@@ -3,6 +3,7 @@
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
+#include <stdlib.h>
 #include <zmq.h>
 
 #include <cmocka.h>
@@ -11,6 +12,9 @@ void fake_node_open(struct fake_node *node)
 {
     int none = 0;
     size_t bytes = sizeof node->endpoint;
+    // A test reads every request, so its clients must not poll for members.
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): only this thread creates clients
+    assert_int_equal(setenv("CONSENS_DISCOVERY", "off", 0), 0);
     *node = (struct fake_node){.context = zmq_ctx_new()};
     node->router = zmq_socket(node->context, ZMQ_ROUTER);
     assert_non_null(node->router);
