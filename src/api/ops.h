@@ -226,6 +226,8 @@ enum op_target { // of an HTTP request
       HTTP("GET", ON_KEY | ON_PREFIX, "watch"), LIBRARY(KEY), NO_CLI)                    \
     X(CANCEL, cancel, 18, LEVEL_PLAIN, OP_IS_END, NEEDS_NOTHING, TAKES_NOTHING,          \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
+    X(ENDPOINTS, endpoints, 36, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,     \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     USER_OPS(X) ETCD_OPS(X) MEMBER_OPS(X)
 // clang-format on
 
@@ -233,7 +235,7 @@ enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 37 // larger than any
+        OP_NUMBERS = 38 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "paxos/member.h"
+#include "service/endpoints.h"
 #include "service/health.h"
 #include "service/seats.h"
 #include "wire/traffic.h"
@@ -487,6 +488,13 @@ static enum cs_status respond_ready(const struct status_facts *facts,
     return status;
 }
 
+static enum cs_status respond_endpoints(const struct status_facts *facts,
+                                        struct cs_buffer *out)
+{
+    endpoints_write_report(facts->replica, out);
+    return CS_OK;
+}
+
 enum cs_status
 status_write(const struct status_facts *facts, uint32_t operation, struct cs_buffer *out)
 {
@@ -496,6 +504,7 @@ status_write(const struct status_facts *facts, uint32_t operation, struct cs_buf
         LOCAL_OPS(X)
 #undef X
             [OP_WHOAMI] = respond_whoami,
+        [OP_ENDPOINTS] = respond_endpoints,
     };
     return HANDLERS[operation](facts, out);
 }

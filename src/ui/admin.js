@@ -1,4 +1,4 @@
-// The dialogs that hand over leadership and download a backup.
+// The dialogs that hand over leadership, change members and download a backup.
 
 import { ApiError, explain, receive, send } from './api.js';
 import { visible } from './bytes.js';
@@ -72,24 +72,19 @@ function confirmAction({ title, verb, content, request, run, consequence }) {
 
 /** The members that can become the leader. */
 export function findCandidates() {
-  return monitor.members.filter(({ role }) => role === 'follower');
+  return monitor.members.filter(({ role, membership }) => role === 'follower' && membership === 'voter');
 }
 
 export function openHandOver() {
   const candidates = findCandidates();
   if (candidates.length === 0) return;
   let target = candidates[0].name;
-  const choices = candidates.map(({ name }) =>
-    h('label', { class: 'choice' },
-      h('input', { type: 'radio', name: 'to', checked: name === target, onchange: () => (target = name) }),
-      visible(name)));
   confirmAction({
     title: 'Hand over leadership',
     verb: 'Hand over',
     content: [
       h('p', { class: 'muted' }, 'Requests are delayed by a few milliseconds, but do not fail.'),
-      h('div', { class: 'field', role: 'radiogroup', 'aria-label': 'New leader' },
-        'New leader', h('div', { class: 'row' }, ...choices)),
+      radioGroup('New leader', candidates.map(({ name }) => name), visible, (name) => (target = name)),
     ],
     request: () => ({ method: 'POST', path: `/-/leader?to=${encodeURIComponent(target)}` }),
     run: async (request, signal) => {
@@ -98,6 +93,51 @@ export function openHandOver() {
     },
     consequence: (error) =>
       error instanceof ApiError && error.applied === 'no' ? 'Nothing was changed.' : 'The leader may still change.',
+  });
+}
+
+const CHANGES = [
+  { label: 'Make it a voter', method: 'POST', suffix: '/promote', result: 'is now a voter' },
+  { label: 'Make it a replica', method: 'POST', suffix: '/demote', result: 'is now a replica' },
+  { label: 'Remove it', method: 'DELETE', suffix: '', result: 'was removed' },
+];
+
+/**
+ * @template T
+ * @param {string} title
+ * @param {T[]} values the first one is selected
+ * @param {(value: T) => string} label
+ * @param {(value: T) => void} select
+ */
+function radioGroup(title, values, label, select) {
+  const choices = values.map((value, index) =>
+    h('label', { class: 'choice' },
+      h('input', { type: 'radio', name: title, checked: index === 0, onchange: () => select(value) }), label(value)));
+  return h('div', { class: 'field', role: 'radiogroup', 'aria-label': title },
+    title, h('div', { class: 'row' }, ...choices));
+}
+
+export function openMemberChange() {
+  const names = monitor.members.map(({ name }) => name);
+  let [target] = names;
+  let [change] = CHANGES;
+  confirmAction({
+    title: 'Change members',
+    verb: 'Apply',
+    content: [
+      h('p', { class: 'muted' },
+        'A replica serves requests, but has no vote. A removed node exits. A change that could stop the cluster is ',
+        'refused. To add a node, start it with ', h('span', { class: 'mono' }, 'consens server --join=URL'), '.'),
+      radioGroup('Member', names, visible, (name) => (target = name)),
+      radioGroup('Change', CHANGES, ({ label }) => label, (chosen) => (change = chosen)),
+    ],
+    request: () => ({ method: change.method, path: `/-/members/${encodeURIComponent(target)}${change.suffix}` }),
+    run: async (request, signal) => {
+      await send(request, { signal });
+      return `${visible(target)} ${change.result}.`;
+    },
+    consequence: (error) =>
+      error instanceof ApiError && error.applied === 'no' ? 'Nothing was changed.' : 'The change may still happen.',
   });
 }
 

@@ -1,6 +1,6 @@
 // The cluster view: health, nodes, warnings and plots.
 
-import { findCandidates, openBackup, openHandOver } from './admin.js';
+import { findCandidates, openBackup, openHandOver, openMemberChange } from './admin.js';
 import { explain } from './api.js';
 import { visible } from './bytes.js';
 import { fill, h, icon, notice, patch, segmented } from './dom.js';
@@ -24,6 +24,12 @@ const ROLES = {
   guest: ['Learner', 'warning'],
   abstaining: ['Not voting', 'warning'],
   unheard: ['Unreachable', 'error'],
+};
+
+/** @type {Record<string, [label: string, tone: string] | undefined>} */
+const WITHOUT_VOTE = {
+  learner: ['Learner', 'warning'],
+  replica: ['Replica', 'neutral'],
 };
 
 /** @type {import('./plot.js').PlotSpec[]} */
@@ -85,9 +91,10 @@ function headline(status) {
 /** @param {Status | null} status */
 function totals(status) {
   const quota = status?.bytes_max;
+  const voters = monitor.members.filter(({ membership }) => membership === 'voter');
   return [
     fact('Failures tolerated', status?.failures_tolerated, formatCount),
-    fact('Quorum', status?.quorum, formatCount, `of ${monitor.members.length}`),
+    fact('Quorum', status?.quorum, formatCount, `of ${voters.length}`),
     fact('Keys', status?.keys, formatCount),
     fact('Data', status?.bytes, formatBytes, typeof quota === 'number' && `of ${formatBytes(quota)}`),
     fact('Revision', status?.revision, formatCount),
@@ -96,7 +103,9 @@ function totals(status) {
 
 /** @param {Member} member */
 function nodeCard(member) {
-  const [role, tone] = ROLES[member.role] ?? [member.role, 'neutral'];
+  const kind = WITHOUT_VOTE[member.membership];
+  const isShownAsKind = member.role === 'follower' || member.role === 'guest';
+  const [role, tone] = (isShownAsKind ? kind : undefined) ?? ROLES[member.role] ?? [member.role, 'neutral'];
   const isOwn = member.name === monitor.status?.node;
   const isAway = member.role === 'unheard';
   // A node that cannot serve does not know how far the others have got.
@@ -107,6 +116,7 @@ function nodeCard(member) {
     h('div', { class: 'row' },
       h('h3', {}, visible(member.name)),
       h('span', { class: 'hint spacer' }, isOwn && 'this node'),
+      kind && !isShownAsKind && h('span', { class: 'hint' }, member.membership),
       h('span', { class: 'badge' }, role)),
     h('p', { class: 'address mono' }, page ? h('a', { href: page }, address) : address),
     h('dl', { class: 'number' },
@@ -141,6 +151,7 @@ export function mount(root, { rights }) {
   const plotsTitle = h('h2', { class: 'spacer' });
   const plots = PLOTS.map(createPlot);
   const handOver = actionButton('swap', 'Hand over leadership', openHandOver);
+  const change = actionButton('edit', 'Change members', openMemberChange);
   const backup = actionButton('download', 'Download backup', openBackup);
 
   function render() {
@@ -154,6 +165,7 @@ export function mount(root, { rights }) {
     patch(plotsTitle, 'Activity', status && h('span', { class: 'hint' }, ` on ${visible(status.node)}`));
     for (const plot of plots) plot.draw(points, performance.now(), spanMs);
     handOver.setAttribute('aria-disabled', String(isStale || !status?.leader || findCandidates().length === 0));
+    change.setAttribute('aria-disabled', String(isStale || !status?.leader || members.length < 2));
     backup.setAttribute('aria-disabled', String(isStale));
   }
 
@@ -167,7 +179,7 @@ export function mount(root, { rights }) {
       warnings,
       h('section', {},
         h('div', { class: 'row section-head' },
-          h('h2', { class: 'spacer' }, 'Nodes'), rights.admin && h('div', { class: 'row' }, handOver, backup)),
+          h('h2', { class: 'spacer' }, 'Nodes'), rights.admin && h('div', { class: 'row' }, handOver, change, backup)),
         nodes),
       h('section', {},
         h('div', { class: 'row section-head' }, plotsTitle, spans),

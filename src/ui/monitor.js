@@ -23,6 +23,7 @@ import { parseMetrics, toPoint } from './metrics.js';
  * @typedef {object} Member
  * @property {string} name
  * @property {string} role
+ * @property {'voter' | 'learner' | 'replica'} membership
  * @property {number | null} behind
  * @property {number | null} unheard_ms
  * @property {number | null} round_trip_ms

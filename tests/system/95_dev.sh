@@ -11,7 +11,7 @@ base=${ports[0]}
 out=$work/dev.out err=$work/node-dev.log
 dev() {
     : >"$out" # now: the job may truncate it only after grep has seen the last one's output
-    env --default-signal=INT "$consens" dev "$1" --port "$base" "${@:2}" >"$out" 2>"$err" </dev/null &
+    env --default-signal=INT "$consens" dev "$1" --port "$base" "${@:2}" >"$out" 2>"$err" <"${input:-/dev/null}" &
     dev_pid=$!
     helpers+=("$dev_pid")
     until_true 20 grep -q 'ready\.$' "$out"
@@ -164,5 +164,35 @@ is 'a node with a slow disk stops too' 0 $?
 "$consens" dev 2 >refused 2>&1
 is 'another number of nodes over the same data is code 2' 2 $?
 like 'and says which there are' 'holds a cluster of 3, .* run "consens dev 3"' "$(cat refused)"
+
+# The only first node is replaced, and a watch that knows no other follows.
+free_ports 3 1000
+base=${ports[0]}
+mkfifo typed
+exec 7<>typed
+input=typed dev 1 --data growing
+"$consens" watch k --endpoints "tcp://127.0.0.1:$((base + 20000))" >watched 2>watch.err &
+helpers+=($!)
+printf 'add\nadd\n' >&7
+until_true 20 says 'n3 has joined'
+is 'add: two nodes join' 0 $?
+all_vote() { [ "$("$consens" member ls --config growing/consens.cfg | grep -c ' voter$')" = 3 ]; }
+until_true 10 all_vote
+is 'add: and get their votes' 0 $?
+sleep 1.1 # an idle client polls for members once a second
+echo 'rm n1' >&7
+until_true 10 says '^dev . n1 was removed'
+is 'rm: n1 leaves' 0 $?
+put_works 1 k
+until_true 10 grep -q k watched
+is 'rm: the watch has moved to a node that it was not given' 0 $?
+kill "${helpers[-1]}"
+kill -INT $dev_pid
+wait $dev_pid
+dev 2 --data growing
+is 'the next start has the changed members' 'n2 n3' "$(awk '/tcp:.* pid/ {print $1}' "$out" | xargs)"
+is 'and their data' x "$(get_until 2 k)"
+kill -INT $dev_pid
+wait $dev_pid
 "$consens" dev 3 --kill 4 >refused 2>&1
 is 'a node that there is not is code 2' 2 $?

@@ -105,6 +105,28 @@ test('the keyboard hands over leadership, and polling keeps the focus and the se
     assert.equal(await page.evaluate(() => String(getSelection())), target.name);
 });
 
+test('a member is demoted and removed, and a refusal is explained', async (rig) => {
+    rig.allow(/status of 409/);
+    const { nodes: [n1, n2, n3] } = await rig.cluster({ nodes: 3 });
+    await until(async () => (await n1.must('GET', '/-/members')).json().level >= 5);
+    const page = await rig.open(n1);
+    const change = async (node, label) => {
+        await page.getByRole('button', { name: 'Change members' }).click();
+        await page.getByRole('radio', { name: node.name }).check();
+        await page.getByRole('radio', { name: label }).check();
+        await page.getByRole('button', { name: 'Apply' }).click();
+    };
+    await heading(page, /^All 3 nodes/);
+    await change(n3, 'Make it a replica');
+    await card(page, n3).getByText('Replica').waitFor();
+    assert.equal(await page.locator('dt:text("Quorum") + dd').textContent(), '2 of 2');
+    await change(n2, 'Remove it');
+    await card(page, n2).waitFor({ state: 'detached' });
+    await change(n1, 'Remove it');
+    await page.getByRole('dialog').getByRole('alert').getByText(/nothing was changed/i).waitFor();
+    await screenshot(page, 'change-members');
+});
+
 test('behind a path prefix, a whole backup is saved and a truncated one is not', async (rig) => {
     rig.allow(BROKEN_CONNECTION);
     const cluster = await rig.sharedCluster({ nodes: 3 });
