@@ -447,9 +447,12 @@ static uint32_t find_member_operation(const char *word)
         const char *word;
         uint32_t operation;
     } SUBCOMMANDS[] = {
-        {"ls", OP_MEMBERS},           {"list", OP_MEMBERS},
-        {"rm", OP_MEMBER_REMOVE},     {"remove", OP_MEMBER_REMOVE},
-        {"promote", OP_MEMBER_PROMOTE}, {"demote", OP_MEMBER_DEMOTE},
+        {"ls", OP_MEMBERS},
+        {"list", OP_MEMBERS},
+        {"rm", OP_MEMBER_REMOVE},
+        {"remove", OP_MEMBER_REMOVE},
+        {"promote", OP_MEMBER_PROMOTE},
+        {"demote", OP_MEMBER_DEMOTE},
     };
     for (size_t i = 0; i < sizeof SUBCOMMANDS / sizeof *SUBCOMMANDS; i++) {
         if (strcmp(word, SUBCOMMANDS[i].word) == 0) {
@@ -468,7 +471,8 @@ int cli_run_member(int argc, char **argv)
     }
     const struct cli_arguments arguments = remote.arguments;
     remote.arguments.count = 0; // they must not be printed as a key
-    remote.operation = arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
+    remote.operation =
+        arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
     if (remote.operation == OP_MEMBERS && arguments.count == 1) {
         return remote_run(&remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0),
                           print_members, print_value);
@@ -477,8 +481,9 @@ int cli_run_member(int argc, char **argv)
         arguments.values[1][0] != '\0') {
         return change_member(&remote, arguments.values[1]);
     }
-    log_message("consens member: expected ls, rm NAME, promote NAME or demote NAME. To add "
-                "a member, start it with \"consens server --join=URL\"");
+    log_message(
+        "consens member: expected ls, rm NAME, promote NAME or demote NAME. To add "
+        "a member, start it with \"consens server --join=URL\"");
     return CLI_USAGE;
 }
 

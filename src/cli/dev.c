@@ -66,7 +66,8 @@ static uint32_t find_last(const struct dev *dev)
 static bool read_port(const struct dev_options *options, struct dev *dev)
 {
     const char *text = options->port;
-    uint32_t max = ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
+    uint32_t max =
+        ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
     uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
     if (port == 0) {
         log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
@@ -157,9 +158,10 @@ static int prepare(const struct dev_options *options,
         dev->nodes[i].origin = DEV_FOUNDER;
     }
     if (existing != 0 && existing != count && arguments->count > 0) {
-        log_message("consens dev: %s holds a cluster of %u, not %u; run \"consens dev %u\" "
-                    "and type add or rm there, or choose another directory with --data",
-                    dev->data, existing, count, existing);
+        log_message(
+            "consens dev: %s holds a cluster of %u, not %u; run \"consens dev %u\" "
+            "and type add or rm there, or choose another directory with --data",
+            dev->data, existing, count, existing);
         return CLI_USAGE;
     }
     if (!read_port(options, dev) || !read_faults(options, dev)) {

@@ -18,11 +18,11 @@ enum dev_fault { DEV_KILL, DEV_PAUSE, DEV_PARTITION, DEV_SLOW_DISK, DEV_FAULTS }
 
 struct dev {
     const char *data;
-    const char *log_level;       // NULL: the default
-    bool adopts;                 // --adopt, for the first start
-    char config[DEV_PATH_BYTES]; // DATA/consens.cfg
+    const char *log_level;                     // NULL: the default
+    bool adopts;                               // --adopt, for the first start
+    char config[DEV_PATH_BYTES];               // DATA/consens.cfg
     struct dev_node nodes[SETTINGS_NODES_MAX]; // n1 to n7, members or not
-    struct dev_node *victims[DEV_FAULTS]; // NULL: this fault is not injected
+    struct dev_node *victims[DEV_FAULTS];      // NULL: this fault is not injected
     // All faults are off for this long, then on, and so forth; 0: no faults.
     uint64_t phase_ms;
 };

@@ -67,7 +67,7 @@ static _Noreturn void run_child(struct dev_node *node, int output, const sigset_
     CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
     int code = server_run(&node->settings, RELEASE_VERSION);
     // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    exit(code == 0 && server_was_removed() ? DEV_EXIT_REMOVED : code);
+    exit(code);
 }
 
 bool dev_node_start(struct dev_node *node, const sigset_t *mask)
@@ -107,8 +107,13 @@ pid_t dev_start_member_command(char *config, char *word, char *name)
     if (pid != 0) {
         return pid;
     }
-    char *words[] = {(char[]){"consens"}, (char[]){"member"}, (char[]){"--config"},
-                     config, word, name, NULL};
+    char *words[] = {(char[]){"consens"},
+                     (char[]){"member"},
+                     (char[]){"--config"},
+                     config,
+                     word,
+                     name,
+                     NULL};
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
     // These are meant for another cluster. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)unsetenv("CONSENS_TOKEN");

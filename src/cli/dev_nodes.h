@@ -27,7 +27,7 @@ enum dev_origin { DEV_ABSENT, DEV_FOUNDER, DEV_ADDED, DEV_ADDED_REPLICA };
 
 struct dev_node {
     enum dev_origin origin;
-    bool is_joining;                // it was added in this run, and has not been ready yet
+    bool is_joining; // it was added in this run, and has not been ready yet
     char name[DEV_NODE_NAME_BYTES]; // n1
     uint32_t number;                // 1
     uint32_t port;                  // of HTTP

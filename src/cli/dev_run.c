@@ -321,7 +321,8 @@ static bool wants_input(const struct run *run)
 static void handle_input(struct run *run)
 {
     struct pollfd input = {.fd = STDIN_FILENO, .events = POLLIN};
-    for (int i = 0; i < COMMAND_BYTES && wants_input(run) && poll(&input, 1, 0) == 1; i++) {
+    for (int i = 0; i < COMMAND_BYTES && wants_input(run) && poll(&input, 1, 0) == 1;
+         i++) {
         char byte = '\n';
         run->is_input_closed = read(STDIN_FILENO, &byte, 1) != 1;
         if (byte == '\n') {
@@ -442,7 +443,8 @@ static void wait_for_event(struct run *run)
     uint64_t due_ms = run->state == STOPPING ? run->deadline_ms : run->due_ms;
     uint64_t wait_ms = due_ms > now_ms ? due_ms - now_ms : 0;
     uint64_t max_ms = is_any_joining(dev) ? PROBE_EVERY_MS : 1000;
-    (void)poll(polled, SETTINGS_NODES_MAX + 2, (int)(wait_ms < max_ms ? wait_ms : max_ms));
+    (void)poll(polled, SETTINGS_NODES_MAX + 2,
+               (int)(wait_ms < max_ms ? wait_ms : max_ms));
 }
 
 static void handle_signals(struct run *run)

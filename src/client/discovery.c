@@ -1,5 +1,6 @@
 #include "client/discovery.h"
 
+#include "api/ops.h"
 #include "wire/endpoints.h"
 
 #include <string.h>
@@ -134,7 +135,8 @@ static void learn(struct links *links,
 }
 
 /* A given endpoint that is in use decides which cluster is meant, as after a restore. */
-static void adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster)
+static void
+adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster)
 {
     discovery->cluster = cluster;
     discovery->generation = 0;

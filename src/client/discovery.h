@@ -16,7 +16,7 @@
 
 enum { DISCOVERY_ID = 2 }; // of its requests; smaller than the id of any call
 
-struct discovery {       // begins as all zeros, which is off
+struct discovery { // begins as all zeros, which is off
     bool is_on;
     bool is_busy;        // a call was sent since the last poll
     uint64_t polled_ms;  // the last poll, or the start

@@ -457,9 +457,9 @@ bool links_have_denial(const struct links *links)
             return false;
         }
         // A learned address may lead to another cluster, whose denial means nothing.
-        is_any = is_any || links->items[i].denial >= (links_is_learned(links, i)
-                                                          ? LINK_UNKNOWN_USER
-                                                          : LINK_DENIED);
+        is_any =
+            is_any || links->items[i].denial >=
+                          (links_is_learned(links, i) ? LINK_UNKNOWN_USER : LINK_DENIED);
     }
     return is_any;
 }

@@ -216,7 +216,8 @@ bool request_is_repeatable(const struct consens_request *request)
     bool is_once = op_takes(request_op(request), TAKES_GUARD) &&
                    request->delivery == CONSENS_EXACTLY_ONCE;
     return !request_is_write(request) || is_once || request_is_in_session(request) ||
-           request->base.command.once.bytes > 0 || op_changes_members(request_op(request));
+           request->base.command.once.bytes > 0 ||
+           op_changes_members(request_op(request));
 }
 
 /* ---- inspecting -------------------------------------------------------------------- */

@@ -23,8 +23,9 @@ void endpoints_write_report(const struct replica *replica, struct cs_buffer *out
     SEATS_FOREACH(seat, seats_of_members(replica))
     {
         const struct card *card = replica_card(replica, seat);
-        report.members[report.member_count++] = (struct member_ports){
-            .client = view_of_text(card->client), .secure = view_of_text(card->secure)};
+        report.members[report.member_count++] =
+            (struct member_ports){.client = view_of_text(card->client),
+                                  .secure = view_of_text(card->secure)};
     }
     endpoints_report_pack(out, &report);
 }

@@ -76,6 +76,42 @@ static void members_are_listed_in_columns(void **state)
     assert_memory_equal(run->out, MEMBERS, strlen(MEMBERS));
 }
 
+static const struct scratch_run *change(const char *word, enum cs_status status)
+{
+    static struct asking asking;
+    struct fake_node node = {0};
+    pthread_t thread;
+    fake_node_open(&node);
+    asking = (struct asking){
+        .main_function = cli_main,
+        .words = {"consens", "member", "--endpoints", node.endpoint, word, "ls"}};
+    assert_int_equal(pthread_create(&thread, NULL, ask, &asking), 0);
+    struct fake_call call = fake_node_take(&node);
+    assert_true(op_changes_members(call.request.command.op.number));
+    assert_true(view_is_text(call.request.command.op.key, "ls"));
+    fake_node_say(&node, &call, CS_UNKNOWN); // so the change is requested again
+    fake_call_fini(&call);
+    fake_node_serve(&node, status);
+    assert_int_equal(pthread_join(thread, NULL), 0);
+    fake_node_close(&node);
+    return &asking.run;
+}
+
+static void a_change_of_members_is_retried_and_has_its_exit_code(void **state)
+{
+    (void)state;
+    assert_int_equal(change("demote", CS_OK)->code, 0);
+    assert_int_equal(change("rm", CS_CHANGE_REFUSED)->code, 3);
+    assert_int_equal(change("promote", CS_NOT_FOUND)->code, 1);
+    const struct scratch_run *run = change("rm", CS_NOT_FOUND);
+    assert_int_equal(run->code, 0);
+    assert_non_null(strstr(run->out, "ls is not a member"));
+    run =
+        run_with("{\"members\":[{\"membership\":\"replica\"}]}", "member", "list", NULL);
+    assert_non_null(strstr(run->out, "MEMBERSHIP\n"));
+    assert_non_null(strstr(run->out, " replica\n"));
+}
+
 static void a_handover_prints_what_came_of_it(void **state)
 {
     (void)state;
@@ -166,6 +202,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(members_are_listed_in_columns),
+        cmocka_unit_test(a_change_of_members_is_retried_and_has_its_exit_code),
         cmocka_unit_test(a_handover_prints_what_came_of_it),
         cmocka_unit_test(a_status_has_the_disk_in_one_line),
         cmocka_unit_test(a_terminal_gets_the_summary_first_and_no_control_codes),

@@ -1,0 +1,216 @@
+/* A client with one given endpoint learns the others, and uses them only if they are members. */
+#include "base/clock.h"
+#include "unit/support/fake_node.h"
+#include "wire/endpoints.h"
+
+#include <consens/client.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+
+#include <cmocka.h>
+
+enum { NODES = 3, CLUSTER = 77, LIMIT_MS = 20 * 1000 };
+
+struct world {
+    struct fake_node nodes[NODES];
+    struct endpoints_report reports[NODES]; // without members: the node is too old
+    bool is_closed[NODES];
+    enum cs_status statuses[NODES]; // of gets
+    uint32_t polls[NODES];
+    uint32_t gets[NODES];
+    consens_client_t *client;
+};
+
+static struct world world;
+
+/* The node reports the nodes of the mask as the members. */
+static void report(uint32_t node, uint64_t generation, uint32_t mask)
+{
+    struct endpoints_report *out = &world.reports[node];
+    *out = (struct endpoints_report){.cluster = CLUSTER,
+                                     .generation = generation,
+                                     .is_ready = true};
+    for (uint32_t i = 0; i < NODES; i++) {
+        if ((mask >> i & 1u) != 0) {
+            out->members[out->member_count++].client =
+                view_of_text(world.nodes[i].endpoint);
+        }
+    }
+}
+
+static int open_world(void **state)
+{
+    (void)state;
+    world = (struct world){0};
+    for (uint32_t i = 0; i < NODES; i++) {
+        fake_node_open(&world.nodes[i]);
+        world.statuses[i] = CS_NOT_FOUND;
+    }
+    world.client = consens_client_new(world.nodes[0].endpoint, NULL, 0);
+    consens_client_set_discovery(world.client, true);
+    return 0;
+}
+
+static void close_node(uint32_t node)
+{
+    if (!world.is_closed[node]) {
+        fake_node_close(&world.nodes[node]);
+    }
+    world.is_closed[node] = true;
+}
+
+static int close_world(void **state)
+{
+    (void)state;
+    consens_client_destroy(&world.client);
+    for (uint32_t i = 0; i < NODES; i++) {
+        close_node(i);
+    }
+    return 0;
+}
+
+static void serve(uint32_t node)
+{
+    if (world.is_closed[node] || fake_node_is_quiet(&world.nodes[node], 1)) {
+        return;
+    }
+    struct fake_call call = fake_node_take(&world.nodes[node]);
+    struct cs_buffer packed = {0};
+    struct response reply = {.result.status = world.statuses[node]};
+    bool is_poll = call.request.command.op.number == OP_ENDPOINTS;
+    if (is_poll) {
+        endpoints_report_pack(&packed, &world.reports[node]);
+        reply.result = (struct key_result){
+            .status = world.reports[node].member_count > 0 ? CS_OK : CS_MALFORMED,
+            .has_value = true,
+            .value = view_of_buffer(&packed)};
+    }
+    (is_poll ? world.polls : world.gets)[node]++;
+    fake_node_answer(&world.nodes[node], &call, &reply);
+    buffer_fini(&packed);
+    fake_call_fini(&call);
+}
+
+static enum consens_code get(uint32_t timeout_ms)
+{
+    consens_request_t *request = consens_request_get("k", 1);
+    consens_request_set_timeout(request, timeout_ms);
+    consens_future_t *future = consens_send(world.client, request);
+    consens_request_destroy(&request);
+    for (uint32_t turn = 0; !consens_future_wait(future, 0); turn++) {
+        serve(turn % NODES);
+    }
+    enum consens_code code = consens_future_get(future)->code;
+    consens_future_destroy(&future);
+    return code;
+}
+
+/* Sends gets, none of which may fail, until the client has handled a further poll of the node. */
+static void await_poll(uint32_t node)
+{
+    uint32_t before = world.polls[node];
+    uint64_t until_ms = clock_now_ms() + LIMIT_MS;
+    while (world.polls[node] == before) {
+        assert_true(clock_now_ms() < until_ms);
+        assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    }
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+}
+
+static void every_member_is_replaced(void **state)
+{
+    (void)state;
+    report(0, 1, 3);
+    await_poll(0);
+    assert_int_equal(world.polls[1] + world.gets[1], 0);
+    report(1, 2, 6);
+    close_node(0);
+    await_poll(1);
+    report(1, 1, 2); // an older list changes nothing
+    await_poll(1);
+    report(2, 3, 4);
+    close_node(1);
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[2], 1);
+}
+
+static void another_cluster_and_a_joining_node_get_no_call(void **state)
+{
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        report(i, 1, 7);
+    }
+    world.reports[1].cluster = CLUSTER + 1;
+    world.reports[2].cluster = 0;
+    await_poll(0);
+    world.statuses[0] = CS_NO_LEADER;
+    for (int i = 0; i < 100 && (world.polls[1] == 0 || world.polls[2] == 0); i++) {
+        assert_int_not_equal(get(200), CONSENS_NOT_FOUND);
+    }
+    assert_true(world.polls[1] > 0 && world.polls[2] > 0);
+    assert_int_equal(world.gets[1] + world.gets[2], 0);
+    world.reports[2].cluster = CLUSTER;
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[1], 0);
+
+    consens_client_set_discovery(world.client, false);
+    world.statuses[0] = CS_NOT_FOUND;
+    world.gets[2] = 0;
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[2], 0);
+}
+
+static void the_given_endpoint_stays_although_no_member_has_it(void **state)
+{
+    (void)state;
+    report(0, 1, 6);
+    world.reports[0].members[2].client = view_of_text("nonsense");
+    world.reports[0].member_count = 3;
+    close_node(1);
+    await_poll(0);
+    world.statuses[0] = CS_NO_LEADER;
+    assert_int_not_equal(get(200), CONSENS_NOT_FOUND);
+    world.statuses[0] = CS_NOT_FOUND;
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[2], 0); // it does not know `endpoints`
+}
+
+static void an_earlier_release_is_asked_once(void **state)
+{
+    (void)state;
+    await_poll(0);
+    for (uint64_t until_ms = clock_now_ms() + 250; clock_now_ms() < until_ms;) {
+        assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    }
+    assert_int_equal(world.polls[0], 1);
+}
+
+static void a_report_may_have_further_fields_but_must_be_whole(void **state)
+{
+    (void)state;
+    static const uint8_t bytes[] = {0x95, 7,   3,    1,    0x91, 0x93,
+                                    0xa1, 'a', 0xa0, 0xc0, 0x90};
+    struct endpoints_report read;
+    assert_true(endpoints_report_unpack(view_of(bytes, sizeof bytes), &read));
+    assert_true(read.cluster == 7 && read.generation == 3 && read.member_count == 1);
+    assert_true(view_is_text(read.members[0].client, "a"));
+    for (size_t size = 0; size < sizeof bytes; size++) {
+        assert_false(endpoints_report_unpack(view_of(bytes, size), &read));
+    }
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(every_member_is_replaced),
+        TEST(another_cluster_and_a_joining_node_get_no_call),
+        TEST(the_given_endpoint_stays_although_no_member_has_it),
+        TEST(an_earlier_release_is_asked_once),
+        cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
