@@ -6,13 +6,13 @@
 void checkpoints_init(struct checkpoints *checkpoints,
                       uint32_t interval,
                       uint32_t seat,
-                      uint32_t member_count)
+                      uint32_t voters)
 {
     CHECK(interval > 0);
     *checkpoints = (struct checkpoints){
         .interval = interval,
         .seat = seat,
-        .quorum = paxos_quorum_accept(member_count),
+        .voters = voters,
     };
 }
 
@@ -43,7 +43,7 @@ static bool is_near(const struct checkpoints *checkpoints, cs_slot slot)
     return slot < checkpoints->applied + reach && slot + reach > checkpoints->applied;
 }
 
-/* Counts the other nodes that have reported this state. */
+/* Counts the other voters that have reported this state. A new member may have copied its state. */
 static uint32_t count_others(const struct checkpoints *checkpoints,
                              const struct checkpoint *row,
                              struct cs_digest state)
@@ -51,6 +51,7 @@ static uint32_t count_others(const struct checkpoints *checkpoints,
     uint32_t count = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         count += has_reported(row, seat) && seat != checkpoints->seat &&
+                 (checkpoints->voters >> seat & 1u) != 0 &&
                  field_same_digest(row->states[seat], state);
     }
     return count;
@@ -62,9 +63,11 @@ static bool is_outvoted(const struct checkpoints *checkpoints,
     if (count_others(checkpoints, row, row->states[checkpoints->seat]) > 0) {
         return false;
     }
+    uint32_t voter_count = (uint32_t)__builtin_popcount(checkpoints->voters);
+    uint32_t needed = voter_count > 1 ? paxos_quorum_accept(voter_count) : 2;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (has_reported(row, seat) &&
-            count_others(checkpoints, row, row->states[seat]) >= checkpoints->quorum) {
+            count_others(checkpoints, row, row->states[seat]) >= needed) {
             return true;
         }
     }
@@ -107,6 +110,14 @@ bool checkpoints_note(struct checkpoints *checkpoints,
     }
     note_differing(checkpoints, row);
     return is_outvoted(checkpoints, row);
+}
+
+void checkpoints_forget(struct checkpoints *checkpoints, uint32_t seat)
+{
+    checkpoints->differing[seat] = 0;
+    for (uint32_t i = 0; i < CHECKPOINTS_KEPT; i++) {
+        checkpoints->table[i].reported_mask &= ~(1u << seat);
+    }
 }
 
 cs_slot checkpoints_last(const struct checkpoints *checkpoints,

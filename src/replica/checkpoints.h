@@ -28,7 +28,7 @@ struct checkpoint {
 struct checkpoints {
     uint32_t interval;
     uint32_t seat;   // of this node
-    uint32_t quorum; // of the cluster
+    uint32_t voters; // mask; the caller keeps it up to date
     struct checkpoint table[CHECKPOINTS_KEPT];
     cs_slot applied; // this node's last checkpoint, or the slot that it loaded
     cs_slot differing[PAXOS_MEMBERS_MAX]; // by seat; 0: the states are equal
@@ -37,7 +37,7 @@ struct checkpoints {
 void checkpoints_init(struct checkpoints *checkpoints,
                       uint32_t interval,
                       uint32_t seat,
-                      uint32_t member_count);
+                      uint32_t voters);
 
 /* This node has loaded the state after a slot. */
 void checkpoints_begin(struct checkpoints *checkpoints, cs_slot slot);
@@ -46,13 +46,16 @@ bool checkpoints_has(const struct checkpoints *checkpoints, cs_slot slot);
 
 /*
  * Records a seat's digest after a checkpoint; slot 0 means that it has passed none yet. Returns
- * true if this node is outvoted: a quorum of other nodes agrees on a different state, and no other
- * node agrees with this one. So one faulty node cannot outvote another.
+ * true if this node is outvoted: a quorum of other voters, and at least two, agree on a different
+ * state, and no other voter agrees with this node. So one faulty node cannot outvote another.
  */
 bool checkpoints_note(struct checkpoints *checkpoints,
                       uint32_t seat,
                       cs_slot slot,
                       struct cs_digest state);
+
+/* Drops the digests of another seat. */
+void checkpoints_forget(struct checkpoints *checkpoints, uint32_t seat);
 
 /* This node's last checkpoint and its state there; 0: it has passed none yet. */
 cs_slot checkpoints_last(const struct checkpoints *checkpoints,

@@ -3,6 +3,7 @@
  * include/consens/paxos.h prescribes.
  */
 #include "base/check.h"
+#include "base/level.h"
 #include "replica/internal.h"
 
 /* The digest of the log's entry at a slot, whose payload must never be evicted. */
@@ -79,6 +80,18 @@ static void send_all(struct replica *replica)
     }
 }
 
+/* Resets all that was known about the directories that have left these seats. */
+static void forget_seats(struct replica *replica, uint32_t seats)
+{
+    for (uint32_t seat = 0; seats >> seat != 0; seat++) {
+        if (has_seat(seats, seat)) {
+            replica->saving.fetching_until_ms[seat] = 0;
+            reports_forget(replica, seat);
+            receiver_forget(replica, seat);
+        }
+    }
+}
+
 static void trace_and_halt(struct replica *replica)
 {
     const struct paxos_effects *effects = &replica->effects;
@@ -91,7 +104,7 @@ static void trace_and_halt(struct replica *replica)
 }
 
 void effects_step(struct replica *replica,
-                  const struct paxos_event *event,
+                  const struct paxos_event *given,
                   const struct event_payloads *payloads)
 {
     struct paxos_effects *effects = &replica->effects;
@@ -101,6 +114,10 @@ void effects_step(struct replica *replica,
     }
     cs_slot decided_before = replica->view.decided;
     cs_slot length_before = replica->view.length;
+    struct paxos_event completed = *given;
+    completed.is_switched = kv_level(replica->kv) >= LEVEL_MEMBERS;
+    completed.is_applying = replica->applied < decided_before;
+    const struct paxos_event *event = &completed;
     paxos_step(replica->core, event, effects);
     replica->view = paxos_view_of(replica->core);
     if (replica_hears_quorum(replica)) {
@@ -117,7 +134,7 @@ void effects_step(struct replica *replica,
     keep_payloads(replica, event, payloads);
     note_replaced(replica, length_before);
     persist(replica);
-    members_note_step(replica);
+    forget_seats(replica, members_note_step(replica, event));
     send_all(replica);
     apply_decided(replica);
     if (replica->halt != PAXOS_HALT_NONE) {
@@ -141,20 +158,32 @@ void effects_step(struct replica *replica,
     trace_and_halt(replica);
 }
 
-cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t seats)
+/* Completes the event with the entry for `batch`. */
+static cs_slot
+propose(struct replica *replica, struct cs_buffer *batch, struct paxos_event *event)
 {
     struct shared *owner = shared_take_buffer(batch);
     const struct cs_view payload = shared_view(owner);
     CHECK(payload.bytes <= LIMIT_ENTRY_BYTES);
-    const struct paxos_event event = {
-        .type = PAXOS_EVENT_PROPOSE,
-        .now_ms = replica->now_ms,
-        .waiting_seats = seats,
-        .entry = {.type = PAXOS_ENTRY_BATCH,
-                  .payload_bytes = (uint32_t)payload.bytes,
-                  .digest = wire_digest_payload(payload)},
-    };
-    effects_step(replica, &event, &(struct event_payloads){&payload, owner});
+    event->type = PAXOS_EVENT_PROPOSE;
+    event->now_ms = replica->now_ms;
+    event->entry = (struct paxos_entry){.type = PAXOS_ENTRY_BATCH,
+                                        .payload_bytes = (uint32_t)payload.bytes,
+                                        .digest = wire_digest_payload(payload)};
+    effects_step(replica, event, &(struct event_payloads){&payload, owner});
     shared_release(&owner);
     return replica->effects.proposed_slot;
+}
+
+cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t seats)
+{
+    return propose(replica, batch, &(struct paxos_event){.waiting_seats = seats});
+}
+
+cs_slot effects_propose_level(struct replica *replica, uint32_t level)
+{
+    struct cs_buffer payload = {0};
+    level_pack(&payload, level);
+    bool is_switch = level >= LEVEL_MEMBERS && !replica->view.is_switched;
+    return propose(replica, &payload, &(struct paxos_event){.is_switch = is_switch});
 }

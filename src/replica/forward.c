@@ -7,6 +7,7 @@
  *   - A leader accepts a frame only under the ballot that the frame names. Only one run of a
  *     process leads under a ballot (E7), so no later run accepts the frame again.
  *   - Within that run it accepts a frame only if it is newer than all earlier ones of the sender.
+ *     Once it has lost track of these, it ignores the seat's frames of all ballots so far.
  *   - It refuses a frame only if it sees it for the first time, and the frame's ballot is above
  *     this node's promise at its start. No earlier run can have led under such a ballot. Until the
  *     startup check has passed, that promise is unknown, because the disk may have gone back in
@@ -158,21 +159,33 @@ static bool is_well_formed(const struct wire_forward *forward, uint32_t *out_cou
 }
 
 /*
- * True once for each frame, and only during the sender's run that sent it. The core knows the boot
- * number of that run. It can be smaller than that of an old frame, if the member was replaced.
+ * True at most once for each frame, and only during the sender's run that sent it. The core knows
+ * the boot number of that run. It falls when the seat gets another contact, and an earlier contact
+ * may return (Z5) with frames that were seen before. A leader takes a new ballot whenever it loses
+ * a contact, so no frame that it could accept is ignored for that.
  */
 static bool is_new_frame(struct replica *replica, const struct wire_forward *forward)
 {
     struct origin_seen *seen = &replica->forwarding.seen[forward->from];
-    uint64_t boot = paxos_watermarks_of(replica->core)[forward->from].boot;
-    if (seen->boot != boot) {
-        *seen = (struct origin_seen){.boot = boot};
+    if (forward->boot != paxos_member_of(replica->core, forward->from).boot) {
+        return false;
     }
-    bool is_new = forward->boot == boot && forward->sequence > seen->sequence;
-    if (is_new) {
-        seen->sequence = forward->sequence;
+    if (forward->boot < seen->boot) {
+        seen->forgotten = seen->highest;
     }
-    return is_new;
+    if (forward->boot != seen->boot) {
+        seen->boot = forward->boot;
+        seen->sequence = 0;
+    }
+    if (forward->sequence <= seen->sequence ||
+        paxos_ballot_compare(forward->ballot, seen->forgotten) <= 0) {
+        return false;
+    }
+    seen->sequence = forward->sequence;
+    if (paxos_ballot_compare(forward->ballot, seen->highest) > 0) {
+        seen->highest = forward->ballot;
+    }
+    return true;
 }
 
 /* The status for commands that lack space. An earlier release does not know MEMORY_FULL. */

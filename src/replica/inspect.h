@@ -48,6 +48,7 @@ struct replica_settings {
     uint64_t snapshot_part_bytes; // sent to a peer in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
     uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
+    uint32_t level_max;           // the highest level that it proposes; 0: LEVEL_OWN
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);
@@ -120,7 +121,7 @@ struct state_limit {
     uint32_t seat;
 };
 
-/* The smallest limit among the nodes that are heard (S9). */
+/* The smallest limit among the voters that are heard (S9). */
 struct state_limit replica_state_limit(const struct replica *replica);
 
 /* ---- figures ---- */

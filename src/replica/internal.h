@@ -36,6 +36,8 @@ uint64_t proposals_next_batch_ms(const struct replica *replica);
 struct origin_seen { // the newest FORWARD frame of a seat
     uint64_t boot;
     uint64_t sequence;
+    struct paxos_ballot highest;   // in all frames of this seat that were new
+    struct paxos_ballot forgotten; // frames up to this ballot may have been seen before
 };
 
 struct forwarding {
@@ -68,7 +70,7 @@ struct log_repair {
     struct wal_fault fault; // the slots being searched for; first = 0: none
     struct search search;
     bool is_reading; // the log is being read for the state machine
-    bool was_behind; // replica_is_behind(), as last reported to the core
+    bool was_behind; // as last reported to the core
     struct paxos_entry
         entries[LIMIT_MESSAGE_ENTRIES]; // scratch: copies with their chains
 };
@@ -82,6 +84,8 @@ void log_repair_receive(struct replica *replica,
 /* `slice` is NULL if the log could not be read. */
 void log_repair_take_slice(struct replica *replica, const struct wal_slice *slice);
 void log_repair_tick(struct replica *replica);
+/* Tells the core whether the state machine is fit to lead (E5) or to get a vote (S9). */
+void log_repair_notify_core(struct replica *replica);
 /* Slots that the new snapshot covers need no repair. */
 void log_repair_note_compacted(struct replica *replica);
 
@@ -94,13 +98,15 @@ struct event_payloads {
 
 /* Passes an event to the core and carries out its effects. `payloads`: NULL without entries. */
 void effects_step(struct replica *replica,
-                  const struct paxos_event *event,
+                  const struct paxos_event *given,
                   const struct event_payloads *payloads);
 /*
  * Takes the memory of `batch`. Returns its slot, or 0 if the core accepts none now. `seats` wait
  * for the decision.
  */
 cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32_t seats);
+/* The same for a slot that raises the cluster level. */
+cs_slot effects_propose_level(struct replica *replica, uint32_t level);
 
 /* ---- serve.c: log slots for peers ---- */
 
@@ -201,6 +207,8 @@ struct receiver {
 void receiver_tick(struct replica *replica);
 void receiver_take_part(struct replica *replica, const struct wire_snapshot_part *part);
 void receiver_note_lost(struct replica *replica, uint32_t seat);
+/* The seat's directory has left, and its snapshot with it. */
+void receiver_forget(struct replica *replica, uint32_t seat);
 /* Takes the notices whose cookie is 0. */
 void receiver_take_notice(struct replica *replica, const struct snapshot_notice *notice);
 
@@ -323,6 +331,10 @@ void reports_init(struct replica *replica);
 void reports_note_slot(struct replica *replica);
 /* Sets the largest state that the disk allows. */
 void reports_set_disk(struct replica *replica, uint64_t bytes_max);
+/* The seat's directory has left, so its reports no longer count. */
+void reports_forget(struct replica *replica, uint32_t seat);
+/* True if this node has no vote, and with one its limit would stop the state from growing. */
+bool reports_is_too_small(const struct replica *replica);
 void reports_receive(struct replica *replica, const struct wire_report *report);
 /* Sends a report if one is due. */
 void reports_flush(struct replica *replica);
@@ -401,14 +413,32 @@ void output_note_watermarks(struct replica *replica);
 
 /* ---- members.c: names and addresses (Z9) ---- */
 
+struct contact {
+    struct paxos_route route;  // as last seen in the core
+    struct paxos_id directory; // of the member, which an applicant does not change
+    struct card applicant;     // of the last one for this seat
+    uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
+    // As last passed to the route callback; "": closed.
+    char name[CARD_NAME_BYTES];
+    char address[CARD_ADDRESS_BYTES];
+};
+
 struct members {
     struct address_book book;
-    bool is_routed;
+    bool is_stored; // the book has not changed since store_book()
+    struct contact contacts[PAXOS_MEMBERS_MAX];
+    struct cs_buffer cards; // scratch
 };
 
 void members_init(struct replica *replica);
-/* Call after a step of the core, before its messages are sent. */
-void members_note_step(struct replica *replica);
+void members_fini(struct members *members);
+/*
+ * Call after a step of the core, before its messages are sent. Returns the mask of the seats whose
+ * directory has left.
+ */
+uint32_t members_note_step(struct replica *replica, const struct paxos_event *event);
+/* The cards for a ROSTER. They are valid until the next call. */
+struct cs_view members_pack_cards(struct replica *replica);
 
 /* ---- the replica ---- */
 
@@ -467,6 +497,11 @@ static inline void set_halt(struct replica *replica, uint32_t reason, uint32_t p
 {
     replica->halt = reason;
     replica->halt_peer = peer;
+}
+
+static inline bool has_seat(uint32_t mask, uint32_t seat)
+{
+    return (mask >> seat & 1u) != 0;
 }
 
 /* True if a restore wrote the last snapshot (C9). */

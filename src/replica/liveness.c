@@ -49,7 +49,7 @@ void liveness_tick(struct replica *replica)
 {
     uint64_t stuck_ms = (uint64_t)STUCK_STALLS * replica->settings.core.stall_ms;
     replica->liveness.stuck_mask = 0;
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         struct voter_log *log = &replica->voter_logs[seat];
         cs_slot durable = paxos_member_of(replica->core, seat).durable;
         if (durable != log->durable || durable >= replica->view.decided ||

@@ -226,12 +226,13 @@ void log_repair_receive(struct replica *replica,
 
 /* ---- time ---- */
 
-static void notify_core(struct replica *replica)
+void log_repair_notify_core(struct replica *replica)
 {
     struct log_repair *repair = &replica->repair;
+    bool is_unfit = replica_is_behind(replica) || reports_is_too_small(replica);
     const struct paxos_event event = {.type = PAXOS_EVENT_BEHIND,
                                       .now_ms = replica->now_ms,
-                                      .is_behind = replica_is_behind(replica)};
+                                      .is_behind = is_unfit};
     if (event.is_behind != repair->was_behind) {
         repair->was_behind = event.is_behind;
         effects_step(replica, &event, NULL);
@@ -241,7 +242,7 @@ static void notify_core(struct replica *replica)
 void log_repair_tick(struct replica *replica)
 {
     struct log_repair *repair = &replica->repair;
-    notify_core(replica);
+    log_repair_notify_core(replica);
     // A node that has applied the slots, or has them in its backlog, does not need them.
     bool is_needed = is_searching(replica) &&
                      replica->applied + replica->backlog.count < repair->fault.first;

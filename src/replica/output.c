@@ -72,7 +72,7 @@ pack(struct replica *replica, const struct paxos_message *message, struct cs_buf
 {
     struct output *output = &replica->output;
     CHECK(message->to != replica->settings.core.seat);
-    CHECK(message->to < replica->settings.core.member_count);
+    CHECK(message->to < PAXOS_MEMBERS_MAX);
     CHECK(message->entry_count <= LIMIT_MESSAGE_ENTRIES);
     collect(replica, entries_follow(message) + 1, message->entry_count);
     for (uint32_t i = 0; i < message->entry_count; i++) {
@@ -81,9 +81,25 @@ pack(struct replica *replica, const struct paxos_message *message, struct cs_buf
     wire_pack_core(out, message, output->entries, output->views);
 }
 
+static void send_roster(struct replica *replica, const struct paxos_message *message)
+{
+    const struct replica_callbacks *callbacks = &replica->callbacks;
+    struct cs_buffer *frame = &replica->output.frame;
+    wire_pack_roster(frame, message, members_pack_cards(replica));
+    if (message->roster.is_reply == 0) {
+        output_send_frame(replica, message->to);
+    } else if (callbacks->reply_peer != NULL) {
+        callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
+    }
+}
+
 void output_send(struct replica *replica, const struct paxos_message *message)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
+    if (message->type == PAXOS_ROSTER) {
+        send_roster(replica, message);
+        return;
+    }
     pack(replica, message, &replica->output.frame);
     if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
         callbacks->send_urgent(callbacks->context, message->to,

@@ -120,11 +120,25 @@ static void propose_queue(struct replica *replica)
 static uint32_t find_common_level(const struct replica *replica)
 {
     uint32_t common = UINT32_MAX;
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
-        uint32_t level = paxos_member_of(replica->core, seat).level;
-        common = level < common ? level : common;
+    for (uint32_t seat = 0; replica->view.members >> seat != 0; seat++) {
+        if (has_seat(replica->view.members, seat)) {
+            uint32_t level = paxos_member_of(replica->core, seat).level;
+            common = level < common ? level : common;
+        }
     }
     return common;
+}
+
+/* The switch also needs a promise of every member (Z11). The levels below it do not wait. */
+static uint32_t find_next_level(const struct replica *replica)
+{
+    uint32_t level = find_common_level(replica);
+    uint32_t level_max = replica->settings.level_max;
+    if (level_max > 0 && level > level_max) {
+        level = level_max;
+    }
+    bool may_switch = replica->view.can_switch || replica->view.is_switched;
+    return level >= LEVEL_MEMBERS && !may_switch ? LEVEL_MEMBERS - 1 : level;
 }
 
 /* Release d24b885 cannot read an increase in the log, so LEVEL_FIRST applies once all report it. */
@@ -139,6 +153,10 @@ static void reach_first_level(struct replica *replica)
 bool replica_supports(const struct replica *replica, const struct command *command)
 {
     uint32_t level = kv_level(replica->kv);
+    // A node that has just joined knows of the switch before it has applied that slot.
+    if (replica->view.is_switched && level < LEVEL_MEMBERS) {
+        level = LEVEL_MEMBERS;
+    }
     return level >= LEVEL_OWN || level >= kv_level_needed(replica->kv, command);
 }
 
@@ -151,13 +169,11 @@ static void maybe_raise_level(struct replica *replica)
     if (!view->can_propose || is_in_flight || replica->applied < view->decided) {
         return;
     }
-    uint32_t level = find_common_level(replica);
+    uint32_t level = find_next_level(replica);
     if (level <= LEVEL_FIRST || level <= kv_level(replica->kv)) {
         return;
     }
-    struct cs_buffer payload = {0};
-    level_pack(&payload, level);
-    replica->levels.proposed_slot = effects_propose(replica, &payload, 0);
+    replica->levels.proposed_slot = effects_propose_level(replica, level);
 }
 
 /* ---- end of a turn ---- */

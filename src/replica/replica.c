@@ -70,11 +70,11 @@ struct replica *replica_new(const struct replica_settings *settings,
     if (settings->sessions_max > 0) {
         kv_limit_sessions(replica->kv, settings->sessions_max, settings->session_idle_ms);
     }
-    reports_init(replica);
     replica->saving.base = recovery->base;
     replica->saving.log_bytes = recovery->log_bytes;
     replica->saving.compacted = recovered->cut;
     make_core(replica, recovered);
+    reports_init(replica);
     return replica;
 }
 
@@ -91,6 +91,7 @@ void replica_destroy(struct replica **replica_slot)
     kv_destroy(&replica->kv);
     buffer_fini(&replica->saving.records);
     output_fini(&replica->output);
+    members_fini(&replica->members);
     free(replica->core_memory);
     free(replica);
     *replica_slot = NULL;
@@ -161,8 +162,7 @@ static bool is_for_us(const struct replica *replica,
     struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
     bool has_cluster = own.high != 0 || own.low != 0;
     return has_cluster && field_same_id(cluster_id, own) &&
-           to == replica->settings.core.seat && from != to &&
-           from < replica->settings.core.member_count;
+           to == replica->settings.core.seat && has_seat(replica->view.peers, from);
 }
 
 static void receive_core(struct replica *replica, struct shared *owner)
@@ -428,6 +428,9 @@ void replica_flush_background(struct replica *replica, bool is_busy)
     saves_flush(replica, is_busy);
     space_flush(replica);
     reports_flush(replica);
+    if (!has_seat(replica->view.voters, replica->settings.core.seat)) {
+        log_repair_notify_core(replica); // before the leader promotes this node
+    }
 }
 
 uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)

@@ -23,7 +23,7 @@ void reports_init(struct replica *replica)
     struct reports *reports = &replica->reports;
     uint32_t slots = settings->checkpoint_slots;
     checkpoints_init(&reports->checkpoints, slots > 0 ? slots : CHECKPOINT_SLOTS,
-                     settings->core.seat, settings->core.member_count);
+                     settings->core.seat, replica->view.voters);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         reports->limits[seat].bytes_max = UINT64_MAX;
     }
@@ -38,6 +38,21 @@ void reports_set_disk(struct replica *replica, uint64_t bytes_max)
     limit->bytes_max = limit->is_for_disk ? bytes_max : memory_max;
 }
 
+void reports_forget(struct replica *replica, uint32_t seat)
+{
+    struct reports *reports = &replica->reports;
+    checkpoints_forget(&reports->checkpoints, seat);
+    reports->limits[seat] = (struct state_limit){.bytes_max = UINT64_MAX};
+    reports->reported_mask &= ~(1u << seat);
+}
+
+bool reports_is_too_small(const struct replica *replica)
+{
+    uint32_t own = replica->settings.core.seat;
+    return !has_seat(replica->view.voters, own) &&
+           kv_bytes(replica->kv) > replica->reports.limits[own].bytes_max;
+}
+
 /* Reports to the other nodes first, so that they can name this one. */
 static void halt_outvoted(struct replica *replica, uint32_t peer)
 {
@@ -49,6 +64,7 @@ void reports_note_slot(struct replica *replica)
 {
     struct checkpoints *checkpoints = &replica->reports.checkpoints;
     uint32_t own = replica->settings.core.seat;
+    checkpoints->voters = replica->view.voters;
     if (checkpoints_has(checkpoints, replica->applied) &&
         checkpoints_note(checkpoints, own, replica->applied, kv_digest(replica->kv))) {
         halt_outvoted(replica, own);
@@ -62,6 +78,7 @@ void reports_receive(struct replica *replica, const struct wire_report *report)
         .bytes_max = report->bytes_max,
         .is_for_disk = report->is_for_disk != 0,
     };
+    reports->checkpoints.voters = replica->view.voters;
     if (checkpoints_note(&reports->checkpoints, report->from, report->slot,
                          report->state)) {
         halt_outvoted(replica, report->from);
@@ -91,7 +108,7 @@ static void send_to_all(struct replica *replica, struct wire_report *report)
 {
     uint32_t others = others_mask(replica);
     replica->reports.reported_mask = 0;
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         // An earlier release would refuse the frame and warn of it.
         if ((others >> seat & 1u) != 0 &&
             paxos_member_of(replica->core, seat).has_snapshots) {
@@ -110,7 +127,7 @@ void reports_flush(struct replica *replica)
     uint32_t own = replica->settings.core.seat;
     struct wire_report report = {.from = own, .cluster_id = config->cluster_id};
     report.slot = checkpoints_last(&reports->checkpoints, &report.state);
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if ((replica->view.heard_mask >> seat & 1u) != 0) {
             reports->heard_ms[seat] = replica->now_ms;
         }
@@ -143,18 +160,23 @@ uint32_t replica_differing(const struct replica *replica)
 struct state_limit replica_state_limit(const struct replica *replica)
 {
     const struct state_limit *limits = replica->reports.limits;
-    uint32_t smallest = replica->settings.core.seat;
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+    uint32_t own = replica->settings.core.seat;
+    struct state_limit smallest = {.bytes_max = UINT64_MAX, .seat = own};
+    if (has_seat(replica->view.voters, own)) {
+        smallest = limits[own];
+        smallest.seat = own;
+    }
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         bool is_heard = (replica->view.heard_mask >> seat & 1u) != 0;
         // Otherwise the state could outgrow a volume while its node restarts (S10).
         is_heard =
             is_heard || (limits[seat].is_for_disk &&
                          replica->now_ms < replica->reports.heard_ms[seat] + RESTART_MS);
-        if (is_heard && limits[seat].bytes_max < limits[smallest].bytes_max) {
-            smallest = seat;
+        if (is_heard && has_seat(replica->view.voters, seat) &&
+            limits[seat].bytes_max < smallest.bytes_max) {
+            smallest = limits[seat];
+            smallest.seat = seat;
         }
     }
-    struct state_limit limit = limits[smallest];
-    limit.seat = smallest;
-    return limit;
+    return smallest;
 }

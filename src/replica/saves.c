@@ -272,7 +272,7 @@ static bool is_awaited(const struct replica *replica)
     if (saving->is_hurried || space_ends_holds(replica) || is_too_long) {
         return false;
     }
-    for (uint32_t seat = 0; seat < replica->settings.core.member_count; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (replica->now_ms < saving->fetching_until_ms[seat] &&
             paxos_member_of(replica->core, seat).decided < saving->head.slot) {
             return true;

@@ -56,10 +56,9 @@ static void ask(struct replica *replica)
 static uint32_t choose_seat(const struct replica *replica)
 {
     const struct receiver *receiver = &replica->receiver;
-    uint32_t count = replica->settings.core.member_count;
     uint32_t chosen = NO_SEAT;
-    for (uint32_t i = 1; i <= count; i++) {
-        uint32_t seat = (receiver->seat + i) % count;
+    for (uint32_t i = 1; i <= PAXOS_MEMBERS_MAX; i++) {
+        uint32_t seat = (receiver->seat + i) % PAXOS_MEMBERS_MAX;
         const struct paxos_member member = paxos_member_of(replica->core, seat);
         bool is_out = seat == replica->settings.core.seat ||
                       (receiver->asked_seats >> seat & 1u) != 0 ||
@@ -205,6 +204,15 @@ void receiver_note_lost(struct replica *replica, uint32_t seat)
     if (replica->receiver.stage == RECEIVE_ASKING && replica->receiver.seat == seat) {
         ask_next(replica);
     }
+}
+
+void receiver_forget(struct replica *replica, uint32_t seat)
+{
+    struct receiver *receiver = &replica->receiver;
+    if (receiver->stage == RECEIVE_ASKING && receiver->slot_seat == seat) {
+        receiver->slot = 0;
+    }
+    receiver_note_lost(replica, seat);
 }
 
 /*

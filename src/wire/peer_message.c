@@ -5,8 +5,10 @@
  *   array    version kind then, by kind:
  *
  *   CORE     type from to epoch cluster_id(2) from_incarnation(2) to_incarnation(2) boot
- *            ballot(3) field... entry...      fields: by type, see the tables below
+ *            ballot(3) field... entry...      fields: by type, see core_fields.c
  *     entry  time_ms type digest(2) payload   only in ACCEPT_SYNC, ACCEPT and ENTRIES
+ *            A ROSTER ends with its cards: one bin, see card.c
+ *   CORE_CHANGED   the same, with the rest of the message's Config before the entries
  *   FORWARD  from to cluster_id(2) boot sequence ballot(3) batch
  *   REFUSED  from to cluster_id(2) boot sequence status request_id...
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
@@ -20,21 +22,23 @@
  * A frame is valid if and only if the trailer matches; version and kind are known; the array has
  * exactly the length for its kind and type, with at most LIMIT_MESSAGE_ENTRIES entries and
  * WIRE_FORWARD_COMMANDS_MAX request ids; each field is within the range of its table row; each
- * encoding is minimal; nothing follows; each payload matches its entry's digest; and a REFUSED
- * status means "not applied".
+ * encoding is minimal; nothing follows; each payload matches its entry's digest; a REFUSED status
+ * means "not applied"; the generation in a CORE_CHANGED is above 0; and a ROSTER has at most
+ * PAXOS_MEMBERS_MAX cards, all valid.
  */
 #include "wire/peer_message.h"
 
 #include "base/check.h"
 #include "base/digest.h"
-#include "wire/fields.h"
+#include "wire/card.h"
+#include "wire/core_fields.h"
 
 enum {
     TRAILER_BYTES = 8,
     FRAME_FIELDS = 2, // version, kind
     ENTRY_FIELDS = 5,
     FIXED_ENTRY_BYTES_MAX = 9 + 1 + 9 + 9 + 5,
-    FIXED_FRAME_BYTES_MAX = 2048, // without entries; PREPARE_MEMBERS is the longest
+    FIXED_FRAME_BYTES_MAX = 2048, // without entries and cards
 };
 
 _Static_assert(LIMIT_MESSAGE_BYTES + LIMIT_MESSAGE_ENTRIES * FIXED_ENTRY_BYTES_MAX +
@@ -51,127 +55,6 @@ _Static_assert(WIRE_FORWARD_COMMANDS_MAX * 9 + FIXED_FRAME_BYTES_MAX <= LIMIT_FR
 /* ---- tables ------------------------------------------------------------------------ */
 
 // clang-format off
-// A member cannot be parenthesized. NOLINTBEGIN(bugprone-macro-parentheses)
-#define MEMBER(i)      U32(form.config.node[i]), PAIR(form.config.incarnation[i])
-#define NAMED(config, i) \
-    U32(config.node[i]), U32(config.named[i]), PAIR(config.incarnation[i])
-#define CONFIG(config) \
-    PAIR(config.cluster_id), U32(config.epoch), COUNT(config.member_count), \
-    FLAG(config.started), NAMED(config, 0), NAMED(config, 1), NAMED(config, 2), \
-    NAMED(config, 3), NAMED(config, 4), NAMED(config, 5), NAMED(config, 6)
-#define MASK(member)   {AT(member), 4, (1U << PAXOS_MEMBERS_MAX) - 1}
-#define CHANGED(config) \
-    CONFIG(config), U32(config.generation), MASK(config.vacant), MASK(config.learners), \
-    MASK(config.replicas), U64(config.founders), U64(config.name[0]), U64(config.name[1]), \
-    U64(config.name[2]), U64(config.name[3]), U64(config.name[4]), U64(config.name[5]), \
-    U64(config.name[6])
-// NOLINTEND(bugprone-macro-parentheses)
-
-#define OWNER struct paxos_message
-
-static const struct field HEADER[] = {
-    SEAT(from), SEAT(to), U32(epoch), PAIR(cluster_id), PAIR(from_incarnation),
-    PAIR(to_incarnation), U64(boot), BALLOT(ballot),
-};
-
-static const struct field HELLO[] = {
-    SEAT(hello.author), FLAG(hello.relayed), PAIR(hello.incarnation),
-    PAIR(hello.cluster_id), U64(hello.boot), U64(hello.nonce), U64(hello.block),
-    BALLOT(hello.promised),
-};
-
-static const struct field HELLO_REPLY[] = {
-    SEAT(hello_reply.author), SEAT(hello_reply.about),
-    PAIR(hello_reply.author_incarnation), PAIR(hello_reply.author_cluster_id),
-    U64(hello_reply.about_boot), U64(hello_reply.about_nonce),
-    U64(hello_reply.seen.boot), U64(hello_reply.seen.block),
-    BALLOT(hello_reply.seen.promised), U64(hello_reply.twin_nonce),
-    PAIR(hello_reply.known_incarnation),
-};
-
-_Static_assert(PAXOS_MEMBERS_MAX == 7, "Configs list every seat");
-
-static const struct field FORM[] = {
-    PAIR(form.config.cluster_id), U32(form.config.epoch), COUNT(form.config.member_count),
-    FLAG(form.config.started), MEMBER(0), MEMBER(1), MEMBER(2), MEMBER(3), MEMBER(4),
-    MEMBER(5), MEMBER(6), U64(form.nonce),
-};
-
-static const struct field HEARTBEAT[] = {U64(heartbeat.round)};
-
-static const struct field HEARTBEAT_REPLY[] = {
-    U64(heartbeat_reply.round), BALLOT(heartbeat_reply.my_ballot),
-    BALLOT(heartbeat_reply.leader), BALLOT(heartbeat_reply.promised),
-    SLOT(heartbeat_reply.durable), SLOT(heartbeat_reply.decided),
-    PAIR(heartbeat_reply.decided_chain), U64(heartbeat_reply.block),
-    FLAG(heartbeat_reply.happy), FLAG(heartbeat_reply.gated),
-    U32(heartbeat_reply.disk_us), FLAG(heartbeat_reply.abstains),
-};
-
-static const struct field PREPARE[] = {
-    SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
-};
-
-static const struct field PROMISE[] = {
-    BALLOT(promise.accepted), SLOT(promise.length), PAIR(promise.length_chain),
-    SLOT(promise.decided), PAIR(promise.decided_chain), FLAG(promise.abstains),
-};
-
-static const struct field NACK[] = {BALLOT(nack.promised), BALLOT(nack.leader)};
-
-static const struct field ACCEPT_SYNC[] = {
-    U64(accept_sync.stream), SLOT(accept_sync.from), PAIR(accept_sync.from_chain),
-    SLOT(accept_sync.sync_length), PAIR(accept_sync.sync_chain),
-    SLOT(accept_sync.decided), FLAG(accept_sync.more),
-};
-
-static const struct field ACCEPT[] = {
-    U64(accept.stream), U64(accept.sequence), SLOT(accept.previous),
-    PAIR(accept.previous_chain), SLOT(accept.decided), U64(accept.read_round),
-};
-
-static const struct field ACCEPTED[] = {
-    U64(accepted.stream), SLOT(accepted.durable), U64(accepted.read_round),
-    SLOT(accepted.decided),
-};
-
-static const struct field ROUND_ACK[] = {U64(round_ack.read_round)};
-
-static const struct field READ[] = {U64(read.boot), U64(read.counter), SLOT(read.slot)};
-
-static const struct field FETCH[] = {SLOT(fetch.first), SLOT(fetch.last),
-                                     FLAG(fetch.for_repair)};
-
-static const struct field ENTRIES[] = {
-    SLOT(log.from), PAIR(log.from_chain), SLOT(log.decided),
-};
-
-static const struct field OFFER[] = {SLOT(offer.slot), PAIR(offer.chain)};
-
-static const struct field HANDOVER[] = {SEAT(handover.target)};
-
-static const struct field PREPARE_MEMBERS[] = {
-    SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
-    CONFIG(prepare.config),
-};
-
-static const struct field MEMBERS[] = {
-    CONFIG(members.config), FLAG(members.config.is_guest), U64(members.asks),
-    U64(members.answers),
-};
-
-static const struct field ROSTER[] = {
-    CHANGED(roster.config), FLAG(roster.config.is_guest), U64(roster.name),
-    MASK(roster.answering), FLAG(roster.is_settled), FLAG(roster.is_reply),
-    FLAG(roster.joins), FLAG(roster.is_replica),
-};
-
-static const struct field CHANGE[] = {
-    U64(change.id), U64(change.name), U32(change.kind), U32(change.verdict),
-    COUNT(change.about),
-};
-
-#undef OWNER
 #define OWNER struct wire_forward
 
 static const struct field FORWARD[] = {
@@ -210,41 +93,11 @@ static const struct field REPORT[] = {
 
 #undef OWNER
 
-static const struct fields HEADER_FIELDS = FIELDS_OF(HEADER);
 static const struct fields FORWARD_FIELDS = FIELDS_OF(FORWARD);
 static const struct fields REFUSED_FIELDS = FIELDS_OF(REFUSED);
 static const struct fields SNAPSHOT_ASK_FIELDS = FIELDS_OF(SNAPSHOT_ASK);
 static const struct fields SNAPSHOT_PART_FIELDS = FIELDS_OF(SNAPSHOT_PART);
 static const struct fields REPORT_FIELDS = FIELDS_OF(REPORT);
-
-static const struct fields FIELDS_BY_TYPE[PAXOS_MESSAGE_TYPES] = {
-    [PAXOS_HELLO] = FIELDS_OF(HELLO),
-    [PAXOS_HELLO_REPLY] = FIELDS_OF(HELLO_REPLY),
-    [PAXOS_FORM] = FIELDS_OF(FORM),
-    [PAXOS_FORM_REPLY] = FIELDS_OF(FORM),
-    [PAXOS_START] = FIELDS_OF(FORM),
-    [PAXOS_HEARTBEAT] = FIELDS_OF(HEARTBEAT),
-    [PAXOS_HEARTBEAT_REPLY] = FIELDS_OF(HEARTBEAT_REPLY),
-    [PAXOS_PREPARE] = FIELDS_OF(PREPARE),
-    [PAXOS_PROMISE] = FIELDS_OF(PROMISE),
-    [PAXOS_NACK] = FIELDS_OF(NACK),
-    [PAXOS_PREPARE_REQUEST] = {NULL, 0},
-    [PAXOS_ACCEPT_SYNC] = FIELDS_OF(ACCEPT_SYNC),
-    [PAXOS_ACCEPT] = FIELDS_OF(ACCEPT),
-    [PAXOS_ACCEPTED] = FIELDS_OF(ACCEPTED),
-    [PAXOS_ROUND_ACK] = FIELDS_OF(ROUND_ACK),
-    [PAXOS_READ] = FIELDS_OF(READ),
-    [PAXOS_READ_REPLY] = FIELDS_OF(READ),
-    [PAXOS_FETCH] = FIELDS_OF(FETCH),
-    [PAXOS_ENTRIES] = FIELDS_OF(ENTRIES),
-    [PAXOS_HANDOVER] = FIELDS_OF(HANDOVER),
-    [PAXOS_PREPARE_MEMBERS] = FIELDS_OF(PREPARE_MEMBERS),
-    [PAXOS_MEMBERS] = FIELDS_OF(MEMBERS),
-    [PAXOS_OFFER] = FIELDS_OF(OFFER),
-    [PAXOS_ROSTER] = FIELDS_OF(ROSTER),
-    [PAXOS_CHANGE] = FIELDS_OF(CHANGE),
-    [PAXOS_CHANGE_REPLY] = FIELDS_OF(CHANGE),
-};
 
 /* ---- packing ----------------------------------------------------------------------- */
 
@@ -296,23 +149,51 @@ static void finish_frame(struct cs_buffer *out)
     CHECK(out->bytes <= LIMIT_FRAME_BYTES);
 }
 
+/* Packs the message's fields. `more` elements will follow them. */
+static void
+start_core(struct cs_buffer *out, const struct paxos_message *message, size_t more)
+{
+    CHECK(message->type >= 1 && message->type < PAXOS_MESSAGE_TYPES);
+    bool is_changed = core_fields_has_change(message);
+    struct fields header = core_fields_of_header();
+    struct fields fields = core_fields_of_type(message->type);
+    struct fields rest =
+        is_changed ? core_fields_of_change(message->type) : (struct fields){0};
+    start_frame(out, is_changed ? WIRE_CORE_CHANGED : WIRE_CORE,
+                1 + header.count + fields.count + rest.count + more);
+    msgpack_packer packer = writer_over(out);
+    writer_put_u64(&packer, message->type);
+    fields_put(&packer, header, message);
+    fields_put(&packer, fields, message);
+    fields_put(&packer, rest, message);
+}
+
+void wire_pack_roster(struct cs_buffer *out,
+                      const struct paxos_message *message,
+                      struct cs_view cards)
+{
+    CHECK(message->type == PAXOS_ROSTER);
+    start_core(out, message, 1);
+    msgpack_packer packer = writer_over(out);
+    writer_put_bytes(&packer, cards);
+    finish_frame(out);
+}
+
 void wire_pack_core(struct cs_buffer *out,
                     const struct paxos_message *message,
                     const struct paxos_entry *entries,
                     const struct cs_view *payloads)
 {
-    CHECK(message->type >= 1 && message->type < PAXOS_MESSAGE_TYPES);
     CHECK(message->entry_count <= LIMIT_MESSAGE_ENTRIES);
     cs_slot after = 0;
     bool has_entries = entries_follow(message, &after);
     CHECK(has_entries || message->entry_count == 0);
-    struct fields fields = FIELDS_BY_TYPE[message->type];
-    size_t entry_fields = (size_t)message->entry_count * ENTRY_FIELDS;
-    start_frame(out, WIRE_CORE, 1 + HEADER_FIELDS.count + fields.count + entry_fields);
+    if (message->type == PAXOS_ROSTER) {
+        wire_pack_roster(out, message, view_of_text(""));
+        return;
+    }
+    start_core(out, message, (size_t)message->entry_count * ENTRY_FIELDS);
     msgpack_packer packer = writer_over(out);
-    writer_put_u64(&packer, message->type);
-    fields_put(&packer, HEADER_FIELDS, message);
-    fields_put(&packer, fields, message);
     for (uint32_t i = 0; i < message->entry_count; i++) {
         CHECK(entries[i].slot == after + 1 + i);
         pack_entry(&packer, &entries[i], payloads[i]);
@@ -429,9 +310,20 @@ static enum wire_status take_entries(struct reader *reader, struct wire_frame *f
     return WIRE_OK;
 }
 
+static bool take_cards(struct reader *reader, struct cs_view *out_cards)
+{
+    *out_cards = reader_take_bytes(reader, LIMIT_FRAME_BYTES);
+    struct reader cards = reader_over(*out_cards, true);
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && !reader_end(&cards); i++) {
+        struct card card;
+        card_take(&cards, &card);
+    }
+    return reader_end(&cards);
+}
+
 /* `left` is the number of remaining array elements. */
 static enum wire_status
-unpack_core(struct reader *reader, size_t left, struct wire_frame *frame)
+unpack_core(struct reader *reader, uint64_t kind, size_t left, struct wire_frame *frame)
 {
     struct paxos_message *message = &frame->core;
     memset(message, 0, sizeof(*message));
@@ -440,15 +332,25 @@ unpack_core(struct reader *reader, size_t left, struct wire_frame *frame)
     if (message->type == 0) {
         return WIRE_MALFORMED;
     }
-    struct fields fields = FIELDS_BY_TYPE[message->type];
-    size_t fixed = 1 + HEADER_FIELDS.count + fields.count;
+    bool is_changed = kind == WIRE_CORE_CHANGED;
+    bool has_cards = message->type == PAXOS_ROSTER;
+    struct fields header = core_fields_of_header();
+    struct fields fields = core_fields_of_type(message->type);
+    struct fields rest =
+        is_changed ? core_fields_of_change(message->type) : (struct fields){0};
+    size_t fixed = 1 + header.count + fields.count + rest.count + (has_cards ? 1 : 0);
     if (left < fixed || (left - fixed) % ENTRY_FIELDS != 0 ||
         (left - fixed) / ENTRY_FIELDS > LIMIT_MESSAGE_ENTRIES) {
         return WIRE_MALFORMED;
     }
     message->entry_count = (uint32_t)((left - fixed) / ENTRY_FIELDS);
-    fields_take(reader, HEADER_FIELDS, message);
+    fields_take(reader, header, message);
     fields_take(reader, fields, message);
+    fields_take(reader, rest, message);
+    if ((is_changed && !core_fields_has_change(message)) ||
+        (has_cards && !take_cards(reader, &frame->cards))) {
+        return WIRE_MALFORMED;
+    }
     return reader->has_failed ? WIRE_MALFORMED : take_entries(reader, frame);
 }
 
@@ -516,8 +418,9 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     size_t left = count - FRAME_FIELDS;
     switch (kind) {
     case WIRE_CORE:
+    case WIRE_CORE_CHANGED:
         frame->kind = WIRE_CORE;
-        return unpack_core(reader, left, frame);
+        return unpack_core(reader, kind, left, frame);
     case WIRE_FORWARD:
         frame->kind = WIRE_FORWARD;
         return unpack_forward(reader, left, &frame->forward);
@@ -556,7 +459,8 @@ bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat)
     struct reader reader = reader_over(bytes, true);
     (void)reader_take_array(&reader, FRAME_FIELDS, UINT32_MAX);
     uint64_t version = reader_take_u64(&reader, UINT64_MAX);
-    if (reader_take_u64(&reader, UINT64_MAX) == WIRE_CORE) {
+    uint64_t kind = reader_take_u64(&reader, UINT64_MAX);
+    if (kind == WIRE_CORE || kind == WIRE_CORE_CHANGED) {
         (void)reader_take_u64(&reader, UINT64_MAX); // the message's type
     }
     *out_seat = (uint32_t)reader_take_u64(&reader, UINT32_MAX);

@@ -47,6 +47,7 @@ enum wire_kind {
     WIRE_SNAPSHOT_ASK, // unknown to earlier releases, as are the following kinds
     WIRE_SNAPSHOT_PART,
     WIRE_REPORT,
+    WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
 };
 
 /*
@@ -115,6 +116,7 @@ struct wire_frame {
     struct paxos_message core; // core.entries points into entries[]
     struct paxos_entry entries[LIMIT_MESSAGE_ENTRIES];
     struct cs_view payloads[LIMIT_MESSAGE_ENTRIES]; // point into the frame's bytes
+    struct cs_view cards; // of a ROSTER, for card_take(): the sender's own comes first
     struct wire_forward forward;
     struct wire_refused refused;
     struct wire_snapshot_ask snapshot_ask;
@@ -130,6 +132,10 @@ void wire_pack_core(struct cs_buffer *out,
                     const struct paxos_message *message,
                     const struct paxos_entry *entries,
                     const struct cs_view *payloads);
+/* wire_pack_core() would pack it without cards. They come from card_pack(). */
+void wire_pack_roster(struct cs_buffer *out,
+                      const struct paxos_message *message,
+                      struct cs_view cards);
 void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward);
 void wire_pack_refused(struct cs_buffer *out, const struct wire_refused *refused);
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask);

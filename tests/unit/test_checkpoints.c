@@ -14,7 +14,7 @@ static struct checkpoints checkpoints;
 
 static void begin(uint32_t member_count)
 {
-    checkpoints_init(&checkpoints, INTERVAL, 0, member_count);
+    checkpoints_init(&checkpoints, INTERVAL, 0, (1u << member_count) - 1);
 }
 
 static bool note(uint32_t seat, cs_slot slot, uint64_t state)
