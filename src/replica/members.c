@@ -94,7 +94,8 @@ static void offer_card(struct members *members,
     bool is_better = is_authentic(card, route)
                          ? !is_authentic(held, route) || card->boot > held->boot
                          : is_of_cluster && !route->is_applicant &&
-                               has_name(card, route->name) && !has_name(held, route->name);
+                               has_name(card, route->name) &&
+                               !has_name(held, route->name);
     if (is_better && route->is_applicant) {
         contact->applicant = *card;
     } else if (is_better) {
@@ -143,7 +144,8 @@ static bool follow_core(struct replica *replica, uint32_t seat)
     if (route.name == contact->route.name &&
         route.is_applicant == contact->route.is_applicant &&
         field_same_id(route.incarnation, contact->route.incarnation)) {
-        bool is_over = contact->farewell_ms != 0 && replica->now_ms >= contact->farewell_ms;
+        bool is_over =
+            contact->farewell_ms != 0 && replica->now_ms >= contact->farewell_ms;
         contact->farewell_ms = is_over ? 0 : contact->farewell_ms;
         return is_over;
     }
@@ -189,7 +191,7 @@ static bool has_left(struct contact *contact)
     return !is_none(before) && !field_same_id(before, contact->directory);
 }
 
-/* The steps of each write and read. They change no contact. */
+/* The steps of each write and read. If a timer changes a contact in one, a later step sees that. */
 static bool is_routine(const struct paxos_event *event)
 {
     if (event->type == PAXOS_EVENT_MESSAGE) {

@@ -172,7 +172,8 @@ static const struct {
     [PAXOS_PREPARE_MEMBERS] = {FIELDS_OF(PREPARE_REST), AT(prepare.config.generation)},
     [PAXOS_MEMBERS] = {FIELDS_OF(MEMBERS_REST), AT(members.config.generation)},
     [PAXOS_PROMISE] = {FIELDS_OF(PROMISE_REST), AT(promise.config.generation)},
-    [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST), AT(accept_sync.config.generation)},
+    [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST),
+                           AT(accept_sync.config.generation)},
 };
 
 struct fields core_fields_of_header(void)

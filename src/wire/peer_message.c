@@ -460,8 +460,9 @@ bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat)
     (void)reader_take_array(&reader, FRAME_FIELDS, UINT32_MAX);
     uint64_t version = reader_take_u64(&reader, UINT64_MAX);
     uint64_t kind = reader_take_u64(&reader, UINT64_MAX);
-    if (kind == WIRE_CORE || kind == WIRE_CORE_CHANGED) {
-        (void)reader_take_u64(&reader, UINT64_MAX); // the message's type
+    bool is_core = kind == WIRE_CORE || kind == WIRE_CORE_CHANGED;
+    if (is_core && reader_take_u64(&reader, UINT64_MAX) == PAXOS_ROSTER) {
+        return false;
     }
     *out_seat = (uint32_t)reader_take_u64(&reader, UINT32_MAX);
     return !reader.has_failed && version == WIRE_VERSION;

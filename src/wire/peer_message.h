@@ -151,8 +151,8 @@ void wire_pack_report(struct cs_buffer *out, const struct wire_report *report);
 enum wire_status wire_unpack(struct cs_view bytes, struct wire_frame *out_frame);
 
 /*
- * Reads only the seat that the frame names as its sender. Returns false if it names none, in which
- * case wire_unpack() fails too.
+ * Reads only the seat that the frame names as its sender. Returns false for a ROSTER, which any
+ * node may send (Z5), and if it names none, in which case wire_unpack() fails too.
  */
 bool wire_read_sender(struct cs_view bytes, uint32_t *out_seat);
 
