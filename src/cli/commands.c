@@ -27,15 +27,20 @@ static const struct cli_command COMMANDS[] = {
       "  --config FILE       configuration file (or CONSENS_CONFIG)\n"
       "  --node NAME         the name of this node in that file (or CONSENS_NODE).\n"
       "                      Default: the node with this machine's name or address\n"
-      "  --data DIR          data directory (or CONSENS_DATA); DIR/NAME if the file\n"
-      "                      lists nodes. Default: ./consens-data\n"
+      "  --http HOST:PORT    with --node: the address of a node that no file lists\n"
+      "  --secret FILE       the cluster's secret, in place of cluster/secret\n"
+      "  --data DIR          data directory (or CONSENS_DATA); DIR/NAME if the node\n"
+      "                      has a name. Default: ./consens-data\n"
       "  --etcd HOST:PORT    also serve etcd's v3 API, as gRPC and JSON, on this\n"
       "                      address (or CONSENS_ETCD). Default: off\n"
       "  --durability MODE   sync (default), interval:10ms or none; the last two\n"
       "                      can lose acknowledged writes\n"
       "  --log-level LEVEL   error, warn, info (default) or debug\n"
-      "  --join              rejoin with an empty data directory, as a learner that\n"
-      "                      catches up from the other nodes (or JOIN=true)\n"
+      "  --join=URL          join the cluster of the member at this HTTP address. The\n"
+      "                      node catches up, and then gets a vote. Under a member's\n"
+      "                      name it replaces that member, unless that one runs\n"
+      "  --join              the same, through the nodes in the file or in CLUSTER\n"
+      "  --replica           with --join: serve requests, but never vote\n"
       "  --adopt             accept a copied data directory. Use it on all nodes at\n"
       "                      once, if most directories are copies. It has no further\n"
       "                      effect until the node has been started without it\n"
@@ -43,12 +48,12 @@ static const struct cli_command COMMANDS[] = {
       "Without a file, environment variables describe the cluster:\n"
       "  PORT       HTTP port. Default: 3000. If set, data is in ./consens-data-PORT\n"
       "  CLUSTER    the other nodes: http://localhost:4000,http://localhost:5000\n"
-      "  JOIN       true: the same as --join\n"
+      "  JOIN       a URL, or true: the same as --join\n"
       "\n"
       "On SIGTERM or SIGINT the node transfers leadership and stops. A second signal\n"
       "stops it immediately.\n",
-     .words = "--config= --node= --data= --etcd= --durability= --log-level= --join "
-      "--adopt ",
+     .words = "--config= --node= --http= --secret= --data= --etcd= --durability= "
+      "--log-level= --join --replica --adopt ",
      .run = cli_run_server},
     {.name = "init",
      .about = "write the files of a new secure cluster",

@@ -87,6 +87,9 @@ static void store(const struct cli_option *option, const char *value)
 {
     if (option->flag != NULL) {
         *option->flag = true;
+        if (value != NULL) {
+            *option->value = value;
+        }
     } else if (option->list == NULL) {
         *option->value = value;
     } else if (option->list->count++ < option->list->capacity) {
@@ -105,7 +108,9 @@ int cli_parse(int argc,
         CHECK(i < OPTIONS_MAX);
         longs[i + 1] = (struct option){
             .name = options[i].name,
-            .has_arg = options[i].flag != NULL ? no_argument : required_argument,
+            .has_arg = options[i].flag == NULL    ? required_argument
+                       : options[i].value != NULL ? optional_argument
+                                                  : no_argument,
             .val = FIRST_VALUE + i,
         };
     }

@@ -17,7 +17,10 @@ struct cli_list { // the values of an option that may be repeated
     size_t count; // may exceed the capacity: further values are only counted
 };
 
-/* An option has one of `value`, `flag` and `list`. A table of options ends with {0}. */
+/*
+ * An option has one of `value`, `flag` and `list`, or the first two if its value is optional. A
+ * table of options ends with {0}.
+ */
 struct cli_option {
     const char *name;   // without dashes
     const char **value; // receives the option's value; the last occurrence wins

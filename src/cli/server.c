@@ -6,12 +6,15 @@
 #include "cli/commands.h"
 #include "cli/options.h"
 
+#include <string.h>
+
 int cli_run_server(int argc, char **argv)
 {
     struct settings_environment environment = {0};
     struct settings_source source;
     settings_source_from_environment(&environment, &source);
     bool joins = false;
+    const char *url = NULL;
     const struct cli_option options[] = {
         {"config", .value = &source.file},
         {"node", .value = &source.node},
@@ -19,7 +22,10 @@ int cli_run_server(int argc, char **argv)
         {"etcd", .value = &source.etcd},
         {"durability", .value = &source.durability},
         {"log-level", .value = &source.log_level},
-        {"join", .flag = &joins},
+        {"http", .value = &source.http},
+        {"secret", .value = &source.secret},
+        {"join", .flag = &joins, .value = &url},
+        {"replica", .flag = &source.is_replica},
         {"adopt", .flag = &source.is_adopt},
         {0},
     };
@@ -28,7 +34,12 @@ int cli_run_server(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
-    source.join = joins ? "true" : source.join;
+    if (joins && url == NULL && arguments.count == 1 &&
+        strstr(arguments.values[0], "://") != NULL) {
+        url = arguments.values[--arguments.count]; // --join URL
+    }
+    bool has_url = source.join != NULL && strchr(source.join, ':') != NULL;
+    source.join = url != NULL ? url : joins && !has_url ? "true" : source.join;
     if (!cli_allow_arguments(argv[0], &arguments, 0, "see \"consens help server\"")) {
         return CLI_USAGE;
     }
@@ -45,7 +56,7 @@ int cli_run_server(int argc, char **argv)
                  "settings have their defaults\"",
                  source.file);
     }
-    if (settings.node_count > 1) {
+    if (settings.node_count > 1 || settings.is_join) {
         log_set_name(settings.nodes[settings.node_index].name);
     }
     settings.adopts_once = true;

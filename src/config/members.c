@@ -236,7 +236,10 @@ static void label_node(const struct settings_source *source,
 {
     if (node->line == 0) {
         (void)snprintf(out_label, label_bytes, "%s: node %s",
-                       node->etcd[0] != '\0' ? "--etcd" : "CLUSTER", node->name);
+                       source->http != NULL    ? "--http"
+                       : node->etcd[0] != '\0' ? "--etcd"
+                                               : "CLUSTER",
+                       node->name);
         return;
     }
     (void)snprintf(out_label, label_bytes, "%s:%u: node %s", source->file, node->line,
@@ -519,7 +522,7 @@ bool members_from_environment(const struct settings_source *source,
         return error_set(
             out_error,
             "--node %.64s (or CONSENS_NODE) needs a configuration file that names the "
-            "nodes; pass one with --config, or omit --node",
+            "nodes; pass one with --config, add --http HOST:PORT, or omit --node",
             source->node);
     }
     if (!own_node(source, settings, out_error)) {
@@ -532,6 +535,7 @@ bool members_from_environment(const struct settings_source *source,
     }
     sort_nodes(settings);
     CHECK(find_node(settings, own_name, &settings->node_index));
+    settings->own_written = settings->nodes[settings->node_index];
     return check_pairs(source, settings, out_error) &&
            take_etcd(source, settings, out_error) &&
            (source->etcd == NULL || look_up_own_name(source, settings, out_error));
@@ -556,6 +560,7 @@ bool members_from_file(const struct settings_source *source,
         !take_etcd(source, settings, out_error)) {
         return false;
     }
+    settings->own_written = settings->nodes[settings->node_index];
     if (source->is_any_node) {
         return check_known_names(source, settings, out_error);
     }

@@ -2,8 +2,8 @@
  * members.h - the member list, from the file or from CLUSTER and PORT: completes, validates and
  * sorts it, and finds this node in it.
  *
- * Every node must derive the same list in the same order. A node's index in it is its seat, by
- * which frames identify nodes.
+ * The founders of a cluster must derive the same list in the same order: their indexes in it are
+ * their seats. Afterwards the list only gives addresses (node/seating.h).
  *
  * Thread: any.
  */
@@ -25,6 +25,11 @@ enum {
 bool members_from_environment(const struct settings_source *source,
                               struct settings *settings,
                               struct error *out_error);
+
+/* Adds the node of --node NAME --http ADDRESS to those of the file, if any. */
+bool members_add_own(const struct settings_source *source,
+                     struct settings *settings,
+                     struct error *out_error);
 
 /* Completes the nodes that the file named, and finds this one by its name. */
 bool members_from_file(const struct settings_source *source,

@@ -1,5 +1,7 @@
 #include "config/names.h"
 
+#include "config/settings.h"
+
 #include <stdbool.h>
 #include <string.h>
 #include <strings.h>
@@ -68,4 +70,13 @@ const char *name_find_nearest(const char *given, const char *const *names, size_
         }
     }
     return nearest;
+}
+
+bool name_is_of_node(const char *name)
+{
+    static const char LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                  "0123456789._-";
+    size_t bytes = strlen(name);
+    return bytes > 0 && bytes < SETTINGS_NAME_BYTES && strspn(name, LETTERS) == bytes &&
+           name[0] != '.';
 }

@@ -237,18 +237,10 @@ static void preset_node(struct settings_node *node)
 static bool
 add_node(const struct place *place, struct settings *settings, struct error *out_error)
 {
-    static const char LETTERS[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
-                                  "0123456789._-";
     const char *name = place->item->name;
-    size_t name_bytes = strlen(name);
-    // The name is also used as a directory name.
-    if (name_bytes >= SETTINGS_NAME_BYTES || strspn(name, LETTERS) != name_bytes ||
-        name[0] == '.') {
-        return error_set(
-            out_error,
-            "%s:%u: \"%s\" cannot be the name of a node: use 1 to %d letters, digits, "
-            "dots, dashes and underscores, not starting with a dot",
-            place->file, place->item->line, name, SETTINGS_NAME_BYTES - 1);
+    if (!name_is_of_node(name)) {
+        return error_set(out_error, "%s:%u: \"%s\" " NAME_NOT_OF_NODE, place->file,
+                         place->item->line, name);
     }
     if (settings->node_count == SETTINGS_NODES_MAX) {
         return error_set(out_error,
@@ -256,7 +248,7 @@ add_node(const struct place *place, struct settings *settings, struct error *out
                          place->file, place->item->line, name, SETTINGS_NODES_MAX);
     }
     struct settings_node *node = &settings->nodes[settings->node_count++];
-    memcpy(node->name, name, name_bytes + 1);
+    memcpy(node->name, name, strlen(name) + 1);
     node->line = place->item->line;
     preset_node(node);
     return true;

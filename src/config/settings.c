@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "config/address.h"
 #include "config/cgroup.h"
 #include "config/machine.h"
 #include "config/members.h"
@@ -10,6 +11,7 @@
 #include "config/zpl.h"
 
 #include <string.h>
+#include <strings.h>
 
 enum {
     EXIT_CONFIGURATION = 2,
@@ -90,8 +92,7 @@ static bool load_file(const struct settings_source *source,
     settings->is_file_blank = zpl_is_blank(zpl);
     bool is_good = schema_apply_file(source->file, zpl, settings, out_error);
     zpl_destroy(&zpl);
-    return is_good && check_security(source->file, settings, out_error) &&
-           anchor_path(source->file, settings->secret, out_error) &&
+    return is_good && anchor_path(source->file, settings->secret, out_error) &&
            anchor_path(source->file, settings->tls_certificate, out_error) &&
            anchor_path(source->file, settings->tls_key, out_error) &&
            anchor_path(source->file, settings->tls_client_ca, out_error);
@@ -101,6 +102,9 @@ static bool choose_members(const struct settings_source *source,
                            struct settings *settings,
                            struct error *out_error)
 {
+    if (source->http != NULL && !members_add_own(source, settings, out_error)) {
+        return false;
+    }
     settings->is_file_cluster = settings->node_count > 0;
     if (!settings->is_file_cluster) {
         return members_from_environment(source, settings, out_error);
@@ -126,16 +130,55 @@ static bool apply_flag(const char *path,
 }
 
 static bool
+parse_join_url(const char *text, struct settings *settings, struct error *out_error)
+{
+    char url[SETTINGS_TEXT_BYTES] = "";
+    bool is_https = strncasecmp(text, "https://", strlen("https://")) == 0;
+    const char *scheme = is_https ? "https://" : "http://";
+    struct address address = {0};
+    struct error why = {0};
+    size_t bytes = strlen(text);
+    bytes -= text[bytes - 1] == '/' ? 1 : 0; // from a browser
+    (void)snprintf(url, sizeof url, "%.*s", (int)bytes, text);
+    // The text is not repeated: it may hold a token.
+    if (!address_read(scheme, url, &address, &why)) {
+        return error_set(out_error,
+                         "the URL of --join (or JOIN) is invalid: %.400s; expected the "
+                         "HTTP address of a member, such as http://localhost:3000",
+                         why.text);
+    }
+    address_format(scheme, &address, settings->join_url, sizeof settings->join_url);
+    if (is_https && settings->secret[0] == '\0') {
+        return error_set(out_error,
+                         "--join=%s needs the cluster's secret; pass its file with "
+                         "--secret, or set cluster/secret",
+                         settings->join_url);
+    }
+    const char *advertised = settings->own_written.peer_advertise;
+    if (address_read("tcp://", advertised, &address, &why) && address_is_any(&address)) {
+        return error_set(out_error,
+                         "--join: the members cannot connect to %s; set peer-advertise "
+                         "in the file, or give --http an address of this machine",
+                         advertised);
+    }
+    settings->is_join = true;
+    return true;
+}
+
+static bool
 parse_join(const char *text, struct settings *settings, struct error *out_error)
 {
     if (text == NULL) {
         return true;
     }
+    if (strchr(text, ':') != NULL) {
+        return parse_join_url(text, settings, out_error);
+    }
     const struct value_rule rule = {.type = VALUE_BOOL};
     struct value value = {0};
     struct error ignored = {0};
     if (!value_parse(&rule, text, &value, &ignored)) {
-        return error_set(out_error, "JOIN=%.64s is invalid: expected true or false",
+        return error_set(out_error, "JOIN=%.64s is invalid: expected true, false or a member's URL",
                          text);
     }
     if (value.number == 0) {
@@ -145,12 +188,23 @@ parse_join(const char *text, struct settings *settings, struct error *out_error)
     if (settings->node_count == 1) {
         return error_set(
             out_error,
-            "JOIN=%s, but this node is alone and has no cluster to join; name the "
-            "other nodes in CLUSTER or in the file, or unset JOIN",
+            "JOIN=%s, but this node is alone and has no cluster to join; pass a member's "
+            "address as --join=URL, name the other nodes in CLUSTER or in the file, or "
+            "unset JOIN",
             text);
     }
     settings->is_join = true;
     return true;
+}
+
+static bool take_replica(const struct settings_source *source,
+                         struct settings *settings,
+                         struct error *out_error)
+{
+    settings->is_replica = source->is_replica;
+    return !source->is_replica || settings->is_join ||
+           error_set(out_error, "--replica needs --join. To take the vote from a member, "
+                                "run consens member demote NAME");
 }
 
 static bool
@@ -180,6 +234,7 @@ static bool apply_flags(const struct settings_source *source,
            apply_flag("server/log/level", source->log_level, "--log-level", settings,
                       out_error) &&
            parse_join(source->join, settings, out_error) &&
+           take_replica(source, settings, out_error) &&
            parse_step_trace(source->step_trace, settings, out_error);
 }
 
@@ -198,9 +253,10 @@ static void choose_directory(const struct settings_source *source,
         (void)snprintf(data, data_bytes, SETTINGS_DATA_DEFAULT "-%s",
                        strrchr(own->http, ':') + 1);
     }
+    // A node that is named after its first address keeps its directory when it moves.
+    bool has_own = settings->is_file_cluster && strchr(own->name, ':') == NULL;
     (void)snprintf(settings->data_directory, sizeof settings->data_directory, "%s%s%s",
-                   data, settings->is_file_cluster ? "/" : "",
-                   settings->is_file_cluster ? own->name : "");
+                   data, has_own ? "/" : "", has_own ? own->name : "");
 }
 
 static void choose_memory(struct settings *settings)
@@ -243,7 +299,9 @@ static bool load(const struct settings_source *source,
     if (source->file != NULL && !load_file(source, settings, out_error)) {
         return false;
     }
-    if (!choose_members(source, settings, out_error) ||
+    if (!apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
+        !check_security(source->file, settings, out_error) ||
+        !choose_members(source, settings, out_error) ||
         !apply_flags(source, settings, out_error)) {
         return false;
     }
@@ -293,7 +351,7 @@ uint64_t settings_count_files(const struct settings *settings)
     bool has_etcd = settings->nodes[settings->node_index].etcd[0] != '\0';
     uint64_t per_worker = SETTINGS_FILES_PER_THREAD + (has_etcd ? 1 : 0);
     return per_worker * settings_http_workers(settings) +
-           (uint64_t)FILES_PER_NODE * settings->node_count + FILES_BESIDES;
+           (uint64_t)FILES_PER_NODE * SETTINGS_NODES_MAX + FILES_BESIDES;
 }
 
 const char *settings_durability_word(uint32_t durability)

@@ -55,12 +55,15 @@ struct settings {
     char cluster_name[SETTINGS_NAME_BYTES];
     bool is_insecure;    // other machines may connect without a credential
     uint32_t node_count; // 1..SETTINGS_NODES_MAX
-    uint32_t node_index; // this node's seat, < node_count
+    uint32_t node_index; // this node, < node_count. It is the seat only of a founder
     struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
-    bool is_file_cluster;                           // the nodes come from the file
+    struct settings_node own_written; // this node before its host names were resolved
+    bool is_file_cluster;             // the nodes were named, by the file or by --node
     bool is_file_blank;                             // there is a file, but it is empty
     bool is_name_unknown;      // only during loading: a host name was not found
     bool is_join;              // an empty directory is filled from the peers
+    char join_url[SETTINGS_TEXT_BYTES]; // of a member that tells the peers; or ""
+    bool is_replica;           // it joins as a member that never votes
     bool is_adopt;             // the directory is trusted even if it is a copy
     bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
     bool is_restart;           // the node restarts within its process
@@ -96,7 +99,10 @@ struct settings_source {
     const char *node;       // --node / CONSENS_NODE, or NULL
     const char *cluster;    // CLUSTER, or NULL
     const char *port;       // PORT, or NULL
-    const char *join;       // JOIN, or "true" for --join, or NULL
+    const char *http;       // --http: `node` is not in the file, and has this address
+    const char *secret;     // --secret, or NULL
+    const char *join;       // JOIN or --join=URL; "true" for a bare --join; or NULL
+    bool is_replica;        // --replica
     bool is_adopt;          // --adopt
     const char *data;       // --data / CONSENS_DATA, or NULL
     const char *etcd;       // --etcd / CONSENS_ETCD, or NULL
