@@ -11,7 +11,8 @@ static bool is_address(const char *name)
 {
     struct address address;
     struct error unused;
-    return strlen(name) < SETTINGS_NAME_BYTES && address_read("", name, &address, &unused);
+    return strlen(name) < SETTINGS_NAME_BYTES &&
+           address_read("", name, &address, &unused);
 }
 
 static bool check_flags(const struct settings_source *source, struct error *out_error)

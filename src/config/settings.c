@@ -178,7 +178,8 @@ parse_join(const char *text, struct settings *settings, struct error *out_error)
     struct value value = {0};
     struct error ignored = {0};
     if (!value_parse(&rule, text, &value, &ignored)) {
-        return error_set(out_error, "JOIN=%.64s is invalid: expected true, false or a member's URL",
+        return error_set(out_error,
+                         "JOIN=%.64s is invalid: expected true, false or a member's URL",
                          text);
     }
     if (value.number == 0) {

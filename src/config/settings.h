@@ -57,14 +57,14 @@ struct settings {
     uint32_t node_count; // 1..SETTINGS_NODES_MAX
     uint32_t node_index; // this node, < node_count. It is the seat only of a founder
     struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
-    struct settings_node own_written; // this node before its host names were resolved
-    bool is_file_cluster;             // the nodes were named, by the file or by --node
-    bool is_file_blank;                             // there is a file, but it is empty
-    bool is_name_unknown;      // only during loading: a host name was not found
-    bool is_join;              // an empty directory is filled from the peers
+    struct settings_node own_written;   // this node before its host names were resolved
+    bool is_file_cluster;               // the nodes were named, by the file or by --node
+    bool is_file_blank;                 // there is a file, but it is empty
+    bool is_name_unknown;               // only during loading: a host name was not found
+    bool is_join;                       // an empty directory is filled from the peers
     char join_url[SETTINGS_TEXT_BYTES]; // of a member that tells the peers; or ""
-    bool is_replica;           // it joins as a member that never votes
-    bool is_adopt;             // the directory is trusted even if it is a copy
+    bool is_replica;                    // it joins as a member that never votes
+    bool is_adopt;                      // the directory is trusted even if it is a copy
     bool adopts_once;          // `consens server`: the flag may be left in a unit (M6)
     bool is_restart;           // the node restarts within its process
     char data[1024];           // server/data, or its default

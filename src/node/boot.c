@@ -112,9 +112,11 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
     engine->has_files = true;
     files_inject_faults(&engine->files, settings->faults);
     if (halted_read(&engine->files, why)) {
-        explain_halted_before(engine, why, out_error);
-        return ENGINE_EXIT_DAMAGED;
+        return explain_halted_before(engine, why, out_error);
     }
+    engine->membership.sources.settings = settings;
+    book_store_load(&engine->book_store, &engine->files,
+                    &engine->membership.sources.stored);
     return ENGINE_EXIT_OK;
 }
 
@@ -144,7 +146,8 @@ static void log_damage(const struct engine *engine)
 static void log_adoption(const struct engine *engine)
 {
     const struct settings *settings = engine->settings;
-    if (!settings->is_adopt || settings->is_restart || settings->node_count == 1) {
+    if (!settings->is_adopt || settings->is_restart ||
+        engine_count_members(engine) == 1) {
         return;
     }
     if (engine->recovery.is_adopted) {
@@ -152,7 +155,7 @@ static void log_adoption(const struct engine *engine)
             LOG_LEVEL_WARN,
             "event=adopting meaning=\"--adopt: this node votes once all %u nodes are "
             "running. Remove the flag when the cluster is available\"",
-            settings->node_count);
+            engine_count_members(engine));
     } else {
         log_line(
             LOG_LEVEL_WARN,
@@ -162,21 +165,11 @@ static void log_adoption(const struct engine *engine)
     }
 }
 
-/* True if the directory was written with another member list, or by another member. */
-static bool is_misplaced(const struct engine *engine)
-{
-    const struct paxos_config *config = &engine->recovery.core.config;
-    const struct paxos_settings start = {
-        .seat = engine->settings->node_index,
-        .member_count = engine->settings->node_count,
-        .incarnation = engine->recovery.incarnation,
-    };
-    bool has_config = config->cluster_id.high != 0 || config->cluster_id.low != 0;
-    return has_config && !paxos_config_fits(&start, config);
-}
-
 static void fill_wal_settings(struct engine *engine)
 {
+    const struct settings *settings = engine->settings;
+    uint32_t seat = 0;
+    uint32_t founder_count = seating_count_founders(&engine->membership.sources, &seat);
     engine->wal_settings = (struct wal_settings){
         .segment_bytes = engine->settings->log_segment_bytes,
         .ready_segments = READY_SEGMENTS,
@@ -184,10 +177,11 @@ static void fill_wal_settings(struct engine *engine)
         .ring_entries = LIMIT_RING_ENTRIES,
         .ring_bytes = LIMIT_RING_BYTES,
         .window_entries = LIMIT_WINDOW_ENTRIES,
-        .is_alone = engine->settings->node_count == 1,
+        .is_alone = founder_count == 1 && !settings->is_join,
         .boot_step = 1 + (entropy_draw_u64() >> (64 - BOOT_STEP_BITS)),
         .fresh_incarnation = draw_id(),
-        .seat = engine->settings->node_index,
+        .seat = seat,
+        .name = card_name_digest(settings->nodes[settings->node_index].name),
         .adopts = engine->settings->is_adopt,
         .adopts_once = engine->settings->adopts_once,
         .is_restart = engine->settings->is_restart,
@@ -206,11 +200,11 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
         return exit_code_of(status);
     }
     log_damage(engine);
-    if (is_misplaced(engine)) {
-        explain_misplaced(engine, out_error);
-        return ENGINE_EXIT_DAMAGED;
+    enum engine_exit code = membership_find_seat(engine, out_error);
+    if (code != ENGINE_EXIT_OK) {
+        return code;
     }
-    if (recovery->fault_count > 0 && engine->settings->node_count == 1) {
+    if (recovery->fault_count > 0 && engine_count_members(engine) == 1) {
         explain_unrepairable(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
     }
@@ -271,9 +265,10 @@ static void fill_core_settings(const struct engine *engine,
                                struct paxos_settings *out_settings)
 {
     const struct settings *settings = engine->settings;
+    const struct seating *seating = &engine->membership.seating;
     *out_settings = (struct paxos_settings){
-        .seat = settings->node_index,
-        .member_count = settings->node_count,
+        .seat = seating->book.own_seat,
+        .member_count = seating->member_count,
         .incarnation = engine->recovery.incarnation,
         .fresh_cluster_id = draw_cluster_id(engine),
         .origin = engine->recovery.base.origin,
@@ -290,13 +285,14 @@ static void fill_core_settings(const struct engine *engine,
         .window_entries = LIMIT_WINDOW_ENTRIES,
         .window_bytes = LIMIT_WINDOW_BYTES,
         .ring_entries = LIMIT_RING_ENTRIES,
-        // A single node has no lagging peers to keep entries for.
-        .ring_bytes = settings->node_count == 1 ? 0 : LIMIT_RING_BYTES,
+        .ring_bytes = LIMIT_RING_BYTES,
         .message_entries = LIMIT_MESSAGE_ENTRIES,
         .message_bytes = LIMIT_MESSAGE_BYTES,
-        .joins = settings->is_join,
+        .joins = seating->joins,
+        .is_replica = settings->is_replica,
         .adopts = engine->recovery.is_adopted,
     };
+    memcpy(out_settings->names, seating->names, sizeof seating->names);
     log_line(LOG_LEVEL_INFO, "event=seed value=%llu",
              (unsigned long long)out_settings->seed);
 }
@@ -305,7 +301,7 @@ static enum engine_exit handle_lost_snapshot(const struct engine *engine,
                                              const struct state_file *file,
                                              struct error *out_error)
 {
-    bool is_alone = engine->settings->node_count == 1;
+    bool is_alone = engine_count_members(engine) == 1;
     if (file->status == WAL_VERSION) {
         (void)error_set(out_error, "%s. Start that release.", file->why.text);
         return ENGINE_EXIT_DAMAGED;
@@ -332,7 +328,10 @@ static enum engine_exit handle_lost_snapshot(const struct engine *engine,
 }
 
 /* If the snapshot is lost, a node with peers starts without a state and fetches theirs (S7). */
-static enum engine_exit load_snapshot(struct engine *engine, struct error *out_error)
+static enum engine_exit load_snapshot(struct engine *engine,
+                                      struct kv **out_kv,
+                                      uint64_t *out_file_bytes,
+                                      struct error *out_error)
 {
     cs_slot slot = engine->recovery.base.slot;
     if (slot == 0) {
@@ -340,18 +339,17 @@ static enum engine_exit load_snapshot(struct engine *engine, struct error *out_e
     }
     uint64_t started_ms = clock_now_ms();
     struct state_file file;
-    struct kv *kv = state_file_load(&engine->files, &engine->recovery, &file);
-    if (kv == NULL) {
+    *out_kv = state_file_load(&engine->files, &engine->recovery, &file);
+    if (*out_kv == NULL) {
         return handle_lost_snapshot(engine, &file, out_error);
     }
     log_line(LOG_LEVEL_INFO,
              "event=snapshot_loaded slot=%llu keys=%llu bytes=%llu healed=%llu ms=%llu",
-             (unsigned long long)slot, (unsigned long long)kv_item_count(kv),
+             (unsigned long long)slot, (unsigned long long)kv_item_count(*out_kv),
              (unsigned long long)file.head.file_bytes,
              (unsigned long long)file.repaired_count,
              (unsigned long long)(clock_now_ms() - started_ms));
-    replica_load(engine->replica, &kv);
-    replica_note_snapshot(engine->replica, file.head.file_bytes);
+    *out_file_bytes = file.head.file_bytes;
     return ENGINE_EXIT_OK;
 }
 
@@ -411,15 +409,11 @@ static enum engine_exit replay_some(struct engine *engine,
     return ENGINE_EXIT_OK;
 }
 
-static void create_replica(struct engine *engine)
+/* `kv` is the state of the snapshot, or NULL. */
+static void create_replica(struct engine *engine, const struct kv *kv)
 {
-    struct address_book book = {0};
-    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
-        address_book_list(&book, seat, engine->seat_names[seat],
-                          engine->seat_addresses[seat]);
-    }
     struct replica_settings settings = {
-        .book = &book,
+        .book = &engine->membership.seating.book,
         .requests_waiting_max = LIMIT_REQUESTS_WAITING,
         .request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING,
         .batch_commands_max = LIMIT_BATCH_COMMANDS,
@@ -432,6 +426,9 @@ static void create_replica(struct engine *engine)
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
+    // Later snapshots have no origin, but only a restore makes revisions this large (C10).
+    settings.core.is_restored = origin_is_one(engine->recovery.base.origin) ||
+                                (kv != NULL && kv_revision(kv) >= ORIGIN_REVISION_GAP);
     engine->replica = replica_new(&settings, &callbacks, &engine->recovery);
 }
 
@@ -450,14 +447,7 @@ static void create_service(struct engine *engine, const char *version)
     const char *scheme = is_secure ? "https://" : "http://";
     const struct settings_node *nodes = engine->settings->nodes;
     members_etcd_url(&nodes[engine->settings->node_index], scheme, engine->etcd_url);
-    for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
-        char *url = engine->url_texts[seat];
-        members_http_url(&nodes[seat], scheme, url);
-        engine->seat_urls[seat] = url[0] != '\0' ? url : NULL;
-    }
     const struct service_settings settings = {
-        .seat_addresses = engine->seat_addresses,
-        .seat_urls = engine->seat_urls,
         .cluster_name = engine->settings->cluster_name,
         .version = version,
         .durability = engine->settings->log_durability,
@@ -477,10 +467,16 @@ static void create_service(struct engine *engine, const char *version)
 enum engine_exit
 boot_replay(struct engine *engine, const char *version, struct error *out_error)
 {
-    create_replica(engine);
+    struct kv *kv = NULL;
+    uint64_t file_bytes = 0;
+    enum engine_exit code = load_snapshot(engine, &kv, &file_bytes, out_error);
+    create_replica(engine, kv);
     create_service(engine, version);
     security_update(engine);
-    enum engine_exit code = load_snapshot(engine, out_error);
+    if (kv != NULL) {
+        replica_load(engine->replica, &kv);
+        replica_note_snapshot(engine->replica, file_bytes);
+    }
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;
     struct wal_slice slice = {0};
@@ -505,8 +501,7 @@ open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
         .name = own->name,
         .bind_endpoint = own->peer,
         .advertised_endpoint = own->peer_advertise,
-        .is_port_optional =
-            !settings->is_join && replica_view(engine->replica)->peers == 0,
+        .is_port_optional = engine_count_members(engine) == 1,
         .frame_bytes_max = LIMIT_FRAME_BYTES,
         .queue_messages_max = LIMIT_PEER_QUEUE_MESSAGES,
         .faults = settings->faults,

@@ -13,7 +13,9 @@
 #include "config/settings.h"
 #include "front/zmq/router.h"
 #include "handshake/zap.h"
+#include "node/book_store.h"
 #include "node/engine.h"
+#include "node/membership.h"
 #include "node/operator_log.h"
 #include "node/security.h"
 #include "node/step_trace.h"
@@ -43,12 +45,10 @@ struct engine_input { // the polled sockets, by their indexes in the set
 
 struct engine {
     const struct settings *settings;
-    const char *seat_names[SETTINGS_NODES_MAX];
-    const char *seat_addresses[SETTINGS_NODES_MAX]; // advertised peer addresses
-    const char *seat_urls[SETTINGS_NODES_MAX];      // into url_texts; NULL: unknown
-    char url_texts[SETTINGS_NODES_MAX][SETTINGS_TEXT_BYTES];
     char etcd_url[SETTINGS_TEXT_BYTES]; // borrowed by the service
     struct error port_warning;          // borrowed by the service
+    struct membership membership;
+    struct book_store book_store;
     struct files files;
     bool has_files;
     struct wal_settings wal_settings;
@@ -86,7 +86,7 @@ enum engine_exit boot_make_parent(const struct settings *settings,
                                   struct error *out_error);
 /* Creates and locks the data directory. Fails if it records an earlier halt. */
 enum engine_exit boot_open_directory(struct engine *engine, struct error *out_error);
-/* Recovers the log. */
+/* Recovers the log, and finds this node's seat. */
 enum engine_exit boot_open_log(struct engine *engine, struct error *out_error);
 /* Creates the replica and the service, loads the snapshot and replays the log. */
 enum engine_exit

@@ -102,17 +102,26 @@ static void audit(void *context, enum log_share share, const char *line)
     log_audit(share, line);
 }
 
+static void store_book(void *context, const struct address_book *book)
+{
+    struct engine *engine = context;
+    struct address_book noted = *book;
+    seating_note_listed(engine->settings, &noted);
+    book_store_put(&engine->book_store, &noted);
+}
+
 static void trace(void *context, const struct paxos_trace *trace)
 {
     const struct engine *engine = context;
-    const struct settings *settings = engine->settings;
     const char *peer =
-        trace->peer < settings->node_count ? engine->seat_names[trace->peer] : "-";
+        trace->peer < NO_SEAT ? replica_name(engine->replica, trace->peer) : "-";
     log_line(LOG_LEVEL_INFO, "event=%s ballot=%u.%u.%u slot=%llu peer=%s",
              paxos_trace_name(trace->kind), trace->ballot.epoch, trace->ballot.round,
              trace->ballot.node, (unsigned long long)trace->slot, peer);
+    // A node that joins an existing cluster starts as a learner.
     if (trace->kind == PAXOS_TRACE_STARTED && trace->ballot.round == 0 &&
-        settings->is_join) {
+        engine->settings->is_join &&
+        paxos_config_of(replica_core(engine->replica))->is_guest == 0) {
         log_line(
             LOG_LEVEL_WARN,
             "event=formed_anew meaning=\"JOIN was set, but the data directories of all "
@@ -153,6 +162,7 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
         .order_snapshot = order_snapshot,
         .limit_log = limit_log,
         .set_base = set_base,
+        .store_book = store_book,
         .trace = trace,
         .begun = is_traced ? step_begun : NULL,
         .stepped = is_traced ? stepped : NULL,

@@ -19,6 +19,7 @@ enum {
     DRAIN_BYTES_MAX = 1024 * 1024, // approximate bytes of peer frames per turn
     POLL_MAX_MS = 1000,            // longest poll of a turn
     STOP_MAX_MS = 2000,            // time to finish requests and transfer leadership
+    LEAVE_MAX_MS = 50,             // time for a removed node to send its last responses
 };
 
 static enum engine_exit open_step_trace(struct engine *engine, struct error *out_error)
@@ -52,10 +53,6 @@ struct engine *engine_open(const struct settings *settings,
     CHECK(engine != NULL);
     engine->settings = settings;
     engine->progress = progress;
-    for (uint32_t seat = 0; seat < settings->node_count; seat++) {
-        engine->seat_names[seat] = settings->nodes[seat].name;
-        engine->seat_addresses[seat] = settings->nodes[seat].peer_advertise;
-    }
     engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(engine->wake_fd >= 0);
     enum engine_exit code = open_step_trace(engine, out_error);
@@ -67,6 +64,28 @@ struct engine *engine_open(const struct settings *settings,
         (void)engine_close(&engine);
     }
     return engine;
+}
+
+void engine_reseat(struct engine *engine, const struct address_book *book)
+{
+    engine->membership.sources.told = *book;
+    engine->membership.sources.is_reseated = true;
+}
+
+uint32_t engine_count_members(const struct engine *engine)
+{
+    return (uint32_t)__builtin_popcount(engine->membership.seating.members);
+}
+
+bool engine_next_book(const struct engine *engine, struct address_book *out_book)
+{
+    const struct replica *replica = engine->replica;
+    if (replica == NULL || replica_halt(replica) != PAXOS_HALT_RESEATED) {
+        return false;
+    }
+    seating_move(replica_book(replica), paxos_latest_of(replica_core(replica)),
+                 replica_halt_peer(replica), out_book);
+    return true;
 }
 
 bool engine_load(struct engine *engine,
@@ -108,6 +127,7 @@ int engine_close(struct engine **engine_slot)
     if (engine == NULL) {
         return ENGINE_EXIT_OK;
     }
+    book_store_fini(&engine->book_store);
     snapshot_thread_stop(&engine->snapshot_thread);
     enum wal_status status = wal_thread_stop(&engine->wal_thread);
     if (engine->wal != NULL) {
@@ -115,7 +135,8 @@ int engine_close(struct engine **engine_slot)
     }
     if (status == WAL_OK && wants_restart(engine)) {
         status = boot_adopt_base(engine);
-    } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN) {
+    } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN &&
+               paxos_halt_is_stale(replica_halt(engine->replica))) {
         status = boot_mark_stale(engine);
     }
     routers_close(engine);
@@ -358,24 +379,56 @@ static void turn(struct engine *engine)
     }
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
+    book_store_tick(&engine->book_store, now_ms);
+    engine->exit_code = (int)membership_watch(engine, now_ms);
 }
 
-/* True if later starts must also fail, before the node can vote. */
+/* True if later starts must also end, before the node can vote. */
 static bool must_stay_halted(uint32_t halt)
 {
     return halt == PAXOS_HALT_DIVERGED || halt == PAXOS_HALT_LOST ||
-           halt == PAXOS_HALT_OUTVOTED;
+           halt == PAXOS_HALT_OUTVOTED || halt == PAXOS_HALT_CALLED ||
+           halt == PAXOS_HALT_REMOVED;
+}
+
+static bool is_drained(const struct engine *engine)
+{
+    return service_is_drained(engine->service) && !routers_have_remainders(engine);
+}
+
+/* One of the last responses may be that to the removal itself. */
+static void finish_responses(struct engine *engine)
+{
+    uint64_t until_ms = clock_now_ms() + LEAVE_MAX_MS;
+    service_stop(engine->service, clock_now_ms());
+    do {
+        uint64_t now_ms = clock_now_ms();
+        routers_receive(engine);
+        service_on_tick(engine->service, now_ms);
+        service_flush(engine->service, now_ms);
+        routers_tick(engine, now_ms);
+        routers_wake_workers(engine);
+        poll_set_wait(&engine->input.set, 1);
+    } while (!is_drained(engine) && clock_now_ms() < until_ms);
 }
 
 static void halt(struct engine *engine)
 {
     struct error why = {0};
     uint32_t reason = replica_halt(engine->replica);
+    bool is_removed = reason == PAXOS_HALT_REMOVED;
+    bool is_reseated = reason == PAXOS_HALT_RESEATED;
     explain_halt(engine, &why);
-    log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(reason));
+    log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
+             "event=halt reason=%s", paxos_halt_name(reason));
     log_message("%s", why.text);
-    engine->exit_code =
-        paxos_halt_is_stale(reason) ? ENGINE_EXIT_AGAIN : ENGINE_EXIT_DAMAGED;
+    if (is_removed) {
+        finish_responses(engine);
+    }
+    engine->exit_code = is_removed ? ENGINE_EXIT_REMOVED
+                        : is_reseated || paxos_halt_is_stale(reason)
+                            ? ENGINE_EXIT_AGAIN
+                            : ENGINE_EXIT_DAMAGED;
     int error = must_stay_halted(reason) ? halted_write(&engine->files, why.text) : 0;
     if (error != 0) {
         log_line(LOG_LEVEL_ERROR, "event=halt_not_stored error=\"%s\"",
@@ -400,9 +453,7 @@ static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
         *stop_at_ms = now_ms + STOP_MAX_MS;
         service_stop(engine->service, now_ms);
     }
-    bool is_drained =
-        service_is_drained(engine->service) && !routers_have_remainders(engine);
-    return is_drained || now_ms >= *stop_at_ms;
+    return is_drained(engine) || now_ms >= *stop_at_ms;
 }
 
 static void fill_poll_set(struct engine *engine)

@@ -5,36 +5,69 @@
 #include "replica/slot.h"
 #include "wal/halted.h"
 
+#define REMOVED_MARK "removed: " // begins the file `halted` of a former member
+
 static const char *own_name(const struct engine *engine)
 {
-    return engine->seat_names[engine->settings->node_index];
+    return engine->settings->nodes[engine->settings->node_index].name;
 }
 
 /* ---- startup failures ---- */
 
-void explain_halted_before(const struct engine *engine,
-                           const char *why,
-                           struct error *out)
+enum engine_exit
+explain_halted_before(const struct engine *engine, const char *why, struct error *out)
 {
+    if (view_begins_with(view_of_text(why), view_of_text(REMOVED_MARK))) {
+        (void)error_set(out, "%s", why);
+        return ENGINE_EXIT_REMOVED;
+    }
     (void)error_set(
         out,
         "%s halted in an earlier run, and a restart will not help. %s. Once its data "
         "directory is safe to use again, remove %s/" HALTED_NAME " and start the node",
         own_name(engine), why, engine->settings->data_directory);
+    return ENGINE_EXIT_DAMAGED;
+}
+
+/* After a change of members, a directory is tied to its node's name. */
+static void explain_misnamed(const struct engine *engine, struct error *out)
+{
+    const struct address_book *stored = &engine->membership.sources.stored;
+    const char *owner = stored->cards[stored->own_seat].name;
+    (void)error_set(out, "the data directory %s does not belong to %s",
+                    engine->settings->data_directory, own_name(engine));
+    if (engine->membership.sources.is_reseated) {
+        error_add(out,
+                  " any longer: that node has left the cluster and joined again. Move "
+                  "it aside, and start with --join");
+        return;
+    }
+    if (owner[0] != '\0' && strcmp(owner, own_name(engine)) != 0) {
+        error_add(out, ", but to %s", owner);
+    }
+    error_add(out,
+              ". Start each node with its own directory. A member keeps its name; to "
+              "give it another address, edit the file or pass --node NAME --http "
+              "HOST:PORT");
 }
 
 void explain_misplaced(const struct engine *engine, struct error *out)
 {
     const struct settings *settings = engine->settings;
     uint32_t member_count = engine->recovery.core.config.member_count;
+    if (engine->recovery.core.config.generation > 0 ||
+        engine->membership.sources.is_reseated) {
+        explain_misnamed(engine, out);
+        return;
+    }
     if (member_count != settings->node_count) {
         (void)error_set(
             out,
             "the data directory %s belongs to a cluster of %u, but the configuration "
             "lists %u. The node refuses to start, because a wrong quorum size could "
             "lose acknowledged writes. Configure the same nodes as before (CLUSTER or "
-            "the --config file), or use another data directory. To resize a cluster, "
-            "restore a backup into a new one",
+            "the --config file), or use another data directory. To resize the cluster, "
+            "start it as it was, then use --join and consens member rm",
             settings->data_directory, member_count, settings->node_count);
         return;
     }
@@ -81,19 +114,6 @@ void explain_unreadable(const struct engine *engine, cs_slot slot, struct error 
 
 /* ---- starting with a stale directory ---- */
 
-/* Appends the names of the other nodes: "n1, n2 and n3". */
-static void add_peer_names(const struct settings *settings, struct error *out)
-{
-    uint32_t left = settings->node_count - 1;
-    for (uint32_t seat = 0; seat < settings->node_count; seat++) {
-        if (seat != settings->node_index) {
-            left--;
-            const char *separator = left == 0 ? "" : left == 1 ? " and " : ", ";
-            error_add(out, "%s%s", settings->nodes[seat].name, separator);
-        }
-    }
-}
-
 void explain_stale_start(const struct engine *engine)
 {
     const struct settings *settings = engine->settings;
@@ -103,8 +123,21 @@ void explain_stale_start(const struct engine *engine)
                           ? recovery->message
                           : "this data directory may be out of date";
     struct error peers = {0};
-    add_peer_names(settings, &peers);
-    if (is_learner) {
+    const struct seating *seating = &engine->membership.seating;
+    uint32_t own = 1u << seating->book.own_seat;
+    membership_add_names(&seating->book, seating->members & ~own, &peers);
+    bool is_admitted = memcmp(&recovery->core.config.incarnation[seating->book.own_seat],
+                              &recovery->incarnation, sizeof recovery->incarnation) == 0;
+    if (is_learner && is_admitted && recovery->core.config.generation > 0) {
+        log_line(LOG_LEVEL_INFO, "event=guest staleness=%u", recovery->staleness);
+    } else if (is_learner && paxos_config_voters(&recovery->core.config) == own) {
+        log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
+        log_message(
+            "%s (%s). %s was the only voter, but others may have joined since, so "
+            "it waits 3 seconds for their call. Without one it uses the directory "
+            "as it is: any acknowledged writes that it lacks are lost",
+            why, settings->data_directory, own_name(engine));
+    } else if (is_learner) {
         log_line(LOG_LEVEL_WARN, "event=guest staleness=%u", recovery->staleness);
         log_message(
             "%s (%s). %s does not vote until %s have brought it up to date, which is "
@@ -129,13 +162,13 @@ explain_wiped(const struct engine *engine, const char *peer, struct error *out)
     const char *own = own_name(engine);
     (void)error_set(
         out,
-        "the data directory of %s (%s) is empty, but %s knows %s as a member with data. "
-        "Check that the disk is mounted and the path is correct. If the data is lost, "
+        "the data directory of %s (%s) is empty, but %s belongs to a cluster that exists already. "
+        "Check that the disk is mounted and the path is correct. If the data is lost, or the node is new, "
         "start %s with JOIN=true (or --join) to copy it from the other nodes. Never put "
         "a backup there. The other nodes continue without %s as long as they have a "
         "quorum. If a majority of the disks are lost, run consens recover on a node "
         "that still has its data",
-        own, engine->settings->data_directory, peer, own, own, own);
+        own, engine->settings->data_directory, peer, own, own);
 }
 
 /* The peer has proved that this directory is stale (M1). */
@@ -190,12 +223,26 @@ static void explain_outvoted(const struct engine *engine, struct error *out)
         own, own, own, engine->settings->data_directory, own);
 }
 
+static void explain_called(const struct engine *engine, struct error *out)
+{
+    const char *own = own_name(engine);
+    (void)error_set(
+        out,
+        "%s runs as a cluster of one, but the voters of another cluster know it as their "
+        "member: its data directory (%s) is an old copy, or was created after the disk "
+        "was lost. Writes that %s has acknowledged since then exist only there; consens "
+        "recover saves them as a backup. To return to the cluster, move the directory "
+        "aside and start with --join=URL. To stay alone, first run consens member rm %s "
+        "in the other cluster",
+        own, engine->settings->data_directory, own, own);
+}
+
 void explain_halt(const struct engine *engine, struct error *out)
 {
     const char *own = own_name(engine);
     uint32_t seat = replica_halt_peer(engine->replica);
-    const char *peer =
-        seat < engine->settings->node_count ? engine->seat_names[seat] : "a peer";
+    const char *peer = seat < NO_SEAT ? replica_card(engine->replica, seat)->name : "";
+    peer = peer[0] != '\0' && strcmp(peer, own) != 0 ? peer : "a peer";
     switch ((enum paxos_halt)replica_halt(engine->replica)) {
     case PAXOS_HALT_NONE:
         (void)error_set(out, "the node has not halted");
@@ -212,9 +259,18 @@ void explain_halt(const struct engine *engine, struct error *out)
         explain_lost(engine, out);
         break;
     case PAXOS_HALT_REMOVED:
+        (void)error_set(out,
+                        REMOVED_MARK
+                        "%s is no longer a member of its cluster, and stops. "
+                        "Its data directory %s is not needed any more. To join again, "
+                        "move it aside and start the node with --join=URL",
+                        own, engine->settings->data_directory);
+        break;
     case PAXOS_HALT_RESEATED:
+        (void)error_set(out, "%s restarts to join with the member index %u", own, seat);
+        break;
     case PAXOS_HALT_CALLED:
-        (void)error_set(out, "the members of the cluster have changed");
+        explain_called(engine, out);
         break;
     case PAXOS_HALT_STATE:
         (void)error_set(

@@ -17,23 +17,21 @@ enum {
 
 /* Formats the members in the bit mask `seats`: "n1,n3". */
 static void
-list_names(const struct settings *settings, uint32_t seats, char out_names[NAMES_BYTES])
+list_names(const struct replica *replica, uint32_t seats, char out_names[NAMES_BYTES])
 {
     size_t used = 0;
     out_names[0] = '\0';
-    for (uint32_t seat = 0; seat < settings->node_count && used < NAMES_BYTES; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && used < NAMES_BYTES; seat++) {
         if ((seats >> seat & 1u) != 0) {
             int added = snprintf(out_names + used, NAMES_BYTES - used, "%s%s",
-                                 used > 0 ? "," : "", settings->nodes[seat].name);
+                                 used > 0 ? "," : "", replica_name(replica, seat));
             used += added > 0 ? (size_t)added : 0;
         }
     }
 }
 
-static void log_quorum(struct operator_log *logged,
-                       const struct replica *replica,
-                       const struct settings *settings,
-                       uint64_t now_ms)
+static void
+log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
 {
     bool is_lost = replica_lacks_quorum(replica);
     if (is_lost == (logged->no_quorum_since_ms != 0)) {
@@ -41,9 +39,8 @@ static void log_quorum(struct operator_log *logged,
     }
     if (is_lost) {
         char names[NAMES_BYTES];
-        list_names(settings,
-                   ~(replica_view(replica)->heard_mask | 1u << settings->node_index),
-                   names);
+        const struct paxos_view *view = replica_view(replica);
+        list_names(replica, view->voters & view->peers & ~view->heard_mask, names);
         log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names);
     } else {
         log_line(LOG_LEVEL_INFO, "event=quorum_back after_ms=%llu",
@@ -130,15 +127,14 @@ static void log_ignored_tokens(struct operator_log *logged,
 }
 
 static void log_differing_states(struct operator_log *logged,
-                                 const struct replica *replica,
-                                 const struct settings *settings)
+                                 const struct replica *replica)
 {
     uint32_t differing = replica_differing(replica);
     if ((differing & ~logged->differing) != 0) {
         char names[NAMES_BYTES];
-        list_names(settings, differing, names);
+        list_names(replica, differing, names);
         log_line(LOG_LEVEL_ERROR, "event=states_differ nodes=%s", names);
-        log_message(WARNING_DIFFERS, settings->nodes[settings->node_index].name, names);
+        log_message(WARNING_DIFFERS, replica_own_name(replica), names);
     }
     logged->differing = differing;
 }
@@ -170,7 +166,7 @@ void operator_log_update(struct operator_log *logged,
                          const struct settings *settings,
                          uint64_t now_ms)
 {
-    log_quorum(logged, replica, settings, now_ms);
+    log_quorum(logged, replica, now_ms);
     log_advice(logged, replica, now_ms);
     log_replaced_entries(logged, replica);
     log_other_release(logged, replica);
@@ -178,5 +174,5 @@ void operator_log_update(struct operator_log *logged,
     log_snapshot_failure(logged, replica);
     log_small_volume(logged, replica);
     log_ignored_tokens(logged, replica, settings);
-    log_differing_states(logged, replica, settings);
+    log_differing_states(logged, replica);
 }

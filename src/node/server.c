@@ -21,6 +21,7 @@
 #include "node/pid_cache.h"
 #include "node/resources.h"
 #include "node/trim.h"
+#include "wire/card.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -31,6 +32,13 @@
 #include <zmq.h>
 
 enum { EXIT_CONFIGURATION = 2, EXIT_BY_SIGNAL = 128 };
+
+static bool was_removed;
+
+struct restart { // from one run of the process to the next
+    bool is_reseated;
+    struct address_book book;
+};
 
 struct run {
     void *zmq_context;
@@ -81,13 +89,14 @@ static void announce_start(const struct settings *settings, const char *version)
     (void)notify_send(NOTIFY_LOADING);
 }
 
-static void announce_ready(const struct settings *settings, const char *version)
+static void announce_ready(const struct settings *settings,
+                           const char *version,
+                           uint32_t member_count)
 {
     const struct settings_node *own = &settings->nodes[settings->node_index];
     log_message("consens %s: node %s of %u, HTTP on %s://%s, data in %s", version,
-                own->name, settings->node_count,
-                settings->keyring != NULL ? "https" : "http", own->http,
-                settings->data_directory);
+                own->name, member_count, settings->keyring != NULL ? "https" : "http",
+                own->http, settings->data_directory);
     char url[SETTINGS_TEXT_BYTES];
     members_http_url(own, settings->keyring != NULL ? "https://" : "http://", url);
     log_message("web page on %s/-/ui/", url);
@@ -153,7 +162,7 @@ static void *run_engine(void *context)
     if (engine_load(run->engine, run->zmq_context, run->version, &run->exit_code,
                     &error)) {
         CHECK(sem_wait(&run->http_started) == 0);
-        announce_ready(run->settings, run->version);
+        announce_ready(run->settings, run->version, engine_count_members(run->engine));
         run->exit_code = engine_run(run->engine);
     } else {
         (void)fail(&error, run->exit_code);
@@ -241,7 +250,10 @@ static void start_http(struct run *run, struct rest *rest)
     http_refresh(run->http, run->progress.expiries);
 }
 
-static int serve_once(void *context, const struct settings *settings, const char *version)
+static int serve_once(void *context,
+                      const struct settings *settings,
+                      const char *version,
+                      struct restart *restart)
 {
     struct error error = {0};
     int code = 0;
@@ -255,6 +267,9 @@ static int serve_once(void *context, const struct settings *settings, const char
     run.engine = engine_open(settings, &run.progress, &code, &error);
     if (run.engine == NULL) {
         return fail(&error, code);
+    }
+    if (restart->is_reseated) {
+        engine_reseat(run.engine, &restart->book);
     }
     // Check the port before opening the log, because that writes to it.
     if (!http_try_port(settings, &code, &error) || !start_engine(&run, &code, &error)) {
@@ -274,10 +289,12 @@ static int serve_once(void *context, const struct settings *settings, const char
     http_stop(&run.http);
     etcd_port_fini(&run.etcd_port);
     rest_destroy(&rest);
+    restart->is_reseated = engine_next_book(run.engine, &restart->book);
     int closed = engine_close(&run.engine);
     // Do not restart if boot_mark_stale() failed: the directory must not be used again.
     code = code == 0 || (code == ENGINE_EXIT_AGAIN && closed != 0) ? closed : code;
-    log_line(LOG_LEVEL_INFO, "event=stopped exit=%d", code);
+    log_line(LOG_LEVEL_INFO, "event=stopped exit=%d",
+             code != ENGINE_EXIT_REMOVED ? code : 0);
     return code;
 }
 
@@ -300,8 +317,9 @@ static int serve(struct settings *settings, const char *version)
     void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {
+        struct restart restart = {0};
         do {
-            code = serve_once(context, settings, version);
+            code = serve_once(context, settings, version, &restart);
             settings->is_restart = true;
         } while (code == ENGINE_EXIT_AGAIN);
         (void)zmq_ctx_term(context);
@@ -332,7 +350,17 @@ int server_run(const struct settings *settings, const char *version)
     }
     int code = serve(&current, version);
     keyring_close(&current.keyring);
-    return code;
+    was_removed = code == ENGINE_EXIT_REMOVED;
+    if (was_removed) {
+        (void)notify_send(
+            NOTIFY_READY); // systemd restarts a service that ends without it
+    }
+    return was_removed ? ENGINE_EXIT_OK : code;
+}
+
+bool server_was_removed(void)
+{
+    return was_removed;
 }
 
 int server_check_files(const struct settings *settings)

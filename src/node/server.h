@@ -14,4 +14,7 @@ int server_run(const struct settings *settings, const char *version);
 /* Loads the secret and certificates as a start would. Logs problems, and returns an exit code. */
 int server_check_files(const struct settings *settings);
 
+/* After server_run(): true if it returned 0 because the node is no longer a member. */
+bool server_was_removed(void);
+
 #endif

@@ -1,0 +1,229 @@
+#include "node/membership.h"
+
+#include "base/clock.h"
+#include "base/log.h"
+#include "node/boot.h"
+#include "node/explain.h"
+#include "node/join.h"
+#include "paxos/member.h"
+#include "replica/origin.h"
+
+#include <poll.h>
+
+enum { ASK_AGAIN_MS = 100 };
+
+void membership_add_names(const struct address_book *book,
+                          uint32_t seats,
+                          struct error *out)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if ((seats >> seat & 1u) != 0) {
+            const char *name = book->cards[seat].name;
+            uint32_t rest = seats >> seat >> 1;
+            error_add(out, "%s%s", name[0] != '\0' ? name : "?",
+                      rest == 0                  ? ""
+                      : (rest & (rest - 1)) == 0 ? " and "
+                                                 : ", ");
+        }
+    }
+}
+
+/* ---- at a start ---- */
+
+/* A directory without a Config needs the URL, unless an interrupted join has stored a book. */
+static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
+                                        struct error *out_error)
+{
+    const struct settings *settings = sources->settings;
+    const struct card own = seating_own_card(settings);
+    uint64_t until_ms = clock_now_ms() + JOIN_PATIENCE_MS;
+    struct join_listing listing;
+    struct error why = {0};
+    for (bool is_first = true;; is_first = false) {
+        enum fetch_outcome outcome = join_ask(settings, &listing, &why);
+        outcome = outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
+        if (outcome == FETCH_OK) {
+            sources->told = listing.book;
+            return ENGINE_EXIT_OK;
+        }
+        if (outcome == FETCH_DOWN && seating_has_joined(sources)) {
+            return ENGINE_EXIT_OK;
+        }
+        if (outcome == FETCH_REFUSED || clock_now_ms() >= until_ms) {
+            (void)error_set(out_error, "%s cannot join through %s: %s", own.name,
+                            settings->join_url, why.text);
+            return outcome == FETCH_REFUSED ? ENGINE_EXIT_SETTINGS
+                                            : ENGINE_EXIT_PORT_BUSY;
+        }
+        if (is_first) {
+            log_line(LOG_LEVEL_INFO, "event=join_waits url=%s reason=\"%s\"",
+                     settings->join_url, why.text);
+        }
+        (void)poll(NULL, 0, ASK_AGAIN_MS);
+    }
+}
+
+/*
+ * A member starts even if the URL is dead. After a change of members it even starts if the URL
+ * leads to another cluster: the address of a former member may have been used again.
+ */
+static enum engine_exit ask_as_member(struct seating_sources *sources,
+                                      struct error *out_error)
+{
+    const struct settings *settings = sources->settings;
+    const struct paxos_config *config = &sources->config;
+    struct join_listing listing;
+    struct error unused;
+    if (join_ask(settings, &listing, &unused) != FETCH_OK ||
+        (listing.cluster_id.high == 0 && listing.cluster_id.low == 0)) {
+        return ENGINE_EXIT_OK;
+    }
+    if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) ==
+        0) {
+        sources->told = listing.book;
+        return ENGINE_EXIT_OK;
+    }
+    (void)error_set(out_error,
+                    "the data directory %s belongs to another cluster than %s. Only an "
+                    "empty directory can join: move it aside, or choose another with "
+                    "--data. To keep this node in its cluster, omit --join",
+                    settings->data_directory, settings->join_url);
+    if (config->generation == 0) {
+        return ENGINE_EXIT_DAMAGED;
+    }
+    log_line(LOG_LEVEL_WARN, "event=join_ignored meaning=\"%s\"", out_error->text);
+    return ENGINE_EXIT_OK;
+}
+
+/* A node that was started with only its own address, or that others have joined, lists itself. */
+static void warn_of_other_list(const struct settings *settings,
+                               const struct seating *seating)
+{
+    uint32_t listed = 0;
+    uint32_t listed_count = 0;
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            if (seating->names[seat] == card_name_digest(settings->nodes[i].name)) {
+                listed |= 1u << seat;
+                listed_count++;
+            }
+        }
+    }
+    if (settings->node_count > 1 &&
+        (listed != seating->members || listed_count != settings->node_count)) {
+        struct error names = {0};
+        membership_add_names(&seating->book, seating->members, &names);
+        log_line(LOG_LEVEL_WARN,
+                 "event=members_differ meaning=\"the settings list other nodes than the "
+                 "members, which are %s. Settings only give addresses: a node becomes a "
+                 "member with --join, and leaves with consens member rm\"",
+                 names.text);
+    }
+}
+
+enum engine_exit membership_find_seat(struct engine *engine, struct error *out_error)
+{
+    const struct settings *settings = engine->settings;
+    struct seating_sources *sources = &engine->membership.sources;
+    sources->settings = settings;
+    sources->config = engine->recovery.core.config;
+    sources->incarnation = engine->recovery.incarnation;
+    bool is_empty = sources->config.member_count == 0;
+    enum engine_exit code = ENGINE_EXIT_OK;
+    if (settings->join_url[0] != '\0' && is_empty &&
+        origin_is_one(engine->recovery.base.origin)) {
+        (void)error_set(
+            out_error,
+            "the data directory %s holds a restored backup, which begins a new "
+            "cluster. Omit --join, or join with an empty directory",
+            settings->data_directory);
+        code = ENGINE_EXIT_DAMAGED;
+    } else if (settings->join_url[0] != '\0' && !sources->is_reseated) {
+        code = is_empty ? ask_as_newcomer(sources, out_error)
+                        : ask_as_member(sources, out_error);
+    }
+    if (code != ENGINE_EXIT_OK) {
+        return code;
+    }
+    if (!seating_choose(sources, &engine->membership.seating)) {
+        explain_misplaced(engine, out_error);
+        return ENGINE_EXIT_DAMAGED;
+    }
+    if (!is_empty && !settings->is_restart) {
+        warn_of_other_list(settings, &engine->membership.seating);
+    }
+    return ENGINE_EXIT_OK;
+}
+
+/* ---- while it waits to be admitted ---- */
+
+enum { OBSTACLE_SILENCE = PAXOS_OBSTACLE_UNREACHED + 1 }; // no member has replied
+
+static void
+explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *out)
+{
+    const struct address_book *book = replica_book(engine->replica);
+    const struct card *own = &book->cards[book->own_seat];
+    (void)error_set(out, "%s cannot join: ", own->name);
+    if (obstacle == PAXOS_OBSTACLE_NO_LEADER) {
+        error_add(
+            out, "the cluster has no leader. It joins once a majority of the voters run");
+    } else if (obstacle == PAXOS_OBSTACLE_FULL) {
+        error_add(out,
+                  "the cluster has %d members, which is the maximum. Remove one first: "
+                  "consens member rm NAME",
+                  PAXOS_MEMBERS_MAX);
+    } else if (obstacle == PAXOS_OBSTACLE_NAME) {
+        error_add(out,
+                  "a running member has this name. Choose another name, or stop that "
+                  "member to replace it");
+    } else if (obstacle == PAXOS_OBSTACLE_UNREACHED) {
+        error_add(
+            out,
+            "the leader cannot reach it at %s. Check that address (peer-advertise, or "
+            "--http) and the firewall",
+            own->peer);
+    } else {
+        error_add(out, "no member replies on its peer port (");
+        for (uint32_t seat = 0, count = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            if (seat != book->own_seat && book->dialed[seat][0] != '\0') {
+                error_add(out, "%s%s", count++ > 0 ? ", " : "", book->dialed[seat]);
+            }
+        }
+        error_add(out,
+                  "). Check the firewall, the members' peer-advertise and the secret");
+    }
+}
+
+enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
+{
+    struct membership *membership = &engine->membership;
+    const struct paxos_core *core = replica_core(engine->replica);
+    const struct address_book *book = &membership->seating.book;
+    struct paxos_standing standing = paxos_standing_of(core);
+    // A node that its settings list may be early, or may wait for its predecessor to stop.
+    bool may_give_up = book->cards[book->own_seat].has_joined &&
+                       paxos_config_of(core)->member_count == 0;
+    membership->started_ms =
+        membership->started_ms != 0 ? membership->started_ms : now_ms;
+    if (may_give_up && !replica_view(engine->replica)->is_switched) {
+        standing = (struct paxos_standing){.obstacle = OBSTACLE_SILENCE,
+                                           .since_ms = membership->started_ms};
+    }
+    if (standing.obstacle == PAXOS_OBSTACLE_NONE ||
+        standing.obstacle == membership->logged_obstacle ||
+        now_ms < standing.since_ms + JOIN_PATIENCE_MS) {
+        return ENGINE_EXIT_OK;
+    }
+    struct error why;
+    membership->logged_obstacle = standing.obstacle;
+    explain_obstacle(engine, standing.obstacle, &why);
+    if (!may_give_up || standing.obstacle == PAXOS_OBSTACLE_NO_LEADER) {
+        log_line(LOG_LEVEL_WARN, "event=join_waits reason=\"%s\"", why.text);
+        return ENGINE_EXIT_OK;
+    }
+    log_line(LOG_LEVEL_ERROR, "event=join_failed");
+    log_message("%s", why.text);
+    bool is_network = standing.obstacle >= PAXOS_OBSTACLE_UNREACHED;
+    return is_network ? ENGINE_EXIT_PORT_BUSY : ENGINE_EXIT_SETTINGS;
+}
