@@ -327,22 +327,25 @@ static const struct cli_command COMMANDS[] = {
       "--local --timeout= --json --token-file= --ca= ",
      .run = cli_run_snapshot},
     {.name = "recover",
-     .about = "make a backup from a stopped node after quorum loss",
+     .about = "go on from a stopped node after quorum loss",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
       "                            [--partial] [--json]\n"
+      "       consens recover --force [the same options]\n"
       "\n"
       "Reads the data directory of a stopped node without modifying it, and writes a\n"
       "backup that includes its entire log to FILE (- for stdout). Reports which\n"
       "writes may be lost, how to choose among several nodes, and how to restore.\n"
       "\n"
       "  --config, --node, --data   see \"consens help server\"\n"
+      "  --force             write no backup, but make this node a new cluster of one,\n"
+      "                      which the others join empty. Its old files are kept\n"
       "  --partial           if the log is damaged, save the state before the damage\n"
       "  --json              print the report as one JSON object\n"
       "\n"
       "Exit codes: 0 success, 2 usage error, 65 the directory is damaged, 73 it is\n"
-      "missing, empty or in use, 74 FILE cannot be written.\n",
-     .words = "--config= --node= --data= --partial --json ",
+      "missing, empty or in use, 74 FILE or the directory cannot be written.\n",
+     .words = "--config= --node= --data= --force --partial --json ",
      .run = cli_run_recover},
     {.name = "config",
      .about = "check a configuration file, or show the effective settings",

@@ -1,6 +1,7 @@
 /*
  * recover.c - `consens recover`: makes a backup from the data directory of a stopped node, so that
- * a cluster that has lost most of its disks can be restored (M7).
+ * a cluster that has lost most of its disks can be restored (M7). With --force it makes that node a
+ * new cluster of one instead (Z10).
  */
 #include "base/json.h"
 #include "base/log.h"
@@ -9,6 +10,7 @@
 #include "cli/output.h"
 #include "config/settings.h"
 #include "kv/record.h"
+#include "node/refound.h"
 #include "node/state_file.h"
 #include "node/survivor.h"
 #include "snapshot/file.h"
@@ -22,6 +24,7 @@
 struct recovery {
     struct settings_source source;
     struct settings settings;
+    bool is_forced;
     bool is_partial;
     bool is_json;
     struct output output;
@@ -155,7 +158,7 @@ static struct error describe_loss(const struct recovery *recovery)
     struct error loss = {0};
     error_add(&loss, "Writes after revision %llu are lost, if there were any",
               (unsigned long long)survivor->head.revision);
-    if (settings->node_count > 1) {
+    if ((survivor->members & (survivor->members - 1)) != 0) {
         error_add(&loss, ": the other nodes may have acknowledged some without %s",
                   settings->nodes[settings->node_index].name);
     }
@@ -168,9 +171,10 @@ static struct error describe_loss(const struct recovery *recovery)
                   (unsigned long long)survivor->decided_revision);
     }
     if (survivor->damage.text[0] != '\0') {
-        error_add(&loss,
-                  " The log is damaged, and the backup ends before the damage: %s.",
-                  survivor->damage.text);
+        error_add(
+            &loss,
+            " The log is damaged, and the recovered state ends before the damage: %s.",
+            survivor->damage.text);
     }
     if (survivor->is_learner) {
         error_add(&loss, " The node was a learner, so its log may be far behind.");
@@ -198,24 +202,30 @@ static const char CHOICE[] =
     "greatest length. However, if another file's decided slot exceeds "
     "that length, that file is newer: choose it instead.";
 
-static bool print_json(const struct recovery *recovery)
+static void put_survivor(struct json *json, const struct recovery *recovery)
 {
     const struct survivor *survivor = &recovery->survivor;
     const struct settings *settings = &recovery->settings;
     struct error ballot = {0};
+    format_ballot(survivor->accepted, &ballot);
+    json_put_text(json, "node", settings->nodes[settings->node_index].name);
+    json_put_u64(json, "revision", survivor->head.revision);
+    json_put_u64(json, "keys", kv_item_count(survivor->kv));
+    json_put_text(json, "accepted", ballot.text);
+    json_put_u64(json, "length", survivor->head.slot);
+    json_put_u64(json, "decided", survivor->decided);
+    json_put_u64(json, "decided_revision", survivor->decided_revision);
+    json_put_bool(json, "partial", survivor->damage.text[0] != '\0');
+    json_put_bytes_flat(json, "loss", view_of_text(describe_loss(recovery).text));
+}
+
+static bool print_json(const struct recovery *recovery)
+{
+    const struct settings *settings = &recovery->settings;
     struct cs_buffer line = {0};
     struct json json = json_over(&line);
-    format_ballot(survivor->accepted, &ballot);
     json_open_object(&json, NULL);
-    json_put_text(&json, "node", settings->nodes[settings->node_index].name);
-    json_put_u64(&json, "revision", survivor->head.revision);
-    json_put_u64(&json, "keys", kv_item_count(survivor->kv));
-    json_put_text(&json, "accepted", ballot.text);
-    json_put_u64(&json, "length", survivor->head.slot);
-    json_put_u64(&json, "decided", survivor->decided);
-    json_put_u64(&json, "decided_revision", survivor->decided_revision);
-    json_put_bool(&json, "partial", survivor->damage.text[0] != '\0');
-    json_put_bytes_flat(&json, "loss", view_of_text(describe_loss(recovery).text));
+    put_survivor(&json, recovery);
     json_put_text(&json, "choice", CHOICE);
     json_put_bytes_flat(
         &json, "next",
@@ -248,7 +258,36 @@ static bool print_text(const struct recovery *recovery)
          seat++) {
         (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
     }
+    (void)fprintf(
+        stream,
+        "\nOr run consens recover --force on the chosen node: it goes on as a cluster of one, which the others join.\n");
     return fflush(stream) == 0 && ferror(stream) == 0;
+}
+
+static bool print_forced(const struct recovery *recovery, const struct refound *refound)
+{
+    static const char NEXT[] =
+        "Start this node under the same name. Then move the data directory of each other "
+        "node aside and start it with --join=URL, where URL is this node's. Never start a "
+        "node on its old directory: a majority of those would resume the old cluster.";
+    const struct settings *settings = &recovery->settings;
+    if (recovery->is_json) {
+        struct cs_buffer line = {0};
+        struct json json = json_over(&line);
+        json_open_object(&json, NULL);
+        put_survivor(&json, recovery);
+        json_put_bytes_flat(&json, "kept", view_of_text(refound->kept));
+        json_put_text(&json, "next", NEXT);
+        return json_print_line(&json);
+    }
+    (void)printf(
+        "%s: revision %llu, %llu keys, now a new cluster of one in %s\n"
+        "Its old files are in %s; delete them once the cluster works.\n\n%s\n\n%s\n",
+        settings->nodes[settings->node_index].name,
+        (unsigned long long)recovery->survivor.head.revision,
+        (unsigned long long)kv_item_count(recovery->survivor.kv),
+        settings->data_directory, refound->kept, describe_loss(recovery).text, NEXT);
+    return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 
 /* ---- the command ---- */
@@ -340,30 +379,58 @@ static int recover(struct recovery *recovery, const char *path, struct error *ou
     return code;
 }
 
+static int recover_in_place(struct recovery *recovery, struct error *out_error)
+{
+    struct refound refound;
+    int code =
+        refound_open(&refound, &recovery->settings, &recovery->survivor, out_error);
+    if (code == CLI_OK) {
+        code = check_damage(recovery, out_error);
+    }
+    if (code == CLI_OK) {
+        code = refound_write(&refound, &recovery->survivor, out_error);
+    }
+    if (code == CLI_OK && !print_forced(recovery, &refound)) {
+        (void)error_set(out_error,
+                        "the node was recovered, but the report could not be printed");
+        code = CLI_IO_ERROR;
+    }
+    kv_destroy(&recovery->survivor.kv);
+    refound_close(&refound);
+    return code;
+}
+
 int cli_run_recover(int argc, char **argv)
 {
     struct settings_environment environment = {0};
     struct recovery recovery = {0};
     struct settings_source *source = &recovery.source;
     settings_source_from_environment(&environment, source);
-    const struct cli_option options[] = {
-        {"config", .value = &source->file},  {"node", .value = &source->node},
-        {"data", .value = &source->data},    {"partial", .flag = &recovery.is_partial},
-        {"json", .flag = &recovery.is_json}, {0}};
+    const struct cli_option options[] = {{"config", .value = &source->file},
+                                         {"node", .value = &source->node},
+                                         {"data", .value = &source->data},
+                                         {"partial", .flag = &recovery.is_partial},
+                                         {"json", .flag = &recovery.is_json},
+                                         {"force", .flag = &recovery.is_forced},
+                                         {0}};
     struct cli_arguments arguments = {0};
     struct error error = {0};
     int code = cli_parse(argc, argv, options, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    if (!cli_require_argument(argv[0], &arguments, "file")) {
+    if (recovery.is_forced
+            ? !cli_allow_arguments(argv[0], &arguments, 0,
+                                   "--force changes the data directory and takes no file")
+            : !cli_require_argument(argv[0], &arguments, "file")) {
         return CLI_USAGE;
     }
     // Nothing listens, so no host name is needed.
     source->is_any_node = source->node != NULL;
     code = settings_load(source, &recovery.settings, error.text, sizeof error.text);
     if (code == CLI_OK) {
-        code = recover(&recovery, arguments.values[0], &error);
+        code = recovery.is_forced ? recover_in_place(&recovery, &error)
+                                  : recover(&recovery, arguments.values[0], &error);
     }
     if (code != CLI_OK) {
         log_message("consens recover: %s", error.text);

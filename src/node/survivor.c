@@ -98,6 +98,17 @@ static bool apply_log(struct wal *wal, struct survivor *survivor, struct error *
     return is_read;
 }
 
+static bool is_learner(const struct paxos_config *config, struct paxos_id incarnation)
+{
+    bool is_waiting = config->is_guest != 0;
+    for (uint32_t seat = 0; seat < config->member_count; seat++) {
+        is_waiting = is_waiting || ((config->learners >> seat & 1u) != 0 &&
+                                    config->incarnation[seat].high == incarnation.high &&
+                                    config->incarnation[seat].low == incarnation.low);
+    }
+    return is_waiting;
+}
+
 static int read_log(const struct files *files,
                     struct wal *wal,
                     const struct wal_recovery *recovery,
@@ -116,7 +127,8 @@ static int read_log(const struct files *files,
     survivor->accepted = core->accepted;
     survivor->length = core->length;
     survivor->decided = core->decided_whole;
-    survivor->is_learner = core->config.is_guest != 0;
+    survivor->members = paxos_config_members(&core->config);
+    survivor->is_learner = is_learner(&core->config, recovery->incarnation);
     survivor->is_torn = recovery->torn_blocks > 0;
     if (recovery->staleness != WAL_STALE_NONE) {
         (void)error_set(&survivor->damage, "%s", recovery->message);
@@ -155,18 +167,13 @@ int survivor_read_files(const struct files *files,
     return code;
 }
 
-int survivor_read(const char *directory,
-                  struct survivor *out_survivor,
-                  struct error *out_error)
+int survivor_read_locked(const struct files *files,
+                         const char *directory,
+                         struct survivor *out_survivor,
+                         struct error *out_error)
 {
-    struct files files;
     struct error why = {0};
-    if (files_inspect_directory(&files, directory, out_error->text,
-                                sizeof out_error->text) != 0) {
-        return ENGINE_EXIT_DIRECTORY;
-    }
-    int code = survivor_read_files(&files, out_survivor, &why);
-    files_close_directory(&files);
+    int code = survivor_read_files(files, out_survivor, &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error,
                         "the data directory %s cannot be recovered: %s Use the "
@@ -177,5 +184,19 @@ int survivor_read(const char *directory,
                               "an earlier state"
                             : "");
     }
+    return code;
+}
+
+int survivor_read(const char *directory,
+                  struct survivor *out_survivor,
+                  struct error *out_error)
+{
+    struct files files;
+    if (files_inspect_directory(&files, directory, out_error->text,
+                                sizeof out_error->text) != 0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    int code = survivor_read_locked(&files, directory, out_survivor, out_error);
+    files_close_directory(&files);
     return code;
 }

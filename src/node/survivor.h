@@ -21,6 +21,7 @@ struct survivor {
     cs_slot length;            // of the log; exceeds head.slot only if it is damaged
     cs_slot decided;           // highest slot that this node knew to be decided
     uint64_t decided_revision; // revision after that slot
+    uint32_t members;          // mask, in its Config
     bool is_learner;           // the node was a non-voting learner (M1)
     bool is_torn;              // the last block was partly written and is ignored
     struct error damage;       // why `kv` lacks the end of the log, or ""
@@ -34,6 +35,12 @@ struct survivor {
 int survivor_read(const char *directory,
                   struct survivor *out_survivor,
                   struct error *out_error);
+
+/* Like survivor_read(), for a directory that the caller has opened and locked. */
+int survivor_read_locked(const struct files *files,
+                         const char *directory,
+                         struct survivor *out_survivor,
+                         struct error *out_error);
 
 /* Like survivor_read(), for open files. The error message does not name the directory. */
 int survivor_read_files(const struct files *files,

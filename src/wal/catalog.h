@@ -20,9 +20,13 @@ struct catalog {
     uint64_t log_count;   // of SEGMENT_LOG
     uint64_t log_highest; // the highest number of SEGMENT_LOG
     bool has_snapshots;
+    bool is_recovering; // RESTORED_RECOVERING_NAME exists
 };
 
-/* Lists the directory into an empty catalog. The caller frees its items. */
+/*
+ * Lists the directory into an empty catalog. The caller frees its items. Refuses a directory whose
+ * recovery did not finish: it may look empty, or lack some of its files.
+ */
 enum wal_status catalog_read(struct wal *wal, struct catalog *catalog);
 
 /* The first missing segment after `deleted`, if a later one exists; otherwise 0. */

@@ -1,6 +1,8 @@
 #include "wal/restored.h"
 
+#include "wal/halted.h"
 #include "wal/internal.h"
+#include "wal/members_file.h"
 #include "wal/snapshot_files.h"
 
 #include <errno.h>
@@ -46,18 +48,24 @@ static int check_unused(struct superblock_file *file)
     return is_unused ? 0 : ENOTEMPTY;
 }
 
-int restored_format(const struct files *files,
-                    const struct wal_base *base,
-                    struct paxos_id incarnation)
+static struct superblock superblock_after(const struct wal_base *base,
+                                          struct paxos_id incarnation)
 {
-    struct superblock_file file;
-    struct superblock superblock = {
+    return (struct superblock){
         .incarnation = incarnation,
         .decided = base->slot,
         .length = base->slot,
         .chain = base->chain,
         .base = *base,
     };
+}
+
+int restored_format(const struct files *files,
+                    const struct wal_base *base,
+                    struct paxos_id incarnation)
+{
+    struct superblock_file file;
+    struct superblock superblock = superblock_after(base, incarnation);
     superblock_init(&file, files);
     int error = check_unused(&file);
     if (error == 0) {
@@ -68,6 +76,35 @@ int restored_format(const struct files *files,
     }
     superblock_fini(&file);
     return error;
+}
+
+int restored_format_member(const struct files *files,
+                           const struct wal_base *base,
+                           const struct paxos_config *config)
+{
+    struct superblock_file file;
+    struct superblock superblock =
+        superblock_after(base, config->incarnation[config->member_count - 1]);
+    superblock.config = *config;
+    superblock_init(&file, files);
+    int error = superblock_make(&file, &superblock);
+    superblock_fini(&file);
+    return error;
+}
+
+bool restored_is_node_file(const char *name)
+{
+    static const char *const NAMES[] = {SUPERBLOCK_NAME, SUPERBLOCK_PREPARE_NAME,
+                                        HALTED_NAME, MEMBERS_FILE_NAME};
+    enum segment_kind segment = SEGMENT_LOG;
+    enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
+    uint64_t number = 0;
+    bool is_known = segment_parse_name(name, &segment, &number) ||
+                    snapshot_parse_name(name, &snapshot, &number);
+    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+        is_known = is_known || strcmp(name, NAMES[i]) == 0;
+    }
+    return is_known;
 }
 
 enum wal_status restored_check_finished(struct wal *wal)

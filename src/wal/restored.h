@@ -11,6 +11,9 @@
 
 #include "wal/wal.h"
 
+// A subdirectory that exists while a recovery replaces the files (Z10). The log does not open then.
+#define RESTORED_RECOVERING_NAME "recovering"
+
 /*
  * Formats a directory for a log that begins after the snapshot `base`, which has an origin and is
  * written next. The directory must be empty or hold an unfinished restore. `incarnation` is random.
@@ -19,6 +22,17 @@
 int restored_format(const struct files *files,
                     const struct wal_base *base,
                     struct paxos_id incarnation);
+
+/*
+ * Like restored_format(), but the node is already the only member of a new cluster (Z10): `config`
+ * names it, with its incarnation. The directory must hold no file of a node.
+ */
+int restored_format_member(const struct files *files,
+                           const struct wal_base *base,
+                           const struct paxos_config *config);
+
+/* True if a node creates files of this name in its data directory. */
+bool restored_is_node_file(const char *name);
 
 /* For wal_open(): refuses a directory whose restore did not finish. */
 enum wal_status restored_check_finished(struct wal *wal);

@@ -136,10 +136,13 @@ static void add_record(struct run *run)
     if (choice < 20) {
         twin_promise(twin, &run->records);
     } else if (choice < 32) {
+        if (twin->config.started != 0 && count % 2 == 0) {
+            twin_change_members(twin);
+        }
         twin_sync(twin, draw_undecided(run), count, bytes, &run->records);
     } else if (choice < 44) {
         twin_fetch(twin, draw_undecided(run), count + 1, bytes, &run->records);
-    } else if (choice < 48) {
+    } else if (choice < 48 && twin->config.generation == 0) {
         twin_configure(twin, &run->records);
     } else {
         twin_append(twin, count + 1, bytes, &run->records);

@@ -10,7 +10,10 @@
 
 #include "wal/wal.h"
 
-enum { TWIN_SLOTS_MAX = 4096 };
+enum {
+    TWIN_SLOTS_MAX = 4096,
+    TWIN_FIRST_NAME = 1000
+}; // the name of a seat: that plus the seat
 
 struct twin_slot {
     struct paxos_entry entry;
@@ -54,6 +57,11 @@ void twin_fetch(struct twin *twin,
                 uint32_t payload_bytes,
                 struct cs_buffer *out);
 void twin_configure(struct twin *twin, struct cs_buffer *out);
+/*
+ * Gives a configured twin the next generation: seats 0 to 2, and by turns a learner, a replica or
+ * nobody at seat 4. Nothing is packed: call twin_sync() next.
+ */
+void twin_change_members(struct twin *twin);
 /* Packs slots as they are, with `record`'s kind, first_slot and entry_count. */
 void twin_repair(const struct twin *twin,
                  const struct paxos_persist *record,

@@ -400,14 +400,18 @@ static void another_release_is_recognised(void **state)
 {
     struct fixture *fixture = *state;
     struct superblock superblock;
+    static const uint32_t VERSIONS[] = {SUPERBLOCK_ORIGIN_VERSION, // without an origin
+                                        SUPERBLOCK_CHANGE_VERSION + 1};
     format(fixture, 1);
     load_pages(fixture);
-    for (int i = 0; i < SUPERBLOCK_COPIES; i++) {
-        store_u32(copy_at(fixture, i) + 8, SUPERBLOCK_BASE_VERSION + 1);
-        digest_again(copy_at(fixture, i));
+    for (size_t v = 0; v < sizeof VERSIONS / sizeof VERSIONS[0]; v++) {
+        for (int i = 0; i < SUPERBLOCK_COPIES; i++) {
+            store_u32(copy_at(fixture, i) + 8, VERSIONS[v]);
+            digest_again(copy_at(fixture, i));
+        }
+        store_pages(fixture);
+        assert_int_equal(read_again(fixture, &superblock), SUPERBLOCK_OTHER);
     }
-    store_pages(fixture);
-    assert_int_equal(read_again(fixture, &superblock), SUPERBLOCK_OTHER);
 }
 
 static uint32_t version_written(struct fixture *fixture, struct superblock superblock)

@@ -149,28 +149,6 @@ static void what_an_earlier_release_wrote_is_taken_on_trust(void **state)
     assert_int_equal(fixture->recovery.staleness, WAL_STALE_COPY);
 }
 
-static void one_node_alone_goes_on_with_what_there_is(void **state)
-{
-    struct log_fixture *fixture = *state;
-    stale_disk_write(fixture);
-    stale_disk_copy(fixture);
-    fixture->settings.is_alone = true;
-    log_fixture_open(fixture);
-    assert_int_equal(fixture->recovery.staleness, WAL_STALE_COPY); // and says so
-    log_fixture_assert_recovered(fixture);
-}
-
-/* What is gone nobody else has: that is for a person to decide. */
-static void one_node_alone_does_not_go_on_without_its_end(void **state)
-{
-    struct log_fixture *fixture = *state;
-    stale_disk_write(fixture);
-    assert_int_equal(fixture->files.remove_file(fixture->disk, "log-0000000002"), 0);
-    fixture->settings.is_alone = true;
-    assert_int_equal(log_fixture_try_open(fixture), WAL_AMNESIA);
-    assert_non_null(strstr(fixture->recovery.message, "in log-0000000002"));
-}
-
 static void a_node_that_never_voted_has_nothing_to_forget(void **state)
 {
     struct log_fixture *fixture = *state;
@@ -428,8 +406,6 @@ int main(void)
         TEST(a_copy_keeps_its_log),
         TEST(a_copy_makes_its_next_segments_itself),
         TEST(what_an_earlier_release_wrote_is_taken_on_trust),
-        TEST(one_node_alone_goes_on_with_what_there_is),
-        TEST(one_node_alone_does_not_go_on_without_its_end),
         TEST(a_node_that_never_voted_has_nothing_to_forget),
         TEST(files_of_another_directory_are_not_written),
         TEST(whoever_was_backed_up_by_hard_links_starts),
