@@ -294,6 +294,9 @@ void spec_answers_judge(struct monitor *monitor, const struct sent *sent)
     case PAXOS_HANDOVER:
     case PAXOS_PREPARE_MEMBERS:
     case PAXOS_MEMBERS:
+    case PAXOS_ROSTER:
+    case PAXOS_CHANGE:
+    case PAXOS_CHANGE_REPLY:
     case PAXOS_MESSAGE_TYPES:
         return;
     }
