@@ -171,6 +171,7 @@ static bool load_settings(const struct dev *dev, struct dev_node *node)
     if (node->origin != DEV_FOUNDER && contact != NULL) {
         (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", contact->port);
         source.join = url;
+        source.is_replica = node->origin == DEV_ADDED_REPLICA;
     }
     if (settings_load(&source, &node->settings, error.text, sizeof error.text) != 0) {
         log_message("%s", error.text);

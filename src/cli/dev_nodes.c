@@ -67,7 +67,7 @@ static _Noreturn void run_child(struct dev_node *node, int output, const sigset_
     CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
     int code = server_run(&node->settings, RELEASE_VERSION);
     // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
-    exit(code);
+    exit(code == 0 && server_was_removed() ? DEV_EXIT_REMOVED : code);
 }
 
 bool dev_node_start(struct dev_node *node, const sigset_t *mask)
