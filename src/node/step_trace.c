@@ -185,5 +185,6 @@ void step_trace_add(struct step_trace *trace,
     put_entries(trace, core, effects->proposed_slot, counts.has_proposed);
     put(trace, view, sizeof *view);
     put(trace, paxos_config_of(core), sizeof(struct paxos_config));
+    put(trace, paxos_latest_of(core), sizeof(struct paxos_config));
     finish_record(trace);
 }

@@ -9,7 +9,7 @@
  *            message, its entries                           if counts.has_message
  *            messages now, messages after sync, traces, entries of the persist record
  *            proposed entry                                 if counts.has_proposed
- *            view, config
+ *            view, config, latest config
  *     END    empty: the size limit is reached, and this run records no further steps
  *
  * Structs are written in their memory layout, so only a monitor of the same build and machine can
@@ -29,7 +29,7 @@ enum step_trace_kind { STEP_TRACE_BEGIN = 1, STEP_TRACE_STEP, STEP_TRACE_END };
 
 #define STEP_TRACE_MAGIC ((uint64_t)0x6563617274707473) // "stptrace"
 
-enum { STEP_TRACE_VERSION = 2 };
+enum { STEP_TRACE_VERSION = 3 };
 
 struct step_trace_head {
     uint64_t magic;

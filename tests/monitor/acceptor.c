@@ -45,6 +45,7 @@ static void note_sync(struct monitor *monitor, const struct paxos_message *messa
     struct model_following *following = &monitor->following;
     const struct paxos_accept_sync *sync = &message->accept_sync;
     following->has_sync = true;
+    following->config = sync->config;
     following->sync_length = sync->sync_length;
     following->sync_chain = sync->sync_chain;
     following->sync_decided = slot_larger(following->sync_decided, sync->decided);
@@ -369,12 +370,13 @@ static void judge_larger(struct monitor *monitor, const struct paxos_message *me
 {
     const struct paxos_effects *effects = monitor->step->effects;
     if (message->type <= PAXOS_START || is_prepare(message->type) ||
+        message->type == PAXOS_ROSTER || spec_begins_leading(monitor) ||
         ballot_order(message->ballot, monitor->view.promised) <= 0) {
         return;
     }
     EXPECT(monitor, RULE_A9,
            (effects->persist.kind == PAXOS_PERSIST_NONE ||
-            spec_election_takes_over(monitor)) &&
+            spec_election_takes_over(monitor) || spec_roster_goes_alone(monitor)) &&
                effects->decided == monitor->view.decided,
            "a message of %s, larger than promised %s, has an effect",
            spec_ballot(message->ballot), spec_ballot(monitor->view.promised));

@@ -100,7 +100,9 @@ static void judge_hello_answer(struct monitor *monitor, const struct sent *sent)
     struct paxos_id cluster = is_formed ? config->cluster_id : none;
     bool is_guest = config->is_guest != 0; // it vouches for nobody (M1)
     struct paxos_id known =
-        is_formed && !is_guest ? config->incarnation[hello->author] : none;
+        is_formed && !is_guest
+            ? spec_contact_before(monitor, hello->author)->incarnation[hello->author]
+            : none;
     EXPECT(monitor, RULE_G2,
            id_equal(reply->author_incarnation, monitor->settings.incarnation) &&
                id_equal(reply->author_cluster_id, cluster) &&

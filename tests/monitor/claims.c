@@ -28,23 +28,26 @@ static void judge_header(struct monitor *monitor, const struct sent *sent)
 {
     const struct paxos_message *message = sent->message;
     const struct paxos_config *config = monitor->step->config;
+    bool is_reply = message->type == PAXOS_ROSTER && message->roster.is_reply != 0;
     EXPECT(monitor, RULE_D3,
-           message->from == monitor->settings.seat && message->to != message->from &&
-               message->to < monitor->settings.member_count &&
+           message->from == monitor->settings.seat &&
+               (message->to != message->from || is_reply) &&
+               message->to < PAXOS_MEMBERS_MAX &&
                message->boot == monitor->settings.boot &&
                id_equal(message->from_incarnation, monitor->settings.incarnation),
            "%s from n%u to n%u with another sender or boot %llu", sent->name,
            message->from, message->to, ull(message->boot));
-    if (message->type > PAXOS_START) {
-        EXPECT(
-            monitor, RULE_D3,
-            id_equal(message->cluster_id, config->cluster_id) &&
-                message->epoch == config->epoch &&
-                (id_equal(message->to_incarnation, config->incarnation[message->to]) ||
-                 id_equal(message->to_incarnation, // a ballot that names has begun since
-                          monitor->config.incarnation[message->to])),
-            "%s to n%u with another cluster, epoch or incarnation", sent->name,
-            message->to);
+    if (message->type > PAXOS_START && message->to < PAXOS_MEMBERS_MAX) {
+        uint32_t to = message->to;
+        EXPECT(monitor, RULE_D3,
+               id_equal(message->cluster_id, config->cluster_id) &&
+                   message->epoch == config->epoch &&
+                   (id_equal(message->to_incarnation,
+                             spec_contact_after(monitor, to)->incarnation[to]) ||
+                    id_equal(message->to_incarnation,
+                             spec_contact_before(monitor, to)->incarnation[to])),
+               "%s to n%u with another cluster, epoch or incarnation", sent->name,
+               message->to);
     }
 }
 
@@ -54,7 +57,8 @@ static void judge_gate(struct monitor *monitor, const struct sent *sent)
     uint32_t type = sent->message->type;
     bool is_harmless = type <= PAXOS_HEARTBEAT_REPLY || type == PAXOS_FETCH ||
                        type == PAXOS_ENTRIES || type == PAXOS_MEMBERS ||
-                       type == PAXOS_OFFER ||
+                       type == PAXOS_OFFER || type == PAXOS_ROSTER ||
+                       type == PAXOS_CHANGE ||
                        ((type == PAXOS_PROMISE || type == PAXOS_NACK) &&
                         monitor->step->config->is_guest != 0);
     EXPECT(monitor, RULE_G2, is_harmless || spec_identity_votes(monitor->step->view),
@@ -140,6 +144,7 @@ static void judge_promise(struct monitor *monitor, const struct sent *sent)
                spec_log_agrees(&monitor->log, promise->decided, promise->decided_chain),
            "Promise names chains that are not those of its log");
     judge_durable(monitor, sent, after->accepted, promise->length);
+    spec_roster_judge_sent(monitor, sent);
 }
 
 static void judge_nack(struct monitor *monitor, const struct sent *sent)
@@ -278,6 +283,7 @@ static void judge_accept_sync(struct monitor *monitor, const struct sent *sent)
            ull(sync->sync_length), ull(monitor->log.length),
            ull(monitor->leading.sync_length));
     judge_common(monitor, message->to, sync->from);
+    spec_roster_judge_sent(monitor, sent);
     EXPECT(monitor, RULE_A1,
            (sync->more != 0) == (sync->from + message->entry_count < sync->sync_length),
            "AcceptSync ends at %llu of %llu and says more %u",
@@ -370,13 +376,13 @@ static void judge_handover(struct monitor *monitor, const struct sent *sent)
     uint32_t target = message->handover.target;
     if (monitor->view.role != PAXOS_LEADER && target != message->to) {
         EXPECT(monitor, RULE_E8,
-               target < monitor->settings.member_count &&
+               target < PAXOS_MEMBERS_MAX &&
                    ballot_equal(message->ballot, monitor->step->view->leader),
                "asks n%u for a Handover(%s) to n%u", message->to,
                spec_ballot(message->ballot), target);
         return;
     }
-    bool is_peer = target < monitor->settings.member_count && target == message->to;
+    bool is_peer = target < PAXOS_MEMBERS_MAX && target == message->to;
     EXPECT(monitor, RULE_E8,
            is_peer && monitor->view.role == PAXOS_LEADER &&
                ballot_equal(message->ballot, speaker_of(monitor, sent).my_ballot),
@@ -426,6 +432,11 @@ static void judge_one(struct monitor *monitor, const struct sent *sent)
     case PAXOS_MEMBERS:
         spec_members_judge_sent(monitor, sent);
         return;
+    case PAXOS_ROSTER:
+    case PAXOS_CHANGE:
+    case PAXOS_CHANGE_REPLY:
+        spec_roster_judge_sent(monitor, sent);
+        return;
     case PAXOS_HELLO:
     case PAXOS_HELLO_REPLY:
     case PAXOS_FORM:
@@ -461,7 +472,8 @@ void spec_claims_judge_sent(struct monitor *monitor)
         // The round that ended was before the one that begins. To name a guest comes last.
         bool begins_round =
             sent.message->type == PAXOS_HEARTBEAT && paxos_is_urgent(sent.message);
-        sent.is_before = sent.is_before && (!begins_round || spec_members_names(monitor));
+        sent.is_before =
+            sent.is_before && (!begins_round || monitor->view.role == PAXOS_LEADER);
         monitor->tally.sent[sent.message->type]++;
         judge_one(monitor, &sent);
     }

@@ -34,13 +34,7 @@ void spec_election_receive(struct monitor *monitor, const struct paxos_message *
 
 bool spec_election_takes_over(const struct monitor *monitor)
 {
-    const struct paxos_effects *effects = monitor->step->effects;
-    for (uint32_t i = 0; i < effects->trace_count; i++) {
-        if (effects->traces[i].kind == PAXOS_TRACE_TAKE_OVER) {
-            return true;
-        }
-    }
-    return false;
+    return spec_has_trace(monitor, PAXOS_TRACE_TAKE_OVER);
 }
 
 /* The number of the round that this step begins; 0: none. */
@@ -94,7 +88,7 @@ static bool is_lost(const struct monitor *monitor, struct paxos_ballot leader)
     const struct model_election *election = &monitor->election;
     struct paxos_ballot promised = monitor->promised;
     bool is_led = false;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         const struct paxos_heartbeat_reply *reply = &election->replies[i];
         bool is_heard = (election->heard >> i & 1) != 0;
         if (is_heard && ballot_equal(reply->my_ballot, leader)) {
@@ -115,7 +109,7 @@ static struct paxos_ballot leader_heard(const struct monitor *monitor)
 {
     const struct model_election *election = &monitor->election;
     struct paxos_ballot leader = election->leader;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         if ((election->heard >> i & 1) != 0 && election->replies[i].my_ballot.round > 0) {
             leader = ballot_larger(leader, election->replies[i].my_ballot);
         }
@@ -128,14 +122,15 @@ static bool is_happy_candidate(const struct monitor *monitor)
 {
     const struct model_election *election = &monitor->election;
     bool is_leading = role_at_end(monitor) == PAXOS_LEADER;
-    uint32_t count = 1;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    uint32_t support = 1u << monitor->settings.seat;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         const struct paxos_heartbeat_reply *reply = &election->replies[i];
-        count += (election->heard >> i & 1) != 0 && reply->gated == 0 &&
-                 ballot_order(reply->leader, election->my_ballot) <= 0 &&
-                 ballot_order(reply->promised, election->my_ballot) <= 0;
+        bool supports = (election->heard >> i & 1) != 0 && reply->gated == 0 &&
+                        ballot_order(reply->leader, election->my_ballot) <= 0 &&
+                        ballot_order(reply->promised, election->my_ballot) <= 0;
+        support |= (uint32_t)supports << i;
     }
-    return count >= (is_leading ? monitor->quorum_accept : monitor->quorum_promise) &&
+    return is_quorum(monitor->step->view->voters, support) &&
            (is_leading || !election->was_nacked);
 }
 
@@ -154,7 +149,7 @@ static bool is_happy_follower(const struct monitor *monitor, struct paxos_ballot
     if (ballot_order(monitor->promised, leader) > 0) {
         return false;
     }
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         if ((election->heard >> i & 1) != 0 && election->replies[i].happy != 0 &&
             ballot_equal(election->replies[i].my_ballot, leader)) {
             return true;
@@ -174,24 +169,26 @@ static bool is_candidate(const struct monitor *monitor, struct paxos_ballot lead
 static void judge_wish(struct monitor *monitor, struct paxos_ballot leader)
 {
     const struct model_election *election = &monitor->election;
-    uint32_t heard = 1;
+    uint32_t heard = 1u << monitor->settings.seat;
+    uint32_t voters = monitor->step->view->voters;
     uint32_t happy = 0;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         if ((election->heard >> i & 1) != 0) {
-            heard += election->replies[i].gated == 0;
+            heard |= (uint32_t)(election->replies[i].gated == 0) << i;
             happy += election->replies[i].happy != 0;
         }
     }
     EXPECT(monitor, RULE_E4, happy == 0, "takes over although %u voters are happy",
            happy);
-    EXPECT(monitor, RULE_E4, heard >= monitor->quorum_promise,
-           "takes over and hears %u voters, expected %u", heard, monitor->quorum_promise);
+    EXPECT(monitor, RULE_E4,
+           is_quorum(voters, heard) && has_seat(voters, monitor->settings.seat),
+           "takes over and hears the seats %x, the voters are %x", heard, voters);
     // The round that ends now is one of the two. A preparer may also have stalled (E2).
     bool is_happy = is_candidate(monitor, leader) ? monitor->view.role == PAXOS_LEADER &&
                                                         is_happy_candidate(monitor)
                                                   : is_happy_follower(monitor, leader);
     // Rounds of a node alone cannot be seen.
-    bool is_alone = monitor->settings.member_count == 1;
+    bool is_alone = monitor->view.peers == 0;
     EXPECT(monitor, RULE_E4,
            is_alone ||
                (!is_happy && election->grace_least == 0 && election->unhappy_most >= 1),
@@ -208,14 +205,14 @@ judge_ballot(struct monitor *monitor, struct paxos_ballot leader, bool is_round)
     struct paxos_ballot least = ballot_larger(monitor->view.promised, leader);
     least = ballot_larger(least, election->my_ballot);
     struct paxos_ballot most = ballot_larger(least, election->highest);
-    for (uint32_t i = 0; is_round && i < monitor->settings.member_count; i++) {
+    for (uint32_t i = 0; is_round && i < PAXOS_MEMBERS_MAX; i++) {
         const struct paxos_heartbeat_reply *reply = &election->replies[i];
         if ((election->heard >> i & 1) != 0) {
             least = ballot_larger(least, ballot_larger(reply->leader, reply->promised));
             least = ballot_larger(least, reply->my_ballot);
         }
     }
-    most = is_round ? least : most;
+    most = ballot_larger(is_round ? least : most, monitor->roster.highest);
     EXPECT(monitor, RULE_E4, drawn.round > least.round && drawn.round <= most.round + 1,
            "draws round %u, expected %u to %u", drawn.round, least.round + 1,
            most.round + 1);
@@ -234,7 +231,8 @@ static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool 
     bool is_handed = message != NULL && message->type == PAXOS_HANDOVER &&
                      message->handover.target == monitor->settings.seat &&
                      ballot_equal(message->ballot, monitor->view.promised);
-    bool is_naming = spec_members_names(monitor); // M2
+    bool is_changing = spec_roster_may_change(monitor);
+    bool is_naming = spec_members_names(monitor) || is_changing; // M2, Z4
     EXPECT(monitor, RULE_E4, is_round || is_handed || is_naming,
            "takes over at no round's end and without a Handover");
     EXPECT(monitor, RULE_P5, monitor->view.lost_first == 0,
@@ -246,14 +244,18 @@ static void take_over(struct monitor *monitor, struct paxos_ballot leader, bool 
     if (!is_handed && !is_naming) {
         judge_wish(monitor, leader);
     }
-    judge_ballot(monitor, leader, is_round && !is_naming); // it follows the new round
-    EXPECT(monitor, RULE_E4,
-           monitor->step->effects->persist.kind == PAXOS_PERSIST_PROMISE &&
-               (after->happy || is_handed) && after->role == PAXOS_PREPARING &&
-               ballot_equal(after->leader, after->promised),
-           "takes over: record %u, happy %d, role %s, leader %s",
-           monitor->step->effects->persist.kind, after->happy,
-           paxos_role_name(after->role), spec_ballot(after->leader));
+    // A change may begin before or after a round ends in the same step.
+    judge_ballot(monitor, is_changing ? monitor->view.leader : leader,
+                 is_round && !is_naming);
+    EXPECT(
+        monitor, RULE_E4,
+        monitor->step->effects->persist.kind == PAXOS_PERSIST_PROMISE &&
+            after->role == PAXOS_PREPARING &&
+            ((is_changing && is_round) || ((after->happy || is_handed) &&
+                                           ballot_equal(after->leader, after->promised))),
+        "takes over: record %u, happy %d, role %s, leader %s",
+        monitor->step->effects->persist.kind, after->happy, paxos_role_name(after->role),
+        spec_ballot(after->leader));
     election->my_ballot = after->promised;
     election->unhappy_least = 0;
     election->unhappy_most = 0;
@@ -349,7 +351,7 @@ void spec_election_judge(struct monitor *monitor)
     uint64_t round = round_begun(monitor);
     bool takes_over = spec_election_takes_over(monitor);
     // A node alone asks nobody: where its rounds end cannot be seen.
-    bool is_round = round != 0 || monitor->settings.member_count == 1;
+    bool is_round = round != 0 || after->peers == 0;
     if (!takes_over) {
         note_promise(monitor);
     }
@@ -358,7 +360,7 @@ void spec_election_judge(struct monitor *monitor)
     }
     if (takes_over) {
         take_over(monitor, election->leader, is_round);
-        election->leader = after->promised;
+        election->leader = after->leader;
         note_unhappy(monitor, true); // a Handover, and a round's end
     } else if (round != 0 && election->round != 0) {
         end_round(monitor, election->leader);

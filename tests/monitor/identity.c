@@ -23,8 +23,8 @@ bool spec_identity_votes(const struct paxos_view *view)
 
 static bool is_of_seat(const struct monitor *monitor, uint32_t seat, struct paxos_id id)
 {
-    return seat < monitor->settings.member_count && !id_is_none(id) &&
-           id_equal(monitor->config.incarnation[seat], id);
+    return seat < PAXOS_MEMBERS_MAX &&
+           is_listed(spec_contact_before(monitor, seat), seat, id);
 }
 
 static void
@@ -207,6 +207,11 @@ static void judge_config(struct monitor *monitor)
     }
     uint32_t kind = monitor->step->effects->persist.kind;
     bool is_first = id_is_none(before->cluster_id);
+    if (monitor->step->view->is_switched &&
+        (before->started != 0 || after->is_guest != 0)) {
+        spec_roster_judge_config(monitor);
+        return;
+    }
     if (kind == PAXOS_PERSIST_PROMISE) {
         spec_members_judge_promised(monitor);
         return;
@@ -264,7 +269,10 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
     if (message->type == PAXOS_MEMBERS) {
         return spec_members_receive(monitor, message);
     }
-    if (message->type == PAXOS_PREPARE_MEMBERS) {
+    if (message->type == PAXOS_ROSTER) {
+        return message->from < PAXOS_MEMBERS_MAX; // of anybody (Z5)
+    }
+    if (message->type == PAXOS_PREPARE_MEMBERS && !monitor->step->view->is_switched) {
         return spec_members_receive_prepare(monitor, message);
     }
     if (!is_of_member(monitor, message)) {
@@ -307,13 +315,13 @@ static void judge_stranger(struct monitor *monitor)
     }
     // A tick comes with each event: it may take over, and finish phase 1.
     bool is_quiet = effects->persist.kind == PAXOS_PERSIST_NONE ||
-                    spec_election_takes_over(monitor) ||
-                    (effects->persist.kind == PAXOS_PERSIST_SYNC &&
-                     monitor->view.role == PAXOS_PREPARING);
-    EXPECT(monitor, RULE_G1,
-           is_quiet && !effects->serve.wanted &&
-               effects->decided == monitor->view.decided,
-           "a message of a stranger, an old life or to another life has an effect");
+                    spec_election_takes_over(monitor) || spec_begins_leading(monitor) ||
+                    spec_roster_goes_alone(monitor);
+    EXPECT(
+        monitor, RULE_G1,
+        is_quiet && !effects->serve.wanted &&
+            (effects->decided == monitor->view.decided || spec_begins_leading(monitor)),
+        "a message of a stranger, an old life or to another life has an effect");
     for (uint32_t i = 0; i < effects->now_count; i++) {
         judge_not_answered(monitor, &effects->messages_now[i]);
     }
@@ -334,10 +342,10 @@ static void judge_gate(struct monitor *monitor)
     EXPECT(monitor, RULE_C8, after->role == PAXOS_FORMING || monitor->disk.is_started,
            "no longer forming without a durable START");
     if (!spec_identity_votes(before) && spec_identity_votes(after)) {
-        uint32_t answers = mask_count(monitor->identity.hello_authors);
-        EXPECT(monitor, RULE_G2, answers + 1 >= monitor->quorum_promise,
-               "the gate opens after %u answers, expected %u", answers,
-               monitor->quorum_promise - 1);
+        uint32_t answers = monitor->identity.hello_authors | 1u << monitor->settings.seat;
+        EXPECT(monitor, RULE_G2, is_quorum(after->voters, answers),
+               "the gate opens after answers of the seats %x, the voters are %x", answers,
+               after->voters);
     }
 }
 
@@ -375,7 +383,7 @@ static void judge_halt(struct monitor *monitor)
                halt == PAXOS_HALT_TWIN || halt == PAXOS_HALT_AMNESIA || !is_ours ||
                    reply->twin_nonce == 0,
                "goes on although a peer hears a twin");
-    } else {
+    } else if (monitor->message == NULL || monitor->message->type != PAXOS_ROSTER) {
         EXPECT(monitor, RULE_G2, halt != PAXOS_HALT_AMNESIA,
                "halts for amnesia that nobody showed");
     }

@@ -43,11 +43,25 @@ static bool is_same(const struct paxos_config *left, const struct paxos_config *
     return is_equal;
 }
 
-bool spec_members_is_unnamed(const struct monitor *monitor,
-                             const struct paxos_config *config)
+/* M1: a guest that its contacts' Config does not name yet. */
+static bool is_unnamed(const struct monitor *monitor,
+                       const struct paxos_config *own,
+                       const struct paxos_config *contact)
 {
-    return config->is_guest != 0 && !id_equal(config->incarnation[monitor->settings.seat],
-                                              monitor->settings.incarnation);
+    return own->is_guest != 0 &&
+           !is_listed(contact, monitor->settings.seat, monitor->settings.incarnation);
+}
+
+static bool was_unnamed(const struct monitor *monitor)
+{
+    return is_unnamed(monitor, &monitor->config,
+                      spec_contact_before(monitor, monitor->settings.seat));
+}
+
+static bool stays_unnamed(const struct monitor *monitor)
+{
+    return is_unnamed(monitor, monitor->step->config,
+                      spec_contact_after(monitor, monitor->settings.seat));
 }
 
 static void learn(struct monitor *monitor, const struct paxos_config *config)
@@ -59,6 +73,19 @@ static void learn(struct monitor *monitor, const struct paxos_config *config)
             known->node[seat] = config->node[seat];
             known->incarnation[seat] = config->incarnation[seat];
         }
+    }
+}
+
+/* Z11: a Config counts until the switch, unless it is an outdated one of a non-member. */
+static void learn_from(struct monitor *monitor,
+                       const struct paxos_message *message,
+                       const struct paxos_config *config)
+{
+    const struct paxos_config *own = &monitor->config;
+    bool is_outdated = is_older(config, own) &&
+                       !is_listed(own, message->from, message->from_incarnation);
+    if (!monitor->step->view->is_switched && config->generation == 0 && !is_outdated) {
+        learn(monitor, config);
     }
 }
 
@@ -95,14 +122,14 @@ bool spec_members_receive(struct monitor *monitor, const struct paxos_message *m
     struct model_members *members = &monitor->members;
     const struct paxos_config *config = &message->members.config;
     const struct paxos_config *own = &monitor->config;
-    if (message->from >= monitor->settings.member_count) {
+    if (message->from >= PAXOS_MEMBERS_MAX) {
         return false;
     }
     if (monitor->disk.is_formed && !id_is_none(config->cluster_id)) {
         if (!id_equal(config->cluster_id, own->cluster_id)) {
             return false;
         }
-        learn(monitor, config);
+        learn_from(monitor, message, config);
     }
     if (message->members.answers != monitor->settings.nonce) {
         return true;
@@ -130,7 +157,7 @@ bool spec_members_receive_prepare(struct monitor *monitor,
         !id_equal(message->to_incarnation, monitor->settings.incarnation)) {
         return false;
     }
-    learn(monitor, config);
+    learn_from(monitor, message, config);
     return true;
 }
 
@@ -139,6 +166,9 @@ bool spec_members_may_promise(const struct monitor *monitor,
                               const struct paxos_message *message)
 {
     const struct paxos_config *own = &monitor->config;
+    if (monitor->step->view->is_switched) {
+        return true; // every contact is answered (Z5)
+    }
     if (message->type == PAXOS_PREPARE) {
         return !has_named(own);
     }
@@ -172,12 +202,17 @@ static void judge_naming(struct monitor *monitor, uint32_t seat)
            monitor->step->event->now_ms >= members->heard_ms[seat] + MEMBER_SILENT_MS,
            "names a guest for n%u, whose member was heard %llu ms ago", seat,
            ull(monitor->step->event->now_ms - members->heard_ms[seat]));
+    EXPECT(monitor, RULE_Z11,
+           monitor->roster.parent.round != 0 && !monitor->leading.has_proposed_switch &&
+               !monitor->step->event->is_applying &&
+               monitor->step->view->decided >= monitor->leading.sync_length,
+           "names a guest for n%u, and the switch may be in the log", seat);
     uint32_t readers = 1;
     for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
         readers += i != monitor->settings.seat && i != seat &&
                    is_fresh(monitor, members->reader_ms[i]);
     }
-    EXPECT(monitor, RULE_M2, readers >= monitor->quorum_promise,
+    EXPECT(monitor, RULE_M2, 2 * readers > monitor->settings.member_count,
            "names a guest for n%u, and only %u members are known to read that", seat,
            readers);
 }
@@ -237,14 +272,41 @@ void spec_members_judge_promised(struct monitor *monitor)
 /* What was remembered of a seat was of the member before. */
 static void forget_replaced(struct monitor *monitor)
 {
-    const struct paxos_config *after = monitor->step->config;
+    struct model_identity *identity = &monitor->identity;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (!id_equal(after->incarnation[seat], monitor->config.incarnation[seat])) {
-            monitor->identity.boots[seat] = 0;
-            monitor->identity.seen[seat] = (struct paxos_watermark){0};
-            spec_election_forget(monitor, seat);
-            spec_members_hear(monitor, seat);
+        struct paxos_id before = spec_contact_before(monitor, seat)->incarnation[seat];
+        struct paxos_id after = spec_contact_after(monitor, seat)->incarnation[seat];
+        struct paxos_id own = monitor->step->config->incarnation[seat];
+        struct paxos_watermark *hidden = &monitor->roster.hidden[seat];
+        if (!id_equal(own, monitor->config.incarnation[seat])) {
+            *hidden = (struct paxos_watermark){0};
         }
+        if (id_equal(before, after)) {
+            continue;
+        }
+        *hidden = id_equal(before, own) ? identity->seen[seat] : *hidden;
+        identity->seen[seat] =
+            id_equal(after, own) ? *hidden : (struct paxos_watermark){0};
+        identity->boots[seat] = identity->seen[seat].boot;
+        spec_election_forget(monitor, seat);
+        spec_members_hear(monitor, seat);
+    }
+}
+
+/* After the switch a node knows its contacts (Z5). Before it, a promise forgets hearsay (Z11). */
+static void note_known(struct monitor *monitor)
+{
+    const struct monitor_step *step = monitor->step;
+    struct paxos_config *known = &monitor->members.known;
+    if (step->view->is_switched) {
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            known->incarnation[seat] =
+                spec_contact_after(monitor, seat)->incarnation[seat];
+        }
+    } else if (step->effects->persist.kind == PAXOS_PERSIST_PROMISE) {
+        *known = *step->config;
+    } else {
+        learn(monitor, step->config);
     }
 }
 
@@ -255,18 +317,18 @@ void spec_members_judge(struct monitor *monitor)
     uint32_t seat = monitor->settings.seat;
     bool is_replaced = !id_equal(monitor->members.known.incarnation[seat],
                                  monitor->settings.incarnation) &&
-                       monitor->disk.is_formed &&
-                       !spec_members_is_unnamed(monitor, after);
+                       monitor->disk.is_formed && !stays_unnamed(monitor);
     EXPECT(monitor, RULE_M5,
-           halt != PAXOS_HALT_NONE ? halt != PAXOS_HALT_REPLACED || is_replaced
-                                   : !is_replaced,
+           monitor->step->view->is_switched ||
+               (halt != PAXOS_HALT_NONE ? halt != PAXOS_HALT_REPLACED || is_replaced
+                                        : !is_replaced),
            "its seat has another member: %d; it halts: %s", is_replaced,
            paxos_halt_name(halt));
     EXPECT(monitor, RULE_M1,
            after->is_guest == 0 || monitor->step->view->role <= PAXOS_FOLLOWER,
            "is %s and a guest", paxos_role_name(monitor->step->view->role));
     forget_replaced(monitor);
-    learn(monitor, after);
+    note_known(monitor);
 }
 
 /*
@@ -283,9 +345,8 @@ void spec_members_judge_sent(struct monitor *monitor, const struct sent *sent)
                is_same(&members->config, &monitor->config),
            "MEMBERS tells of another Config than its own");
     EXPECT(monitor, RULE_M1,
-           (members->config.is_guest != 0) == spec_members_is_unnamed(monitor, own) ||
-               (members->config.is_guest != 0) ==
-                   spec_members_is_unnamed(monitor, &monitor->config),
+           (members->config.is_guest != 0) == stays_unnamed(monitor) ||
+               (members->config.is_guest != 0) == was_unnamed(monitor),
            "MEMBERS says guest %u", members->config.is_guest);
 }
 
@@ -299,6 +360,6 @@ void spec_members_judge_prepare(struct monitor *monitor, const struct sent *sent
            message->type == PAXOS_PREPARE_MEMBERS
                ? is_same(&message->prepare.config, own) ||
                      is_same(&message->prepare.config, sender)
-               : !has_named(sender),
+               : !has_named(sender) || sender->generation > 0,
            "%s(%s) does not carry its Config", sent->name, spec_ballot(message->ballot));
 }

@@ -6,6 +6,7 @@
  *   log.c        the log: in memory, in records under way, on the disk (D2)
  *   identity.c   whose messages count; gate, forming, halts (G1-G4, C8)
  *   members.c    which directory holds a seat (M1-M5)
+ *   roster.c     changes of members: Config, contacts, leaving, the switch (Z1-Z11)
  *   election.c   heartbeat rounds, happy, take-overs (E0-E8)
  *   acceptor.c   promises, the follower's log (P1, A2, A3, A8, A9)
  *   proposer.c   phase 1 and 2 (P2, P3, P7, A5, A7, A10), what is decided (A5, A6)
@@ -93,6 +94,14 @@ struct model_members {
     struct paxos_id guest[PAXOS_MEMBERS_MAX]; // ... this one
 };
 
+struct model_roster {
+    struct paxos_ballot highest; // of any Config that was heard
+    uint64_t heard_ms;           // when `latest` was last heard
+    struct paxos_ballot parent; // settled when this node took its present ballot; or none
+    // What a member had shown when a later Config hid it. That Config may be forgotten (Z5).
+    struct paxos_watermark hidden[PAXOS_MEMBERS_MAX];
+};
+
 struct model_election {
     struct paxos_ballot my_ballot; // of this life; none: no take-over yet
     struct paxos_ballot leader;
@@ -113,6 +122,7 @@ struct model_candidacy { // phase 1 of election.my_ballot
     uint32_t promised;   // mask of seats, own not counted
     uint32_t voted;      // those of them whose logs are whole (P5)
     uint32_t order[PAXOS_MEMBERS_MAX];
+    struct paxos_id directories[PAXOS_MEMBERS_MAX]; // by seat: the one that voted (Z5)
     uint32_t count;
     struct paxos_promise firsts[PAXOS_MEMBERS_MAX];   // a promise may be repeated, and
     struct paxos_promise promises[PAXOS_MEMBERS_MAX]; // its node have gone on: the newest
@@ -141,7 +151,9 @@ struct model_leading {
     struct paxos_ballot best_accepted; // of the log it took over
     struct model_time time;
     bool is_handing_over;
-    uint64_t round_sent; // highest in any Accept of this ballot
+    bool has_proposed_switch;
+    uint32_t acknowledged; // mask of seats (Z4)
+    uint64_t round_sent;   // highest in any Accept of this ballot
     struct model_peer peers[PAXOS_MEMBERS_MAX];
 };
 
@@ -157,6 +169,7 @@ struct model_following { // of `ballot` == promised
     cs_slot sync_length;
     struct paxos_digest sync_chain;
     cs_slot sync_decided;
+    struct paxos_config config;
     struct model_stream streams[STREAMS_MAX];
     uint64_t round_heard; // highest read round in any Accept
 };
@@ -208,9 +221,8 @@ struct monitor {
     bool is_known; // a life was seen
     uint64_t step_number;
     struct paxos_settings settings;
-    uint32_t quorum_promise;
-    uint32_t quorum_accept;
     struct paxos_config config;
+    struct paxos_config latest;
     struct paxos_view view; // before the step
     struct model_log log;
     struct model_lost lost;
@@ -219,6 +231,7 @@ struct monitor {
     uint64_t token; // of the newest record
     struct model_identity identity;
     struct model_members members;
+    struct model_roster roster;
     struct model_election election;
     struct model_candidacy candidacy;
     struct model_leading leading;
@@ -257,6 +270,10 @@ void monitor_fail(struct monitor *monitor,
 
 const char *spec_ballot(struct paxos_ballot ballot); // valid until four calls later
 
+bool spec_has_trace(const struct monitor *monitor, uint32_t kind); // in this step
+/* Does phase 1 end in this step? The tick that follows any event may end it (Z6). */
+bool spec_begins_leading(const struct monitor *monitor);
+
 /* ---- log.c ---- */
 void spec_log_begin(struct monitor *monitor, const struct paxos_recovered *recovered);
 void spec_log_fini(struct monitor *monitor);
@@ -291,9 +308,7 @@ bool spec_identity_votes(const struct paxos_view *view); // past forming and the
 
 /* ---- members.c ---- */
 void spec_members_begin(struct monitor *monitor, const struct paxos_recovered *recovered);
-/* M1: a guest that this Config does not name yet. */
-bool spec_members_is_unnamed(const struct monitor *monitor,
-                             const struct paxos_config *config);
+
 /* Anything from the member of a seat. */
 void spec_members_hear(struct monitor *monitor, uint32_t seat);
 bool spec_members_receive(struct monitor *monitor, const struct paxos_message *message);
@@ -307,6 +322,26 @@ void spec_members_judge_promised(struct monitor *monitor);
 void spec_members_judge(struct monitor *monitor);
 void spec_members_judge_sent(struct monitor *monitor, const struct sent *sent);
 void spec_members_judge_prepare(struct monitor *monitor, const struct sent *sent);
+
+/* ---- roster.c ---- */
+
+/* The Config that names the contact at a seat (Z5), before and after the step. */
+const struct paxos_config *spec_contact_before(const struct monitor *monitor,
+                                               uint32_t seat);
+const struct paxos_config *spec_contact_after(const struct monitor *monitor,
+                                              uint32_t seat);
+/* Does a settled leader take a ballot in this step, perhaps for a change (Z4)? */
+bool spec_roster_may_change(const struct monitor *monitor);
+bool spec_roster_goes_alone(const struct monitor *monitor);
+/* Has a quorum of the best log's Config promised, with the first `count` promises? NULL: own log. */
+bool spec_roster_has_quorum(const struct monitor *monitor,
+                            const struct paxos_promise *best,
+                            uint32_t count);
+void spec_roster_judge_leading(struct monitor *monitor, const struct paxos_promise *best);
+/* The step has changed Config, after the switch. */
+void spec_roster_judge_config(struct monitor *monitor);
+void spec_roster_judge(struct monitor *monitor);
+void spec_roster_judge_sent(struct monitor *monitor, const struct sent *sent);
 
 /* ---- election.c ---- */
 void spec_election_begin(struct monitor *monitor);
@@ -412,6 +447,32 @@ static inline uint32_t mask_count(uint32_t mask)
         count++;
     }
     return count;
+}
+
+static inline bool has_seat(uint32_t mask, uint32_t seat)
+{
+    return seat < PAXOS_MEMBERS_MAX && (mask >> seat & 1) != 0;
+}
+
+static inline uint32_t members_of(const struct paxos_config *config)
+{
+    return ((1u << config->member_count) - 1) & ~config->vacant;
+}
+
+static inline uint32_t voters_of(const struct paxos_config *config)
+{
+    return members_of(config) & ~(config->learners | config->replicas);
+}
+
+static inline bool
+is_listed(const struct paxos_config *config, uint32_t seat, struct paxos_id id)
+{
+    return has_seat(members_of(config), seat) && id_equal(config->incarnation[seat], id);
+}
+
+static inline bool is_quorum(uint32_t voters, uint32_t mask)
+{
+    return 2 * mask_count(voters & mask) > mask_count(voters);
 }
 
 static inline bool is_prepare(uint32_t type)

@@ -43,9 +43,8 @@ void monitor_begin(struct monitor *monitor,
                    const struct paxos_view *view)
 {
     monitor->settings = *settings;
-    monitor->quorum_promise = paxos_quorum_promise(settings->member_count);
-    monitor->quorum_accept = paxos_quorum_accept(settings->member_count);
-    monitor->config = recovered->config;
+    monitor->config = monitor->latest = recovered->config;
+    monitor->roster = (struct model_roster){0};
     monitor->tally.lives++;
     // What stands in slots that were lost when it ended nobody has said.
     monitor->is_known = monitor->is_known && !monitor->lost.is_active;
@@ -68,7 +67,8 @@ void monitor_begin(struct monitor *monitor,
            "begins with promised %s accepted %s, recovered were %s and %s",
            spec_ballot(view->promised), spec_ballot(view->accepted),
            spec_ballot(recovered->promised), spec_ballot(recovered->accepted));
-    EXPECT(monitor, RULE_E7, view->role <= PAXOS_GATED || settings->member_count == 1,
+    EXPECT(monitor, RULE_E7,
+           view->role <= PAXOS_GATED || view->voters == 1u << settings->seat,
            "begins as %s", paxos_role_name(view->role));
     EXPECT(monitor, RULE_I11, view->decided <= monitor->log.length,
            "begins with decided %llu, known are %llu slots", ull(view->decided),
@@ -127,6 +127,7 @@ bool monitor_judge(struct monitor *monitor, const struct monitor_step *step)
     spec_log_append(monitor);
     judge_state(monitor);
     judge_durable(monitor);
+    spec_roster_judge(monitor);
     spec_identity_judge(monitor);
     spec_acceptor_judge(monitor);
     spec_proposer_judge(monitor);
@@ -138,8 +139,26 @@ bool monitor_judge(struct monitor *monitor, const struct monitor_step *step)
     spec_snapshots_judge(monitor);
     monitor->view = *step->view;
     monitor->config = *step->config;
+    monitor->latest = *step->latest;
     monitor->step = NULL;
     return !monitor->finding.is_found;
+}
+
+bool spec_has_trace(const struct monitor *monitor, uint32_t kind)
+{
+    const struct paxos_effects *effects = monitor->step->effects;
+    for (uint32_t i = 0; i < effects->trace_count; i++) {
+        if (effects->traces[i].kind == kind) {
+            return true;
+        }
+    }
+    return false;
+}
+
+bool spec_begins_leading(const struct monitor *monitor)
+{
+    return monitor->view.role == PAXOS_PREPARING &&
+           monitor->step->effects->persist.kind == PAXOS_PERSIST_SYNC;
 }
 
 bool monitor_watch(struct monitor *monitor,
@@ -163,6 +182,7 @@ bool monitor_watch(struct monitor *monitor,
         .effects = effects,
         .view = view,
         .config = paxos_config_of(core),
+        .latest = paxos_latest_of(core),
         .entries = monitor->scratch,
         .proposed = effects->proposed_slot == 0
                         ? NULL

@@ -61,6 +61,14 @@
     X(M3, "M3")                                                                          \
     X(M4, "M4")                                                                          \
     X(M5, "M5")                                                                          \
+    X(Z1, "Z1")                                                                          \
+    X(Z2, "Z2")                                                                          \
+    X(Z3, "Z3")                                                                          \
+    X(Z4, "Z4")                                                                          \
+    X(Z5, "Z5")                                                                          \
+    X(Z7, "Z7")                                                                          \
+    X(Z8, "Z8")                                                                          \
+    X(Z11, "Z11")                                                                        \
     X(I4, "I4")                                                                          \
     X(I7, "I7")                                                                          \
     X(I11, "I11")
@@ -80,6 +88,7 @@ struct monitor_step {
     const struct paxos_effects *effects;
     const struct paxos_view *view;      // after the step
     const struct paxos_config *config;  // after the step
+    const struct paxos_config *latest;  // after the step: the one that it follows (Z5)
     const struct paxos_entry *entries;  // effects->persist.entry_count, as in the log
     const struct paxos_entry *proposed; // effects->proposed_slot; NULL: none
 };

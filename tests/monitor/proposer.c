@@ -18,6 +18,7 @@ static void receive_promise(struct monitor *monitor, const struct paxos_message 
     candidacy->promised |= bit;
     if (message->promise.abstains == 0 && (candidacy->voted & bit) == 0) { // P5
         candidacy->voted |= bit;
+        candidacy->directories[message->from] = message->from_incarnation;
         candidacy->order[candidacy->count++] = message->from;
         candidacy->firsts[message->from] = message->promise;
     }
@@ -35,6 +36,7 @@ static void receive_accepted(struct monitor *monitor, const struct paxos_message
     const struct paxos_accepted *accepted = &message->accepted;
     struct model_peer *peer = peer_of(monitor, message->from);
     receive_round(peer, accepted->read_round);
+    monitor->leading.acknowledged |= 1u << message->from;
     peer->acked = slot_larger(peer->acked, accepted->durable);
     // What it holds beyond this stream is true, but need not count yet.
     if (accepted->stream == peer->stream && accepted->durable <= peer->sent) {
@@ -142,23 +144,27 @@ static struct paxos_ballot judge_phase_one(struct monitor *monitor)
 {
     const struct model_candidacy *candidacy = &monitor->candidacy;
     const struct paxos_view *after = monitor->step->view;
-    EXPECT(monitor, RULE_P2, candidacy->count + 1 >= monitor->quorum_promise,
-           "leads with %u promises, own included; expected %u", candidacy->count + 1,
-           monitor->quorum_promise);
+    const struct paxos_promise *best =
+        best_of(monitor, candidacy->firsts, candidacy->count);
     EXPECT(monitor, RULE_P2, ballot_equal(monitor->disk.promised, after->promised),
            "leads, but its own promise of %s is not durable",
            spec_ballot(after->promised));
-    uint32_t least = monitor->quorum_promise - 1;
-    for (uint32_t count = least; count <= candidacy->count; count++) {
+    bool has_quorum = false;
+    for (uint32_t count = candidacy->count + 1; count-- > 0;) {
         const struct paxos_promise *logs[] = {candidacy->firsts, candidacy->promises};
         for (uint32_t i = 0; i < 2; i++) {
-            if (is_led_by(monitor, logs[i], count)) {
-                const struct paxos_promise *best = best_of(monitor, logs[i], count);
-                return best == NULL ? monitor->view.accepted : best->accepted;
+            const struct paxos_promise *found = best_of(monitor, logs[i], count);
+            bool is_enough = spec_roster_has_quorum(monitor, found, count);
+            has_quorum = has_quorum || is_enough;
+            if (is_enough && is_led_by(monitor, logs[i], count)) {
+                spec_roster_judge_leading(monitor, found);
+                return found == NULL ? monitor->view.accepted : found->accepted;
             }
         }
     }
-    const struct paxos_promise *best = best_of(monitor, candidacy->firsts, least);
+    EXPECT(monitor, monitor->config.generation > 0 ? RULE_Z2 : RULE_P2, has_quorum,
+           "leads with promises of the seats %x: no quorum of the best log's Config",
+           candidacy->voted);
     EXPECT(monitor, RULE_P2, false,
            "leads with %llu slots, decided %llu; the best log is %s with %llu (or they "
            "hash to others, or a decided prefix is not one of this log)",
@@ -268,6 +274,11 @@ static void judge_taken(struct monitor *monitor)
            "%llu bytes are not decided, the window has %llu", ull(bytes),
            ull(settings->window_bytes));
     spec_times_judge(monitor, entry);
+    uint32_t promised = monitor->candidacy.promised | 1u << settings->seat;
+    EXPECT(monitor, RULE_Z11,
+           !event->is_switch || (members_of(&monitor->config) & ~promised) == 0,
+           "proposes the switch with promises of the seats %x only", promised);
+    monitor->leading.has_proposed_switch |= event->is_switch;
 }
 
 static void judge_refused(struct monitor *monitor)
@@ -276,10 +287,11 @@ static void judge_refused(struct monitor *monitor)
     bool is_leading = monitor->view.role == PAXOS_LEADER;
     uint64_t open = monitor->log.length - monitor->step->view->decided;
     uint64_t bytes = window_bytes(monitor) + monitor->step->event->entry.payload_bytes;
-    // The tick after it may name a guest.
+    // The tick after it may begin a ballot, or end phase 1.
     EXPECT(monitor, RULE_A7,
            effects->persist.kind == PAXOS_PERSIST_NONE ||
-               spec_election_takes_over(monitor),
+               spec_election_takes_over(monitor) || spec_begins_leading(monitor) ||
+               spec_roster_goes_alone(monitor),
            "a refused proposal is recorded");
     EXPECT(monitor, RULE_A7, (effects->refusal == PAXOS_REFUSED_NOT_LEADER) != is_leading,
            "refuses with %u as %s", effects->refusal,
@@ -319,7 +331,8 @@ static cs_slot voted(const struct monitor *monitor, bool in_stream)
 {
     cs_slot votes[PAXOS_MEMBERS_MAX] = {0};
     uint32_t own = monitor->settings.seat;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
+    uint32_t voters = voters_of(&monitor->config);
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
         const struct model_peer *peer = &monitor->leading.peers[i];
         cs_slot vote = in_stream ? peer->acked_stream : peer->acked;
         vote = in_stream && peer->is_leaving ? 0 : vote;
@@ -328,13 +341,14 @@ static cs_slot voted(const struct monitor *monitor, bool in_stream)
                 ballot_equal(monitor->disk.accepted, monitor->view.promised);
             vote = is_durable ? monitor->disk.length : 0;
         }
-        uint32_t at = i; // sorted, the largest first
+        vote = has_seat(voters, i) ? vote : 0; // (Z5)
+        uint32_t at = i;                       // sorted, the largest first
         for (; at > 0 && votes[at - 1] < vote; at--) {
             votes[at] = votes[at - 1];
         }
         votes[at] = vote;
     }
-    return slot_smaller(votes[monitor->quorum_accept - 1], monitor->log.length);
+    return slot_smaller(votes[mask_count(voters) / 2], monitor->log.length);
 }
 
 /* A5. */
@@ -346,16 +360,16 @@ static void judge_leader(struct monitor *monitor)
     cs_slot most = voted(monitor, false);
     most = most >= monitor->leading.sync_length ? most : 0;
     EXPECT(monitor, RULE_A5, after <= slot_larger(before, most),
-           "decided %llu, expected at most %llu: %u votes (S_b %llu)", ull(after),
-           ull(slot_larger(before, most)), monitor->quorum_accept,
+           "decided %llu, expected at most %llu: the voters are %x (S_b %llu)",
+           ull(after), ull(slot_larger(before, most)), voters_of(&monitor->config),
            ull(monitor->leading.sync_length));
     bool is_vote = event->type == PAXOS_EVENT_PERSISTED ||
                    (monitor->message != NULL && monitor->message->type == PAXOS_ACCEPTED);
     if (is_vote) {
         cs_slot least = voted(monitor, true);
         EXPECT(monitor, RULE_A5, after >= least || least < monitor->leading.sync_length,
-               "decided %llu, expected %llu: %u nodes have voted so far", ull(after),
-               ull(least), monitor->quorum_accept);
+               "decided %llu, expected %llu: a quorum has voted so far", ull(after),
+               ull(least));
     }
 }
 

@@ -115,12 +115,11 @@ void spec_reads_note(struct monitor *monitor)
 /* Has a quorum, this leader included, answered a round above `floor`? */
 static bool is_confirmed(const struct monitor *monitor, uint64_t floor)
 {
-    uint32_t count = 1;
-    for (uint32_t i = 0; i < monitor->settings.member_count; i++) {
-        count +=
-            i != monitor->settings.seat && monitor->leading.peers[i].round_acked > floor;
+    uint32_t answered = 1u << monitor->settings.seat;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        answered |= (uint32_t)(monitor->leading.peers[i].round_acked > floor) << i;
     }
-    return count >= monitor->quorum_accept;
+    return is_quorum(voters_of(monitor->step->config), answered);
 }
 
 static void

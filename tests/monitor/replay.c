@@ -20,6 +20,7 @@ struct scratch { // a step, as the core had it
     struct paxos_message message;
     struct paxos_view view;
     struct paxos_config config;
+    struct paxos_config latest;
     struct paxos_entry proposed;
     struct paxos_entry *message_entries;
     struct paxos_entry *persist_entries;
@@ -142,6 +143,7 @@ static bool take_step(struct cursor *cursor, struct scratch *scratch)
     take(cursor, &scratch->proposed, counts.has_proposed * sizeof scratch->proposed);
     take(cursor, &scratch->view, sizeof scratch->view);
     take(cursor, &scratch->config, sizeof scratch->config);
+    take(cursor, &scratch->latest, sizeof scratch->latest);
     return !cursor->is_short && cursor->left == 0 &&
            (counts.has_message == 0 ||
             scratch->message.entry_count == counts.message_entries) &&
@@ -163,6 +165,7 @@ replay_step(struct monitor *monitor, struct cursor *cursor, struct replay_result
             .effects = &scratch.effects,
             .view = &scratch.view,
             .config = &scratch.config,
+            .latest = &scratch.latest,
             .entries = scratch.persist_entries,
             .proposed = scratch.effects.proposed_slot != 0 ? &scratch.proposed : NULL,
         };

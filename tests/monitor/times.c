@@ -33,7 +33,8 @@ void spec_times_note(struct monitor *monitor)
 {
     struct model_time *time = &monitor->leading.time;
     uint64_t now_ms = monitor->step->event->now_ms;
-    bool is_alone = monitor->settings.member_count == 1; // its rounds cannot be seen
+    bool is_alone =
+        monitor->view.voters == 1u << monitor->settings.seat; // it needs no answer
     if (monitor->view.role != PAXOS_LEADER ||
         !(is_alone || spec_election_hears_quorum(monitor))) {
         return;

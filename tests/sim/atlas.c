@@ -155,9 +155,14 @@ bool atlas_same_id(struct paxos_id left, struct paxos_id right)
 bool atlas_has_forgotten(const struct node *node)
 {
     // Until it hears that it was replaced it may vote: for ballots that do not know of it.
+    const struct paxos_config *own = &node->shadow.durable.config;
+    bool is_admitted = own->is_guest == 0 && own->started != 0 &&
+                       !atlas_same_id(node->incarnation, node->lost_incarnation) &&
+                       configs_seats_of(own, node->incarnation) != 0;
     return node->loss == LOSS_REPLACED
-               ? node->shadow.durable.config.is_guest != 0
-               : node->loss != LOSS_NONE && node->loss != LOSS_REFUSED;
+               ? own->is_guest != 0
+               : node->loss != LOSS_NONE && node->loss != LOSS_REFUSED &&
+                     !(is_admitted && own->generation > 0);
 }
 
 /* A Config that only this disk held was never made. */
@@ -214,6 +219,18 @@ static void merge(struct paxos_config *known, const struct paxos_config *own)
     known->started |= own->started;
 }
 
+/* True if every Config that a later leader may go on with gives its directory a vote. */
+static bool has_vote_for_good(const struct judge *judge, const struct node *node)
+{
+    bool has_vote = true;
+    for (size_t i = 0; i < judge->ballot_count; i++) {
+        const struct ballot_fact *fact = &judge->ballots[i];
+        has_vote = has_vote && (!configs_is_live(judge, fact) ||
+                                configs_gives_vote(&fact->config, node->incarnation));
+    }
+    return has_vote;
+}
+
 /*
  * With the disk that it has now it is a member again. Before START the lost one was none; after
  * it the new one has synced all that the lost one can have acknowledged (M4).
@@ -222,9 +239,14 @@ static void judge_return(struct world *world, struct node *node)
 {
     const struct paxos_config *own = &node->shadow.durable.config;
     bool is_member = own->started != 0 && own->is_guest == 0 &&
-                     atlas_same_id(own->incarnation[node->seat], node->incarnation);
-    if (node->loss != LOSS_NONE && node->loss != LOSS_REFUSED && is_member &&
-        !atlas_same_id(node->incarnation, node->lost_incarnation)) {
+                     configs_gives_vote(own, node->incarnation);
+    bool is_new = !atlas_same_id(node->incarnation, node->lost_incarnation);
+    // Once members can change, its vote must be settled. A replacement may be overtaken (Z4).
+    if (world->judge.config.generation > 0) {
+        is_member = is_member && has_vote_for_good(&world->judge, node);
+        is_new = is_new || node->loss == LOSS_REPLACED;
+    }
+    if (node->loss != LOSS_NONE && node->loss != LOSS_REFUSED && is_member && is_new) {
         TRACE(world, node, "is a member with its new disk");
         world->stats->returned++;
         node->loss = LOSS_NONE;
@@ -240,8 +262,12 @@ static void note_replaced(struct world *world)
     for (uint32_t i = 0; i < PROCESSES_MAX && world->exchanged == 0; i++) {
         bool is_there = i < world->swarm.node_count || i == DOUBLE;
         struct node *node = &world->nodes[i];
-        bool is_other = known->named[node->seat] != 0 && node->boot != 0 &&
-                        !atlas_same_id(known->incarnation[node->seat], node->incarnation);
+        bool is_other =
+            node->boot != 0 &&
+            (known->generation > 0
+                 ? !has_vote_for_good(&world->judge, node)
+                 : known->named[node->seat] != 0 &&
+                       !atlas_same_id(known->incarnation[node->seat], node->incarnation));
         if (is_there && is_other && node->loss == LOSS_NONE) {
             TRACE(world, node, "has lost its seat");
             atlas_lose(world, node, LOSS_REPLACED);
@@ -255,6 +281,17 @@ void atlas_judge_config(struct world *world, struct node *node)
     struct paxos_config *known = &world->judge.config;
     const struct paxos_config *own = &node->shadow.durable.config;
     if (!has_config(own)) {
+        return;
+    }
+    if (own->generation > 0 && !atlas_same_id(own->cluster_id, known->cluster_id)) {
+        report_fail(world, "I16", node, 0, NO_BALLOT, "two clusters were formed (C8)");
+    }
+    if (own->generation + known->generation > 0) { // configs.c judges these
+        *known = own->generation >= known->generation ? *own : *known;
+        for (uint32_t i = 0; i < world->swarm.node_count && world->exchanged == 0; i++) {
+            judge_return(world, &world->nodes[i]);
+        }
+        note_replaced(world);
         return;
     }
     // Once the first seat has lost its disk before START there may be two; START, of one.

@@ -394,7 +394,10 @@ judge_core(struct world *world, struct node *node, const struct paxos_message *m
     case PAXOS_MEMBERS:
         judge_members(world, node, message);
         return;
-    case PAXOS_HELLO_REPLY: // tests/monitor, and the three that follow
+    case PAXOS_HELLO_REPLY: // tests/monitor, and those that follow
+    case PAXOS_ROSTER:
+    case PAXOS_CHANGE:
+    case PAXOS_CHANGE_REPLY:
     case PAXOS_HEARTBEAT:
     case PAXOS_PREPARE_REQUEST:
     case PAXOS_READ:
@@ -441,6 +444,9 @@ static void trace_core(const struct world *world,
                     report_ballot(message->promise.accepted),
                     (unsigned long long)message->promise.length,
                     (unsigned long long)message->promise.decided);
+    } else if (message->type == PAXOS_ROSTER) {
+        report_line(world, node, "     %s settled=%u",
+                    report_config(&message->roster.config), message->roster.is_settled);
     } else if (message->type == PAXOS_HEARTBEAT_REPLY) {
         const struct paxos_heartbeat_reply *reply = &message->heartbeat_reply;
         report_line(world, node,

@@ -16,7 +16,8 @@ void judge_reset(struct judge *judge)
     judge->chosen.length = 0;
     judge->state_length = 0;
     judge->ballot_count = 0;
-    judge->config = (struct paxos_config){0};
+    judge->config = judge->settled = (struct paxos_config){0};
+    judge->settled_ballot = no_ballot;
     for (size_t i = 0; i < judge->state_capacity; i++) {
         judge->state_digest[i] = (struct cs_digest){0};
     }
@@ -172,20 +173,17 @@ static cs_slot held_of(const struct judge *judge, const struct shadow_log *log)
  * (I2). Not all at one moment: a vote stands although its node has gone on since.
  * Entries fetched as decided (A8) are no votes: they are not in the ballot's log.
  */
-static cs_slot chosen_of(const struct world *world, const struct ballot_fact *fact)
+static cs_slot chosen_of(const struct ballot_fact *fact)
 {
-    cs_slot votes[NODES_MAX] = {0};
-    uint32_t count = world->swarm.node_count;
-    for (uint32_t i = 0; i < count; i++) {
-        // Sorted, the longest first.
-        uint32_t at = i;
-        while (at > 0 && votes[at - 1] < fact->voted[i]) {
-            votes[at] = votes[at - 1];
-            at--;
+    cs_slot chosen = 0;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX; i++) {
+        uint32_t seats = 0;
+        for (uint32_t k = 0; k < PAXOS_MEMBERS_MAX && fact->voted[i] > chosen; k++) {
+            seats |= (uint32_t)(fact->voted[k] >= fact->voted[i]) << k;
         }
-        votes[at] = fact->voted[i];
+        chosen = configs_is_quorum(&fact->config, seats) ? fact->voted[i] : chosen;
     }
-    return votes[paxos_quorum_accept(count) - 1];
+    return chosen;
 }
 
 /* What the node durably holds now is its vote, as far as it is the ballot's log. */
@@ -196,6 +194,7 @@ static void note_vote(struct world *world, const struct node *node)
         return;
     }
     struct ballot_fact *fact = judge_ballot(&world->judge, log->accepted);
+    configs_note_accepted(world, fact, node->seat, &log->config);
     cs_slot vote = shadow_common(log, &fact->log);
     // Of what it knows to be lost it cannot say that it holds it.
     cs_slot unknown = judge_unknown_slot(world, node, 1);
@@ -222,11 +221,12 @@ extend_chosen(struct judge *judge, const struct ballot_fact *fact, cs_slot lengt
     }
 }
 
-static void judge_chosen(struct world *world, struct node *node)
+void judge_chosen(struct world *world,
+                  const struct node *node,
+                  const struct ballot_fact *fact)
 {
     struct judge *judge = &world->judge;
-    const struct ballot_fact *fact = judge_ballot(judge, node->shadow.durable.accepted);
-    cs_slot length = chosen_of(world, fact);
+    cs_slot length = chosen_of(fact);
     cs_slot common = shadow_common(&fact->log, &judge->chosen);
     if (common < length && common < judge->chosen.length) {
         report_fail(world, "I2", node, common + 1, fact->ballot,
@@ -287,7 +287,7 @@ static void settle(struct world *world, struct node *node, uint64_t token)
         before = shadow->durable;
     }
     atlas_judge_config(world, node);
-    judge_chosen(world, node);
+    judge_chosen(world, node, judge_ballot(&world->judge, shadow->durable.accepted));
     // A guest has less; once it is a member it has all that its seat ever voted for (M4).
     if (!atlas_has_forgotten(node) &&
         shadow_common(&shadow->durable, &judge->chosen) < node->held) {
@@ -496,7 +496,13 @@ void judge_acked(struct world *world, struct node *node)
         readable += is_held && is_readable(peer, slot);
     }
     bool is_readable = readable > 0 || slot == 0 || world->atlas.went_beyond;
-    if (held < paxos_quorum_accept(world->swarm.node_count) || !is_readable) {
+    uint32_t voters = world->swarm.node_count;
+    if (slot > 0 && slot <= chosen->length) {
+        const struct ballot_fact *fact =
+            judge_ballot(&world->judge, world->judge.chosen_ballot[slot]);
+        voters = configs_count(paxos_config_voters(&fact->config));
+    }
+    if (held < paxos_quorum_accept(voters) || !is_readable) {
         report_fail(
             world, "I9", node, slot, no_ballot,
             "a write is acknowledged and only %u nodes durably hold slot %llu, %u "
@@ -509,6 +515,15 @@ void judge_acked(struct world *world, struct node *node)
  * ---- role changes
  * -------------------------------------------------------------------------
  */
+
+cs_slot judge_chosen_before(const struct judge *judge, struct paxos_ballot ballot)
+{
+    cs_slot slot = judge->chosen.length;
+    while (slot > 0 && compare(judge->chosen_ballot[slot], ballot) >= 0) {
+        slot--;
+    }
+    return slot;
+}
 
 /* I1, I3: phase 1 has ended. */
 static void
@@ -524,15 +539,12 @@ judge_leading(struct world *world, struct node *node, const struct paxos_trace *
                     report_ballot(trace->ballot));
         return;
     }
-    fact->is_leading = true;
+    (void)configs_note_leading(world, fact, paxos_config_of(replica_core(node->replica)));
     fact->seat = node->seat;
     fact->boot = node->boot;
     fact->sync_length = trace->slot;
     fact->sync_chain = shadow_chain(log, trace->slot);
-    cs_slot slot = judge->chosen.length;
-    while (slot > 0 && compare(judge->chosen_ballot[slot], trace->ballot) >= 0) {
-        slot--;
-    }
+    cs_slot slot = judge_chosen_before(judge, trace->ballot);
     if (shadow_common(log, &judge->chosen) < slot) {
         report_fail(world, "I3", node, slot, trace->ballot,
                     "leads without slot %llu, chosen under %s", (unsigned long long)slot,

@@ -29,15 +29,6 @@ enum {
     BURDEN_SLOWNESS = 100
 };
 
-static uint32_t count_bits(uint32_t mask)
-{
-    uint32_t count = 0;
-    for (; mask != 0; mask &= mask - 1) {
-        count++;
-    }
-    return count;
-}
-
 const char *liveness_name(uint32_t shape)
 {
     static const char *const names[LIVENESS_SHAPES] = {
@@ -53,7 +44,7 @@ static uint32_t draw_core(struct world *world)
     uint32_t count = world->swarm.node_count;
     uint32_t all = atlas_whole_mask(world);
     uint32_t mask = all;
-    uint32_t left = count_bits(mask);
+    uint32_t left = configs_count(mask);
     uint32_t least = paxos_quorum_promise(count);
     if (left <= least || !atlas_is_formed(world)) {
         return mask;
@@ -106,11 +97,12 @@ static bool is_backed(const struct world *world, const struct node *leader)
     uint32_t backers = 0;
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
         const struct node *node = &world->nodes[i];
-        backers +=
+        bool backs =
             (world->liveness.core_mask >> i & 1) && node->is_up &&
             paxos_ballot_compare(replica_view(node->replica)->promised, ballot) == 0;
+        backers |= (uint32_t)backs << i;
     }
-    return backers >= paxos_quorum_accept(world->swarm.node_count);
+    return configs_is_quorum(paxos_config_of(replica_core(leader->replica)), backers);
 }
 
 /*
@@ -138,7 +130,7 @@ static void draw_burden(struct world *world)
     struct random *random = &world->fault_random;
     struct liveness *liveness = &world->liveness;
     uint32_t count = world->swarm.node_count;
-    bool is_borne = count_bits(liveness->core_mask) > paxos_quorum_promise(count) &&
+    bool is_borne = configs_count(liveness->core_mask) > paxos_quorum_promise(count) &&
                     !atlas_has_holes(world, liveness->core_mask) &&
                     liveness->bound_us == LIVENESS_BOUND_US && atlas_is_formed(world);
     if (!is_borne || !random_permille(random, BURDEN_PERMILLE)) {
@@ -338,7 +330,9 @@ static void judge_honesty(struct world *world)
 static void judge_lost(struct world *world)
 {
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
-        if (world->liveness.must_join[i] && atlas_has_forgotten(&world->nodes[i])) {
+        if (world->liveness.must_join[i] && world->nodes[i].loss != LOSS_NONE &&
+            (atlas_has_forgotten(&world->nodes[i]) ||
+             world->judge.settled.generation > 0)) {
             report_fail(world, "M2", &world->nodes[i], 0, NO_BALLOT,
                         "its disk was lost, the core hears it, and it is no member yet");
         }
@@ -417,13 +411,24 @@ void liveness_judge(struct world *world)
         is_burdened && (leader_count != 1 || leader->seat == world->liveness.burdened);
 }
 
+/* The leader admits or promotes a node that lost its seat, with a new ballot (Z4). */
+static bool may_change_members(const struct world *world,
+                               const struct node *node,
+                               const struct paxos_trace *trace)
+{
+    return trace->kind == PAXOS_TRACE_TAKE_OVER &&
+           replica_view(node->replica)->is_switched &&
+           replica_view(node->replica)->accepted.node == trace->ballot.node &&
+           atlas_whole_mask(world) != (1u << world->swarm.node_count) - 1;
+}
+
 void liveness_trace(struct world *world,
                     const struct node *node,
                     const struct paxos_trace *trace)
 {
     // An old leader that nobody follows any more may notice late.
     bool is_end = trace->kind == PAXOS_TRACE_STEP_DOWN && node == world->liveness.leader;
-    if (trace->kind == PAXOS_TRACE_NAMED) {
+    if (trace->kind == PAXOS_TRACE_NAMED || may_change_members(world, node, trace)) {
         world->liveness.naming = trace->ballot; // a guest that is reached late (M2)
     }
     bool is_change = trace->kind == PAXOS_TRACE_TAKE_OVER || is_end;

@@ -36,6 +36,7 @@ static struct wal_settings settings_of(const struct world *world, struct node *n
         .is_alone = swarm->node_count == 1,
         .fresh_incarnation = node_draw_id(node),
         .seat = node->seat,
+        .name = card_name_digest(report_name(node->seat)),
     };
 }
 

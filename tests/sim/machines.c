@@ -4,10 +4,12 @@
 #include "kv/record.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
+#include "wal/members_file.h"
+
+#include <stdio.h>
 
 enum {
-    LOSS_PERMILLE = 30,
-    LATE_PERMILLE = 10,  // such a frame may reach a machine after its next restore
+
     SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
     RING_ENTRIES = 64,
     WINDOW_ENTRIES = 8,
@@ -17,17 +19,25 @@ enum {
 
 #define WALL_US (1800000000 * SECOND) // the wall clock when a seed begins
 
-static const char *const SEAT_NAMES[NODES_MAX] = {"n0", "n1", "n2", "n3", "n4"};
-
 static uint64_t now_ms(const struct machine *machine)
 {
     return machine->machines->world->now_us / MS;
 }
 
-static void fail(const struct machine *machine, const char *what)
+static void fail(const struct machine *machine, const char *rule, const char *what)
 {
-    report_fail(machine->machines->world, "C9", NULL, 0, NO_BALLOT, "n%u: %s",
-                machine->seat, what);
+    report_fail(machine->machines->world, rule, NULL, 0, NO_BALLOT, "%s: %s",
+                machine_label(machine), what);
+}
+
+const char *machine_label(const struct machine *machine)
+{
+    static char texts[2][CARD_NAME_BYTES + 32];
+    static unsigned next;
+    char *text = texts[next++ % 2];
+    (void)snprintf(text, sizeof texts[0], "%s@a%u/%u", machine->name, machine->address,
+                   machine->seat);
+    return text;
 }
 
 struct paxos_id machines_draw_id(struct machines *machines)
@@ -39,22 +49,54 @@ struct paxos_id machines_draw_id(struct machines *machines)
 
 /* ---- the replica's callbacks ---- */
 
-static void send_peer(void *context, uint32_t seat, struct cs_buffer *bytes)
+static void report_finding(const struct machine *machine)
 {
-    struct machines *machines = ((struct machine *)context)->machines;
-    struct machine *to = &machines->at[seat];
-    bool is_lost =
-        random_permille(&machines->random, LOSS_PERMILLE) && !machines->is_calm;
-    bool is_late =
-        random_permille(&machines->random, LATE_PERMILLE) && !machines->is_calm;
-    uint64_t delay_us =
-        random_skewed(&machines->random, 1, is_late ? 3 * SECOND : 10 * MS);
-    if (!is_lost && to->frame_count < MACHINE_FRAMES_MAX) {
-        struct machine_frame *frame = &to->frames[to->frame_count++];
-        frame->at_us = machines->world->now_us + delay_us;
-        frame->bytes.bytes = 0;
-        buffer_append(&frame->bytes, bytes->data, bytes->bytes);
+    const struct monitor_finding *finding = monitor_finding_of(machine->monitor);
+    char rule[24];
+    if (finding->is_found) {
+        (void)snprintf(rule, sizeof rule, "monitor-%s", monitor_rule_name(finding->rule));
+        fail(machine, rule, finding->sentence);
     }
+}
+
+static void begun(void *context,
+                  const struct paxos_settings *settings,
+                  const struct paxos_recovered *recovered,
+                  const struct paxos_core *core)
+{
+    struct machine *machine = context;
+    const struct paxos_view view = paxos_view_of(core);
+    monitor_forget(machine->monitor);
+    monitor_begin(machine->monitor, settings, recovered, &view);
+    report_finding(machine);
+}
+
+static void stepped(void *context,
+                    const struct paxos_core *core,
+                    const struct paxos_event *event,
+                    const struct paxos_effects *effects,
+                    const struct paxos_view *view)
+{
+    struct machine *machine = context;
+    const struct machine_hooks *hooks = &machine->machines->hooks;
+    for (uint32_t i = 0; i < effects->trace_count; i++) {
+        const struct paxos_trace *trace = &effects->traces[i];
+        TRACE(machine->machines->world, NULL, "%s %s ballot=%s slot=%llu peer=%u %s",
+              machine_label(machine), paxos_trace_name(trace->kind),
+              report_ballot(trace->ballot), (unsigned long long)trace->slot, trace->peer,
+              report_config(paxos_config_of(core)));
+    }
+    if (hooks->stepped != NULL) {
+        hooks->stepped(hooks->context, machine, core, effects, view);
+        (void)monitor_watch(machine->monitor, core, event, effects, view);
+        report_finding(machine);
+    }
+}
+
+static void store_book(void *context, const struct address_book *book)
+{
+    struct machine *machine = context;
+    address_book_pack(&machine->book, book);
 }
 
 static void append_log(void *context, struct queued_record **queued)
@@ -103,14 +145,13 @@ static void answer(void *context, uint64_t client, struct response *reply)
 {
     const struct machine *machine = context;
     (void)client;
-    machine->machines->answer(machine->machines->context, machine, reply);
+    machine->machines->hooks.answer(machine->machines->hooks.context, machine, reply);
 }
 
 static void trace(void *context, const struct paxos_trace *step)
 {
-    const struct machine *machine = context;
-    TRACE(machine->machines->world, NULL, "n%u %s", machine->seat,
-          paxos_trace_name(step->kind));
+    (void)context; // stepped() has shown it
+    (void)step;
 }
 
 /* ---- start and end ---- */
@@ -128,24 +169,28 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
 {
     struct machines *machines = machine->machines;
     const struct replica_callbacks callbacks = {.context = machine,
-                                                .send_peer = send_peer,
+                                                .begun = begun,
+                                                .stepped = stepped,
+                                                .send_peer = wiring_send,
+                                                .reply_peer = wiring_reply,
+                                                .route = wiring_route,
+                                                .store_book = store_book,
                                                 .append_log = append_log,
                                                 .read_log = read_log,
                                                 .order_snapshot = order_snapshot,
                                                 .set_base = set_base,
                                                 .trace = trace};
-    struct address_book book = {0};
-    for (uint32_t i = 0; i < machines->count; i++) {
-        address_book_list(&book, i, SEAT_NAMES[i], SEAT_NAMES[i]);
-    }
+    static struct address_book book; // replica_new() copies it
+    uint32_t member_count = wiring_open_book(machine, &recovery->core.config, &book);
     struct replica_settings settings = {
         .core = {.seat = machine->seat,
-                 .member_count = machines->count,
+                 .member_count = member_count,
                  .incarnation = recovery->incarnation,
                  .origin = recovery->base.origin,
                  .boot = recovery->boot,
                  .now_ms = now_ms(machine),
                  .heartbeat_ms = 50,
+                 .idle_heartbeat_ms = machines->idle_heartbeat_ms,
                  .resend_ms = 100,
                  .stall_ms = 1000,
                  .read_retry_ms = 150,
@@ -155,7 +200,10 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                  .ring_bytes = PAYLOAD_BYTES,
                  .message_entries = WINDOW_ENTRIES,
                  .message_bytes = PAYLOAD_BYTES,
-                 .joins = machine->joins},
+                 .joins = machine->joins,
+                 .is_replica = machine->is_replica,
+                 .is_restored = origin_is_one(recovery->base.origin)},
+        .level_max = machine->level_max,
         .book = &book,
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
@@ -190,7 +238,7 @@ static void replay(struct machine *machine, const struct wal_recovery *recovery)
         struct state_file file;
         struct kv *kv = state_file_load(&machine->files, recovery, &file);
         if (kv == NULL) {
-            fail(machine, file.why.text);
+            fail(machine, "S5", file.why.text);
             return;
         }
         replica_load(machine->replica, &kv);
@@ -206,6 +254,14 @@ static void replay(struct machine *machine, const struct wal_recovery *recovery)
     wal_forget_tail(machine->wal);
 }
 
+static void note_stored(struct machine *machine)
+{
+    const struct machine_hooks *hooks = &machine->machines->hooks;
+    if (hooks->stored != NULL) {
+        hooks->stored(hooks->context, machine);
+    }
+}
+
 static void start(struct machine *machine)
 {
     struct machines *machines = machine->machines;
@@ -214,8 +270,9 @@ static void start(struct machine *machine)
                                     .ring_entries = RING_ENTRIES,
                                     .ring_bytes = PAYLOAD_BYTES,
                                     .window_entries = WINDOW_ENTRIES,
-                                    .is_alone = machines->count == 1,
-                                    .seat = machine->seat};
+                                    .is_alone = machines->count == 1 && !machine->joins,
+                                    .seat = machine->seat,
+                                    .name = card_name_digest(machine->name)};
     struct wal_recovery recovery;
     settings.boot_step = random_between(&machines->random, 1, 1 << 24);
     settings.fresh_incarnation = machines_draw_id(machines);
@@ -224,13 +281,19 @@ static void start(struct machine *machine)
         TRACE(machines->world, NULL, "n%u refuses: %s", machine->seat, recovery.message);
         if (strstr(recovery.message, "restore of this data directory did not finish") ==
             NULL) {
-            fail(machine, recovery.message);
+            fail(machine, "I21", recovery.message);
         }
         return;
     }
-    TRACE(machines->world, NULL, "n%u starts, joins=%d", machine->seat, machine->joins);
+    machine->life++;
+    machine->incarnation = recovery.incarnation;
     make_replica(machine, &recovery);
+    TRACE(machines->world, NULL, "%s starts, joins=%d length=%llu accepted=%s %s",
+          machine_label(machine), machine->joins,
+          (unsigned long long)recovery.core.length, report_ballot(recovery.core.accepted),
+          report_config(&recovery.core.config));
     replay(machine, &recovery);
+    note_stored(machine);
 }
 
 void machine_crash(struct machine *machine, uint64_t down_us)
@@ -247,7 +310,10 @@ void machine_crash(struct machine *machine, uint64_t down_us)
     service_destroy(&machine->service);
     replica_destroy(&machine->replica);
     sim_disk_restart(machine->disk);
-    machine->records.bytes = 0;
+    machine->records.bytes = machine->book.bytes = 0;
+    machine->fails_in_commit = false;
+    machine->paused_until_us = 0;
+    wiring_close(machine);
     machine->next_base.slot = 0;
     machine->order_count = machine->read_count = 0;
 }
@@ -260,37 +326,28 @@ static void maybe_restart(struct machine *machine)
     if (pulled.slot == 0 && halt == PAXOS_HALT_NONE) {
         return;
     }
-    TRACE(machine->machines->world, NULL, "n%u ends, halt=%s", machine->seat,
-          paxos_halt_name(halt));
+    const struct machine_hooks *hooks = &machine->machines->hooks;
+    uint32_t peer = replica_halt_peer(machine->replica);
+    TRACE(machine->machines->world, NULL, "%s ends, halt=%s peer=%u",
+          machine_label(machine), paxos_halt_name(halt), peer);
     machine_crash(machine, 0);
+    if (hooks->halted != NULL && hooks->halted(hooks->context, machine, halt)) {
+        return;
+    }
     if (halt == PAXOS_HALT_NONE) {
         CHECK(wal_adopt_base(&machine->files, &pulled) == 0);
     } else if (paxos_halt_is_stale(halt)) {
         CHECK(wal_mark_stale(&machine->files, machines_draw_id(machine->machines)) == 0);
     } else if (halt == PAXOS_HALT_WIPED) {
         machine->joins = true;
+    } else if (halt == PAXOS_HALT_RESEATED) {
+        machine->next_seat = peer;
     } else {
-        fail(machine, paxos_halt_name(halt));
+        fail(machine, "halt", paxos_halt_name(halt));
     }
 }
 
 /* ---- a turn ---- */
-
-static void deliver_frames(struct machine *machine)
-{
-    uint32_t kept = 0;
-    for (uint32_t i = 0; i < machine->frame_count; i++) {
-        struct machine_frame frame = machine->frames[i];
-        if (frame.at_us > machine->machines->world->now_us) {
-            machine->frames[i] = machine->frames[kept];
-            machine->frames[kept++] = frame;
-        } else if (machine->replica != NULL) {
-            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), NULL,
-                             now_ms(machine));
-        }
-    }
-    machine->frame_count = kept;
-}
 
 static void read_slices(struct machine *machine)
 {
@@ -312,11 +369,26 @@ static void read_slices(struct machine *machine)
 
 static void run_disk(struct machine *machine)
 {
+    struct random *random = &machine->machines->random;
+    if (machine->records.bytes > 0 && machine->fails_in_commit) {
+        struct wal_commit done;
+        sim_disk_crash_after(machine->disk, random_below(random, 3));
+        (void)wal_commit(machine->wal, view_of_buffer(&machine->records), &done);
+        TRACE(machine->machines->world, NULL, "%s crashes in a commit",
+              machine_label(machine));
+        machine_crash(machine, random_skewed(random, MS, SECOND));
+        return;
+    }
+    if (machine->book.bytes > 0) {
+        CHECK(members_file_write(&machine->files, view_of_buffer(&machine->book)) == 0);
+        machine->book.bytes = 0;
+    }
     if (machine->records.bytes > 0) {
         struct wal_commit done;
         CHECK(wal_commit(machine->wal, view_of_buffer(&machine->records), &done) ==
               WAL_OK);
         machine->records.bytes = 0;
+        note_stored(machine);
         replica_on_durable(machine->replica, &done, MS, now_ms(machine));
     }
     read_slices(machine);
@@ -337,28 +409,35 @@ static void run_disk(struct machine *machine)
     }
 }
 
+static void take_turn(struct machine *machine)
+{
+    struct machines *machines = machine->machines;
+    if (machine->replica != NULL) {
+        service_on_tick(machine->service, now_ms(machine));
+    }
+    wiring_deliver(machine);
+    if (machine->replica != NULL &&
+        (random_permille(&machines->random, SYNC_PERMILLE) || machines->is_quick)) {
+        run_disk(machine);
+    }
+    if (machine->replica != NULL) {
+        service_flush(machine->service, now_ms(machine));
+        maybe_restart(machine);
+    }
+}
+
 void machines_turn(struct machines *machines)
 {
     struct world *world = machines->world;
     world->now_us += MACHINES_TURN_MS * MS;
-    for (uint32_t seat = 0; seat < machines->count && !world->violation.is_found;
-         seat++) {
-        struct machine *machine = &machines->at[seat];
+    for (uint32_t i = 0; i < MACHINES_MAX && !world->violation.is_found; i++) {
+        struct machine *machine = &machines->at[i];
         if (machine->replica == NULL && world->now_us >= machine->start_at_us) {
             start(machine);
         }
-        if (machine->replica != NULL) {
-            service_on_tick(machine->service, now_ms(machine));
+        if (world->now_us >= machine->paused_until_us) {
+            take_turn(machine);
         }
-        deliver_frames(machine);
-        if (machine->replica == NULL) {
-            continue;
-        }
-        if (random_permille(&machines->random, SYNC_PERMILLE)) {
-            run_disk(machine);
-        }
-        service_flush(machine->service, now_ms(machine));
-        maybe_restart(machine);
     }
 }
 
@@ -368,20 +447,28 @@ void machines_init(struct machines *machines, struct world *world, uint32_t coun
     machines->world = world;
     machines->count = count;
     random_init(&machines->random, world->seed, 41);
-    for (uint32_t seat = 0; seat < count; seat++) {
-        struct machine *machine = &machines->at[seat];
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        struct machine *machine = &machines->at[i];
         machine->machines = machines;
-        machine->seat = seat;
+        machine->next_seat = PAXOS_MEMBERS_MAX;
+        machine->start_at_us = i < count ? 0 : NEVER;
         machine->disk = sim_disk_new(random_draw(&machines->random), DISK_BYTES);
         machine->files = sim_disk_files(machine->disk);
+        machine->monitor = monitor_new();
+        wiring_close(machine);
+        if (i < count) {
+            wiring_list_founders(machine, i);
+        }
     }
 }
 
 void machines_fini(struct machines *machines)
 {
-    for (uint32_t seat = 0; seat < machines->count; seat++) {
-        struct machine *machine = &machines->at[seat];
+    for (uint32_t index = 0; index < MACHINES_MAX; index++) {
+        struct machine *machine = &machines->at[index];
         machine_crash(machine, NEVER);
+        monitor_destroy(&machine->monitor);
+        buffer_fini(&machine->book);
         sim_disk_destroy(&machine->disk);
         buffer_fini(&machine->records);
         for (uint32_t i = 0; i < MACHINE_FRAMES_MAX; i++) {

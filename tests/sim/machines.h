@@ -1,8 +1,9 @@
 /*
- * machines.h - the machines on which restores.c makes one cluster after another: the real replica,
- * log and snapshots over simulated disks and a network that loses and delays frames.
+ * machines.h - the machines of restores.c and members.c: the real replica, log and snapshots over
+ * simulated disks and a network that loses and delays frames (wiring.c). A machine has a name and
+ * an address, takes its seat when it starts, and reaches others only by the replica's routes.
  *
- * The nodes of world.h cannot serve here: their judges follow one log of one cluster.
+ * The nodes of world.h cannot serve here: their judges follow one cluster with a machine a seat.
  *
  * Thread: any one at a time.
  */
@@ -12,6 +13,7 @@
 #include "sim/world.h"
 
 enum {
+    MACHINES_MAX = 10,
     MACHINES_TURN_MS = 5,
     MACHINE_FRAMES_MAX = 1024, // on their way to one machine; further ones are lost
     MACHINE_TASKS_MAX = 64,    // snapshot orders, or reads of the log, of one turn
@@ -19,6 +21,9 @@ enum {
 
 struct machine_frame {
     uint64_t at_us;
+    uint32_t from;      // index of the machine
+    uint64_t from_life; // a reply reaches only this process
+    uint64_t to_life;   // of a reply; otherwise 0
     struct cs_buffer bytes;
 };
 
@@ -29,8 +34,22 @@ struct machine_order {
 
 struct machine {
     struct machines *machines;
-    uint32_t seat;
-    bool joins;           // --join
+    char name[CARD_NAME_BYTES];
+    uint32_t address; // at which it listens, from 1; 0: nowhere
+    struct address_book
+        settings;       // what its file or --join=URL gives; its own card is advertised
+    bool joins;         // --join
+    bool is_replica;    // --replica
+    uint32_t level_max; // of its release; 0: this one
+    uint32_t seat;      // of its last start
+    uint32_t next_seat; // after PAXOS_HALT_RESEATED; otherwise PAXOS_MEMBERS_MAX
+    uint64_t life;      // rises with each start
+    struct paxos_id incarnation;        // of its last start
+    uint32_t routes[PAXOS_MEMBERS_MAX]; // addresses, by seat; 0: none
+    uint32_t cut;                       // mask: machines that its frames do not reach
+    const struct machine_frame *frame;  // that it is handling
+    uint64_t paused_until_us;
+    bool fails_in_commit; // its power, in the next one
     uint64_t start_at_us; // while it is down; NEVER: it stays down
     struct sim_disk *disk;
     struct files files;
@@ -38,6 +57,8 @@ struct machine {
     struct snapshot_worker *keeper;
     struct replica *replica; // NULL: down
     struct service *service;
+    struct monitor *monitor;
+    struct cs_buffer book;     // not written yet
     struct cs_buffer records;  // not written yet
     struct wal_base next_base; // slot 0: none
     struct machine_frame frames[MACHINE_FRAMES_MAX];
@@ -48,20 +69,36 @@ struct machine {
     uint32_t read_count;
 };
 
-struct machines {
-    struct world *world; // for time, the transcript and violations
-    struct random random;
-    uint32_t count;
-    bool is_calm; // no frame is lost or late
-    uint64_t snapshot_slots;
-    struct machine at[NODES_MAX];
+struct machine_hooks { // all but `answer` are optional
     void *context;
     void (*answer)(void *context,
                    const struct machine *machine,
                    const struct response *reply);
+    // After each step of the core. With it, the monitor judges the step, too.
+    void (*stepped)(void *context,
+                    struct machine *machine,
+                    const struct paxos_core *core,
+                    const struct paxos_effects *effects,
+                    const struct paxos_view *view);
+    // The disk has all that the core has.
+    void (*stored)(void *context, struct machine *machine);
+    // The process has ended. True: the hook has decided what follows.
+    bool (*halted)(void *context, struct machine *machine, uint32_t halt);
 };
 
-/* `count` empty disks. Each machine starts with its first turn. */
+struct machines {
+    struct world *world; // for time, the transcript and violations
+    struct random random;
+    uint32_t count; // of founders
+    bool is_calm;   // no frame is lost or late
+    bool is_quick;  // each frame and each commit takes one turn
+    uint32_t idle_heartbeat_ms;
+    uint64_t snapshot_slots;
+    struct machine at[MACHINES_MAX];
+    struct machine_hooks hooks;
+};
+
+/* Empty disks. The first `count` machines are founders, and start with their first turn. */
 void machines_init(struct machines *machines, struct world *world, uint32_t count);
 void machines_fini(struct machines *machines);
 /* Moves the world's time on by MACHINES_TURN_MS, and gives each machine a turn. */
@@ -70,5 +107,28 @@ void machines_turn(struct machines *machines);
 struct paxos_id machines_draw_id(struct machines *machines);
 /* The power fails, if the machine is up. It starts again after `down_us`. */
 void machine_crash(struct machine *machine, uint64_t down_us);
+
+/* Name, address and seat, for the transcript. Valid until two calls later. */
+const char *machine_label(const struct machine *machine);
+
+/* ---- wiring.c ---- */
+
+/* Gives the machine the name, address and settings of this founder. */
+void wiring_list_founders(struct machine *machine, uint32_t seat);
+/* Gives it the settings of --join=URL with the members that `known` has. */
+void wiring_list_members(struct machine *machine, const struct machine *known);
+/* Sets the address that it tells the others. */
+void wiring_advertise(struct machine *machine, uint32_t address);
+/* A start: sets the seat and the book, by disk and settings. Returns settings.member_count. */
+uint32_t wiring_open_book(struct machine *machine,
+                          const struct paxos_config *config,
+                          struct address_book *out_book);
+/* A replica's callbacks. */
+void wiring_route(void *context, uint32_t seat, const char *name, const char *address);
+void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame);
+void wiring_reply(void *context, struct cs_view frame);
+/* Hands over the frames that are due. */
+void wiring_deliver(struct machine *machine);
+void wiring_close(struct machine *machine);
 
 #endif

@@ -2,6 +2,7 @@
  * sim: the cluster in a box. One process, one thread, all chance from a seed: the real
  * core, replica and log over a simulated network, disk and clock.
  */
+#include "sim/members.h"
 #include "sim/patience.h"
 #include "sim/restores.h"
 #include "sim/shrink.h"
@@ -25,6 +26,7 @@ enum {
     SHRINK_SECONDS = 60,   // of real time, unless --seconds says otherwise
     FLAGS_BYTES_MAX = 4096,
     ETCD_EVERY = 13,     // seeds: they run the world of etcd's API after their own
+    MEMBERS_EVERY = 3,   // seeds: they run the world of changing members after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
 };
 
@@ -43,6 +45,7 @@ struct options {
     struct variant variant;
     bool is_monitor_alone;
     bool has_restores_alone;
+    bool has_members_alone;
 };
 
 struct tally {
@@ -73,6 +76,7 @@ static const char usage[] =
     "  --tokens         clients with tokens in every seed\n"
     "  --etcd           only the world of etcd's API, in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
+    "  --members        only the world of changing members, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -147,6 +151,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->swarm.has_etcd = true;
     } else if (strcmp(name, "--restores") == 0) {
         options->has_restores_alone = true;
+    } else if (strcmp(name, "--members") == 0) {
+        options->has_members_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -245,6 +251,10 @@ static bool run_worlds(struct world *world,
     if (options->has_restores_alone) {
         return restores_run(world, seed, is_tracing);
     }
+    if (options->has_members_alone) {
+        world->stats->seeds++;
+        return members_run(world, seed, is_tracing);
+    }
     bool is_good = world_run(world, seed, is_tracing);
     bool goes_on = variant_is_whole(&options->variant) && !options->is_monitor_alone &&
                    !options->swarm.has_etcd;
@@ -254,6 +264,11 @@ static bool run_worlds(struct world *world,
         is_good = world_run(world, seed, is_tracing);
         world->options.has_etcd = false;
         world->stats->seeds--; // it is the same one
+        report_hash(world, hash);
+    }
+    if (is_good && goes_on && seed % MEMBERS_EVERY == 0) {
+        uint64_t hash = world->hash;
+        is_good = members_run(world, seed, is_tracing);
         report_hash(world, hash);
     }
     if (is_good && goes_on && seed % RESTORES_EVERY == 0) {
@@ -348,6 +363,9 @@ int main(int argument_count, char **arguments)
     variant_print(&options.variant, &options.swarm, flags, sizeof flags);
     if (options.has_restores_alone) {
         (void)snprintf(flags, sizeof flags, " --restores");
+    }
+    if (options.has_members_alone) {
+        (void)snprintf(flags, sizeof flags, " --members");
     }
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};

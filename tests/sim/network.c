@@ -97,6 +97,7 @@ void network_deliver(struct network *network,
                      struct replica *replica,
                      uint64_t now_ms)
 {
+    network->sender = network->frames[frame_index].from;
     struct shared *frame =
         shared_copy(view_of_buffer(&network->frames[frame_index].bytes));
     replica_on_frame(replica, shared_view(frame), frame, now_ms);
@@ -255,6 +256,12 @@ void network_send(void *context, uint32_t to, struct cs_buffer *frame)
 {
     send(context, to, false, view_of_buffer(frame));
     buffer_fini(frame); // as a server takes a large one
+}
+
+void network_reply(void *context, struct cs_view bytes)
+{
+    const struct port_context *port = context;
+    send(port, port->world->network.sender, false, bytes);
 }
 
 void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)

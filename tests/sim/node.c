@@ -1,6 +1,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "wal/record.h"
 
 #include <stdlib.h>
@@ -77,9 +78,6 @@ void node_reset(struct world *world, struct node *node, uint32_t seat)
     contexts[node->index] = (struct port_context){.world = world, .node = node};
 }
 
-/* A seat's name; they sort as the seats do. */
-static const char *const seat_names[NODES_MAX] = {"n0", "n1", "n2", "n3", "n4"};
-
 struct paxos_id node_draw_id(struct node *node)
 {
     struct paxos_id id = {.high = random_draw(&node->identity_random) | 1};
@@ -97,7 +95,7 @@ static void make_settings(struct world *world,
     static struct address_book book; // replica_new() copies it
     book = (struct address_book){0};
     for (uint32_t seat = 0; seat < swarm->node_count; seat++) {
-        address_book_list(&book, seat, seat_names[seat], seat_names[seat]);
+        address_book_list(&book, seat, report_name(seat), report_name(seat));
     }
     *settings = (struct replica_settings){
         .core = swarm->core,
@@ -114,6 +112,7 @@ static void make_settings(struct world *world,
         .snapshot_part_bytes = swarm->snapshot_part_bytes,
         .history_bytes = swarm->history_bytes,
         .checkpoint_slots = 16,
+        .level_max = world->now_us < swarm->upgrade_us ? LEVEL_MEMBERS - 1 : 0,
     };
     struct paxos_settings *core = &settings->core;
     core->seat = node->seat;
@@ -193,6 +192,7 @@ void node_start(struct world *world, struct node *node)
         .context = &contexts[node->index],
         .send_peer = network_send,
         .send_urgent = network_send_urgent,
+        .reply_peer = network_reply,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = order_snapshot,

@@ -81,3 +81,19 @@ const char *report_ballot(struct paxos_ballot ballot)
                    ballot.node);
     return text;
 }
+
+const char *report_config(const struct paxos_config *config)
+{
+    static char text[96];
+    (void)snprintf(text, sizeof text,
+                   "generation=%u voters=%x learners=%x replicas=%x guest=%u",
+                   config->generation, paxos_config_voters(config), config->learners,
+                   config->replicas, config->is_guest);
+    return text;
+}
+
+const char *report_name(uint32_t seat)
+{
+    static const char *const names[NODES_MAX] = {"n0", "n1", "n2", "n3", "n4"};
+    return names[seat];
+}

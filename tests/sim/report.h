@@ -30,6 +30,10 @@ void report_hash(struct world *world, uint64_t bits);
 void report_hash_bytes(struct world *world, struct cs_view bytes);
 const char *report_ballot(struct paxos_ballot ballot); // valid until four calls later
 
+const char *report_config(const struct paxos_config *config); // valid until the next call
+/* A founder's name: they sort as the seats do. */
+const char *report_name(uint32_t seat);
+
 #define NO_BALLOT ((struct paxos_ballot){0})
 #define TRACE(world, ...)                                                                \
     do {                                                                                 \

@@ -507,8 +507,7 @@ bool restores_run(struct world *world, uint64_t seed, bool is_tracing)
     world->swarm.node_count = COUNTS[random_below(&self->random, 8)];
     machines_init(&self->machines, world, world->swarm.node_count);
     self->machines.snapshot_slots = random_below(&self->random, 2) * 10;
-    self->machines.context = self;
-    self->machines.answer = take_answer;
+    self->machines.hooks = (struct machine_hooks){.context = self, .answer = take_answer};
     self->is_writing = true;
     while (self->file_count == 0 && !world->violation.is_found) {
         pass(self, SECOND);

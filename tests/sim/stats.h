@@ -9,6 +9,7 @@
 
 #include "base/status.h"
 #include "sim/etcd.h"
+#include "sim/members.h"
 #include "sim/swarm.h"
 #include "sim/workload.h"
 
@@ -44,6 +45,8 @@ struct stats {
     uint64_t token_calls_revoked;   // refused, after their token had been added
     uint64_t token_calls_overtaken; // ... and sent before its removal was acknowledged
     uint64_t etcd[ETCD_SIGHT_COUNT];
+    uint64_t members[MEMBERS_SIGHT_COUNT];
+    uint64_t change_pause_most_us; // the slowest write during a change without faults
     uint64_t condition_held;
     uint64_t condition_failed;
     uint64_t frames_sent;

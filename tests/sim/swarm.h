@@ -88,6 +88,7 @@ struct swarm {
     uint64_t safety_us;      // how long the first phase is
     uint32_t operations_min; // a seed has at least so many
     uint32_t node_count;
+    uint64_t upgrade_us; // a node that starts earlier does not propose the switch (Z11)
     uint32_t client_count;
     uint32_t key_count;
     uint32_t hot_permille; // of operations on the first key

@@ -19,6 +19,7 @@
  *   sessions.c  clients that write in sessions, and what must hold of those answers
  *   judge.c     invariants of the logs; claims.c of what is said in messages; recovery.c of
  *               what starts find
+ *   configs.c   the Config of each ballot, and which ones are settled
  *   monitoring.c the monitor of each step (tests/monitor)
  *   liveness.c  the second phase; readiness.c what a node says of itself
  *   report.c    transcript, trace hash, counters; workload.c which operations met
@@ -246,6 +247,7 @@ struct network {
     uint32_t loss_permille; // now
     bool is_calm;           // liveness: no loss, no delays out of the ordinary
     uint64_t calm_since_us;
+    uint32_t sender; // seat of the frame that a replica is handling
 };
 
 struct ballot_fact { // what was done under a ballot (I1, I5)
@@ -257,9 +259,13 @@ struct ballot_fact { // what was done under a ballot (I1, I5)
     struct paxos_digest sync_chain;
     cs_slot sent_length; // the longest log sent under it
     struct paxos_digest sent_chain;
+    struct paxos_config config;       // if is_leading (Z1)
+    uint32_t holders;                 // mask: seats that have durably accepted it
+    bool is_settled;                  // ... a quorum of its voters (Z4)
     struct shadow_log log;            // its proposer's; of it only the chains
     struct paxos_id voter[NODES_MAX]; // by seat: the directory that votes under it (M3)
-    cs_slot voted[NODES_MAX]; // how far nodes had voted under it when they left it
+    cs_slot
+        voted[PAXOS_MEMBERS_MAX]; // how far nodes had voted under it when they left it
 };
 
 struct judge {
@@ -272,8 +278,10 @@ struct judge {
     struct ballot_fact *ballots;
     size_t ballot_count;
     size_t ballot_capacity;
-    struct paxos_config config; // of any durable one
-    struct wire_frame frame;    // scratch of claims.c
+    struct paxos_config config;         // of any durable one
+    struct paxos_ballot settled_ballot; // the largest
+    struct paxos_config settled;        // its Config
+    struct wire_frame frame;            // scratch of claims.c
 };
 
 /* What stays wrong with one node of a core that has a quorum without it. */
@@ -408,6 +416,7 @@ void network_trace_troubles(const struct world *world);
 /* A replica's callbacks. */
 void network_send(void *context, uint32_t to, struct cs_buffer *frame);
 void network_send_urgent(void *context, uint32_t to, struct cs_view bytes);
+void network_reply(void *context, struct cs_view bytes);
 void network_arrive(struct world *world, uint32_t frame_index);
 void network_deliver(struct network *network,
                      uint32_t frame_index,
@@ -476,6 +485,35 @@ void judge_end(struct world *world);
 void judge_trace(struct world *world, struct node *node, const struct paxos_trace *trace);
 void judge_acked(struct world *world, struct node *node);
 struct ballot_fact *judge_ballot(struct judge *judge, struct paxos_ballot ballot);
+
+/* Extends the chosen log by the slots that a quorum has voted for under this ballot (I2). */
+void judge_chosen(struct world *world,
+                  const struct node *node,
+                  const struct ballot_fact *fact);
+/* The last slot that was chosen under a smaller ballot. */
+cs_slot judge_chosen_before(const struct judge *judge, struct paxos_ballot ballot);
+
+/* ---- configs.c ---- */
+
+uint32_t configs_count(uint32_t mask);
+bool configs_is_quorum(const struct paxos_config *config, uint32_t seats);
+/* Mask with the seat of this directory, if it is a member. */
+uint32_t configs_seats_of(const struct paxos_config *config, struct paxos_id incarnation);
+bool configs_gives_vote(const struct paxos_config *config, struct paxos_id incarnation);
+/* Mask of the seats that have another directory, or the same one in another role. */
+uint32_t configs_differences(const struct paxos_config *left,
+                             const struct paxos_config *right);
+/* Phase 1 has ended. Returns the ballot whose Config this one changes, or NULL. */
+const struct ballot_fact *configs_note_leading(struct world *world,
+                                               struct ballot_fact *fact,
+                                               const struct paxos_config *config);
+/* A member's disk has this ballot as `accepted`, beside this Config. */
+void configs_note_accepted(struct world *world,
+                           struct ballot_fact *fact,
+                           uint32_t seat,
+                           const struct paxos_config *config);
+/* True if a later leader may still go on with this ballot's Config. */
+bool configs_is_live(const struct judge *judge, const struct ballot_fact *fact);
 
 /* ---- claims.c ---- */
 /* Answers the frame's type: FRAME_TYPES of them. */

@@ -1,0 +1,317 @@
+/*
+ * fleet_calm.c - the second phase of the world of changing members. The faults end, and without any
+ * help the cluster must serve, take in its learners and send off its former members. Then each
+ * change must succeed or be refused as Z6 says, and none may delay a request for long.
+ */
+#include "sim/fleet.h"
+
+enum { CHANGES = 3, BUSY_PERMILLE = 150 };
+
+#define RECOVER_US                                                                       \
+    (15 * SECOND) // a seat must fall silent, and a hearsay Config be forgotten
+#define CHANGE_US (2 * SECOND)
+#define NOTICE_US (1500 * MS) // the leader has noticed a dead member by then
+
+static const struct paxos_config *settled_of(const struct fleet *fleet)
+{
+    return &fleet->world->judge.settled;
+}
+
+static bool has_failed(const struct fleet *fleet)
+{
+    return fleet->world->violation.is_found;
+}
+
+static void pass(struct fleet *fleet, uint64_t time_us)
+{
+    uint64_t end_us = fleet->world->now_us + time_us;
+    while (fleet->world->now_us < end_us && !has_failed(fleet)) {
+        fleet_turn(fleet);
+    }
+}
+
+/* ---- what must come about by itself ---- */
+
+/* True if a member listens at an address that the machine dials. */
+static bool reaches_member(struct fleet *fleet, const struct machine *machine)
+{
+    bool reaches = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct machine *member = fleet_member(fleet, settled_of(fleet), seat);
+        for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member != NULL; i++) {
+            reaches = reaches || machine->routes[i] == member->address;
+        }
+    }
+    return reaches;
+}
+
+/* What a running machine that is no member has yet to do; or NULL. */
+static const char *find_lack_outside(struct fleet *fleet,
+                                     const struct machine *machine,
+                                     const struct machine *leader)
+{
+    const struct paxos_config *config = paxos_latest_of(replica_core(leader->replica));
+    uint32_t seat = paxos_config_find(config, card_name_digest(machine->name));
+    for (uint32_t i = 0; i < config->member_count && config->generation == 0; i++) {
+        seat = strcmp(machine->name, report_name(i)) == 0 ? i : seat;
+    }
+    if (!reaches_member(fleet, machine) || fleet_host(fleet, machine)->is_mistyped) {
+        return NULL;
+    }
+    if (paxos_config_of(replica_core(machine->replica))->is_guest == 0 &&
+        fleet_host(fleet, machine)->has_config) {
+        return "has not noticed that it is no member";
+    }
+    if (seat == PAXOS_MEMBERS_MAX) {
+        bool is_full = configs_count(paxos_config_members(config)) == PAXOS_MEMBERS_MAX;
+        return is_full || !machine->joins ? NULL : "is not admitted to a vacant seat";
+    }
+    bool is_called = machine->joins || leader->routes[seat] == machine->address;
+    return is_called && fleet_member(fleet, config, seat) == NULL
+               ? "is not admitted in place of a lost directory"
+               : NULL;
+}
+
+static const char *find_lack(struct fleet *fleet,
+                             const struct machine *machine,
+                             const struct machine *leader)
+{
+    const struct paxos_config *config = settled_of(fleet);
+    const struct host *host = fleet_host(fleet, machine);
+    uint32_t seats = configs_seats_of(config, machine->incarnation);
+    if (!host->is_used || host->is_stray ||
+        (machine->replica == NULL && machine->start_at_us == NEVER)) {
+        return NULL;
+    }
+    if (machine->replica == NULL) {
+        return "has not started";
+    }
+    if (seats == 0) {
+        return find_lack_outside(fleet, machine, leader);
+    }
+    const struct paxos_view *view = replica_view(machine->replica);
+    if (paxos_ballot_compare(view->accepted, fleet->world->judge.settled_ballot) != 0 ||
+        view->leader_seat != leader->seat ||
+        !view->is_switched != !replica_view(leader->replica)->is_switched) {
+        return "does not follow the leader";
+    }
+    uint32_t intact = fleet_intact(fleet, config);
+    uint32_t voters = paxos_config_voters(config) | (config->learners & intact);
+    bool has_reserve =
+        configs_count(voters & intact) > paxos_quorum_accept(configs_count(voters));
+    return (config->learners & seats) != 0 && has_reserve ? "is not promoted" : NULL;
+}
+
+/* Lets time pass until nothing is left to happen. False: the seed ends. */
+static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
+{
+    uint64_t end_us = fleet->world->now_us + bound_us;
+    const char *label = "the cluster";
+    const char *lack = "has no leader";
+    while (lack != NULL && fleet->world->now_us < end_us && !has_failed(fleet)) {
+        pass(fleet, 100 * MS);
+        const struct machine *leader = fleet_leader(fleet);
+        label = "the cluster";
+        lack = leader == NULL                                ? "has no leader"
+               : !replica_view(leader->replica)->is_switched ? "does not switch"
+                                                             : NULL;
+        for (uint32_t i = 0; i < MACHINES_MAX && lack == NULL; i++) {
+            lack = find_lack(fleet, &fleet->machines.at[i], leader);
+            label = lack != NULL ? machine_label(&fleet->machines.at[i]) : label;
+        }
+    }
+    if (lack != NULL && !fleet_bears(fleet, NULL) && !fleet->machines.is_quick) {
+        FLEET_SAW(fleet, BEYOND);
+    } else if (lack != NULL) {
+        FLEET_FAIL(fleet, "L1", "%s %s %s", label, lack, when);
+    }
+    return lack == NULL && !has_failed(fleet);
+}
+
+/* Each member serves a write and a read, and has all acknowledged writes. */
+static void probe(struct fleet *fleet)
+{
+    uint32_t permille = fleet->call_permille;
+    uint32_t tickets[PAXOS_MEMBERS_MAX] = {0};
+    fleet->call_permille = 0;
+    for (uint32_t round = 0; round < 2; round++) {
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            tickets[seat] = fleet_call(
+                fleet, fleet_member(fleet, settled_of(fleet), seat), round == 1);
+        }
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            const struct call *call = &fleet->calls[tickets[seat]];
+            while (tickets[seat] != 0 && !call->is_answered &&
+                   fleet->world->now_us < call->sent_us + SECOND && !has_failed(fleet)) {
+                fleet_turn(fleet);
+            }
+            if (tickets[seat] != 0 && !call->is_answered) {
+                FLEET_FAIL(fleet, "L1", "the member at seat %u does not serve call %u",
+                           seat, tickets[seat]);
+            }
+        }
+    }
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && !has_failed(fleet); seat++) {
+        if (tickets[seat] != 0) {
+            fleet_judge_state(fleet, fleet_member(fleet, settled_of(fleet), seat));
+        }
+    }
+    fleet->call_permille = permille;
+}
+
+/* ---- changes ---- */
+
+/* Any member in this mask of seats; or NULL. */
+static struct machine *draw_member(struct fleet *fleet, uint32_t seats)
+{
+    uint32_t first = (uint32_t)random_below(&fleet->random, PAXOS_MEMBERS_MAX);
+    struct machine *member = NULL;
+    for (uint32_t i = 0; i < PAXOS_MEMBERS_MAX && member == NULL; i++) {
+        uint32_t seat = (first + i) % PAXOS_MEMBERS_MAX;
+        member = (seats >> seat & 1) != 0 ? fleet_member(fleet, settled_of(fleet), seat)
+                                          : NULL;
+    }
+    return member;
+}
+
+static void expect(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t verdict)
+{
+    const struct paxos_config before = *settled_of(fleet);
+    struct machine *via = draw_member(fleet, ~(1u << seat));
+    via = via != NULL ? via : draw_member(fleet, UINT32_MAX);
+    uint64_t name =
+        before.generation > 0 ? before.name[seat] : card_name_digest(report_name(seat));
+    const struct change_request *request = fleet_request(fleet, via, kind, name);
+    fleet->timed = via;
+    while (request->change.verdict == PAXOS_VERDICT_NONE &&
+           fleet->world->now_us < request->until_us && !has_failed(fleet)) {
+        fleet_turn(fleet);
+    }
+    bool is_kept = configs_differences(&before, settled_of(fleet)) == 0;
+    if (request->change.verdict != verdict ||
+        (verdict != PAXOS_VERDICT_DONE && !is_kept)) {
+        FLEET_FAIL(fleet, "Z6",
+                   "change %u of seat %u has verdict %u, expected %u; before it: %s",
+                   kind, seat, request->change.verdict, verdict, report_config(&before));
+    }
+    fleet->call_permille = 0;
+    (void)settle(fleet, CHANGE_US, "after a change");
+    fleet->call_permille = BUSY_PERMILLE;
+    fleet->timed = NULL;
+}
+
+static void remove_dead(struct fleet *fleet)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && !has_failed(fleet); seat++) {
+        const struct paxos_config *config = settled_of(fleet);
+        if ((paxos_config_members(config) >> seat & 1) != 0 &&
+            fleet_member(fleet, config, seat) == NULL) {
+            expect(fleet, PAXOS_CHANGE_REMOVE, seat, PAXOS_VERDICT_DONE);
+        }
+    }
+}
+
+/* While one voter is dead, no other may leave. */
+static void lose_voter(struct fleet *fleet, struct machine *dead)
+{
+    uint32_t others = paxos_config_voters(settled_of(fleet)) & ~(1u << dead->seat);
+    fleet_discard(fleet, dead);
+    pass(fleet, NOTICE_US);
+    if (settle(fleet, CHANGE_US, "without one voter")) {
+        uint32_t kind = random_permille(&fleet->random, 500) ? PAXOS_CHANGE_REMOVE
+                                                             : PAXOS_CHANGE_DEMOTE;
+        expect(fleet, kind, draw_member(fleet, others)->seat, PAXOS_VERDICT_DOWN);
+        FLEET_SAW(fleet, REFUSED);
+        remove_dead(fleet);
+    }
+}
+
+static void join(struct fleet *fleet, bool is_mistyped)
+{
+    fleet->timed = draw_member(fleet, UINT32_MAX);
+    struct machine *machine =
+        fleet_join(fleet, NULL, random_permille(&fleet->random, 250));
+    if (machine != NULL && is_mistyped) {
+        fleet_move(fleet, machine);
+        fleet_mistype(fleet, machine);
+        pass(fleet, SECOND / 2);
+    }
+    (void)settle(fleet, CHANGE_US, "after a node was started with --join");
+    if (machine != NULL &&
+        configs_seats_of(settled_of(fleet), machine->incarnation) == 0) {
+        fleet_discard(fleet, machine);
+    }
+    fleet->timed = NULL;
+}
+
+static void change(struct fleet *fleet)
+{
+    uint32_t voters = paxos_config_voters(settled_of(fleet));
+    struct machine *member = draw_member(fleet, UINT32_MAX);
+    uint64_t kind = random_below(&fleet->random, 10);
+    member = kind == 4 ? fleet_leader(fleet) : member;
+    uint32_t leaving =
+        voters == 1u << member->seat ? PAXOS_VERDICT_LAST : PAXOS_VERDICT_DONE;
+    if (kind < 4) {
+        join(fleet, kind == 0);
+    } else if (kind < 8) {
+        expect(fleet, kind < 7 ? PAXOS_CHANGE_REMOVE : PAXOS_CHANGE_DEMOTE, member->seat,
+               leaving);
+    } else if (kind == 8 && configs_count(voters) > 2) {
+        lose_voter(fleet, draw_member(fleet, voters));
+    } else {
+        expect(fleet, PAXOS_CHANGE_PROMOTE, member->seat, PAXOS_VERDICT_DONE);
+    }
+}
+
+/* ---- the phase ---- */
+
+static void end_faults(struct fleet *fleet)
+{
+    TRACE(fleet->world, NULL, "the faults end");
+    fleet->machines.is_calm = true;
+    memset(fleet->changes, 0, sizeof fleet->changes);
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        struct machine *machine = &fleet->machines.at[i];
+        machine->paused_until_us = 0;
+        machine->fails_in_commit = false;
+        machine->start_at_us = machine->start_at_us == NEVER ? NEVER : 0;
+    }
+}
+
+/* Only the members stay, so that nothing changes but what the operator asks for. */
+static void switch_others_off(struct fleet *fleet)
+{
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        struct machine *machine = &fleet->machines.at[i];
+        machine->frame_count = 0;
+        if (fleet->hosts[i].is_used &&
+            configs_seats_of(settled_of(fleet), machine->incarnation) == 0) {
+            fleet_discard(fleet, machine);
+        }
+    }
+}
+
+void fleet_calm(struct fleet *fleet)
+{
+    end_faults(fleet);
+    if (!settle(fleet, RECOVER_US, "after the faults")) {
+        return;
+    }
+    switch_others_off(fleet);
+    pass(fleet, NOTICE_US);
+    if (!settle(fleet, RECOVER_US, "after the other machines were switched off")) {
+        return;
+    }
+    probe(fleet);
+    fleet->machines.is_quick = true;
+    fleet->call_permille = BUSY_PERMILLE;
+    remove_dead(fleet);
+    for (uint32_t i = 0; i < CHANGES && !has_failed(fleet); i++) {
+        change(fleet);
+    }
+    if (!has_failed(fleet)) {
+        probe(fleet);
+        FLEET_SAW(fleet, SERVED);
+    }
+}

@@ -1,0 +1,42 @@
+/*
+ * members.h - the world of changing members (Z1-Z11), on the machines of machines.h.
+ *
+ * Thread: any one at a time.
+ */
+#ifndef CONSENS_TESTS_SIM_MEMBERS_H
+#define CONSENS_TESTS_SIM_MEMBERS_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct world;
+
+/* What a run must come through (tally.c). */
+#define MEMBERS_SIGHTS(X)                                                                \
+    X(ADMITTED, "admitted", "must", "a node with a new name")                            \
+    X(REPLACED, "replaced", "must", "a directory, under its name")                       \
+    X(PROMOTED, "promoted", "must", "a member")                                          \
+    X(DEMOTED, "demoted", "must", "a member")                                            \
+    X(REMOVED, "removed", "must", "a member")                                            \
+    X(LEFT, "left", "must", "a removed node said so")                                    \
+    X(OVERTAKEN, "overtaken", "must", "a change that a leader had begun with")           \
+    X(RESEATED, "reseated", "must", "a joining node")                                    \
+    X(REFUSED, "refused", "must", "a change that could stop the cluster")                \
+    X(MOVED, "moved", "must", "a member, to another address")                            \
+    X(ALONE, "alone", "must", "a stale only voter went on")                              \
+    X(CALLED, "called", "rare", "a cluster of one halted")                               \
+    X(UPGRADED, "upgraded", "must", "after a learner was appointed")                     \
+    X(SERVED, "served", "must", "a cluster came through all calm changes")               \
+    X(BEYOND, "beyond", "may", "a disk was lost during a change, and with it the quorum")
+
+enum members_sight {
+#define X(NAME, name, need, words) MEMBERS_SAW_##NAME,
+    MEMBERS_SIGHTS(X)
+#undef X
+        MEMBERS_SIGHT_COUNT
+};
+
+/* Runs one seed; false: a violation was found (world->violation). */
+bool members_run(struct world *world, uint64_t seed, bool is_tracing);
+
+#endif

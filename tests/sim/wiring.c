@@ -1,0 +1,200 @@
+/*
+ * wiring.c - the machines' addresses and address books, and the frames between them. An address is
+ * a number; on a card it is the text "aN".
+ */
+#include "sim/machines.h"
+
+#include "base/check.h"
+#include "wal/members_file.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+
+enum {
+    LOSS_PERMILLE = 30,
+    LATE_PERMILLE = 10, // such a frame may reach another directory, or a later Config
+    DOUBLE_PERMILLE = 5,
+    ADDRESS_BYTES = 16,
+};
+
+/* ---- settings and books ---- */
+
+static void
+list(struct address_book *book, uint32_t seat, const char *name, uint32_t address)
+{
+    char text[ADDRESS_BYTES];
+    (void)snprintf(text, sizeof text, "a%u", address);
+    address_book_list(book, seat, name, text);
+}
+
+void wiring_list_founders(struct machine *machine, uint32_t seat)
+{
+    machine->settings = (struct address_book){.own_seat = seat};
+    for (uint32_t i = 0; i < machine->machines->count; i++) {
+        list(&machine->settings, i, report_name(i), i + 1);
+    }
+    (void)snprintf(machine->name, sizeof machine->name, "%s", report_name(seat));
+    machine->seat = seat;
+    machine->address = seat + 1;
+}
+
+void wiring_advertise(struct machine *machine, uint32_t address)
+{
+    struct address_book *book = &machine->settings;
+    bool has_joined = book->cards[book->own_seat].has_joined;
+    list(book, book->own_seat, machine->name, address);
+    book->cards[book->own_seat].has_joined = has_joined;
+}
+
+void wiring_list_members(struct machine *machine, const struct machine *known)
+{
+    struct address_book *book = &machine->settings;
+    struct card own = book->cards[book->own_seat];
+    uint32_t members = replica_view(known->replica)->members;
+    *book = (struct address_book){.own_seat = PAXOS_MEMBERS_MAX - 1}; // if none is vacant
+    for (uint32_t seat = PAXOS_MEMBERS_MAX; seat-- > 0;) {
+        book->own_seat = (members >> seat & 1) == 0 ? seat : book->own_seat;
+    }
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct card *card = replica_card(known->replica, seat);
+        if ((members >> seat & 1) != 0 && card->name[0] != '\0') {
+            address_book_list(book, seat, card->name, card->peer);
+            book->own_seat =
+                strcmp(card->name, machine->name) == 0 ? seat : book->own_seat;
+        }
+    }
+    address_book_list(book, book->own_seat, machine->name, own.peer);
+    book->cards[book->own_seat].has_joined = true;
+    machine->joins = true;
+}
+
+uint32_t wiring_open_book(struct machine *machine,
+                          const struct paxos_config *config,
+                          struct address_book *out_book)
+{
+    const struct address_book *settings = &machine->settings;
+    struct cs_buffer bytes = {0};
+    if (config->member_count == 0 || !members_file_read(&machine->files, &bytes)) {
+        *out_book = *settings;
+    } else {
+        CHECK(address_book_unpack(view_of_buffer(&bytes), out_book));
+    }
+    buffer_fini(&bytes);
+    uint32_t seat = paxos_config_find(config, card_name_digest(machine->name));
+    seat = machine->next_seat < PAXOS_MEMBERS_MAX ? machine->next_seat : seat;
+    seat = seat < PAXOS_MEMBERS_MAX ? seat : out_book->own_seat;
+    machine->next_seat = PAXOS_MEMBERS_MAX;
+    if (seat != out_book->own_seat) {
+        address_book_list(out_book, out_book->own_seat, "", "");
+    }
+    const struct card *own = &settings->cards[settings->own_seat];
+    address_book_list(out_book, seat, own->name, own->peer);
+    out_book->cards[seat].has_joined = own->has_joined;
+    machine->seat = out_book->own_seat = seat;
+    uint32_t count = seat + 1;
+    for (uint32_t i = count; i < PAXOS_MEMBERS_MAX; i++) {
+        count = out_book->cards[i].name[0] != '\0' ? i + 1 : count;
+    }
+    bool is_founded = config->generation == 0 && seat < config->member_count;
+    return is_founded ? config->member_count : count;
+}
+
+/* ---- frames ---- */
+
+void wiring_route(void *context, uint32_t seat, const char *name, const char *address)
+{
+    struct machine *machine = context;
+    TRACE(machine->machines->world, NULL, "%s routes seat %u to %s at %s",
+          machine_label(machine), seat, name != NULL ? name : "-",
+          address != NULL ? address : "-");
+    machine->routes[seat] =
+        address == NULL ? 0 : (uint32_t)strtoul(address + 1, NULL, 10);
+}
+
+void wiring_close(struct machine *machine)
+{
+    memset(machine->routes, 0, sizeof machine->routes);
+}
+
+static void
+trace_frame(const struct machine *from, const struct machine *to, struct cs_view bytes)
+{
+    struct world *world = from->machines->world;
+    const struct paxos_message *message = &world->judge.frame.core;
+    if (wire_unpack(bytes, &world->judge.frame) == WIRE_OK &&
+        world->judge.frame.kind == WIRE_CORE) {
+        bool is_roster = message->type == PAXOS_ROSTER;
+        report_line(world, NULL, "%s sends %s to %s ballot=%s %s%s", machine_label(from),
+                    paxos_message_name(message->type), machine_label(to),
+                    report_ballot(message->ballot),
+                    is_roster ? report_config(&message->roster.config) : "",
+                    is_roster && message->roster.is_settled != 0 ? " settled" : "");
+    }
+}
+
+static void
+carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view bytes)
+{
+    struct machines *machines = from->machines;
+    struct random *random = &machines->random;
+    bool is_lost = random_permille(random, LOSS_PERMILLE) && !machines->is_calm;
+    bool is_doubled = random_permille(random, DOUBLE_PERMILLE) && !machines->is_calm;
+    if (machines->world->is_tracing) {
+        trace_frame(from, to, bytes);
+    }
+    for (uint32_t i = is_lost;
+         i < 1u + is_doubled && to->frame_count < MACHINE_FRAMES_MAX; i++) {
+        bool is_late =
+            (random_permille(random, LATE_PERMILLE) || i > 0) && !machines->is_calm;
+        uint64_t delay_us = random_skewed(random, 1, is_late ? 3 * SECOND : 10 * MS);
+        struct machine_frame *frame = &to->frames[to->frame_count++];
+        frame->at_us = machines->world->now_us + (machines->is_quick ? 1 : delay_us);
+        frame->from = (uint32_t)(from - machines->at);
+        frame->from_life = from->life;
+        frame->to_life = to_life;
+        frame->bytes.bytes = 0;
+        buffer_append(&frame->bytes, bytes.data, bytes.bytes);
+    }
+}
+
+void wiring_send(void *context, uint32_t seat, struct cs_buffer *frame)
+{
+    struct machine *from = context;
+    for (uint32_t i = 0; i < MACHINES_MAX && from->routes[seat] != 0; i++) {
+        struct machine *to = &from->machines->at[i];
+        if (to->address == from->routes[seat]) {
+            carry(from, to, 0, view_of_buffer(frame));
+        }
+    }
+}
+
+void wiring_reply(void *context, struct cs_view frame)
+{
+    struct machine *from = context;
+    CHECK(from->frame != NULL);
+    carry(from, &from->machines->at[from->frame->from], from->frame->from_life, frame);
+}
+
+void wiring_deliver(struct machine *machine)
+{
+    struct machines *machines = machine->machines;
+    uint64_t now_us = machines->world->now_us;
+    uint32_t own = (uint32_t)(machine - machines->at);
+    uint32_t kept = 0;
+    // A frame that it sends to its own address arrives in a later turn.
+    for (uint32_t i = 0; i < machine->frame_count; i++) {
+        struct machine_frame frame = machine->frames[i];
+        bool is_cut = (machines->at[frame.from].cut >> own & 1) != 0;
+        if (frame.at_us > now_us) {
+            machine->frames[i] = machine->frames[kept];
+            machine->frames[kept++] = frame;
+        } else if (machine->replica != NULL && !is_cut &&
+                   (frame.to_life == 0 || frame.to_life == machine->life)) {
+            machine->frame = &frame;
+            replica_on_frame(machine->replica, view_of_buffer(&frame.bytes), NULL,
+                             now_us / MS);
+            machine->frame = NULL;
+        }
+    }
+    machine->frame_count = kept;
+}
