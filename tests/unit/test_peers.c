@@ -7,6 +7,7 @@
 #include "peers/peer.h"
 #include "peers/peers.h"
 
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -60,11 +61,9 @@ static const char *const NAMES[] = {"n0", "n1"};
 static void open_node(struct world *world, uint32_t seat)
 {
     struct peers_settings settings = {
-        .seat = seat,
-        .seat_count = 2,
-        .names = NAMES,
+        .name = NAMES[seat],
         .bind_endpoint = world->list[seat],
-        .endpoints = world->list,
+        .advertised_endpoint = world->list[seat],
         .frame_bytes_max = FRAME_BYTES_MAX,
         .queue_messages_max = QUEUE_MAX,
         .faults = seat == 0 ? &world->faults : NULL,
@@ -75,6 +74,7 @@ static void open_node(struct world *world, uint32_t seat)
         world->peers[seat] = peers_open(world->context, &settings, &world->error);
     } while (world->peers[seat] == NULL && clock_now_ms() < deadline_ms);
     assert_non_null(world->peers[seat]);
+    peers_route(world->peers[seat], 1 - seat, NAMES[1 - seat], world->list[1 - seat]);
 }
 
 static int set_up(void **state)
@@ -105,14 +105,8 @@ static int tear_down(void **state)
 static void wait_a_little(struct peers *peers)
 {
     peers_reconnect(peers, clock_now_ms());
-    void *sockets[PEERS_SOCKETS_MAX];
-    zmq_pollitem_t items[PEERS_SOCKETS_MAX] = {{0}};
-    uint32_t count = peers_sockets(peers, sockets);
-    for (uint32_t i = 0; i < count; i++) {
-        items[i].socket = sockets[i];
-        items[i].events = ZMQ_POLLIN;
-    }
-    (void)zmq_poll(items, (int)count, 20);
+    zmq_pollitem_t item = {.socket = peers_socket(peers), .events = ZMQ_POLLIN};
+    (void)zmq_poll(&item, 1, 20);
 }
 
 /* Sends until one arrives: frames before the connection stands are lost by design. */
@@ -319,21 +313,84 @@ static void a_connection_that_breaks_under_a_full_queue_ends_nobody(void **state
     assert_int_equal(frame.bytes, strlen("again"));
 }
 
-static void busy_port_is_named_in_words(void **state)
+/* Waits on the descriptor alone, as the engine does between two ticks. */
+static void expect_reply(struct world *world, const char *text)
+{
+    struct peers *peers = world->peers[0];
+    struct pollfd item = {.fd = peers_descriptor(peers), .events = POLLIN};
+    struct cs_view frame = {0};
+    uint32_t seat = 0;
+    while (!peers_receive_reply(peers, &frame)) {
+        assert_int_equal(poll(&item, 1, PATIENCE_MS), 1);
+        assert_false(peers_receive_lost(peers, &seat));
+    }
+    assert_int_equal(frame.bytes, strlen(text));
+    assert_memory_equal(frame.data, text, frame.bytes);
+}
+
+static void a_stranger_gets_a_reply_on_each_of_its_connections(void **state)
+{
+    struct world *world = *state;
+    struct cs_view frame = {0};
+    uint32_t seat = 0;
+    open_node(world, 1);
+    peers_route(world->peers[1], 0, NULL, NULL);
+    settle(world, 0);
+    for (int i = 0; i < 4; i++) {
+        char text[] = {'n', (char)('0' + i), '\0'}; // a reply may look like a name
+        uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+        (i % 2 ? peers_send_urgent : peers_send)(world->peers[0], 1, view_of_text("who"));
+        assert_false(peers_receive_lost(world->peers[0], &seat));
+        while (!peers_receive(world->peers[1], &frame)) {
+            assert_true(clock_now_ms() < deadline_ms);
+            wait_a_little(world->peers[1]);
+        }
+        peers_reply(world->peers[1], view_of_text(text));
+        expect_reply(world, text);
+    }
+}
+
+static void routes_come_and_go(void **state)
+{
+    struct world *world = *state;
+    open_node(world, 1);
+    peers_send(world->peers[0], 5, view_of_text("no route"));
+    peers_route(world->peers[0], 1, "n1", "tcp://no port");
+    peers_send(world->peers[0], 1, view_of_text("unusable route"));
+    for (int i = 0; i < 20; i++) { // libzmq closes the earlier sockets late
+        peers_route(world->peers[0], 1, "n1", world->list[i % 2]);
+    }
+    peers_route(world->peers[0], 1, NULL, NULL);
+    peers_send(world->peers[0], 1, view_of_text("closed route"));
+    peers_route(world->peers[0], 1, "n1", world->list[1]);
+    assert_memory_equal(exchange(world, 0, "first").data, "first", 5);
+    settle(world, 0);
+    // Repeating the route keeps the connection, so one frame is enough.
+    peers_route(world->peers[0], 1, "n1", world->list[1]);
+    peers_send(world->peers[0], 1, view_of_text("kept"));
+    assert_memory_equal(exchange(world, 0, "later").data, "kept", 4);
+}
+
+static void a_busy_port_fails_the_start_unless_it_is_optional(void **state)
 {
     struct world *world = *state;
     struct peers_settings settings = {
-        .seat = 0,
-        .seat_count = 2,
-        .names = NAMES,
-        .bind_endpoint = world->list[0],
-        .endpoints = world->list,
+        .name = "n1",
+        .bind_endpoint = world->list[1],
+        .advertised_endpoint = world->list[1],
         .frame_bytes_max = FRAME_BYTES_MAX,
         .queue_messages_max = QUEUE_MAX,
     };
+    open_node(world, 1);
     assert_null(peers_open(world->context, &settings, &world->error));
-    assert_non_null(strstr(world->error.text, world->list[0]));
+    assert_non_null(strstr(world->error.text, world->list[1]));
     assert_non_null(strstr(world->error.text, "is in use"));
+    settings.is_port_optional = true;
+    world->second = world->peers[1];
+    world->peers[1] = peers_open(world->context, &settings, &world->error);
+    assert_non_null(world->peers[1]);
+    peers_close(&world->second);
+    settle(world, 0); // the port is bound once it is free
 }
 
 int main(void)
@@ -354,7 +411,11 @@ int main(void)
                                         tear_down),
         cmocka_unit_test_setup_teardown(
             a_connection_that_breaks_under_a_full_queue_ends_nobody, set_up, tear_down),
-        cmocka_unit_test_setup_teardown(busy_port_is_named_in_words, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(
+            a_stranger_gets_a_reply_on_each_of_its_connections, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(routes_come_and_go, set_up, tear_down),
+        cmocka_unit_test_setup_teardown(a_busy_port_fails_the_start_unless_it_is_optional,
+                                        set_up, tear_down),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -34,6 +34,7 @@ struct node {
     struct peers *peers;
     const char *names[2];
     unsigned received; // frames
+    unsigned named;    // ... that name their sender
     size_t last_bytes;
 };
 
@@ -99,11 +100,9 @@ static void start(struct world *world, uint32_t seat, enum mode mode, const char
         assert_non_null(node->keyring);
     }
     const struct peers_settings settings = {
-        .seat = seat,
-        .seat_count = 2,
-        .names = node->names,
+        .name = node->names[seat],
         .bind_endpoint = world->list[seat],
-        .endpoints = world->list,
+        .advertised_endpoint = world->list[seat],
         .frame_bytes_max = FRAME_BYTES_MAX,
         .queue_messages_max = QUEUE_MAX,
         .keyring = node->keyring,
@@ -112,6 +111,7 @@ static void start(struct world *world, uint32_t seat, enum mode mode, const char
     };
     node->peers = peers_open(node->context, &settings, &error);
     assert_non_null(node->peers);
+    peers_route(node->peers, 1 - seat, node->names[1 - seat], world->list[1 - seat]);
 }
 
 static uint64_t now_ms(void)
@@ -139,7 +139,9 @@ static void turn(struct world *world, uint64_t deadline_ms)
         uint32_t lost = 0;
         zap_receive(node->zap, now_ms());
         while (peers_receive(node->peers, &frame)) {
+            uint32_t sender = 0;
             node->received++;
+            node->named += wire_read_sender(frame, &sender);
             node->last_bytes = frame.bytes;
         }
         while (peers_receive_lost(node->peers, &lost)) {
@@ -168,15 +170,27 @@ static void deliver_both_ways(struct world *world)
     deliver(world, 1, bytes);
 }
 
+static void send_as(struct world *world, uint32_t from, uint32_t seat)
+{
+    struct cs_buffer frame = {0};
+    wire_pack_report(&frame, &(struct wire_report){.from = seat});
+    peers_send(world->nodes[from].peers, 1 - from, view_of_buffer(&frame));
+    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_HEARTBEAT, .from = seat},
+                   NULL, NULL);
+    peers_send(world->nodes[from].peers, 1 - from, view_of_buffer(&frame));
+    buffer_fini(&frame);
+}
+
 /* Sends until the node explains a refusal with these words. None of these frames may arrive. */
 static void expect_refusal(struct world *world, uint32_t from, const char *words)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
     struct error why = {0};
+    world->nodes[1 - from].named = 0;
     while (strstr(why.text, words) == NULL) {
-        peers_send(world->nodes[from].peers, 1 - from, view_of_text("refused"));
+        send_as(world, from, from);
         turn(world, deadline_ms);
-        assert_int_not_equal(world->nodes[1 - from].last_bytes, strlen("refused"));
+        assert_int_equal(world->nodes[1 - from].named, 0);
         why.text[0] = '\0';
         (void)peers_explain(world->nodes[from].peers, &why);
     }
@@ -184,11 +198,10 @@ static void expect_refusal(struct world *world, uint32_t from, const char *words
 
 static bool is_curve(const struct node *node)
 {
-    void *sockets[PEERS_SOCKETS_MAX];
     int mechanism = 0;
     size_t bytes = sizeof mechanism;
-    (void)peers_sockets(node->peers, sockets);
-    assert_int_equal(zmq_getsockopt(sockets[0], ZMQ_MECHANISM, &mechanism, &bytes), 0);
+    assert_int_equal(
+        zmq_getsockopt(peers_socket(node->peers), ZMQ_MECHANISM, &mechanism, &bytes), 0);
     return mechanism == ZMQ_CURVE;
 }
 
@@ -227,7 +240,7 @@ static void a_secure_node_neither_dials_nor_accepts_plain(void **state)
     deliver_both_ways(world);
 }
 
-static void a_node_with_an_unknown_name_is_refused(void **state)
+static void an_unknown_name_is_refused_until_it_is_listed(void **state)
 {
     struct world *world = *state;
     world->nodes[1].names[1] = "n9";
@@ -235,6 +248,13 @@ static void a_node_with_an_unknown_name_is_refused(void **state)
     start(world, 1, SECURE, OLD);
     expect_refusal(world, 1, "n0 has the same secret, but knows no other node named n9");
     expect_refusal(world, 0, "has another name");
+    world->nodes[0].names[1] = "n9";
+    start(world, 0, SECURE, OLD);
+    for (uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
+         world->nodes[0].named == 0;) {
+        send_as(world, 1, 1);
+        turn(world, deadline_ms);
+    }
 }
 
 static void a_node_with_the_name_of_the_listener_is_refused(void **state)
@@ -244,17 +264,6 @@ static void a_node_with_the_name_of_the_listener_is_refused(void **state)
     start(world, 0, SECURE, OLD);
     start(world, 1, SECURE, OLD);
     expect_refusal(world, 1, "knows no other node named n0");
-}
-
-static void send_as(struct world *world, uint32_t seat)
-{
-    struct cs_buffer frame = {0};
-    wire_pack_report(&frame, &(struct wire_report){.from = seat});
-    peers_send(world->nodes[1].peers, 0, view_of(frame.data, frame.bytes));
-    wire_pack_core(&frame, &(struct paxos_message){.type = PAXOS_HEARTBEAT, .from = seat},
-                   NULL, NULL);
-    peers_send(world->nodes[1].peers, 0, view_of(frame.data, frame.bytes));
-    buffer_fini(&frame);
 }
 
 /* The frames that node 0 receives before a mark. A connection keeps their order. */
@@ -277,10 +286,32 @@ static void a_frame_in_the_name_of_another_node_is_dropped(void **state)
     start(world, 1, SECURE, OLD);
     deliver_both_ways(world);
     (void)count_until_mark(world, 1000);
-    send_as(world, 1);
+    send_as(world, 1, 1);
     assert_int_equal(count_until_mark(world, 1001), 2);
-    send_as(world, 2);
+    send_as(world, 1, 2);
     assert_int_equal(count_until_mark(world, 1002), 0);
+    peers_switch(world->nodes[0].peers); // the name may have another seat by now, or none
+    peers_route(world->nodes[0].peers, 1, NULL, NULL);
+    send_as(world, 1, 2);
+    assert_int_equal(count_until_mark(world, 1003), 2);
+}
+
+static void a_new_name_is_heard_after_the_switch_and_across_a_rotation(void **state)
+{
+    struct world *world = *state;
+    world->nodes[1].names[1] = "n9";
+    start(world, 0, SECURE, OLD NEW);
+    start(world, 1, SECURE, OLD NEW);
+    peers_switch(world->nodes[0].peers);
+    deliver(world, 1, 50);
+    peers_switch(world->nodes[1].peers);
+    peers_route(world->nodes[0].peers, 1, "n9", world->list[1]);
+    deliver_both_ways(world);
+    change_secrets(world, 0, NEW OLD);
+    deliver_both_ways(world);
+    start(world, 1, SECURE, OLD);
+    peers_switch(world->nodes[1].peers);
+    expect_refusal(world, 1, "another secret");
 }
 
 static void frames_arrive_at_every_step_of_a_rotation(void **state)
@@ -309,9 +340,8 @@ static void a_dropped_line_closes_connections_in_both_directions(void **state)
 /* Leaves frames of node 1 in the queue of node 0. */
 static void fill_queue(struct world *world)
 {
-    void *sockets[PEERS_SOCKETS_MAX];
-    (void)peers_sockets(world->nodes[0].peers, sockets);
-    zmq_pollitem_t item = {.socket = sockets[0], .events = ZMQ_POLLIN};
+    zmq_pollitem_t item = {.socket = peers_socket(world->nodes[0].peers),
+                           .events = ZMQ_POLLIN};
     (void)count_until_mark(world, 1000);
     for (int i = 0; i < 3; i++) {
         peers_send(world->nodes[1].peers, 0, view_of_text("queued"));
@@ -364,9 +394,10 @@ int main(void)
         TEST(the_largest_frame_arrives_encrypted),
         TEST(a_wrong_secret_is_explained_until_it_is_replaced),
         TEST(a_secure_node_neither_dials_nor_accepts_plain),
-        TEST(a_node_with_an_unknown_name_is_refused),
+        TEST(an_unknown_name_is_refused_until_it_is_listed),
         TEST(a_node_with_the_name_of_the_listener_is_refused),
         TEST(a_frame_in_the_name_of_another_node_is_dropped),
+        TEST(a_new_name_is_heard_after_the_switch_and_across_a_rotation),
         TEST(frames_arrive_at_every_step_of_a_rotation),
         TEST(a_dropped_line_closes_connections_in_both_directions),
         TEST(queued_frames_of_a_dropped_line_do_not_count),
