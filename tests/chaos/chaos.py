@@ -3,6 +3,7 @@
 
 The time is divided into rounds of two minutes at most. Each has a seed of its own (S, S+1, ...),
 a new cluster of three or five nodes, clients that write a history, and a nemesis (nemesis.py).
+In two rounds of three, or as MEMBERS=1 or 0 says, members change too (members.py).
 At the end of a round everything is healed and read once more, the nodes are stopped, and the
 history goes to build/release/lincheck.
 
@@ -11,6 +12,7 @@ line is `N passed, N failed`. Needs root: namespaces and loop mounts; without th
 """
 import argparse
 import fcntl
+import itertools
 import os
 import shutil
 import signal
@@ -24,11 +26,13 @@ import cluster as clusters  # noqa: E402
 from clients import Workload  # noqa: E402
 from cluster import Cluster, Failure  # noqa: E402
 from locks import Locks  # noqa: E402
+from members import Members  # noqa: E402
 from nemesis import Nemesis  # noqa: E402
 
 WORK = os.path.abspath("build/chaos")
 ROUND_SECONDS = 120
 CLIENTS = 10
+MACHINES = 6  # where members change
 FORM_SECONDS = 20
 FILES_MAX = 150  # 45 of an idle node, one for each of 64 HTTP threads, connections
 MEMORY_GROWTH_MAX_MIB = 160  # the state, the ring and windows of large values, queues to peers
@@ -41,7 +45,10 @@ class Round:
         self.seed = seed
         self.seconds = seconds
         self.directory = os.path.join(WORK, f"seed-{seed}")
-        self.cluster = Cluster(self.directory, 3 if seed % 2 else 5,
+        self.has_changes = (os.environ.get("MEMBERS") or str(seed % 3)) != "0"
+        founder_count = 3 if seed % 2 else 5
+        self.cluster = Cluster(self.directory, founder_count,
+                               MACHINES if self.has_changes else founder_count,
                                os.path.abspath(os.environ.get("CONSENS",
                                                               "build/release/consens")),
                                os.path.abspath("build/release/chaos-preload.so"))
@@ -83,7 +90,7 @@ class Round:
             node.start()
         self.nemesis = Nemesis(self.cluster, self.seed, self.say)
         self._form()
-        addresses = [self.cluster.network.address(node.index) for node in nodes]
+        addresses = [nodes[at % len(nodes)].address() for at in range(len(self.cluster.machines))]
         self.workload = Workload(addresses, clusters.HTTP_PORT, self.seed, CLIENTS,
                                  os.path.join(self.directory, "history"))
         self.workload.start()
@@ -104,9 +111,13 @@ class Round:
         """Fault after fault; the problem that ended it early, or nothing. Whatever it was, what
         clients were told is judged afterwards."""
         deadline = self.began + self.seconds * 0.85
+        actors = [self.nemesis]
+        if self.has_changes:
+            actors.append(Members(self.nemesis, self.workload.addresses))
+        turns = itertools.cycle(actors)
         try:
             while time.monotonic() < deadline:
-                self.nemesis.one_step(deadline)
+                next(turns).one_step(deadline)
                 usage.look()
                 if self.workload.problem:
                     raise Failure(self.workload.problem)
@@ -142,7 +153,7 @@ class Round:
         self.check("locks were taken, and fences held back who had lost one",
                    "" if min(self.locks.counts.values()) >= least else str(self.locks.counts))
         self.check("all nodes hold the same", self._compare_states())
-        if self.nemesis.blocks_spoiled > 0:
+        if self.nemesis.spoiled_node is not None:
             self.check("what was spoiled on a disk was repaired", self._still_lost())
         self._stop_all()
         self._check_history()
@@ -276,8 +287,8 @@ def run_round(seed, seconds):
     one.run()
     if one.failed:
         print(f"chaos: seed {seed} failed; replay: make chaos MINUTES={seconds / 60:g} "
-              f"SEED={seed}{' SECURE=1' if access.IS_SECURE else ''}; its files: {one.directory}",
-              flush=True)
+              f"SEED={seed} MEMBERS={one.has_changes:d}{' SECURE=1' if access.IS_SECURE else ''}; "
+              f"its files: {one.directory}", flush=True)
     else:
         shutil.rmtree(one.directory, ignore_errors=True)
     return one

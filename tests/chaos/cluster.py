@@ -14,10 +14,13 @@ import subprocess
 import time
 
 import access
+import power
 from control import Control
 
 HTTP_PORT = 3000
+PEER_PORT = 13000
 CLIENT_HOST = 250
+MOVE_STEP = 10  # between the host numbers of a machine that moves
 LOOP_MIB = 900
 CLONE_NEWNET = 0x40000000
 
@@ -68,9 +71,17 @@ class Network:
     def __init__(self, count):
         self.tag = f"cc{os.getpid()}"
         self.count = count
+        self.hosts = {}  # by index: the host number of a machine that has moved
 
     def address(self, index):
-        return f"10.78.0.{index + 1}"
+        return f"10.78.0.{self.hosts.get(index, index) + 1}"
+
+    def move(self, index):
+        """Gives the machine an address that none has had lately."""
+        space = f"{self.tag}-{index}"
+        run("ip", "-n", space, "addr", "del", f"{self.address(index)}/24", "dev", "eth0")
+        self.hosts[index] = (self.hosts.get(index, index) + MOVE_STEP) % CLIENT_HOST
+        run("ip", "-n", space, "addr", "add", f"{self.address(index)}/24", "dev", "eth0")
 
     def make(self):
         run("ip", "netns", "add", f"{self.tag}-hub")
@@ -169,15 +180,30 @@ class Node:
     def __init__(self, cluster, index):
         self.cluster = cluster
         self.index = index
+        self.name = f"n{index}"
+        self.listed = {}  # by name: the addresses in its settings, which nobody updates
+        self.flags = []
         self.process = None
         self.may_end_with = set()  # exit codes that what was done to it explains
+        self.may_always_end_with = set()  # the same across restarts, while it joins or leaves
         self.control = Control(os.path.join(cluster.directory, f"control-{index}"))
         self.data = os.path.join(cluster.directory, "data", f"n{index}")
         self.log_path = os.path.join(cluster.directory, f"node-{index}.log")
         self.is_stopped = False  # by SIGSTOP
         self.baseline = None
 
+    def address(self):
+        return self.cluster.network.address(self.index)
+
+    def wipe(self):
+        """Empties the data directory of a node that has ended."""
+        for name in os.listdir(self.data):
+            os.unlink(os.path.join(self.data, name))
+        power.forget(self.control.path)
+
     def start(self):
+        config = os.path.join(self.cluster.directory, f"{self.name}.cfg")
+        self.cluster.write_config(config, self.listed | {self.name: self.address()})
         environment = {name: value for name, value in os.environ.items()
                        if name == "PATH" or name.endswith("SAN_OPTIONS")}
         environment |= {"CHAOS_CONTROL": self.control.path,
@@ -185,8 +211,8 @@ class Node:
         with open(self.log_path, "ab") as log:
             self.process = subprocess.Popen(
                 ["ip", "netns", "exec", f"{self.cluster.network.tag}-{self.index}",
-                 self.cluster.program, "server", "--config", self.cluster.config,
-                 "--node", f"n{self.index}"],
+                 self.cluster.program, "server", "--config", config, "--node", self.name,
+                 *self.flags],
                 stdout=log, stderr=log, env=environment, stdin=subprocess.DEVNULL)
         self.may_end_with = set()
         self.baseline = None
@@ -215,7 +241,7 @@ class Node:
         """The exit code of a process that has ended; judged."""
         code = self.process.returncode
         self.process = None
-        if code not in self.may_end_with:
+        if code not in self.may_end_with | self.may_always_end_with:
             raise Failure(f"n{self.index} ended with exit code {code}: nothing done to it "
                           f"explains that (allowed: {sorted(self.may_end_with)})")
         return code
@@ -227,12 +253,14 @@ class Node:
         return None
 
     def pause(self):
-        self.is_stopped = True
-        self.process.send_signal(signal.SIGSTOP)
+        self.is_stopped = self.process is not None  # a removed node may have exited
+        if self.is_stopped:
+            self.process.send_signal(signal.SIGSTOP)
 
     def resume(self):
+        if self.is_stopped:
+            self.process.send_signal(signal.SIGCONT)
         self.is_stopped = False
-        self.process.send_signal(signal.SIGCONT)
 
     def usage(self):
         """(open files, resident MiB)"""
@@ -243,7 +271,7 @@ class Node:
 
     def ask(self, method, path, body=None, timeout=1.0):
         """(status, body), or (0, None) without an answer."""
-        connection = access.connection(self.cluster.network.address(self.index), HTTP_PORT, timeout)
+        connection = access.connection(self.address(), HTTP_PORT, timeout)
         try:
             connection.request(method, path, body, access.headers)
             reply = connection.getresponse()
@@ -259,14 +287,17 @@ class Node:
 
 
 class Cluster:
-    def __init__(self, directory, count, program, preload):
+    def __init__(self, directory, founder_count, machine_count, program, preload):
         self.directory = directory
         self.program = program
         self.preload = preload
         self.config = os.path.join(directory, "chaos.cfg")
-        self.network = Network(count)
+        self.scheme = "https" if access.IS_SECURE else "http"
+        self.founder_count = founder_count
+        self.network = Network(machine_count)
         self.disk = LoopDisk(directory)
-        self.nodes = []
+        self.machines = []  # one node each, member or not
+        self.nodes = []  # the members, and a node that joins or leaves
 
     def make(self):
         shutil.rmtree(self.directory, ignore_errors=True)
@@ -277,22 +308,26 @@ class Cluster:
         os.makedirs(os.path.join(self.disk.mount_point, "n0"), mode=0o700)
         os.symlink(os.path.join(self.disk.mount_point, "n0"),
                    os.path.join(self.directory, "data", "n0"))
-        self._write_config()
+        self.machines = [Node(self, index) for index in range(self.network.count)]
+        self.nodes = self.machines[:self.founder_count]
+        founders = {node.name: node.address() for node in self.nodes}
+        for node in self.machines:
+            node.listed = founders
+            os.makedirs(node.data, mode=0o700, exist_ok=True)
+        self.write_config(self.config, founders)
         if access.IS_SECURE:
             access.write_secret(self.directory)
             access.trust_cluster(self.program, self.config)
-        self.nodes = [Node(self, index) for index in range(self.network.count)]
 
-    def _write_config(self):
+    def write_config(self, path, addresses):
         lines = ["cluster", '    name = "chaos"',
                  '    secret = "secret"' if access.IS_SECURE else "    insecure = 1", "    node"]
-        for index in range(self.network.count):
-            address = self.network.address(index)
-            lines += [f"        n{index}", f'            http = "{address}:{HTTP_PORT}"',
-                      f'            peer = "tcp://{address}:13000"']
+        for name, address in addresses.items():
+            lines += [f"        {name}", f'            http = "{address}:{HTTP_PORT}"',
+                      f'            peer = "tcp://{address}:{PEER_PORT}"']
         lines += ["server", f'    data = "{self.directory}/data"', "    http",
                   "        threads = 32", "    log", "        segment = 40M"]
-        with open(self.config, "w", encoding="ascii") as file:
+        with open(path, "w", encoding="ascii") as file:
             file.write("\n".join(lines) + "\n")
 
     def leader(self):
@@ -322,7 +357,7 @@ class Cluster:
             self.network.heal(node.index)
 
     def remove(self):
-        for node in self.nodes:
+        for node in self.machines:
             if node.process is not None and node.process.poll() is None:
                 node.process.kill()
                 node.process.wait()

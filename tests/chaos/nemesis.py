@@ -99,13 +99,21 @@ class Nemesis:
 
     def one_step(self, deadline):
         """Every fault comes before any comes again."""
-        if not self.left:
+        while not any(self.fits(fault) for fault in self.left):
             self.left = list(FAULTS)
             self.chance.shuffle(self.left)
-        fault = self.left.pop()
-        name = fault.__name__.replace("_", "-")
+        fault = [fault for fault in self.left if self.fits(fault)][-1]
+        self.left.remove(fault)
         began = time.monotonic()
-        sentence = fault(self)
+        self.finish(name_of(fault), fault(self), began, deadline)
+
+    def fits(self, fault):
+        """False if the present members lack a node that the fault needs."""
+        if fault is file_system_full:
+            return self.cluster.machines[0] in self.nodes
+        return len(self.nodes) >= {cut_one_way: 2, several_at_once: 3, edit_files: 3}.get(fault, 1)
+
+    def finish(self, name, sentence, began, deadline):
         self.counts[name] = self.counts.get(name, 0) + 1
         live = self.wait_live()
         self.say(f"{name} {sentence}; {time.monotonic() - began - live:.1f} s; "
@@ -175,6 +183,10 @@ class Nemesis:
         share = self.chance.choice((0, 0.5, 1)) if share is None else share
         self.power_losses += 1
         self.sectors_lost += power.lose(node.control.path, node.data, share, self.chance)
+
+
+def name_of(fault):
+    return fault.__name__.replace("_", "-")
 
 
 def names(nodes):
@@ -380,7 +392,7 @@ def disk_slow(nemesis):
 def file_system_full(nemesis):
     """n0's: to the last block, and writes that use up the segments it had made ready, until
     it says 507 or, now and then, whatever it says. It may end with 74. Then there is room."""
-    node = nemesis.nodes[0]
+    node = nemesis.cluster.machines[0]
     stops_at_507 = nemesis.chance.random() < 0.7
     node.may_end_with.add(DISK_EXIT)
     nemesis.cluster.disk.fill()
@@ -426,7 +438,8 @@ def clock_jumps(nemesis):
 def edit_files(nemesis):
     """Flips bits in blocks of a segment of a node that is down. Not in the last two, which may be
     torn."""
-    node = nemesis.spoiled_node = nemesis.nodes[nemesis.seed % len(nemesis.nodes)]
+    node = nemesis.spoiled_node or nemesis.nodes[nemesis.seed % len(nemesis.nodes)]
+    nemesis.spoiled_node = node
     nemesis.kill([node])
     segments = sorted(glob.glob(os.path.join(node.data, "log-*")))
     segment = nemesis.chance.choice(segments)

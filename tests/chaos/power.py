@@ -35,6 +35,12 @@ def find_files(directory):
             for path in (os.path.join(directory, name) for name in os.listdir(directory))}
 
 
+def forget(control_path):
+    """For a directory that was emptied: its inode numbers will be used again."""
+    if os.path.exists(control_path + ".unsynced"):
+        os.unlink(control_path + ".unsynced")
+
+
 def lose(control_path, directory, share, chance):
     """Puts old sectors back, each with this chance. Answers how many."""
     path = control_path + ".unsynced"
