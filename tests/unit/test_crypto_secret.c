@@ -29,19 +29,22 @@ static void assert_key(const uint8_t key[CURVE_KEY_BYTES], const char *expected)
     assert_string_equal(digits, expected);
 }
 
-// Python's hmac and pyzmq computed these values. Clusters and tokens depend on them.
+// Independent Python code computed these values. Clusters and tokens depend on them.
 static void derived_keys_never_change(void **state)
 {
     (void)state;
     assert_true(parse(FIRST));
     const struct secret *secret = &secrets.lines[0];
     struct curve_pair node = secret_node_pair(secret, "n1");
+    struct curve_pair common = secret_common_pair(secret);
     struct token root = secret_root_token(secret);
     struct token_digests digests = token_digests_of(&root);
     char fingerprint[SECRET_FINGERPRINT_BYTES];
     secret_fingerprint(secret, fingerprint);
     assert_key(node.public_key,
                "eb278348d02eef5046e95fa3dfb587091e272a9fe90e12ac85cd6e882dde444a");
+    assert_key(common.public_key,
+               "fb960cfcc67b990f0e738b67868eaf6a096f2dc59d139d56c207a0b700a67477");
     assert_key(root.server_key,
                "48dfd8c0077f103a5b61e54a6d6e01fe5b4205754856126a433baf433756696b");
     assert_key(root.secret,
