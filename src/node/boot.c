@@ -515,7 +515,15 @@ open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
         }
     }
     engine->peers = peers_open(zmq_context, &peers_settings, out_error);
-    return engine->peers != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_PORT_BUSY;
+    if (engine->peers == NULL) {
+        return ENGINE_EXIT_PORT_BUSY;
+    }
+    // A node joins by URL only at cluster level 5, and no member would know the key of its name.
+    const struct address_book *book = replica_book(engine->replica);
+    if (book->cards[book->own_seat].has_joined) {
+        peers_switch(engine->peers);
+    }
+    return ENGINE_EXIT_OK;
 }
 
 enum engine_exit
