@@ -43,7 +43,7 @@ LOADTEST  := $(B)/consens-loadtest $(if $(filter build/release,$(B)),build/loadt
 RAW       := $(patsubst loadtest/raw/%.c,$(B)/loadtest-%,$(wildcard loadtest/raw/*.c))
 SUPPORT   := $(B)/libtest-support.a
 FUZZ_TARGETS := $(patsubst tests/fuzz/fuzz_%.c,$(B)/fuzz/%,$(wildcard tests/fuzz/fuzz_*.c))
-CLIENT_USER  := $(if $(LIBCONSENS),$(B)/client-user)
+CLIENT_USER  := $(if $(LIBCONSENS),$(B)/client-user $(B)/checked-load)
 # Preloaded into nodes of any variant, so it is built without a sanitizer.
 CHAOS := $(if $(filter build/release,$(B)),$(B)/chaos-preload.so)
 
@@ -96,12 +96,14 @@ $(MONITOR) $(LINCHECK): $(B)/%: $(B)/tests/%/main.o $(SUPPORT) $(ARCHIVE)
 $(B)/explore: $(call objects,tests/models/*.c) $(ARCHIVE)
 $(B)/members: $(call objects,tests/models/members/*.c)
 $(B)/client-user: $(B)/tests/system/client_user.o $(B)/libconsens.a
+$(B)/checked-load: $(B)/tests/system/checked_load.o $(B)/libconsens.a
 $(B)/consens-loadtest: $(B)/loadtest/main.o $(B)/libloadtest.a $(B)/libjudges.a $(ARCHIVE)
 $(filter-out %-library,$(RAW)): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE)
 # LD_LIBRARY_PATH can give it the libconsens of another release.
 $(B)/loadtest-library: $(B)/loadtest/raw/library.o $(or $(firstword $(LIBCONSENS)),$(ARCHIVE))
 $(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
-$(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) $(addprefix $(B)/,explore members client-user consens-loadtest):
+$(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) \
+    $(addprefix $(B)/,explore members client-user checked-load consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)
 
