@@ -24,7 +24,11 @@ static void pack_again(struct cs_buffer *out)
 {
     switch (frame.kind) {
     case WIRE_CORE:
-        wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
+        if (frame.core.type == PAXOS_ROSTER) {
+            wire_pack_roster(out, &frame.core, frame.cards);
+        } else {
+            wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
+        }
         return;
     case WIRE_FORWARD:
         wire_pack_forward(out, &frame.forward);
@@ -62,7 +66,8 @@ static void check_with_msgpack(struct cs_view array)
               elements->ptr[i].type == MSGPACK_OBJECT_BIN);
     }
     CHECK(elements->ptr[0].via.u64 == WIRE_VERSION);
-    CHECK(elements->ptr[1].via.u64 == frame.kind);
+    uint64_t kind = elements->ptr[1].via.u64;
+    CHECK((kind == WIRE_CORE_CHANGED ? WIRE_CORE : kind) == frame.kind);
     if (frame.kind == WIRE_CORE) {
         CHECK(elements->ptr[2].via.u64 == frame.core.type);
         CHECK(elements->ptr[3].via.u64 == frame.core.from);
@@ -120,7 +125,11 @@ static void check_same_core(const struct paxos_message *message)
 
 static void try_core(uint64_t seed, uint32_t type)
 {
+    bool is_changed = seed % 4 == 3;
     wire_sample_draw(&seed, type, &sample);
+    if (is_changed) {
+        (void)wire_sample_draw_changes(&seed, &sample.message);
+    }
     wire_pack_core(&packed, &sample.message, sample.entries, sample.payloads);
     CHECK(take(view_of_buffer(&packed)) == WIRE_OK);
     check_same_core(&sample.message);

@@ -54,6 +54,35 @@ static void only_a_quorum_of_one_mind_outvotes_a_node(void **state)
     }
 }
 
+static void only_voters_count_and_one_is_not_enough(void **state)
+{
+    (void)state;
+    static const struct {
+        uint32_t voters;
+        uint64_t states[5];
+        bool is_wrong;
+    } rows[] = {
+        {0x07, {1, 2, 0, 2, 2}, false}, // two without a vote make no quorum
+        {0x07, {1, 2, 2, 1, 1}, true},  // nor do they shield the node that they copied
+        {0x06, {1, 2, 2}, true},        // a replica is outvoted, too
+        {0x02, {1, 2, 2}, false},       // but not by a single voter
+    };
+    for (size_t i = 0; i < sizeof rows / sizeof rows[0]; i++) {
+        bool is_wrong = false;
+        checkpoints_init(&checkpoints, INTERVAL, 0, rows[i].voters);
+        for (uint32_t seat = 0; seat < 5; seat++) {
+            is_wrong |= rows[i].states[seat] != 0 && note(seat, SLOT, rows[i].states[seat]);
+        }
+        assert_int_equal(is_wrong, rows[i].is_wrong);
+    }
+    begin(3);
+    assert_false(note(0, SLOT, 1));
+    assert_false(note(1, SLOT, 2));
+    checkpoints_forget(&checkpoints, 1); // another directory has the seat
+    assert_int_equal(checkpoints.differing[1], 0);
+    assert_false(note(2, SLOT, 2));
+}
+
 static void it_does_not_matter_who_comes_first(void **state)
 {
     (void)state;
@@ -115,6 +144,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_quorum_of_one_mind_outvotes_a_node),
+        cmocka_unit_test(only_voters_count_and_one_is_not_enough),
         cmocka_unit_test(it_does_not_matter_who_comes_first),
         cmocka_unit_test(a_peer_cannot_spoil_the_comparison_with_strange_slots),
         cmocka_unit_test(a_difference_is_forgotten_when_the_node_agrees_or_begins_anew),

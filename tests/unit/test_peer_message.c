@@ -24,6 +24,9 @@ static void pack_sample(struct cs_buffer *out)
 static void draw_frame(uint64_t *seed, uint32_t type, struct cs_buffer *out)
 {
     wire_sample_draw(seed, type, &sample);
+    if (draw_below(seed, 2) == 0) {
+        (void)wire_sample_draw_changes(seed, &sample.message);
+    }
     pack_sample(out);
 }
 
@@ -224,7 +227,11 @@ static void pack_frame_again(struct cs_buffer *out)
 {
     switch ((enum wire_kind)frame.kind) {
     case WIRE_CORE:
-        wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
+        if (frame.core.type == PAXOS_ROSTER) {
+            wire_pack_roster(out, &frame.core, frame.cards);
+        } else {
+            wire_pack_core(out, &frame.core, frame.entries, frame.payloads);
+        }
         return;
     case WIRE_FORWARD:
         wire_pack_forward(out, &frame.forward);
@@ -241,6 +248,8 @@ static void pack_frame_again(struct cs_buffer *out)
     case WIRE_REPORT:
         wire_pack_report(out, &frame.report);
         return;
+    case WIRE_CORE_CHANGED: // it unpacks as WIRE_CORE
+        break;
     }
     fail();
 }

@@ -4,6 +4,7 @@
  */
 #include "unit/support/draw.h"
 #include "unit/support/wire_samples.h"
+#include "wire/card.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -292,6 +293,12 @@ static const struct bound BOUNDS[] = {
     {PAXOS_MEMBERS, FIELD(33), 1}, // is_guest
     {PAXOS_MEMBERS, FIELD(34), UINT64_MAX},
     {PAXOS_MEMBERS, FIELD(35), UINT64_MAX},
+    {PAXOS_ROSTER, FIELD(34), 127}, // vacant, learners and replicas
+    {PAXOS_ROSTER, FIELD(35), 127},
+    {PAXOS_ROSTER, FIELD(36), 127},
+    {PAXOS_ROSTER, FIELD(47), 127}, // answering
+    {PAXOS_ROSTER, FIELD(49), 1},   // is_reply
+    {PAXOS_CHANGE, FIELD(4), PAXOS_MEMBERS_MAX},
     {PAXOS_HEARTBEAT, FIELD(0), UINT64_MAX},
 };
 
@@ -443,6 +450,53 @@ static void bounds_of_a_report_hold(void **state)
     buffer_fini(&bytes);
 }
 
+static void only_a_changed_config_needs_the_new_kind(void **state)
+{
+    (void)state;
+    uint64_t seed = 19;
+    struct cs_buffer bytes = {0};
+    for (uint32_t type = PAXOS_HELLO; type < PAXOS_MESSAGE_TYPES; type++) {
+        draw_frame(&seed, type, &bytes);
+        assert_int_equal(unpack_rewritten(&bytes, 1, WIRE_CORE, 0), WIRE_OK);
+        assert_int_not_equal(unpack_rewritten(&bytes, 1, WIRE_CORE_CHANGED, 0), WIRE_OK);
+        sample.message.entry_count = 0;
+        (void)wire_sample_draw_changes(&seed, &sample.message);
+        pack_sample(&bytes);
+        uint32_t from = PAXOS_MEMBERS_MAX;
+        bool has_sender = wire_read_sender(view_of_buffer(&bytes), &from);
+        assert_int_equal(has_sender, type != PAXOS_ROSTER);
+        assert_true(!has_sender || from == sample.message.from);
+    }
+    enum { GENERATION = FIELD(9 + 33) }; // after the fields of a PROMISE and of a Config
+    wire_sample_draw(&seed, PAXOS_PROMISE, &sample);
+    assert_true(wire_sample_draw_changes(&seed, &sample.message));
+    pack_sample(&bytes);
+    assert_int_equal(unpack_rewritten(&bytes, GENERATION, 5, 0), WIRE_OK);
+    assert_int_equal(frame.core.promise.config.generation, 5);
+    assert_int_equal(unpack_rewritten(&bytes, GENERATION, 0, 0), WIRE_MALFORMED);
+    buffer_fini(&bytes);
+}
+
+static void roster_has_one_whole_card_per_seat_at_most(void **state)
+{
+    (void)state;
+    uint64_t seed = 20;
+    struct cs_buffer bytes = {0};
+    struct cs_buffer cards = {0};
+    wire_sample_draw(&seed, PAXOS_ROSTER, &sample);
+    for (uint32_t count = 1; count <= PAXOS_MEMBERS_MAX + 1; count++) {
+        card_pack(&cards, &(struct card){.name = "n1", .peer = "tcp://n1:1"});
+        wire_pack_roster(&bytes, &sample.message, view_of(cards.data, cards.bytes - 1));
+        assert_int_equal(wire_unpack(view_of_buffer(&bytes), &frame), WIRE_MALFORMED);
+        wire_pack_roster(&bytes, &sample.message, view_of_buffer(&cards));
+        assert_int_equal(wire_unpack(view_of_buffer(&bytes), &frame),
+                         count <= PAXOS_MEMBERS_MAX ? WIRE_OK : WIRE_MALFORMED);
+        assert_int_equal(view_compare(frame.cards, view_of_buffer(&cards)), 0);
+    }
+    buffer_fini(&bytes);
+    buffer_fini(&cards);
+}
+
 static void every_status_has_a_sentence(void **state)
 {
     (void)state;
@@ -471,6 +525,8 @@ int main(void)
         cmocka_unit_test(refusal_must_mean_that_nothing_was_applied),
         cmocka_unit_test(bounds_of_forward_and_refused_hold),
         cmocka_unit_test(bounds_of_a_report_hold),
+        cmocka_unit_test(only_a_changed_config_needs_the_new_kind),
+        cmocka_unit_test(roster_has_one_whole_card_per_seat_at_most),
         cmocka_unit_test(every_status_has_a_sentence),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -18,10 +18,8 @@ static const char *const NAMES[NODES_MAX] = {"n1", "n2", "n3", "n4", "n5"};
 
 /* ---- callbacks ---- */
 
-static void send_peer(void *context, uint32_t seat, struct cs_buffer *buffer)
+static void queue_frame(struct nodes_node *node, uint32_t seat, struct cs_view bytes)
 {
-    struct cs_view bytes = view_of_buffer(buffer);
-    struct nodes_node *node = context;
     struct nodes *nodes = node->nodes;
     struct wire_frame *frame = calloc(1, sizeof *frame);
     CHECK(frame != NULL);
@@ -38,6 +36,38 @@ static void send_peer(void *context, uint32_t seat, struct cs_buffer *buffer)
     if (nodes->filter == NULL || nodes->filter(nodes->context, queued)) {
         nodes->frame_count++;
     }
+}
+
+static void send_peer(void *context, uint32_t seat, struct cs_buffer *buffer)
+{
+    struct nodes_node *node = context;
+    bool is_routed = seat < NODES_MAX && strcmp(node->routes[seat], NAMES[seat]) == 0;
+    if (is_routed || !node->replica->has_ticked) {
+        queue_frame(node, seat, view_of_buffer(buffer));
+    }
+}
+
+static void reply_peer(void *context, struct cs_view frame)
+{
+    struct nodes_node *node = context;
+    if (node->nodes->sender < NODES_MAX) {
+        queue_frame(node, node->nodes->sender, frame);
+    }
+}
+
+static void route(void *context, uint32_t seat, const char *name, const char *address)
+{
+    struct nodes_node *node = context;
+    (void)name;
+    (void)snprintf(node->routes[seat], sizeof node->routes[seat], "%s",
+                   address != NULL ? address : "");
+}
+
+static void store_book(void *context, const struct address_book *book)
+{
+    struct nodes_node *node = context;
+    assert_int_equal(book->own_seat, node->seat);
+    node->books_stored++;
 }
 
 /* Slots written anew are there again. */
@@ -260,7 +290,8 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
     struct paxos_settings settings = {
         .seat = seat,
         .member_count = nodes->count,
-        .incarnation = {.high = nodes->incarnation, .low = seat + 1},
+        .incarnation = {.high = nodes->incarnation, 
+                        .low = (nodes->joins ? nodes->incarnation * 64 : 0) + seat + 1},
         .fresh_cluster_id = {.high = 99, .low = 98},
         .boot = boot,
         .nonce = 1000 * boot + seat + 1,
@@ -277,6 +308,8 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
         .ring_bytes = 4096,
         .message_entries = 16,
         .message_bytes = LIMIT_MESSAGE_BYTES,
+        .joins = nodes->joins,
+        .is_replica = nodes->is_replica,
     };
     return settings;
 }
@@ -304,6 +337,9 @@ void nodes_start(struct nodes *nodes,
     struct replica_callbacks callbacks = {
         .context = node,
         .send_peer = send_peer,
+        .reply_peer = reply_peer,
+        .route = route,
+        .store_book = store_book,
         .append_log = append_log,
         .read_log = read_log,
         .order_snapshot = node->keeper == NULL ? NULL : order_snapshot,
@@ -325,14 +361,28 @@ void nodes_start(struct nodes *nodes,
         .snapshot_slots = nodes->snapshot_slots,
         .snapshot_log_bytes = nodes->snapshot_log_bytes,
         .checkpoint_slots = nodes->checkpoint_slots,
+        .state_bytes_max = nodes->state_bytes_max,
     };
     assert_null(node->replica);
+    memset(node->routes, 0, sizeof node->routes);
     node->has_unsynced = false;
     const struct wal_recovery recovery = {.core = *recovered};
     node->replica = replica_new(&settings, &callbacks, &recovery);
     make_service(node);
     // No slot has to raise the level, so that tests can count slots from their first write.
     kv_raise_level(node->replica->kv, LEVEL_OWN);
+}
+
+void nodes_join(struct nodes *nodes, uint32_t seat, uint64_t boot)
+{
+    nodes->count = seat < nodes->count ? nodes->count : seat + 1;
+    nodes->node[seat].nodes = nodes;
+    nodes->node[seat].seat = seat;
+    nodes->node[seat].block = 0;
+    nodes->incarnation++;
+    nodes->joins = true;
+    nodes_start(nodes, seat, &(struct paxos_recovered){0}, boot);
+    nodes->joins = false;
 }
 
 void nodes_kill(struct nodes *nodes, uint32_t seat)
@@ -411,6 +461,7 @@ static void deliver_first(struct nodes *nodes)
 {
     struct nodes_frame *frame = &nodes->frames[nodes->frame_first];
     uint32_t frame_to = frame->to;
+    nodes->sender = frame->from;
     struct replica *replica = nodes->node[frame_to].replica;
     struct cs_buffer bytes = {0};
     buffer_append(&bytes, frame->bytes.data, frame->bytes.bytes);
@@ -576,5 +627,6 @@ enum cs_status nodes_status_of(const struct nodes *nodes, uint64_t ticket)
 
 void nodes_deliver(struct nodes *nodes, uint32_t seat, struct cs_view bytes)
 {
+    nodes->sender = NODES_MAX;
     replica_on_frame(nodes->node[seat].replica, bytes, NULL, nodes->now_ms);
 }

@@ -67,6 +67,8 @@ struct nodes_node {
     cs_slot read_last;
     struct wal_fault lost; // slots that the disk has lost; first = 0: none
     uint32_t notes;        // NOTE records written
+    char routes[PAXOS_MEMBERS_MAX][CARD_ADDRESS_BYTES]; // "": none
+    uint32_t books_stored;
     struct nodes_entry log[NODES_SLOTS_MAX]; // by slot
 };
 
@@ -78,6 +80,7 @@ struct nodes {
     struct nodes_frame frames[NODES_FRAMES_MAX]; // ring
     uint32_t frame_first;
     uint32_t frame_count;
+    uint32_t sender; // of the frame that is being delivered; NODES_MAX: a test
     struct nodes_answer answers[NODES_ANSWERS_MAX];
     uint32_t answer_count;
     /* False: the frame is lost. NULL: all pass. */
@@ -97,6 +100,9 @@ struct nodes {
     uint64_t snapshot_slots;
     uint64_t snapshot_log_bytes;
     uint32_t checkpoint_slots;
+    uint64_t state_bytes_max;
+    bool joins;
+    bool is_replica;
 };
 
 /* `count` nodes without a past, up, at time 1,000 ms. */
@@ -108,6 +114,8 @@ void nodes_start(struct nodes *nodes,
                  uint32_t seat,
                  const struct paxos_recovered *recovered,
                  uint64_t boot);
+/* Starts an empty directory with --join. A node's name, "n1" for seat 0, is also its address. */
+void nodes_join(struct nodes *nodes, uint32_t seat, uint64_t boot);
 void nodes_kill(struct nodes *nodes, uint32_t seat);
 
 /* Moves time on by `ms`, one at a time: ticks, frames, syncs, flushes. */

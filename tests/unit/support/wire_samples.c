@@ -122,10 +122,8 @@ static uint32_t draw_mask(uint64_t *seed)
     return draw_below(seed, 1U << PAXOS_MEMBERS_MAX);
 }
 
-static void draw_changed(uint64_t *seed, struct paxos_config *config)
+static void draw_changes(uint64_t *seed, struct paxos_config *config)
 {
-    draw_config(seed, config);
-    draw_named(seed, config);
     config->generation = draw_u32(seed) | 1;
     config->vacant = draw_mask(seed);
     config->learners = draw_mask(seed);
@@ -138,7 +136,9 @@ static void draw_changed(uint64_t *seed, struct paxos_config *config)
 
 static void draw_roster(uint64_t *seed, struct paxos_roster *roster)
 {
-    draw_changed(seed, &roster->config);
+    draw_config(seed, &roster->config);
+    draw_named(seed, &roster->config);
+    draw_changes(seed, &roster->config);
     roster->config.generation *= draw_below(seed, 2);
     roster->config.is_guest = draw_below(seed, 2);
     roster->name = draw_any_width(seed);
@@ -345,6 +345,27 @@ void wire_sample_draw(uint64_t *seed, uint32_t type, struct wire_sample *out)
     wire_sample_draw_entries(
         seed, out,
         wire_sample_carries_entries(type) ? draw_below(seed, ENTRIES_DRAWN_MAX) : 0);
+}
+
+bool wire_sample_draw_changes(uint64_t *seed, struct paxos_message *message)
+{
+    uint32_t type = message->type;
+    struct paxos_config *config = NULL;
+    if (type == PAXOS_PROMISE || type == PAXOS_ACCEPT_SYNC) {
+        config = type == PAXOS_PROMISE ? &message->promise.config
+                                       : &message->accept_sync.config;
+        draw_config(seed, config);
+        draw_named(seed, config);
+    } else if (type == PAXOS_FORM || type == PAXOS_FORM_REPLY || type == PAXOS_START) {
+        config = &message->form.config;
+    } else if (type == PAXOS_PREPARE_MEMBERS || type == PAXOS_MEMBERS) {
+        config =
+            type == PAXOS_MEMBERS ? &message->members.config : &message->prepare.config;
+    }
+    if (config != NULL) {
+        draw_changes(seed, config);
+    }
+    return config != NULL;
 }
 
 void wire_sample_draw_forward(uint64_t *seed, struct wire_forward *forward)

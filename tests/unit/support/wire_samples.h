@@ -28,6 +28,8 @@ struct wire_sample {
 void wire_sample_draw(uint64_t *seed, uint32_t type, struct wire_sample *out);
 /* Other entries for a message that was drawn. */
 void wire_sample_draw_entries(uint64_t *seed, struct wire_sample *out, uint32_t count);
+/* Gives its Config a generation above 0. False: it has none, or is a ROSTER. */
+bool wire_sample_draw_changes(uint64_t *seed, struct paxos_message *message);
 void wire_sample_draw_forward(uint64_t *seed, struct wire_forward *out_forward);
 void wire_sample_draw_refused(uint64_t *seed, struct wire_refused *out_refused);
 void wire_sample_draw_ask(uint64_t *seed, struct wire_snapshot_ask *out_ask);

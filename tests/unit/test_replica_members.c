@@ -1,0 +1,302 @@
+/* Replicas while members change: the switch (Z11), cards and routes (Z9), limits and forwarding. */
+#include "base/level.h"
+#include "kv/state.h"
+#include "replica/internal.h"
+#include "unit/support/nodes.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+
+#include <cmocka.h>
+
+enum { SILENT_MS = 3000 }; // before a seat is given to another directory
+
+static struct nodes *nodes;
+static struct wire_frame frame; // large
+static struct {
+    uint32_t counts[PAXOS_MESSAGE_TYPES];
+    uint32_t no_promise; // the promises of this seat are lost
+    uint32_t refusals;
+    struct paxos_message rosters[NODES_MAX]; // the last one of each seat
+    struct cs_buffer forward;                // the first one
+} tap;
+
+static bool watch(void *context, const struct nodes_frame *queued)
+{
+    (void)context;
+    assert_int_equal(wire_unpack(view_of_buffer(&queued->bytes), &frame), WIRE_OK);
+    tap.refusals += frame.kind == WIRE_REFUSED;
+    if (frame.kind == WIRE_FORWARD && tap.forward.bytes == 0) {
+        buffer_append(&tap.forward, queued->bytes.data, queued->bytes.bytes);
+    }
+    if (frame.kind != WIRE_CORE) {
+        return true;
+    }
+    tap.counts[frame.core.type]++;
+    if (frame.core.type == PAXOS_ROSTER) {
+        tap.rosters[queued->from] = frame.core;
+    }
+    return frame.core.type != PAXOS_PROMISE || queued->from != tap.no_promise;
+}
+
+static void begin(uint32_t count)
+{
+    memset(&tap, 0, sizeof tap);
+    tap.no_promise = NODES_MAX;
+    nodes = nodes_new(count);
+    nodes->filter = watch;
+}
+
+static int end(void **state)
+{
+    (void)state;
+    nodes_free(&nodes);
+    buffer_fini(&tap.forward);
+    return 0;
+}
+
+static struct replica *at(uint32_t seat)
+{
+    return nodes->node[seat].replica;
+}
+
+static enum cs_status put(uint32_t seat, const char *key, const char *value)
+{
+    return nodes_await(nodes, nodes_put(nodes, seat, key, value), 1000)
+        ->reply.result.status;
+}
+
+static void await_members(uint32_t seat, uint32_t members, uint32_t voters)
+{
+    const struct paxos_view *view = replica_view(at(seat));
+    for (int i = 0; i < 2 * SILENT_MS; i++) {
+        if (view->members == members && view->voters == voters &&
+            view->leader_seat != NO_SEAT &&
+            paxos_config_of(replica_core(at(seat)))->is_guest == 0) {
+            nodes_run(nodes, 300);
+            return;
+        }
+        nodes_run(nodes, 1);
+    }
+    fail_msg("members are %x and voters %x", view->members, view->voters);
+}
+
+static void note_verdict(void *context, const struct paxos_change *change)
+{
+    (void)context;
+    *(uint32_t *)nodes->context = change->verdict;
+}
+
+static uint32_t change(uint32_t seat, uint32_t kind, const char *name)
+{
+    static uint64_t last_id;
+    const struct paxos_change request = {.id = ++last_id,
+                                         .name = card_name_digest(name),
+                                         .kind = kind};
+    static uint32_t verdict;
+    verdict = PAXOS_VERDICT_NONE;
+    nodes->context = &verdict;
+    at(seat)->observer.change_judged = note_verdict;
+    for (int i = 0; i < 100 && verdict == PAXOS_VERDICT_NONE; i++) {
+        replica_change(at(seat), &request);
+        nodes_run(nodes, 20);
+    }
+    return verdict;
+}
+
+static void switch_waits_for_every_promise_and_nothing_new_precedes_it(void **state)
+{
+    (void)state;
+    begin(3);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        at(seat)->kv->level = LEVEL_PLAIN;
+    }
+    tap.no_promise = 0;
+    uint32_t leader = nodes_run_until_led(nodes);
+    assert_int_not_equal(leader, 0);
+    nodes_run(nodes, 1500);
+    assert_int_equal(kv_level(at(leader)->kv), LEVEL_MEMBERS - 1);
+    assert_int_equal(tap.counts[PAXOS_ROSTER], 0);
+    assert_int_equal(nodes->node[leader].books_stored, 0);
+    tap.no_promise = NODES_MAX;
+    nodes_run(nodes, 1500);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        assert_int_equal(kv_level(at(seat)->kv), LEVEL_OWN);
+        assert_true(replica_view(at(seat))->is_switched);
+        assert_in_range(nodes->node[seat].books_stored, 1, 3);
+        assert_int_equal(replica_card(at(seat), (seat + 1) % 3)->boot, 1);
+    }
+}
+
+static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
+{
+    (void)state;
+    begin(1);
+    (void)nodes_run_until_led(nodes);
+    assert_int_equal(put(0, "a", "1"), CS_OK);
+    assert_string_equal(replica_name(at(0), 1), "?");
+    nodes_join(nodes, 1, 1);
+    uint64_t early = nodes_put(nodes, 1, "b", "2"); // it waits for the admission
+    await_members(1, 0x3, 0x1);
+    assert_int_equal(nodes_status_of(nodes, early), CS_OK);
+    nodes_join(nodes, 2, 1);
+    await_members(2, 0x7, 0x7);
+    assert_string_equal(replica_name(at(1), 2), "n3");
+    assert_int_equal(change(2, PAXOS_CHANGE_REMOVE, "n2"), PAXOS_VERDICT_DONE);
+    assert_int_equal(replica_halt(at(1)), PAXOS_HALT_REMOVED);
+    assert_string_equal(nodes->node[0].routes[1], "n2");
+    nodes_kill(nodes, 1);
+    assert_int_equal(put(2, "c", "3"), CS_OK);
+    nodes_run(nodes, SILENT_MS + 200);
+    assert_string_equal(nodes->node[0].routes[1], "");
+    assert_string_equal(replica_name(at(0), 1), "n2");
+    assert_int_equal(change(2, PAXOS_CHANGE_REMOVE, "n1"), PAXOS_VERDICT_DONE);
+    assert_int_equal(put(2, "d", "4"), CS_OK);
+    assert_int_equal(kv_revision(at(2)->kv), 4);
+}
+
+/* Seat 0 gets the last ROSTER of seat 1 again, with this card alone. */
+static void show_card(const struct card *card)
+{
+    struct cs_buffer cards = {0};
+    struct cs_buffer bytes = {0};
+    card_pack(&cards, card);
+    wire_pack_roster(&bytes, &tap.rosters[1], view_of_buffer(&cards));
+    nodes_deliver(nodes, 0, view_of_buffer(&bytes));
+    buffer_fini(&cards);
+    buffer_fini(&bytes);
+}
+
+static void route_follows_only_a_newer_card_of_the_member(void **state)
+{
+    (void)state;
+    begin(3);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 1100);
+    const char *route = nodes->node[0].routes[2];
+    struct card card = *replica_card(at(0), 2);
+    uint32_t stored = nodes->node[0].books_stored;
+    (void)snprintf(card.peer, sizeof card.peer, "moved");
+    show_card(&card); // it is not newer
+    card.boot++;
+    card.incarnation.high++;
+    show_card(&card); // it is of a copy, or of a namesake in another cluster
+    assert_string_equal(route, "n3");
+    assert_int_equal(nodes->node[0].books_stored, stored);
+    card.incarnation.high--;
+    show_card(&card);
+    assert_string_equal(route, "moved");
+    assert_int_equal(nodes->node[0].books_stored, stored + 1);
+    nodes_run(nodes, 1100); // the others still forward the older card
+    assert_string_equal(route, "moved");
+}
+
+static void address_of_the_settings_stays_until_the_node_moves(void **state)
+{
+    (void)state;
+    begin(3);
+    for (uint32_t seat = 1; seat < 3; seat++) { // "n2" and "n3" stand for relays
+        struct card *own = &at(seat)->members.book.cards[seat];
+        (void)snprintf(own->peer, sizeof own->peer, "inner");
+        own->has_joined = seat == 2;
+    }
+    nodes_run(nodes, 1100);
+    assert_string_equal(replica_card(at(0), 1)->peer, "inner");
+    assert_string_equal(nodes->node[0].routes[1], "n2");
+    assert_string_equal(nodes->node[0].routes[2], "inner");
+    struct card card = *replica_card(at(0), 1);
+    card.boot++;
+    show_card(&card);
+    assert_string_equal(nodes->node[0].routes[1], "n2");
+    card.boot++;
+    (void)snprintf(card.peer, sizeof card.peer, "moved");
+    show_card(&card);
+    assert_string_equal(nodes->node[0].routes[1], "moved");
+    assert_string_equal(replica_book(at(0))->listed[1], "n2");
+}
+
+static void applicant_that_is_not_reached_leaves_no_trace(void **state)
+{
+    (void)state;
+    begin(1);
+    (void)nodes_run_until_led(nodes);
+    nodes_join(nodes, 1, 1);
+    struct card *own = &at(1)->members.book.cards[1];
+    (void)snprintf(own->peer, sizeof own->peer, "mistyped");
+    nodes_run(nodes, 1000);
+    assert_string_equal(nodes->node[0].routes[1], "mistyped");
+    assert_int_equal(put(0, "a", "1"), CS_OK);
+    nodes_kill(nodes, 1);
+    nodes_run(nodes, 2 * SILENT_MS);
+    assert_int_equal(replica_view(at(0))->members, 0x1);
+    assert_string_equal(nodes->node[0].routes[1], "");
+    assert_string_equal(replica_book(at(0))->dialed[1], "");
+    assert_int_equal(nodes->node[0].books_stored, 1);
+}
+
+static void small_node_without_a_vote_stops_no_write(void **state)
+{
+    (void)state;
+    begin(3);
+    uint32_t leader = nodes_run_until_led(nodes);
+    assert_int_equal(put(leader, "a", "1"), CS_OK);
+    nodes->state_bytes_max = 1;
+    nodes_join(nodes, 3, 1);
+    await_members(3, 0xf, 0x7);
+    nodes->is_replica = true;
+    nodes_join(nodes, 4, 1);
+    await_members(4, 0x1f, 0x7);
+    assert_int_equal(change(0, PAXOS_CHANGE_PROMOTE, "n5"), PAXOS_VERDICT_BEHIND);
+    assert_int_equal(replica_view(at(leader))->voters, 0x7);
+    assert_int_equal(put(4, "b", "2"), CS_OK);
+    assert_int_equal(put(leader, "c", "3"), CS_OK);
+    uint64_t read = nodes_get(nodes, 4, "c", 0, 0);
+    assert_string_equal((const char *)nodes_await(nodes, read, 100)->value.data, "3");
+}
+
+static void replace(uint32_t seat, uint64_t boot)
+{
+    nodes_kill(nodes, seat);
+    nodes_join(nodes, seat, boot);
+    await_members(seat, 0x7, 0x7);
+}
+
+static void forward_is_not_judged_again_after_the_seat_changed_hands(void **state)
+{
+    (void)state;
+    begin(3);
+    uint32_t leader = nodes_run_until_led(nodes);
+    uint32_t seat = (leader + 1) % 3;
+    assert_int_equal(put(seat, "a", "1"), CS_OK);
+    at(leader)->reports.limits[seat].bytes_max = 1; // as reported by this directory
+    nodes_kill(nodes, seat);
+    assert_int_equal(change(leader, PAXOS_CHANGE_REMOVE, replica_name(at(leader), seat)),
+                     PAXOS_VERDICT_DONE);
+    assert_true(at(leader)->reports.limits[seat].bytes_max == UINT64_MAX);
+    nodes_join(nodes, seat, 2);
+    await_members(seat, 0x7, 0x7);
+    assert_int_equal(put(seat, "b", "2"), CS_OK);
+    replace(seat, 1); // to the leader, the first contact is back
+    tap.refusals = 0;
+    nodes_deliver(nodes, leader, view_of_buffer(&tap.forward));
+    assert_int_equal(tap.refusals, 0);
+    assert_int_equal(put(seat, "c", "3"), CS_OK);
+    assert_int_equal(kv_revision(at(leader)->kv), 3);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(
+            switch_waits_for_every_promise_and_nothing_new_precedes_it, end),
+        cmocka_unit_test_teardown(one_node_grows_to_three_and_shrinks_with_a_gap, end),
+        cmocka_unit_test_teardown(route_follows_only_a_newer_card_of_the_member, end),
+        cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves, end),
+        cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
+        cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
+        cmocka_unit_test_teardown(forward_is_not_judged_again_after_the_seat_changed_hands,
+                                  end),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
