@@ -71,7 +71,8 @@ static void only_voters_count_and_one_is_not_enough(void **state)
         bool is_wrong = false;
         checkpoints_init(&checkpoints, INTERVAL, 0, rows[i].voters);
         for (uint32_t seat = 0; seat < 5; seat++) {
-            is_wrong |= rows[i].states[seat] != 0 && note(seat, SLOT, rows[i].states[seat]);
+            is_wrong |=
+                rows[i].states[seat] != 0 && note(seat, SLOT, rows[i].states[seat]);
         }
         assert_int_equal(is_wrong, rows[i].is_wrong);
     }

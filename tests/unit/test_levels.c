@@ -76,7 +76,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":4,\"cluster_level\":1"));
+    assert_non_null(strstr(status, "\"level\":5,\"cluster_level\":1"));
 }
 
 static void a_marker_tells_no_level(void **state)
@@ -117,7 +117,7 @@ static void a_snapshot_keeps_the_level(void **state)
     file.head.level = LATER_LEVEL;
     assert_true(state_file_write(files, kv, &file.head, &error));
     assert_null(state_file_load(files, &later, &file));
-    assert_non_null(strstr(file.why.text, "needs release 0.5.0"));
+    assert_non_null(strstr(file.why.text, "needs release 0.6.0"));
     kv_destroy(&kv);
 }
 
@@ -133,7 +133,7 @@ static void a_node_halts_at_a_later_level_and_names_the_release(void **state)
     assert_int_equal(replica_halt(replica), PAXOS_HALT_UNREADABLE);
     struct error why = {0};
     slot_explain(replica->applied + 1, replica_needed_level(replica), &why);
-    assert_non_null(strstr(why.text, "Use release 0.5.0 or later"));
+    assert_non_null(strstr(why.text, "Use release 0.6.0 or later"));
 }
 
 static void a_node_halts_at_a_peers_snapshot_of_a_later_level(void **state)

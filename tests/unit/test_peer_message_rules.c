@@ -467,7 +467,7 @@ static void only_a_changed_config_needs_the_new_kind(void **state)
         assert_int_equal(has_sender, type != PAXOS_ROSTER);
         assert_true(!has_sender || from == sample.message.from);
     }
-    enum { GENERATION = FIELD(9 + 33) }; // after the fields of a PROMISE and of a Config
+    enum { GENERATION = FIELD(10 + 33) }; // after the fields of a PROMISE and of a Config
     wire_sample_draw(&seed, PAXOS_PROMISE, &sample);
     assert_true(wire_sample_draw_changes(&seed, &sample.message));
     pack_sample(&bytes);

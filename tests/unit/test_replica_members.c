@@ -112,9 +112,9 @@ static void switch_waits_for_every_promise_and_nothing_new_precedes_it(void **st
     for (uint32_t seat = 0; seat < 3; seat++) {
         at(seat)->kv->level = LEVEL_PLAIN;
     }
-    tap.no_promise = 0;
+    tap.no_promise = 2;
     uint32_t leader = nodes_run_until_led(nodes);
-    assert_int_not_equal(leader, 0);
+    assert_int_not_equal(leader, 2);
     nodes_run(nodes, 1500);
     assert_int_equal(kv_level(at(leader)->kv), LEVEL_MEMBERS - 1);
     assert_int_equal(tap.counts[PAXOS_ROSTER], 0);
@@ -134,12 +134,12 @@ static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
     (void)state;
     begin(1);
     (void)nodes_run_until_led(nodes);
-    assert_int_equal(put(0, "a", "1"), CS_OK);
+    assert_int_equal(put(0, "a", "1"), CS_CREATED);
     assert_string_equal(replica_name(at(0), 1), "?");
     nodes_join(nodes, 1, 1);
     uint64_t early = nodes_put(nodes, 1, "b", "2"); // it waits for the admission
     await_members(1, 0x3, 0x1);
-    assert_int_equal(nodes_status_of(nodes, early), CS_OK);
+    assert_int_equal(nodes_status_of(nodes, early), CS_CREATED);
     nodes_join(nodes, 2, 1);
     await_members(2, 0x7, 0x7);
     assert_string_equal(replica_name(at(1), 2), "n3");
@@ -147,12 +147,12 @@ static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
     assert_int_equal(replica_halt(at(1)), PAXOS_HALT_REMOVED);
     assert_string_equal(nodes->node[0].routes[1], "n2");
     nodes_kill(nodes, 1);
-    assert_int_equal(put(2, "c", "3"), CS_OK);
+    assert_int_equal(put(2, "c", "3"), CS_CREATED);
     nodes_run(nodes, SILENT_MS + 200);
     assert_string_equal(nodes->node[0].routes[1], "");
     assert_string_equal(replica_name(at(0), 1), "n2");
     assert_int_equal(change(2, PAXOS_CHANGE_REMOVE, "n1"), PAXOS_VERDICT_DONE);
-    assert_int_equal(put(2, "d", "4"), CS_OK);
+    assert_int_equal(put(2, "d", "4"), CS_CREATED);
     assert_int_equal(kv_revision(at(2)->kv), 4);
 }
 
@@ -226,7 +226,7 @@ static void applicant_that_is_not_reached_leaves_no_trace(void **state)
     (void)snprintf(own->peer, sizeof own->peer, "mistyped");
     nodes_run(nodes, 1000);
     assert_string_equal(nodes->node[0].routes[1], "mistyped");
-    assert_int_equal(put(0, "a", "1"), CS_OK);
+    assert_int_equal(put(0, "a", "1"), CS_CREATED);
     nodes_kill(nodes, 1);
     nodes_run(nodes, 2 * SILENT_MS);
     assert_int_equal(replica_view(at(0))->members, 0x1);
@@ -240,7 +240,7 @@ static void small_node_without_a_vote_stops_no_write(void **state)
     (void)state;
     begin(3);
     uint32_t leader = nodes_run_until_led(nodes);
-    assert_int_equal(put(leader, "a", "1"), CS_OK);
+    assert_int_equal(put(leader, "a", "1"), CS_CREATED);
     nodes->state_bytes_max = 1;
     nodes_join(nodes, 3, 1);
     await_members(3, 0xf, 0x7);
@@ -249,8 +249,8 @@ static void small_node_without_a_vote_stops_no_write(void **state)
     await_members(4, 0x1f, 0x7);
     assert_int_equal(change(0, PAXOS_CHANGE_PROMOTE, "n5"), PAXOS_VERDICT_BEHIND);
     assert_int_equal(replica_view(at(leader))->voters, 0x7);
-    assert_int_equal(put(4, "b", "2"), CS_OK);
-    assert_int_equal(put(leader, "c", "3"), CS_OK);
+    assert_int_equal(put(4, "b", "2"), CS_CREATED);
+    assert_int_equal(put(leader, "c", "3"), CS_CREATED);
     uint64_t read = nodes_get(nodes, 4, "c", 0, 0);
     assert_string_equal((const char *)nodes_await(nodes, read, 100)->value.data, "3");
 }
@@ -268,7 +268,7 @@ static void forward_is_not_judged_again_after_the_seat_changed_hands(void **stat
     begin(3);
     uint32_t leader = nodes_run_until_led(nodes);
     uint32_t seat = (leader + 1) % 3;
-    assert_int_equal(put(seat, "a", "1"), CS_OK);
+    assert_int_equal(put(seat, "a", "1"), CS_CREATED);
     at(leader)->reports.limits[seat].bytes_max = 1; // as reported by this directory
     nodes_kill(nodes, seat);
     assert_int_equal(change(leader, PAXOS_CHANGE_REMOVE, replica_name(at(leader), seat)),
@@ -276,12 +276,12 @@ static void forward_is_not_judged_again_after_the_seat_changed_hands(void **stat
     assert_true(at(leader)->reports.limits[seat].bytes_max == UINT64_MAX);
     nodes_join(nodes, seat, 2);
     await_members(seat, 0x7, 0x7);
-    assert_int_equal(put(seat, "b", "2"), CS_OK);
+    assert_int_equal(put(seat, "b", "2"), CS_CREATED);
     replace(seat, 1); // to the leader, the first contact is back
     tap.refusals = 0;
     nodes_deliver(nodes, leader, view_of_buffer(&tap.forward));
     assert_int_equal(tap.refusals, 0);
-    assert_int_equal(put(seat, "c", "3"), CS_OK);
+    assert_int_equal(put(seat, "c", "3"), CS_CREATED);
     assert_int_equal(kv_revision(at(leader)->kv), 3);
 }
 
@@ -292,11 +292,12 @@ int main(void)
             switch_waits_for_every_promise_and_nothing_new_precedes_it, end),
         cmocka_unit_test_teardown(one_node_grows_to_three_and_shrinks_with_a_gap, end),
         cmocka_unit_test_teardown(route_follows_only_a_newer_card_of_the_member, end),
-        cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves, end),
+        cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves,
+                                  end),
         cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
-        cmocka_unit_test_teardown(forward_is_not_judged_again_after_the_seat_changed_hands,
-                                  end),
+        cmocka_unit_test_teardown(
+            forward_is_not_judged_again_after_the_seat_changed_hands, end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

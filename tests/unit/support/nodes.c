@@ -290,7 +290,7 @@ core_settings(const struct nodes *nodes, uint32_t seat, uint64_t boot)
     struct paxos_settings settings = {
         .seat = seat,
         .member_count = nodes->count,
-        .incarnation = {.high = nodes->incarnation, 
+        .incarnation = {.high = nodes->incarnation,
                         .low = (nodes->joins ? nodes->incarnation * 64 : 0) + seat + 1},
         .fresh_cluster_id = {.high = 99, .low = 98},
         .boot = boot,
