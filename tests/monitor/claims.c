@@ -451,9 +451,6 @@ static void judge_one(struct monitor *monitor, const struct sent *sent)
     case PAXOS_OFFER:
         spec_answers_judge(monitor, sent);
         return;
-    case PAXOS_ROSTER:
-    case PAXOS_CHANGE:
-    case PAXOS_CHANGE_REPLY:
     case PAXOS_MESSAGE_TYPES:
         return;
     }

@@ -402,9 +402,6 @@ judge_core(struct world *world, struct node *node, const struct paxos_message *m
     case PAXOS_PREPARE_REQUEST:
     case PAXOS_READ:
     case PAXOS_HANDOVER:
-    case PAXOS_ROSTER:
-    case PAXOS_CHANGE:
-    case PAXOS_CHANGE_REPLY:
     case PAXOS_MESSAGE_TYPES:
         return;
     }
