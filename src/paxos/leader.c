@@ -295,7 +295,7 @@ void leader_send_decide(struct paxos_core *core, uint32_t seat)
 void leader_probe(struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
-    if (seat != core->settings.seat && peer->is_streaming &&
+    if (seat != core->settings.seat && peer->is_streaming && peer->has_begun &&
         peer->sent >= core->log.base) {
         pack_accept(core, seat, 0);
     }

@@ -55,7 +55,10 @@ void roster_answer_stranger(struct paxos_core *core, const struct paxos_message 
     // Each running node sends one of these regularly.
     bool is_call = message->type == PAXOS_HELLO || message->type == PAXOS_HEARTBEAT ||
                    (message->type == PAXOS_MEMBERS && message->members.answers == 0);
-    if (is_call && !is_contact(core, message)) {
+    // A contact that moved before it learned of the switch is called in vain, and sends no card (Z9).
+    bool is_unreached = message->type == PAXOS_HELLO &&
+                        !mask_has(contacts_answering(core), message->from);
+    if (is_call && (is_unreached || !is_contact(core, message))) {
         reply(core, message);
     }
 }
@@ -103,10 +106,13 @@ void roster_tick(struct paxos_core *core)
     if (!core->roster.is_switched) {
         return; // earlier releases cannot read a ROSTER
     }
-    // A peer that does not answer may not know this node. The leader waits for a learner's news.
+    // A peer that does not answer may not know this node. The leader needs news to promote it (Z6).
+    uint32_t answering = contacts_answering(core);
     bool is_learner = core->config.is_guest != 0 ||
                       mask_has(core->config.learners, core->settings.seat);
-    uint32_t due = is_learner ? UINT32_MAX : ~contacts_answering(core);
+    uint32_t due =
+        is_learner || answering != core->roster.answering ? UINT32_MAX : ~answering;
+    core->roster.answering = answering;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         bool is_old = core->now_ms >= core->peers[seat].roster_sent_ms + HELLO_OPEN_MS;
         due |= (uint32_t)is_old << seat;

@@ -333,6 +333,7 @@ struct roster {
     struct hearsay hearsay;
     struct paxos_ballot settled; // the largest ballot known to be settled
     uint64_t next_ms;            // of roster_tick()
+    uint32_t answering;          // mask: the peers that answered at the last one
     uint64_t change_again_ms;    // after a change that was dropped
     bool is_called;              // a member has sent a ROSTER since startup (Z8)
     struct paxos_standing standing;

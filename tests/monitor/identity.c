@@ -94,7 +94,9 @@ static bool receive_hello_reply(struct monitor *monitor,
                                 const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
-    if (answers_us(monitor, message) && reply->about_nonce == monitor->settings.nonce &&
+    // An empty learner asks before it has the Config that admits it.
+    if ((answers_us(monitor, message) || meets_us(monitor, message)) &&
+        reply->about_nonce == monitor->settings.nonce &&
         reply->author < PAXOS_MEMBERS_MAX &&
         id_equal(reply->author_incarnation,
                  monitor->members.known.incarnation[reply->author])) {
@@ -207,8 +209,8 @@ static void judge_config(struct monitor *monitor)
     }
     uint32_t kind = monitor->step->effects->persist.kind;
     bool is_first = id_is_none(before->cluster_id);
-    if (monitor->step->view->is_switched &&
-        (before->started != 0 || after->is_guest != 0)) {
+    bool is_switched = monitor->step->view->is_switched && (before->started != 0 || after->is_guest != 0);
+if (is_switched || spec_roster_goes_alone(monitor)) {
         spec_roster_judge_config(monitor);
         return;
     }
@@ -245,8 +247,7 @@ static bool is_of_member(const struct monitor *monitor,
                          const struct paxos_message *message)
 {
     const struct paxos_config *config = &monitor->config;
-    return message->from != monitor->settings.seat &&
-           message->to == monitor->settings.seat && !id_is_none(config->cluster_id) &&
+    return !id_is_none(config->cluster_id) &&
            id_equal(message->cluster_id, config->cluster_id) &&
            message->epoch == config->epoch &&
            is_of_seat(monitor, message->from, message->from_incarnation) &&
@@ -256,6 +257,12 @@ static bool is_of_member(const struct monitor *monitor,
 
 bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *message)
 {
+    if (message->type == PAXOS_ROSTER) {
+        return message->from < PAXOS_MEMBERS_MAX; // of anybody (Z5)
+    }
+    if (message->to != monitor->settings.seat || message->from == message->to) {
+        return false; // for a node that once had this address
+    }
     if (message->type == PAXOS_HELLO) {
         return receive_hello(monitor, message);
     }
@@ -268,9 +275,6 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
     }
     if (message->type == PAXOS_MEMBERS) {
         return spec_members_receive(monitor, message);
-    }
-    if (message->type == PAXOS_ROSTER) {
-        return message->from < PAXOS_MEMBERS_MAX; // of anybody (Z5)
     }
     if (message->type == PAXOS_PREPARE_MEMBERS && !monitor->step->view->is_switched) {
         return spec_members_receive_prepare(monitor, message);

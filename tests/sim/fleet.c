@@ -31,7 +31,9 @@ uint32_t fleet_intact(struct fleet *fleet, const struct paxos_config *config)
 {
     uint32_t seats = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        seats |= (uint32_t)(fleet_member(fleet, config, seat) != NULL) << seat;
+        const struct machine *member = fleet_member(fleet, config, seat);
+        seats |= (uint32_t)(member != NULL && fleet_host(fleet, member)->is_member)
+                 << seat;
     }
     return seats;
 }

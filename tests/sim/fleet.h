@@ -23,6 +23,7 @@ struct host {         // what the operator knows of a machine
     bool is_mistyped; // it advertises an address at which nobody listens
     bool has_url;     // it is started with --join=URL
     bool has_config;  // on its disk
+    bool is_member;   // by that Config: not a guest
     bool has_image;   // of its disk
 };
 
@@ -72,7 +73,7 @@ struct host *fleet_host(struct fleet *fleet, const struct machine *machine);
 /* The machine that has this member's directory, as it left it; or NULL. */
 struct machine *
 fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t seat);
-/* Mask of the members whose directories exist. */
+/* Mask of the members whose directories exist, and have had a leader's log. */
 uint32_t fleet_intact(struct fleet *fleet, const struct paxos_config *config);
 /* True if each Config that may still count has a quorum of directories without this machine's. */
 bool fleet_bears(struct fleet *fleet, const struct machine *without);

@@ -58,8 +58,7 @@ static const char *find_lack_outside(struct fleet *fleet,
     if (!reaches_member(fleet, machine) || fleet_host(fleet, machine)->is_mistyped) {
         return NULL;
     }
-    if (paxos_config_of(replica_core(machine->replica))->is_guest == 0 &&
-        fleet_host(fleet, machine)->has_config) {
+    if (fleet_host(fleet, machine)->is_member) {
         return "has not noticed that it is no member";
     }
     if (seat == PAXOS_MEMBERS_MAX) {
@@ -276,6 +275,9 @@ static void end_faults(struct fleet *fleet)
         machine->paused_until_us = 0;
         machine->fails_in_commit = false;
         machine->start_at_us = machine->start_at_us == NEVER ? NEVER : 0;
+        if (fleet->hosts[i].is_mistyped && !fleet->hosts[i].has_config) {
+            fleet_discard(fleet, machine); // it has given up, as a server does
+        }
     }
 }
 
@@ -305,6 +307,7 @@ void fleet_calm(struct fleet *fleet)
     }
     probe(fleet);
     fleet->machines.is_quick = true;
+    pass(fleet, 200 * MS); // quick frames have overtaken others, which restarts streams
     fleet->call_permille = BUSY_PERMILLE;
     remove_dead(fleet);
     for (uint32_t i = 0; i < CHANGES && !has_failed(fleet); i++) {

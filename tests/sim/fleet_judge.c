@@ -191,6 +191,7 @@ static void judge_stored(void *context, struct machine *machine)
     const struct paxos_view view = paxos_view_of(core);
     host->is_stale = false;
     host->has_config = config->member_count > 0;
+    host->is_member = host->has_config && config->is_guest == 0;
     if (host->is_stray || config->is_guest != 0 || view.accepted.round == 0) {
         return;
     }

@@ -208,6 +208,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
         .batch_commands_max = 8,
+.history_bytes = PAYLOAD_BYTES,
         .batch_bytes_max = PAYLOAD_BYTES,
         .snapshot_slots = machines->snapshot_slots,
     };
