@@ -14,10 +14,16 @@ static struct address address_of(const char *prefix, const char *text)
 }
 
 static void reach_endpoint(const struct settings_node *node,
-                           struct address client,
+                           const char *prefix,
+                           const char *listener,
                            const char *scheme,
                            char out_text[SETTINGS_TEXT_BYTES])
 {
+    out_text[0] = '\0';
+    if (listener[0] == '\0') {
+        return;
+    }
+    struct address client = address_of(prefix, listener);
     struct address host =
         address_is_any(&client) ? address_of("tcp://", node->peer_advertise) : client;
     if (address_is_any(&host)) {
@@ -30,7 +36,7 @@ static void reach_endpoint(const struct settings_node *node,
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES])
 {
-    reach_endpoint(node, address_of("tcp://", node->client), "tcp://", out_text);
+    reach_endpoint(node, "tcp://", node->client, "tcp://", out_text);
 }
 
 void members_secure_endpoint(const struct settings_node *node,
@@ -38,27 +44,19 @@ void members_secure_endpoint(const struct settings_node *node,
 {
     bool has_own = node->client_secure[0] != '\0';
     const char *endpoint = has_own ? node->client_secure : node->client;
-    reach_endpoint(node, address_of("tcp://", endpoint), "tcp://", out_text);
+    reach_endpoint(node, "tcp://", endpoint, "tcp://", out_text);
 }
 
 void members_http_url(const struct settings_node *node,
                       const char *scheme,
                       char out_text[SETTINGS_TEXT_BYTES])
 {
-    struct address address;
-    struct error unused = {0};
-    out_text[0] = '\0';
-    if (address_read("", node->http, &address, &unused)) {
-        reach_endpoint(node, address, scheme, out_text);
-    }
+    reach_endpoint(node, "", node->http, scheme, out_text);
 }
 
 void members_etcd_url(const struct settings_node *node,
                       const char *scheme,
                       char out_text[SETTINGS_TEXT_BYTES])
 {
-    out_text[0] = '\0';
-    if (node->etcd[0] != '\0') {
-        reach_endpoint(node, address_of("", node->etcd), scheme, out_text);
-    }
+    reach_endpoint(node, "", node->etcd, scheme, out_text);
 }

@@ -46,8 +46,7 @@ supervise() {
 all_ready() { is_ready 0 && is_ready 1 && is_ready 2; }
 all_serve() { supervise && all_ready; }
 
-# form: a new cluster for each try, with nothing in it.
-form() {
+clean_up() {
     local i
     if [ "$failed" -gt $failed_before ]; then
         tail -n 15 "$work"/node-*.log
@@ -57,10 +56,45 @@ form() {
     rm -rf "${work:?}"/*
     acknowledged=()
     free_ports 6
+}
+
+# form: a new cluster for each try, with nothing in it.
+form() {
+    local i
+    clean_up
     config c.cfg 0 1 2
     for i in 0 1 2; do serve $i; done
     until_true 20 all_ready
     is "try $try: a new cluster serves" 0 $?
+}
+
+# found: n0 as a cluster of one, from a file that lists only itself. grow: n1 and n2 join it.
+found() {
+    clean_up
+    config c.cfg 0 1 2
+    config alone.cfg 0
+    run 0 alone.cfg d
+    put_acknowledged 0 first 1
+}
+has_three_voters() { [ "$(curl -s -m 2 "$(url 0)/-/members" | grep -o '"membership":"voter"' | wc -l)" = 3 ]; }
+grow() {
+    serve 1 --join
+    serve 2 --join
+    until_true 20 has_three_voters
+    is "try $try: three vote" 0 $?
+}
+
+# is_called: n0 halts, also at its next start. It then joins again with an empty directory.
+is_called() {
+    local start
+    for start in first next; do
+        [ $start = first ] || run 0 alone.cfg d
+        until_true 20 has_ended 0 && wait "${pids[0]}"
+        is "n0 halts at its $start start" 65 $?
+    done
+    like "it says why" 'the voters of another cluster know it' "$(cat "$work/node-0.log")"
+    rm -rf "$work/d/n0"
+    run 0 alone.cfg d --join="$(url 1)"
 }
 
 takes() { [[ $(code "$(url "$1")/$2" -XPUT -d "$3") == 20[01] ]]; }

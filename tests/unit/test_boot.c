@@ -32,6 +32,9 @@ static struct start *start_on(const struct log_fixture *fixture)
     (void)snprintf(start->settings.data_directory, sizeof start->settings.data_directory,
                    "data/n1");
     start->engine.settings = &start->settings;
+    start->engine.membership.seating = (struct seating){.book.cards[0].name = "n1",
+                                                        .member_count = NODES,
+                                                        .members = (1u << NODES) - 1};
     start->engine.progress = &start->progress;
     start->engine.files = fixture->files;
     start->engine.wal = fixture->wal;

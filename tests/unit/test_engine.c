@@ -115,6 +115,7 @@ static bool try_start(struct world *world, uint32_t seat, uint32_t node_count)
 {
     struct node *node = &world->nodes[seat];
     node->settings.node_count = node_count;
+    node->settings.own_written = node->settings.nodes[node->settings.node_index];
     node->context = zmq_ctx_new();
     node->progress = (struct progress){0};
     node->engine =

@@ -111,6 +111,10 @@ static struct start *start_on(const struct log_fixture *fixture, uint32_t node_c
     start->settings.node_count = node_count;
     start->settings.heartbeat_ms = 50;
     start->engine.settings = &start->settings;
+    start->engine.membership.seating =
+        (struct seating){.book.cards[0].name = "n1",
+                         .member_count = node_count,
+                         .members = (1u << node_count) - 1};
     start->engine.progress = &start->progress;
     start->engine.files = fixture->files;
     start->engine.wal = fixture->wal;

@@ -193,11 +193,52 @@ static void join_is_true_or_false_and_needs_others(void **state)
     assert_int_equal(load(&source), 0);
     assert_false(settings.is_join);
     source.join = "yes";
-    assert_refused(&source, "JOIN=yes is invalid: expected true or false");
+    assert_refused(&source,
+                   "JOIN=yes is invalid: expected true, false or a member's URL");
     assert_refused(
         &(struct settings_source){.join = "true"},
-        "JOIN=true, but this node is alone and has no cluster to join; name the other "
+        "JOIN=true, but this node is alone and has no cluster to join; pass a member's address as --join=URL, name the other "
         "nodes in CLUSTER or in the file, or unset JOIN");
+}
+
+static void a_new_node_needs_only_flags(void **state)
+{
+    (void)state;
+    const struct settings_source good = {.node = "n4",
+                                         .http = "localhost:6000",
+                                         .join = "HTTP://localhost:3000/",
+                                         .is_replica = true};
+    assert_directory(&good, "./consens-data/n4");
+    assert_string_equal(settings.join_url, "http://127.0.0.1:3000");
+    assert_string_equal(settings.own_written.peer_advertise, "tcp://127.0.0.1:16000");
+    assert_true(settings.is_join && settings.is_replica);
+    assert_directory(&(struct settings_source){.node = "127.0.0.1:4000",
+                                               .http = "127.0.0.1:4500",
+                                               .data = "old"},
+                     "old");
+
+    const struct {
+        struct settings_source source;
+        const char *part;
+    } cases[] = {
+        {{.http = "localhost:6000"}, "add --node NAME"},
+        {{.node = "../x", .http = "localhost:6000"}, "cannot be the name"},
+        {{.node = "n4", .http = "6000"}, "--http: \"6000\" is invalid"},
+        {{.node = "n4", .http = "localhost:6000", .port = "6000"}, "combined with PORT"},
+        {{.node = "n4", .http = "0.0.0.0:6000"}, "has no secret"},
+        {{.node = "n4",
+          .http = "0.0.0.0:6000",
+          .secret = "s",
+          .join = "https://localhost:3000"},
+         "cannot connect to tcp://0.0.0.0:16000"},
+        {{.join = "https://localhost:3000"}, "needs the cluster's secret"},
+        {{.join = "tcp://localhost:3000"}, "expected the HTTP address of a member"},
+        {{.is_replica = true}, "--replica needs --join"},
+    };
+    for (size_t i = 0; i < sizeof cases / sizeof cases[0]; i++) {
+        assert_int_equal(load(&cases[i].source), 2);
+        assert_non_null(strstr(error, cases[i].part));
+    }
 }
 
 static void errors_of_the_file_come_with_its_name(void **state)
@@ -310,6 +351,7 @@ int main(void)
         cmocka_unit_test(the_etcd_port_follows_the_rules_of_all_ports),
         cmocka_unit_test(unusable_flags_are_named),
         cmocka_unit_test(join_is_true_or_false_and_needs_others),
+        cmocka_unit_test(a_new_node_needs_only_flags),
         cmocka_unit_test(errors_of_the_file_come_with_its_name),
         cmocka_unit_test(an_empty_file_is_told_from_one_without_nodes),
         cmocka_unit_test(a_short_buffer_cuts_the_sentence),
