@@ -86,8 +86,13 @@ is "JOIN=true with its data catches up" w "$(get_until 1 k)"
 
 # A list without the others: alone, node 0 would be its own majority and acknowledge by itself.
 kill_nine 0
+start 0 CLUSTER=
+until_true 20 is_ready 0
+like "a node of three named alone finds the others in its directory" 'of 3, HTTP' "$(grep 'HTTP on' "$work/node-0.log" | tail -n 1)"
+kill_nine 0
+rm "$work/consens-data-${ports[0]}/members"
 try env PORT="${ports[0]}" "$consens" server
-like "a node of three named alone is told so" 'a cluster of 3, but the configuration lists 1' "$out"
+like "without that file a node of three named alone is told so" 'a cluster of 3, but the configuration lists 1' "$out"
 is "another list of nodes: exit code" 65 $rc
 start 0
 until_true 20 is_ready 0

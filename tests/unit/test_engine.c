@@ -299,6 +299,13 @@ static void wiped_node_ends_with_65(void **state)
     assert_int_equal(finish(world, 1), 65);
 }
 
+static void lose_members_file(const struct node *node)
+{
+    char path[sizeof node->settings.data_directory + sizeof "/members"];
+    (void)snprintf(path, sizeof path, "%s/members", node->settings.data_directory);
+    (void)unlink(path); // an earlier release has none
+}
+
 /* Counted in a list of one, the majority of two would be one: it would acknowledge alone. */
 static void node_of_two_does_not_start_alone(void **state)
 {
@@ -308,6 +315,7 @@ static void node_of_two_does_not_start_alone(void **state)
     assert_int_equal(put(world, 0, "a", "one"), CS_CREATED);
     assert_int_equal(stop(world, 0), 0);
     const struct node *node = &world->nodes[0];
+    lose_members_file(node);
     assert_false(try_start(world, 0, 1));
     assert_int_equal(node->exit_code, 65);
     assert_non_null(strstr(node->error.text, node->settings.data_directory));
@@ -323,6 +331,7 @@ static void node_alone_does_not_start_as_one_of_two(void **state)
     start(world, 0, 1);
     assert_int_equal(put(world, 0, "a", "one"), CS_CREATED);
     assert_int_equal(stop(world, 0), 0);
+    lose_members_file(&world->nodes[0]);
     assert_false(try_start(world, 0, 2));
     assert_int_equal(world->nodes[0].exit_code, 65);
     assert_non_null(
