@@ -120,6 +120,7 @@ try_out "three-nodes.cfg" "$(for i in 1 2 3; do block 'three-nodes.cfg' | sed "s
 like "a new directory in the working directory is pointed out" data_in_working_directory "$(cat node-0.log)"
 try_out "the environment" "$(block '\APORT=')" 3000 4000 5000
 try_out "a node alone" 'consens server' 3000
+try_out "joining" "$(block '--replica')" 3000 4000 5000 6000
 
 # ---- Run a cluster with systemd, while the name server is away
 for i in 1 2 3; do
@@ -293,4 +294,4 @@ for i in 1 2 3; do on $i 'systemctl stop consens'; done
 # ---- nothing is left out
 is "every block of the page was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|recover|status|snapshot (save|restore))')"
+    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|snapshot (save|restore))')"
