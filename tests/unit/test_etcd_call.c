@@ -254,10 +254,9 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     char text[256];
     const char *name = etcd_rig.settings.nodes[0].name;
     long long id = (long long)call_member_id(view_of_text(name));
-    (void)snprintf(
-        text, sizeof text,
-        "r0 *members{ID:%lld name:%s peerURLs:tcp://?:2 clientURLs:http://?:1}*", id,
-        name);
+    (void)snprintf(text, sizeof text,
+                   "r0 *members{ID:%lld name:%s peerURLs:n? clientURLs:http://?:1}*", id,
+                   name);
     ASK("/cluster/member/list", "", text);
     ASK("/maintenance/transfer-leadership", "'targetID':1",
         "error 9: etcdserver: bad leader transferee");
@@ -271,6 +270,38 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     ASK("/maintenance/alarm", "'action':'ACTIVATE'", "error 12: *");
 }
 
+static void ask_about(const char *path, uint32_t seat, const char *expected)
+{
+    char text[64];
+    const char *name = replica_own_name(etcd_rig.nodes->node[seat].replica);
+    (void)snprintf(text, sizeof text, "{'ID':%lld}",
+                   (long long)call_member_id(view_of_text(name)));
+    etcd_rig_ask(path, text, expected);
+}
+
+static void members_are_promoted_and_removed_by_id(void **state)
+{
+    (void)state;
+    uint32_t other = (etcd_rig.seat + 1) % 3;
+    const char *name = replica_own_name(etcd_rig.nodes->node[other].replica);
+    const struct request demote = {
+        .ticket = 1u << 20,
+        .command.op = {.number = OP_MEMBER_DEMOTE, .key = view_of_text(name)},
+        .timeout_ms = 1000};
+    ASK("/cluster/member/add", "", "error 12: *--join=URL*");
+    ASK("/cluster/member/remove", "'ID':1", "error 5: etcdserver: member not found");
+    ask_about("/cluster/member/promote", other,
+              "error 9: etcdserver: can only promote a learner member");
+    nodes_request(etcd_rig.nodes, other, &demote);
+    assert_int_equal(
+        nodes_await(etcd_rig.nodes, demote.ticket, 1000)->reply.result.status, CS_OK);
+    ASK("/cluster/member/list", "", "r0 *isLearner*");
+    ask_about("/cluster/member/promote", other,
+              "r0 members{*:1} members{*:1} members{*:1}");
+    ask_about("/cluster/member/remove", etcd_rig.seat,
+              "r0 members{ID:* name:n? peerURLs:n? clientURLs:http://?:1} members{*}");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -281,6 +312,7 @@ int main(void)
         ETCD_TEST(a_lease_holds_its_keys_and_takes_no_revision),
         ETCD_TEST(renewals_overlap_and_keep_their_order),
         ETCD_TEST(members_have_the_ids_that_status_and_move_leader_use),
+        ETCD_TEST(members_are_promoted_and_removed_by_id),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

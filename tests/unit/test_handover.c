@@ -91,13 +91,14 @@ static void members_show_what_this_node_knows(void **state)
     // All have met, but no heartbeat was answered yet.
     expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
-           "\"role\":\"forming\",\"address\":null,\"durable\":0,\"decided\":0,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":4,"
-           "\"version\":\"0.0-test\",\"url\":null},"
+           "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":5,"
+           "\"version\":\"0.0-test\",\"url\":null,\"client\":null,"
+           "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\"},"
            "{\"name\":\"n2\",\"seat\":1,"
-           "\"role\":null,\"address\":null,\"durable\":null,\"decided\":null,"
+           "\"role\":null,\"address\":\"n2\",\"durable\":null,\"decided\":null,"
            "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":null,"
-           "\"version\":null,\"url\":null}");
+           "\"version\":null,\"url\":null,");
     uint32_t leader = nodes_run_until_led(nodes);
     (void)nodes_await(nodes, nodes_put(nodes, 0, "k", "v"), 1000);
     nodes_run(nodes, 300);
@@ -105,17 +106,18 @@ static void members_show_what_this_node_knows(void **state)
         char text[256];
         (void)snprintf(text, sizeof text,
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
-                       "\"address\":null,\"durable\":1,\"decided\":1,\"behind\":0,"
-                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":4,"
+                       "\"address\":\"n%u\",\"durable\":1,\"decided\":1,\"behind\":0,"
+                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":5,"
                        "\"version\":\"%s\",",
-                       leader + 1, leader, seat == leader ? "null" : "1",
-                       seat == leader ? "0.0-test" : "0.4.0");
+                       leader + 1, leader, leader + 1, seat == leader ? "null" : "1",
+                       seat == leader ? "0.0-test" : "0.5.0");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }
     nodes_kill(nodes, (leader + 1) % 3);
     nodes_run(nodes, 1000);
+    expect(nodes, nodes_ask(nodes, leader, OP_MEMBERS), CS_OK, "\"role\":\"unheard\"");
     expect(nodes, nodes_ask(nodes, leader, OP_MEMBERS), CS_OK,
-           "\"role\":\"unheard\",\"address\":null,\"durable\":1,\"decided\":1,"
+           "\"durable\":1,\"decided\":1,"
            "\"behind\":null,\"unheard_ms\":");
     nodes_free(&nodes);
 }

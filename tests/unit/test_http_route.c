@@ -110,7 +110,7 @@ static void the_servers_own_routes_are_found(void **state)
     assert_false(route_is_server(view_of_text("/x")));
 }
 
-static void the_leader_is_chosen_by_post_only(void **state)
+static void each_order_has_one_method(void **state)
 {
     (void)state;
     assert_true(find("POST", "/-/leader"));
@@ -123,6 +123,12 @@ static void the_leader_is_chosen_by_post_only(void **state)
     assert_non_null(strstr(refusal.detail, "use POST"));
     expect_refused("PUT", "/-/leader", CS_METHOD);
     expect_refused("POST", "/-/status", CS_METHOD);
+    // No slip in a path or a method removes a member.
+    expect_refused("GET", "/-/members/n1", CS_METHOD);
+    expect_refused("POST", "/-/members/n1", CS_METHOD);
+    expect_refused("DELETE", "/-/members/n1/demote", CS_METHOD);
+    expect_refused("DELETE", "/-/members/n1/vote", CS_MALFORMED);
+    expect_refused("DELETE", "/-/members/", CS_MALFORMED);
 }
 
 static void other_server_paths_are_not_there(void **state)
@@ -284,7 +290,7 @@ int main(void)
         cmocka_unit_test(escapes_are_data),
         cmocka_unit_test(the_servers_prefix_reaches_any_key),
         cmocka_unit_test(the_servers_own_routes_are_found),
-        cmocka_unit_test(the_leader_is_chosen_by_post_only),
+        cmocka_unit_test(each_order_has_one_method),
         cmocka_unit_test(other_server_paths_are_not_there),
         cmocka_unit_test(the_query_chooses_what_a_post_does),
         cmocka_unit_test(a_path_that_ends_in_a_slash_is_a_folder),

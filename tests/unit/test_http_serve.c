@@ -464,6 +464,29 @@ static void leadership_is_handed_over_by_post(void **state)
     assert_int_equal(response.status, 504);
 }
 
+static void members_are_changed_by_name(void **state)
+{
+    (void)state;
+    answer_value("done", 0);
+    ask("DELETE /-/members/n%33 HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_string_equal(response_text(&response),
+                        "{\"member\":\"n3\",\"detail\":\"done\"}\n");
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_MEMBER_REMOVE);
+    ask("POST /-/members/n3/promote HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_MEMBER_PROMOTE);
+    assert_int_equal(rig_seen(&rig)->key.bytes, 2);
+    answer_with(CS_CHANGE_REFUSED, 0, 0);
+    ask("POST /-/members/n3/demote HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_int_equal(response.status, 409);
+    assert_int_equal(rig_seen(&rig)->request.command.op.number, OP_MEMBER_DEMOTE);
+    answer_with(CS_NOT_FOUND, 0, 0);
+    ask("DELETE /-/members/n9 HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_int_equal(response.status, 404);
+    rig_set_silent(&rig, true);
+    ask("DELETE /-/members/n3?timeout=1ms HTTP/1.1\r\nHost: x\r\n\r\n");
+    assert_int_equal(response.status, 504);
+}
+
 static const char LIVE[] = "{\"live\":true,\"node\":\"n2\",\"http\":\"127.0.0.1:0\","
                            "\"client\":\"\",\"client_secure\":null}\n";
 
@@ -542,6 +565,7 @@ int main(void)
         cmocka_unit_test(weaker_durability_is_named_on_every_reply),
         cmocka_unit_test(the_server_tells_about_itself_in_json),
         cmocka_unit_test(leadership_is_handed_over_by_post),
+        cmocka_unit_test(members_are_changed_by_name),
         cmocka_unit_test(a_node_may_live_without_being_ready),
     };
     return cmocka_run_group_tests(tests, start, stop);

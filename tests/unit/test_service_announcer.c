@@ -15,7 +15,6 @@
 #include <cmocka.h>
 
 static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
-static const char *const PEERS[] = {"tcp://a:2", "tcp://b:2", "tcp://c:2"};
 
 static struct replica *replica_of(uint32_t seat)
 {
@@ -25,7 +24,6 @@ static struct replica *replica_of(uint32_t seat)
 static void set_url(uint32_t seat, const char *url)
 {
     secure.nodes->node[seat].service->settings.etcd_url = url;
-    secure.nodes->node[seat].service->settings.seat_addresses = PEERS;
 }
 
 static struct request etcd(const char *name, uint32_t number, const char *key)

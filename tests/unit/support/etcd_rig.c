@@ -18,7 +18,6 @@
 enum { NODE_COUNT = 3, OPEN_CALLS_MAX = 16, PATIENCE_MS = 7000, SHOWN_BYTES = 24 };
 
 static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
-static const char *const PEERS[] = {"tcp://a:2", "tcp://b:2", "tcp://c:2"};
 
 struct etcd_rig etcd_rig;
 static void *zmq_context;
@@ -100,7 +99,6 @@ int etcd_rig_setup(void **state)
                                  .caller = {.address = "::1", .is_tls = true}};
     for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
         etcd_rig.nodes->node[seat].service->settings.etcd_url = URLS[seat];
-        etcd_rig.nodes->node[seat].service->settings.seat_addresses = PEERS;
     }
     etcd_rig.seat = (nodes_run_until_led(etcd_rig.nodes) + 1) % NODE_COUNT;
     nodes_run(etcd_rig.nodes, 300);
