@@ -57,8 +57,8 @@ static void add_refusal(const struct replica *replica,
                   "or remove that node first",
                   about);
     } else if (change->verdict == PAXOS_VERDICT_BEHIND) {
-        error_add(out, "it is down or has not caught up with the leader. Retry once "
-                       "`consens member ls` shows it as a follower that is not behind");
+        error_add(out, "it is down or has not caught up, or the data exceeds its memory "
+                       "or disk limit. Check `consens member ls` and its status");
     } else {
         error_add(out,
                   "it cannot exchange messages with the voter %s, which an election may "

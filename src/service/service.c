@@ -330,6 +330,13 @@ void service_on_request(struct service *service,
                         uint64_t now_ms)
 {
     replica_set_time(service->replica, now_ms);
+    if (replica_halt(service->replica) == PAXOS_HALT_REMOVED &&
+        request->command.op.number != OP_CANCEL) {
+        bool is_secure = service->settings.security == SERVICE_SECURE;
+        service->responder.identity =
+            (struct identity){.sight = is_secure ? SEES_NOTHING : SEES_ALL};
+        responder_refuse(&service->responder, client, request->ticket, CS_STOPPING);
+    }
     if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
         return; // the process is about to exit, which the client will notice
     }

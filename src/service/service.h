@@ -55,9 +55,7 @@ enum service_security {
 
 /* Facts for /-/status, /-/members and /-/metrics. Pointers must outlive the service. */
 struct service_settings {
-    const char *const *seat_addresses; // NULL: none
-    const char *const *seat_urls;      // of the HTTP API; it or an entry may be NULL
-    const char *cluster_name;          // NULL: none
+    const char *cluster_name; // NULL: none
     const char *version;
     uint32_t durability;             // enum wal_durability
     uint32_t log_io;                 // enum service_log_io

@@ -309,7 +309,7 @@ static void write_state(const struct status_facts *facts, struct cs_buffer *out)
         metric_write_gauge(
             out, "consens_state_bytes_max",
             "Quota for consens_state_bytes: the smallest memory or disk limit among "
-            "the reachable nodes.",
+            "the reachable voters.",
             bytes_max);
     }
     metric_write_gauge(out, "consens_disk_has_room",

@@ -191,6 +191,16 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              replica_name(replica, limit.seat),
              limit.is_for_disk ? "disk space" : "memory");
     }
+    const struct replica_settings *own = replica_settings_of(replica);
+    if (!seats_has(replica_view(replica)->voters, own->core.seat) &&
+        own->state_bytes_max != 0 && bytes > own->state_bytes_max) {
+        WARN(
+            list,
+            "the data takes %llu bytes, more than the %llu of this node's "
+            "server/limits/memory. Only voters limit writes, so this node may run out of "
+            "memory, and cannot be promoted. Give it more memory",
+            (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
+    }
     if (kv_is_idempotency_nearly_full(replica_state(replica))) {
         warn(list,
              "the table of idempotency keys is more than 90% full. Once it is full, "

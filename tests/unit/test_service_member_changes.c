@@ -1,4 +1,5 @@
 /* Requests that remove, promote and demote members, and the reports that follow the members. */
+#include "kv/state.h"
 #include "replica/internal.h"
 #include "service/seats.h"
 #include "service/state.h"
@@ -84,6 +85,10 @@ static void a_replica_serves_and_counts_in_no_quorum(void **state)
         expect(nodes_put(nodes, seat, NAMES[seat], "v"), CS_CREATED, "");
     }
     expect_page(1, OP_MEMBERS, "\"peer\":\"n1\",\"membership\":\"replica\"");
+    uint64_t *bytes_max = &nodes->node[2].replica->settings.state_bytes_max;
+    *bytes_max = 1;
+    expect_page(2, OP_STATUS, "Only voters limit writes");
+    *bytes_max = 0;
     expect(order(1, OP_LEADER, "n3"), CS_PRECONDITION, "it has no vote");
     expect(order(0, OP_MEMBER_REMOVE, "n2"), CS_CHANGE_REFUSED, "it is the only voter");
     // Requests of one node take effect in their order.
@@ -113,6 +118,7 @@ static void a_removed_leader_responds_and_leaves_a_gap(void **state)
     expect(other, CS_STOPPING, "n1 is no longer a member; use another node");
     expect(read, CS_STOPPING, "n1 is no longer a member; use another node");
     assert_int_equal(replica_halt(nodes->node[0].replica), PAXOS_HALT_REMOVED);
+    expect(nodes_put(nodes, 0, "k", "v"), CS_STOPPING, "n1 is no longer a member");
     nodes_kill(nodes, 0);
     nodes_run(nodes, 500);
     for (uint32_t page = OP_STATUS; page <= OP_MEMBERS; page++) {
