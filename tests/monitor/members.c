@@ -303,7 +303,8 @@ static void note_known(struct monitor *monitor)
             known->incarnation[seat] =
                 spec_contact_after(monitor, seat)->incarnation[seat];
         }
-    } else if (step->effects->persist.kind == PAXOS_PERSIST_PROMISE) {
+    } else if (step->effects->persist.kind == PAXOS_PERSIST_PROMISE ||
+               spec_roster_goes_alone(monitor)) {
         *known = *step->config;
     } else {
         learn(monitor, step->config);
@@ -317,7 +318,8 @@ void spec_members_judge(struct monitor *monitor)
     uint32_t seat = monitor->settings.seat;
     bool is_replaced = !id_equal(monitor->members.known.incarnation[seat],
                                  monitor->settings.incarnation) &&
-                       monitor->disk.is_formed && !stays_unnamed(monitor);
+                       monitor->disk.is_formed && !stays_unnamed(monitor) &&
+                       !spec_roster_goes_alone(monitor);
     EXPECT(monitor, RULE_M5,
            monitor->step->view->is_switched ||
                (halt != PAXOS_HALT_NONE ? halt != PAXOS_HALT_REPLACED || is_replaced

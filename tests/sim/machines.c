@@ -13,7 +13,7 @@ enum {
     SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
     RING_ENTRIES = 64,
     WINDOW_ENTRIES = 8,
-    SEGMENT_BYTES = 256 * 1024,
+    SEGMENT_BYTES = 128 * 1024,
     PAYLOAD_BYTES = 16 * 1024,
 };
 
@@ -208,7 +208,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
         .batch_commands_max = 8,
-.history_bytes = PAYLOAD_BYTES,
+        .history_bytes = PAYLOAD_BYTES,
         .batch_bytes_max = PAYLOAD_BYTES,
         .snapshot_slots = machines->snapshot_slots,
     };

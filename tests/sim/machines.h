@@ -117,6 +117,8 @@ const char *machine_label(const struct machine *machine);
 void wiring_list_founders(struct machine *machine, uint32_t seat);
 /* Gives it the settings of --join=URL with the members that `known` has. */
 void wiring_list_members(struct machine *machine, const struct machine *known);
+/* If its settings list the other machine, they get its present address. */
+void wiring_edit_settings(struct machine *machine, const struct machine *moved);
 /* Sets the address that it tells the others. */
 void wiring_advertise(struct machine *machine, uint32_t address);
 /* A start: sets the seat and the book, by disk and settings. Returns settings.member_count. */

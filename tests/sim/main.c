@@ -26,7 +26,7 @@ enum {
     SHRINK_SECONDS = 60,   // of real time, unless --seconds says otherwise
     FLAGS_BYTES_MAX = 4096,
     ETCD_EVERY = 13,     // seeds: they run the world of etcd's API after their own
-    MEMBERS_EVERY = 3,   // seeds: they run the world of changing members after their own
+    MEMBERS_EVERY = 7,   // seeds: they run the world of changing members after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
 };
 

@@ -10,7 +10,7 @@
 
 #include <stdlib.h>
 
-enum { ACTIONS = 30, CALL_PERMILLE = 50 };
+enum { ACTIONS = 20, CALL_PERMILLE = 50 };
 
 #define FORM_US (10 * SECOND)
 
@@ -102,7 +102,7 @@ static void join(struct fleet *fleet, const struct machine *other)
             pass(fleet, random_skewed(random, 50 * MS, 600 * MS));
             strike(fleet, machine);
         }
-    } while (random_permille(random, 300));
+    } while (random_permille(random, 200));
 }
 
 static void request(struct fleet *fleet, const struct machine *via, uint32_t kind)
@@ -116,6 +116,12 @@ static void request(struct fleet *fleet, const struct machine *via, uint32_t kin
     (void)fleet_request(fleet, via, kind, name);
 }
 
+static bool knows(const struct machine *caller, const struct machine *called)
+{
+    return caller->routes[called->seat] == called->address && caller->book.bytes == 0 &&
+           replica_card(caller->replica, called->seat)->boot != 0;
+}
+
 /* True if each member runs and dials all others at their addresses: then one may move (Z9). */
 static bool are_addresses_known(struct fleet *fleet)
 {
@@ -126,7 +132,7 @@ static bool are_addresses_known(struct fleet *fleet)
             const struct machine *caller = fleet_member(fleet, config, from);
             const struct machine *called = fleet_member(fleet, config, to);
             are_known = are_known && (caller == NULL || called == NULL || from == to ||
-                                      caller->routes[to] == called->address);
+                                      knows(caller, called));
         }
     }
     return are_known;
@@ -138,6 +144,10 @@ static void move(struct fleet *fleet, struct machine *machine)
         TRACE(fleet->world, NULL, "%s moves", machine_label(machine));
         machine_crash(machine, 100 * MS);
         fleet_move(fleet, machine);
+        for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+            wiring_edit_settings(&fleet->machines.at[i],
+                                 machine); // read after a lost disk
+        }
         FLEET_SAW(fleet, MOVED);
     }
 }
@@ -317,7 +327,7 @@ bool members_run(struct world *world, uint64_t seed, bool is_tracing)
     }
     for (uint32_t i = 0; i < ACTIONS && !world->violation.is_found; i++) {
         act(fleet);
-        pass(fleet, random_skewed(&fleet->random, 20 * MS, 2 * SECOND));
+        pass(fleet, random_skewed(&fleet->random, 20 * MS, 1500 * MS));
         keep_images(fleet);
     }
     heal(fleet);

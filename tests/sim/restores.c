@@ -123,7 +123,8 @@ static void judge_directory(struct restores *self, const struct machine *machine
     }
     const struct source *first = &cluster->first.source;
     const struct source *own = &directory->source;
-    bool is_learner = own->file == 0 && config->named[machine->seat] != 0;
+    bool is_learner =
+        own->file == 0 && (config->named[machine->seat] != 0 || config->generation > 0);
     bool is_same = own->file == first->file && own->word == first->word;
     // Two files may have the same bytes.
     if (!is_same && own->file != 0 && first->file != 0 && own->word == first->word) {

@@ -46,6 +46,17 @@ void wiring_advertise(struct machine *machine, uint32_t address)
     book->cards[book->own_seat].has_joined = has_joined;
 }
 
+void wiring_edit_settings(struct machine *machine, const struct machine *moved)
+{
+    struct address_book *book = &machine->settings;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (seat != book->own_seat && book->listed[seat][0] != '\0' &&
+            strcmp(book->cards[seat].name, moved->name) == 0) {
+            list(book, seat, moved->name, moved->address);
+        }
+    }
+}
+
 void wiring_list_members(struct machine *machine, const struct machine *known)
 {
     struct address_book *book = &machine->settings;
@@ -59,6 +70,7 @@ void wiring_list_members(struct machine *machine, const struct machine *known)
         const struct card *card = replica_card(known->replica, seat);
         if ((members >> seat & 1) != 0 && card->name[0] != '\0') {
             address_book_list(book, seat, card->name, card->peer);
+            book->listed[seat][0] = '\0';
             book->own_seat =
                 strcmp(card->name, machine->name) == 0 ? seat : book->own_seat;
         }
