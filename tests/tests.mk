@@ -49,7 +49,7 @@ CHAOS := $(if $(filter build/release,$(B)),$(B)/chaos-preload.so)
 
 programs: program $(LIBCONSENS) $(TESTS) $(SIM) $(SCENARIOS) $(LINCHECK) $(MONITOR) $(CHAOS) \
     $(LOADTEST) $(RAW) $(CLIENT_USER)
-explorers: $(B)/explore $(B)/members
+explorers: $(B)/explore $(B)/members $(B)/changes
 
 RELEASES := $(patsubst tests/released/program-%.tar.xz,%,$(wildcard tests/released/program-*.tar.xz))
 released: ## build the earlier releases that system tests run beside this one
@@ -95,6 +95,7 @@ $(SCENARIOS): $(call objects,tests/scenarios/*.c) $(SUPPORT) $(ARCHIVE)
 $(MONITOR) $(LINCHECK): $(B)/%: $(B)/tests/%/main.o $(SUPPORT) $(ARCHIVE)
 $(B)/explore: $(call objects,tests/models/*.c) $(ARCHIVE)
 $(B)/members: $(call objects,tests/models/members/*.c)
+$(B)/changes: $(call objects,tests/models/changes/*.c)
 $(B)/client-user: $(B)/tests/system/client_user.o $(B)/libconsens.a
 $(B)/checked-load: $(B)/tests/system/checked_load.o $(B)/libconsens.a
 $(B)/consens-loadtest: $(B)/loadtest/main.o $(B)/libloadtest.a $(B)/libjudges.a $(ARCHIVE)
@@ -103,7 +104,7 @@ $(filter-out %-library,$(RAW)): $(B)/loadtest-%: $(B)/loadtest/raw/%.o $(ARCHIVE
 $(B)/loadtest-library: $(B)/loadtest/raw/library.o $(or $(firstword $(LIBCONSENS)),$(ARCHIVE))
 $(B)/loadtest-library: private LIBS += -Wl,--enable-new-dtags,-rpath,'$$ORIGIN'
 $(SIM) $(SCENARIOS) $(MONITOR) $(LINCHECK) $(RAW) \
-    $(addprefix $(B)/,explore members client-user checked-load consens-loadtest):
+    $(addprefix $(B)/,explore members changes client-user checked-load consens-loadtest):
 	@echo "LINK $@"
 	@$(LINK) -o $@ $^ $(LIBS)
 

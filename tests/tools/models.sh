@@ -4,7 +4,7 @@
 # check: the runs of tests/models/runs.txt marked `check`, which must end without an error and
 # with every state seen; then each mutant of mutants.txt, which must end with one. The same for
 # the real core: `explore` and the mistakes marked `core` there (tests/models/README.md); and for
-# the random walks of `members`.
+# the random walks of `members` and `changes`.
 # quick: one in five of these; share.sh says which.
 # full: the larger runs, within MODEL_TIMEOUT seconds (600) and MODEL_MEMORY_MB (8000) each.
 # A line a run; closes with `N passed, N failed`.
@@ -36,7 +36,7 @@ results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 rows=0
 drawn=0
-if ! make --no-print-directory -j"$jobs" build/release/{explore,members} >"$results/build" 2>&1; then
+if ! make --no-print-directory -j"$jobs" build/release/{explore,members,changes} >"$results/build" 2>&1; then
     tail -n 40 "$results/build"
     exit 1
 fi
@@ -79,7 +79,7 @@ row() { # row FILE ok|FAIL TEXT...
     printf '%-4s %s\n' "$mark" "$(printf '%s ' "$@")" >"$file"
 }
 
-# run_program FOLDER PROGRAM ARGUMENTS: explore or members, the same verdicts.
+# run_program FOLDER PROGRAM ARGUMENTS: explore, members or changes, the same verdicts.
 run_program() {
     local folder=$1 code
     mkdir -p "$folder"
@@ -99,8 +99,8 @@ try_run() { # ROW_FILE MODEL NAME SPIN GCC PAN
     local VERDICT started=$SECONDS folder="$1.run"
     if [ "$2" = core ]; then
         run_program "$folder" build/release/explore "$4"
-    elif [ "$2" = members ]; then
-        run_program "$folder" build/release/members "$4"
+    elif [ "$2" = members ] || [ "$2" = changes ]; then
+        run_program "$folder" "build/release/$2" "$4"
     else
         case $5 in
         tcc*) run_pan "$folder" "$2" "$4" "$5" "$6" ;;
@@ -119,8 +119,8 @@ try_run() { # ROW_FILE MODEL NAME SPIN GCC PAN
 
 try_mutant() { # ROW_FILE MODEL NUMBER NAME SPIN GCC PAN
     local VERDICT folder="$1.run"
-    if [ "$2" = members ]; then
-        run_program "$folder" build/release/members "$5 --mutant $3"
+    if [ "$2" = members ] || [ "$2" = changes ]; then
+        run_program "$folder" "build/release/$2" "$5 --mutant $3"
     elif [ "$2" != core ]; then
         run_pan "$folder" "$2" "$5 -DMUTANT=$3" "tcc $6" "$7"
     elif make --no-print-directory MUTANT="$3" KILLER=explore "build/release/mutant/$3/explore" >"$1.log" 2>&1; then
