@@ -42,19 +42,20 @@ static void note_vote(struct world *world, struct votes *votes, int at)
         votes->chain[slot] = storage_chain_at(storage, slot);
         votes->length = slot;
     }
+    votes->voters = paxos_config_voters(&storage->config);
     cs_slot *voted = &votes->voted[world->processes[at].seat];
     *voted = storage->length > *voted ? storage->length : *voted;
 }
 
 /* The largest slot that an accept quorum voted for. */
-static cs_slot chosen_by(const struct world *world, const struct votes *votes)
+static cs_slot chosen_by(const struct votes *votes)
 {
     for (cs_slot slot = votes->length; slot > 0; slot--) {
         uint32_t count = 0;
-        for (uint32_t seat = 0; seat < world->options.members; seat++) {
-            count += votes->voted[seat] >= slot;
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            count += (votes->voters >> seat & 1u) != 0 && votes->voted[seat] >= slot;
         }
-        if (count >= paxos_quorum_accept(world->options.members)) {
+        if (count >= paxos_quorum_accept((uint32_t)__builtin_popcount(votes->voters))) {
             return slot;
         }
     }
@@ -88,7 +89,7 @@ void checks_after_record(struct world *world, int at, uint32_t kind)
     if (kind == PAXOS_PERSIST_SYNC || kind == PAXOS_PERSIST_APPEND) {
         struct votes *votes = votes_of(world, storage->accepted);
         note_vote(world, votes, at);
-        note_chosen(world, votes, chosen_by(world, votes));
+        note_chosen(world, votes, chosen_by(votes));
     }
 }
 

@@ -94,14 +94,18 @@ bool faults_disown(struct world *world, const struct words *words)
     return true;
 }
 
-/* Starts it with JOIN=true. */
+/* join NODE [replica]: starts it with JOIN=true. A new name gets an empty directory. */
 bool faults_join(struct world *world, const struct words *words)
 {
     int at = 0;
+    for (int seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        world->processes[seat].exists |= words_has(words, 1, world->processes[seat].name);
+    }
     if (!words_down(world, words, 1, &at)) {
         return false;
     }
     world->processes[at].joins = true;
+    world->processes[at].is_replica = words_has(words, 2, "replica");
     process_start(world, at);
     world->processes[at].joins = false;
     return true;

@@ -46,6 +46,7 @@ void print_trace(struct world *world, int at, const struct paxos_trace *trace)
     case PAXOS_TRACE_FORMED:
     case PAXOS_TRACE_STARTED:
     case PAXOS_TRACE_GATE_OPEN:
+    case PAXOS_TRACE_ALONE:
         break;
     case PAXOS_TRACE_TAKE_OVER:
     case PAXOS_TRACE_PROMISED:
@@ -81,6 +82,12 @@ void print_trace(struct world *world, int at, const struct paxos_trace *trace)
         print(world, " a snapshot of slot %llu from n%u", (unsigned long long)trace->slot,
               trace->peer + 1);
         break;
+    case PAXOS_TRACE_ADMITTED:
+    case PAXOS_TRACE_PROMOTED:
+    case PAXOS_TRACE_DEMOTED:
+    case PAXOS_TRACE_REMOVED:
+        print(world, " n%u", trace->peer + 1);
+        break;
     case PAXOS_TRACE_HANDOVER:
         print(world, " to n%u", trace->peer + 1);
         break;
@@ -110,7 +117,7 @@ void print_decided(struct world *world)
 
 static const char *leader_name(const struct world *world, uint32_t seat)
 {
-    return seat < world->options.members ? world->processes[seat].name : "none";
+    return seat < PAXOS_MEMBERS_MAX ? world->processes[seat].name : "none";
 }
 
 static void print_process(struct world *world, const struct process *process)
@@ -135,6 +142,28 @@ void print_show(struct world *world)
         if (world->processes[at].exists) {
             print_process(world, &world->processes[at]);
         }
+    }
+}
+
+void print_members(struct world *world)
+{
+    for (int at = 0; at < PROCESSES_MAX; at++) {
+        const struct process *process = &world->processes[at];
+        if (!process->is_running) {
+            continue;
+        }
+        const struct paxos_config *config = paxos_config_of(process->core);
+        print(world, "%s %s generation %u:", process->name,
+              config->is_guest != 0 ? "is a guest in" : "has", config->generation);
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+            if ((paxos_config_members(config) >> seat & 1u) != 0) {
+                print(world, " n%u%s", seat + 1,
+                      (config->learners >> seat & 1u) != 0   ? "(learner)"
+                      : (config->replicas >> seat & 1u) != 0 ? "(replica)"
+                                                             : "");
+            }
+        }
+        print(world, "\n");
     }
 }
 

@@ -3,6 +3,22 @@
 #include <stdlib.h>
 #include <string.h>
 
+uint64_t process_name_at(uint32_t seat)
+{
+    return 100 + seat;
+}
+
+/* A node that is no founder knows all nodes that exist, as if a member had listed them. */
+static uint32_t count_listed(const struct world *world, uint32_t own)
+{
+    uint32_t count = world->options.members;
+    for (uint32_t seat = count; seat < PAXOS_MEMBERS_MAX; seat++) {
+        bool is_listed = own >= world->options.members && world->processes[seat].exists;
+        count = is_listed ? seat + 1 : count;
+    }
+    return count;
+}
+
 static struct paxos_settings settings_of(const struct world *world, int at)
 {
     const struct process *process = &world->processes[at];
@@ -10,7 +26,7 @@ static struct paxos_settings settings_of(const struct world *world, int at)
     const struct options *options = &world->options;
     struct paxos_settings settings = {
         .seat = process->seat,
-        .member_count = options->members,
+        .member_count = count_listed(world, process->seat),
         .incarnation = durable->incarnation,
         .fresh_cluster_id = {.high = 0xc0de, .low = 1 + process->starts},
         .boot = durable->boot,
@@ -28,7 +44,11 @@ static struct paxos_settings settings_of(const struct world *world, int at)
         .message_entries = options->message_entries,
         .message_bytes = 1024 * 1024,
         .joins = process->joins,
+        .is_replica = process->is_replica,
     };
+    for (uint32_t seat = 0; seat < settings.member_count; seat++) {
+        settings.names[seat] = process_name_at(seat);
+    }
     return settings;
 }
 
@@ -212,9 +232,13 @@ static void take_step(struct world *world, int at, const struct paxos_event *eve
     struct process *process = &world->processes[at];
     struct paxos_event now = *event;
     now.now_ms = world->now_ms;
+    now.is_switched = world->options.is_switched && process->view.accepted.round != 0;
     paxos_step(process->core, &now, &world->effects);
     process->view = paxos_view_of(process->core);
     process->pull = world->effects.pull;
+    if (world->effects.answer.id != 0) {
+        process->verdict = world->effects.answer;
+    }
     checks_after_step(world, at);
 }
 
@@ -252,6 +276,8 @@ static const char *refusal_name(uint32_t refusal)
         return "window full";
     case PAXOS_REFUSED_HANDING_OVER:
         return "handing over";
+    case PAXOS_REFUSED_SWITCH:
+        return "a member has not promised";
     }
     return "unknown";
 }

@@ -8,6 +8,7 @@
 enum {
     UNTIL_MS = 20 * 1000, // `until` gives up after this
     SETTLE_MS = 200,      // `lead` lets everybody hear of it
+    REPEAT_MS = 20,       // of a request to change a member
 };
 
 struct verb {
@@ -28,6 +29,10 @@ static bool set_option(struct options *options, const char *word)
     }
     if (strcmp(word, "stopped") == 0) {
         options->is_stopped = true;
+        return true;
+    }
+    if (strcmp(word, "switched") == 0) {
+        options->is_switched = true;
         return true;
     }
     if (value == NULL || !words_number(value + 1, &number) || number == 0) {
@@ -292,7 +297,61 @@ static bool run_handover(struct world *world, const struct words *words)
     return true;
 }
 
+/* ---- members ---- */
+
+/* Repeats the request at a node until it has a verdict, or for `for TIME`. */
+static bool run_change(struct world *world, const struct words *words)
+{
+    static const char *const VERDICTS[] = {
+        [PAXOS_VERDICT_NONE] = "no verdict",
+        [PAXOS_VERDICT_DONE] = "done",
+        [PAXOS_VERDICT_UNKNOWN] = "refused: no member",
+        [PAXOS_VERDICT_LAST] = "refused: the only voter is",
+        [PAXOS_VERDICT_DOWN] = "refused: down is",
+        [PAXOS_VERDICT_BEHIND] = "refused: behind is",
+        [PAXOS_VERDICT_UNREACHED] = "refused: it does not hear",
+    };
+    int member = 0;
+    int at = 0;
+    uint64_t limit_ms = UNTIL_MS;
+    if (!words_process(world, words, 1, &member) || !words_has(words, 2, "at") ||
+        !words_running(world, words, 3, &at) ||
+        (words->count > 5 && !words_number(words->word[5], &limit_ms))) {
+        return words_fail(world, "MEMBER at NODE [for TIME]", words->word[0]);
+    }
+    const struct process *process = &world->processes[at];
+    struct paxos_event event = {.type = PAXOS_EVENT_CHANGE};
+    event.change.id = ++world->changes;
+    event.change.name = process_name_at(world->processes[member].seat);
+    event.change.kind = words_has(words, 0, "remove")    ? PAXOS_CHANGE_REMOVE
+                        : words_has(words, 0, "promote") ? PAXOS_CHANGE_PROMOTE
+                                                         : PAXOS_CHANGE_DEMOTE;
+    uint64_t took_ms = 0;
+    for (; took_ms < limit_ms && process->is_running &&
+           process->verdict.id != event.change.id;
+         took_ms++) {
+        if (took_ms % REPEAT_MS == 0) {
+            process_step(world, at, &event);
+        }
+        world_run(world, 1);
+    }
+    uint32_t verdict = process->verdict.id == event.change.id ? process->verdict.verdict : 0;
+    print(world, "after %llums %s", (unsigned long long)took_ms, VERDICTS[verdict]);
+    if (verdict >= PAXOS_VERDICT_LAST) {
+        print(world, " n%u", process->verdict.about + 1);
+    }
+    print(world, "\n");
+    return true;
+}
+
 /* ---- looking ---- */
+
+static bool run_members(struct world *world, const struct words *words)
+{
+    (void)words;
+    print_members(world);
+    return true;
+}
 
 static bool run_show(struct world *world, const struct words *words)
 {
@@ -323,6 +382,10 @@ static const struct verb VERBS[] = {
     {"read", 1, run_read},
     {"resign", 1, run_resign},
     {"handover", 2, run_handover},
+    {"remove", 3, run_change},
+    {"promote", 3, run_change},
+    {"demote", 3, run_change},
+    {"members", 0, run_members},
     {"crash", 1, faults_crash},
     {"restart", 1, faults_restart},
     {"wipe", 1, faults_wipe},

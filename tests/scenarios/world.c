@@ -37,13 +37,13 @@ void world_reset(struct world *world, const struct options *options)
     }
     memset(world, 0, offsetof(struct world, violations));
     world->options = *options;
-    for (uint32_t seat = 0; seat < options->members; seat++) {
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         struct process *process = &world->processes[seat];
-        process->exists = true;
+        process->exists = seat < options->members;
         process->disk.latency_ms = options->disk_ms;
         name_process(process, seat, false);
         name_process(&world->processes[PAXOS_MEMBERS_MAX + seat], seat, true);
-        if (options->is_formed) {
+        if (process->exists && options->is_formed) {
             storage_format(&process->disk.durable, seat, 0);
             storage_form(&process->disk.durable, options->members);
         }

@@ -90,7 +90,8 @@ struct read { // a linearizable read that waits
 struct process {
     bool exists;
     bool is_running;
-    bool joins;     // it starts with JOIN=true
+    bool joins;      // it starts with JOIN=true
+    bool is_replica; // ... and with --replica
     bool is_paused; // no time passes for it; what is sent to it piles up
     char name[NAME_BYTES];
     uint32_t seat;
@@ -105,6 +106,7 @@ struct process {
     cs_slot decided_before; // when the command began
     uint64_t tick_ms; // time and number of the last ticks, to see one that never moves
     uint32_t tick_count;
+    struct paxos_change verdict; // the last one
 };
 
 enum envelope_state { WAITS_FOR_SYNC = 1, FLYING, HELD };
@@ -133,6 +135,7 @@ struct options { // of `cluster`
     uint32_t members;
     bool is_formed;
     bool is_stopped;
+    bool is_switched; // the switch to changes of members counts as applied (Z11)
     uint32_t ring_entries;
     uint32_t window_entries;
     uint32_t message_entries;
@@ -146,7 +149,8 @@ struct votes {
     struct paxos_ballot ballot;
     int sender; // process, or NOBODY
     uint64_t sender_start;
-    cs_slot length; // the longest log under it
+    uint32_t voters; // mask, in its Config
+    cs_slot length;  // the longest log under it
     struct paxos_digest chain[SLOTS_MAX + 1];
     cs_slot voted[PAXOS_MEMBERS_MAX]; // by seat: the longest it ever held
 };
@@ -163,6 +167,7 @@ struct world {
     uint64_t sequence;
     uint64_t proposals;
     uint64_t reads;
+    uint64_t changes; // requests so far
     struct options options;
     struct process processes[PROCESSES_MAX];
     struct envelope envelopes[ENVELOPES_MAX];
@@ -203,6 +208,8 @@ void process_tick(struct world *world, int at);
 /* The slot, or 0 when refused, which is printed. */
 cs_slot process_propose(struct world *world, int at);
 void process_read(struct world *world, int at);
+/* The digest of the name of the node at this seat. */
+uint64_t process_name_at(uint32_t seat);
 
 /* ---- storage.c ---- */
 void storage_format(struct storage *storage, uint32_t seat, uint64_t life);
@@ -264,6 +271,7 @@ void print_violation(struct world *world, const char *format, ...)
 void print_trace(struct world *world, int at, const struct paxos_trace *trace);
 void print_decided(struct world *world);
 void print_show(struct world *world);
+void print_members(struct world *world);
 void print_log(struct world *world, int at);
 
 /* ---- verbs.c ---- */
