@@ -112,7 +112,10 @@ void leader_start_stream(struct paxos_core *core, uint32_t seat)
                          : peer->promise.decided;
     if (peer->promise.decided > log->length) {
         // The peer has fetched decisions that this log lacks: a larger ballot made them (P2).
-        proposer_step_down(core, core->proposer.ballot, PAXOS_TRACE_OVERTAKEN);
+        // A node without a vote may have joined with any directory, so it proves nothing (Z5).
+        if (mask_has(contacts_voters(core), seat)) {
+            proposer_step_down(core, core->proposer.ballot, PAXOS_TRACE_OVERTAKEN);
+        }
         return;
     }
     // If the peer's log ends below this node's base, it sees a gap and fetches first (A1).

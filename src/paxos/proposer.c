@@ -408,8 +408,9 @@ void proposer_receive_nack(struct paxos_core *core, const struct paxos_message *
     }
     core_trace(core, PAXOS_TRACE_NACKED, message->from, message->nack.promised, 0);
     // A larger promise ends this ballot (A10). An equal one means that this node's log contradicts
-    // decided entries (A2). A node that kept preparing could not follow.
-    if (!ballot_less(message->nack.promised, core->proposer.ballot)) {
+    // decided entries (A2), if a voter says so (Z5). A node that kept preparing could not follow.
+    int order = paxos_ballot_compare(message->nack.promised, core->proposer.ballot);
+    if (order > 0 || (order == 0 && mask_has(contacts_voters(core), message->from))) {
         proposer_step_down(core, message->nack.promised, PAXOS_TRACE_STEP_DOWN);
     }
 }

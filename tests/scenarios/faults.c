@@ -312,7 +312,7 @@ bool faults_shorten(struct world *world, const struct words *words)
         return false;
     }
     if (words->count == 2) { // from everybody
-        for (uint32_t seat = 0; seat < world->options.members; seat++) {
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
             cut(world, from, (int)seat, true);
             cut(world, (int)seat, from, true);
         }
@@ -331,9 +331,8 @@ bool faults_shorten(struct world *world, const struct words *words)
 /* `links n1-n2 n2-n3`: these links work, no other does. */
 bool faults_links(struct world *world, const struct words *words)
 {
-    int members = (int)world->options.members;
-    for (int from = 0; from < members; from++) {
-        for (int to = 0; to < members; to++) {
+    for (int from = 0; from < PAXOS_MEMBERS_MAX; from++) {
+        for (int to = 0; to < PAXOS_MEMBERS_MAX; to++) {
             cut(world, from, to, true);
         }
     }

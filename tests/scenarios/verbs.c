@@ -335,7 +335,8 @@ static bool run_change(struct world *world, const struct words *words)
         }
         world_run(world, 1);
     }
-    uint32_t verdict = process->verdict.id == event.change.id ? process->verdict.verdict : 0;
+    uint32_t verdict =
+        process->verdict.id == event.change.id ? process->verdict.verdict : 0;
     print(world, "after %llums %s", (unsigned long long)took_ms, VERDICTS[verdict]);
     if (verdict >= PAXOS_VERDICT_LAST) {
         print(world, " n%u", process->verdict.about + 1);

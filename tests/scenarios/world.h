@@ -92,7 +92,7 @@ struct process {
     bool is_running;
     bool joins;      // it starts with JOIN=true
     bool is_replica; // ... and with --replica
-    bool is_paused; // no time passes for it; what is sent to it piles up
+    bool is_paused;  // no time passes for it; what is sent to it piles up
     char name[NAME_BYTES];
     uint32_t seat;
     uint64_t starts; // processes begun on this directory or its copies

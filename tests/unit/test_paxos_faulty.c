@@ -89,6 +89,8 @@ static void a_member_that_does_not_vote_is_no_reason_to_name_a_guest(void **stat
     (void)state;
     struct paxos_rig rig;
     paxos_rig_make_leader(&rig);
+    struct paxos_message accepted = paxos_rig_accepted_from(&rig, 1, 0);
+    paxos_rig_receive(&rig, &accepted); // the ballot is settled
     paxos_rig_wait(&rig, SILENT_MS);
     hear_heartbeat(&rig, 1);
     assert_false(names_a_guest(&rig));

@@ -1,4 +1,5 @@
-/* Which guest a leader names in place of a silent member, and when (M2). */
+/* Which guest a leader names in place of a silent member, and when (M2, Z11). */
+#include "paxos/core.h"
 #include "unit/support/guests.h"
 
 #include <setjmp.h>
@@ -17,6 +18,19 @@ struct cast {           // who says something each TALK_MS
     uint32_t guests;    // ... and so many guests answer there, in turn
     bool are_elsewhere; // ... at other addresses: they ask, and are not reached
 };
+
+static void settle(struct paxos_rig *rig)
+{
+    struct paxos_message message = paxos_rig_accepted_from(rig, 1, rig->view.length);
+    message.accepted.stream = rig->core->peers[1].stream;
+    paxos_rig_receive(rig, &message);
+}
+
+static void make_settled(struct paxos_rig *rig)
+{
+    paxos_rig_make_leader(rig);
+    settle(rig);
+}
 
 static void say_hello(struct paxos_rig *rig, uint32_t seat)
 {
@@ -72,7 +86,7 @@ static void leader_names_a_guest_in_place_of_a_silent_member(void **state)
     (void)state;
     struct paxos_rig rig;
     const struct cast cast = {.guests = 1};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     uint32_t round = rig.view.promised.round;
     assert_true(goes_on(&rig, &cast, 2 * SILENT_MS));
     const struct paxos_config *config = paxos_config_of(rig.core);
@@ -101,7 +115,7 @@ static void a_member_is_replaced_after_three_seconds_not_before(void **state)
     struct paxos_rig rig;
     const struct cast before = {.guests = 1, .has_member = true};
     const struct cast after = {.guests = 1};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     assert_false(goes_on(&rig, &before, 3 * SILENT_MS));
     assert_false(goes_on(&rig, &after, SILENT_MS - 2 * TALK_MS));
     assert_true(goes_on(&rig, &after, 4 * TALK_MS));
@@ -113,7 +127,7 @@ static void a_guest_at_another_address_is_never_named(void **state)
     (void)state;
     struct paxos_rig rig;
     const struct cast cast = {.guests = 1, .are_elsewhere = true};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     assert_false(goes_on(&rig, &cast, 5 * SILENT_MS));
     // It is asked back, at the address of its seat.
     struct paxos_message message =
@@ -136,7 +150,7 @@ static void nobody_is_named_before_a_quorum_can_read_it(void **state)
     const struct cast old = {.guests = 1, .is_old = true};
     const struct cast silent = {.guests = 1, .is_silent = true};
     const struct cast updated = {.guests = 1};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     assert_false(goes_on(&rig, &old, 3 * SILENT_MS));
     assert_false(goes_on(&rig, &silent, 3 * SILENT_MS));
     assert_true(goes_on(&rig, &updated, 3 * SILENT_MS));
@@ -149,7 +163,7 @@ static void a_guest_that_has_gone_is_not_named(void **state)
     struct paxos_rig rig;
     const struct cast with_guest = {.guests = 1};
     const struct cast without = {0};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     assert_false(goes_on(&rig, &with_guest, SILENT_MS / 2));
     assert_false(goes_on(&rig, &without, 3 * SILENT_MS));
     paxos_rig_fini(&rig);
@@ -160,7 +174,7 @@ static void of_two_guests_for_one_seat_one_is_named(void **state)
     (void)state;
     struct paxos_rig rig;
     const struct cast cast = {.guests = 2};
-    paxos_rig_make_leader(&rig);
+    make_settled(&rig);
     assert_true(goes_on(&rig, &cast, 2 * SILENT_MS));
     const struct paxos_config named = *paxos_config_of(rig.core);
     paxos_rig_persisted(&rig);
@@ -168,6 +182,7 @@ static void of_two_guests_for_one_seat_one_is_named(void **state)
     paxos_rig_receive(&rig, &promise);
     paxos_rig_persisted(&rig);
     assert_int_equal(rig.view.role, PAXOS_LEADER);
+    settle(&rig);
     // The other one goes on asking. While the named one lives it stays a guest.
     const struct paxos_id named_id = named.incarnation[GUEST_SEAT];
     const struct cast other = {.guests = is_same_id(named_id, guest_id(0)) ? 2 : 1};
@@ -192,6 +207,89 @@ static void a_follower_names_nobody(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* ---- the switch (Z11) ---- */
+
+static void a_leader_names_nobody_until_it_is_settled_and_has_applied(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    const struct cast cast = {.guests = 1};
+    paxos_rig_make_leader(&rig);
+    assert_false(goes_on(&rig, &cast, SILENT_MS + 2 * TALK_MS));
+    struct paxos_message promise = paxos_rig_promise_from(&rig, 1); // of a new stream
+    paxos_rig_receive(&rig, &promise);
+    rig.is_applying = true;
+    settle(&rig);
+    assert_false(goes_on(&rig, &cast, 2 * TALK_MS));
+    rig.is_applying = false;
+    assert_true(goes_on(&rig, &cast, 2 * TALK_MS));
+    paxos_rig_fini(&rig);
+}
+
+static void the_switch_needs_every_promise_and_ends_naming(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    const struct cast cast = {.guests = 1};
+    const struct paxos_event event = {.type = PAXOS_EVENT_PROPOSE,
+                                      .entry = paxos_rig_entry(0, 1),
+                                      .is_switch = true};
+    make_settled(&rig);
+    assert_false(rig.view.can_switch);
+    paxos_rig_step(&rig, &event);
+    assert_int_equal(rig.effects.refusal, PAXOS_REFUSED_SWITCH);
+    struct paxos_message promise = paxos_rig_promise_from(&rig, GUEST_SEAT);
+    paxos_rig_receive(&rig, &promise);
+    assert_true(rig.view.can_switch);
+    paxos_rig_step(&rig, &event);
+    assert_int_equal(rig.effects.proposed_slot, 1);
+    assert_false(goes_on(&rig, &cast, 2 * SILENT_MS));
+    paxos_rig_fini(&rig);
+}
+
+static struct paxos_config
+with_guest(struct paxos_config config, uint32_t seat, uint32_t round)
+{
+    config.incarnation[seat] = guest_id(round);
+    config.node[seat] = FIRST_NODE + round;
+    config.named[seat] = round;
+    return config;
+}
+
+static void a_replaced_directory_cannot_spread_its_appointment(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_init(&rig, 0, 3);
+    const struct paxos_config pending = with_guest(rig.recovered.config, 0, 2);
+    rig.recovered.config = with_guest(rig.recovered.config, GUEST_SEAT, 3);
+    paxos_rig_start(&rig);
+    struct paxos_message message = members_message(&rig, GUEST_SEAT, &pending);
+    paxos_rig_must_ignore(&rig, &message);
+    paxos_rig_set_sender(&message, 1); // a member is believed
+    paxos_rig_must_halt(&rig, &message, PAXOS_HALT_REPLACED);
+    paxos_rig_fini(&rig);
+    paxos_rig_make(&rig); // ... but not after the switch
+    paxos_rig_step(&rig,
+                   &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = true});
+    paxos_rig_must_ignore(&rig, &message);
+    paxos_rig_fini(&rig);
+}
+
+static void a_promise_forgets_appointments_that_were_only_heard_of(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make(&rig);
+    const struct paxos_config pending = with_guest(rig.recovered.config, GUEST_SEAT, 2);
+    struct paxos_message message = members_message(&rig, 1, &pending);
+    paxos_rig_receive(&rig, &message);
+    paxos_rig_promise(&rig, paxos_rig_ballot(3, 1));
+    paxos_rig_take_over(&rig);
+    assert_int_equal(paxos_config_of(rig.core)->named[GUEST_SEAT], 0);
+    paxos_rig_fini(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -202,6 +300,10 @@ int main(void)
         cmocka_unit_test(a_guest_that_has_gone_is_not_named),
         cmocka_unit_test(of_two_guests_for_one_seat_one_is_named),
         cmocka_unit_test(a_follower_names_nobody),
+        cmocka_unit_test(a_leader_names_nobody_until_it_is_settled_and_has_applied),
+        cmocka_unit_test(the_switch_needs_every_promise_and_ends_naming),
+        cmocka_unit_test(a_replaced_directory_cannot_spread_its_appointment),
+        cmocka_unit_test(a_promise_forgets_appointments_that_were_only_heard_of),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -7,18 +7,16 @@
 
 #include <cmocka.h>
 
-static const struct paxos_settings SECOND_OF_THREE = {.seat = 1, .member_count = 3};
-
-enum { FIRST = 1, THIRD = 4 }; // masks of the other seats
+enum { FIRST = 1, THIRD = 4, PEERS = FIRST | THIRD }; // masks of the other seats
 
 static void other_nodes_are_asked_in_turn(void **state)
 {
     (void)state;
     struct search search = {0};
     for (int i = 0; i < 2; i++) {
-        assert_true(search_next(&search, &SECOND_OF_THREE, 0, 0, 1000));
+        assert_true(search_next(&search, PEERS, 0, 0, 1000));
         assert_int_equal(search.seat, 2);
-        assert_true(search_next(&search, &SECOND_OF_THREE, 0, 0, 1000));
+        assert_true(search_next(&search, PEERS, 0, 0, 1000));
         assert_int_equal(search.seat, 0);
     }
 }
@@ -27,9 +25,9 @@ static void skipped_nodes_are_left_out_unless_nobody_would_be_left(void **state)
 {
     (void)state;
     struct search search = {0};
-    assert_true(search_next(&search, &SECOND_OF_THREE, 0, THIRD, 1000));
+    assert_true(search_next(&search, PEERS, 0, THIRD, 1000));
     assert_int_equal(search.seat, 0);
-    assert_true(search_next(&search, &SECOND_OF_THREE, FIRST, FIRST | THIRD, 1000));
+    assert_true(search_next(&search, PEERS, FIRST, FIRST | THIRD, 1000));
     assert_int_equal(search.seat, 2);
 }
 
@@ -40,7 +38,7 @@ static void search_fails_after_three_sweeps_and_a_while(void **state)
     for (int i = 0; i < 3; i++) {
         assert_false(search_has_failed(&search, UINT64_MAX));
         search.lacking = FIRST | THIRD;
-        assert_false(search_next(&search, &SECOND_OF_THREE, search.lacking, 0, 1000));
+        assert_false(search_next(&search, PEERS, search.lacking, 0, 1000));
         assert_int_equal(search.lacking, 0);
         assert_int_equal(search.asked_ms, 2000); // the pause
     }

@@ -224,7 +224,8 @@ void ballot_deliver_log(struct ballot *ballot, uint32_t to)
     bool is_heard = to == ballot->proposer
                         ? is_active(ballot)
                         : mask_has(node_contacts(to), ballot->proposer);
-    if (!ballot->has_log || !mask_has(ballot->promised & config_members(&ballot->config), to) ||
+    if (!ballot->has_log ||
+        !mask_has(ballot->promised & config_members(&ballot->config), to) ||
         own->promised != ballot->number || !is_due || !is_heard) {
         return;
     }
@@ -303,11 +304,10 @@ void ballot_maybe_appoint(struct ballot *ballot, uint32_t guest)
     struct directory *own = directory_at(ballot->proposer);
     uint32_t seat = directory_at(guest)->seat;
     // A leader that has applied an inherited switch is switched.
-    bool may_be_switched =
-        log_has_switch(ballot->log) &&
-        !world_has_mutant(log_has_switch(ballot->inherited)
-                              ? MUTANT_APPOINTS_UNAPPLIED
-                              : MUTANT_APPOINTS_AFTER_PROPOSAL);
+    bool may_be_switched = log_has_switch(ballot->log) &&
+                           !world_has_mutant(log_has_switch(ballot->inherited)
+                                                 ? MUTANT_APPOINTS_UNAPPLIED
+                                                 : MUTANT_APPOINTS_AFTER_PROPOSAL);
     if (own->is_switched || may_be_switched || !directory_at(guest)->is_guest ||
         !(ballot->is_settled || world_has_mutant(MUTANT_APPOINTS_UNSETTLED)) ||
         seat == own->seat || own->config.member[seat] == 0 ||
@@ -330,8 +330,8 @@ static struct config change_seat(const struct ballot *ballot, uint32_t node)
     if (next.member[seat] != node) {
         if (directory_at(node)->is_guest) {
             next.member[seat] = (uint8_t)node;
-            next.voters =
-                world_has_mutant(MUTANT_VOTE_IS_INHERITED) ? next.voters : (uint8_t)without;
+            next.voters = world_has_mutant(MUTANT_VOTE_IS_INHERITED) ? next.voters
+                                                                     : (uint8_t)without;
         }
     } else if (!mask_has(next.voters, seat) && mask_has(ballot->acked, node) &&
                world_draw(6) != 0) {

@@ -134,7 +134,8 @@ bool judge_can_spare(uint32_t node)
         bool is_held = ((ballot->holders | 1u << ballot->proposer) & living) != 0;
         if (ballot->number > world.settled->number && is_held && !is_apart(ballot) &&
             (ballot->has_log || ballot->parent != 0)) {
-            const struct config *config = ballot->has_log ? &ballot->config : &ballot->wish;
+            const struct config *config =
+                ballot->has_log ? &ballot->config : &ballot->wish;
             can_spare = can_spare && config_has_quorum(config, living);
         }
     }
@@ -151,7 +152,8 @@ static void exchange_rosters(void)
         for (uint32_t from = 1; from < world.directory_count; from++) {
             uint32_t contacts = node_contacts(from) & ~(1u << from);
             for (uint32_t to = 1; to < world.directory_count; to++) {
-                if (mask_has(contacts, to) && world_delivers(from) && world_delivers(to)) {
+                if (mask_has(contacts, to) && world_delivers(from) &&
+                    world_delivers(to)) {
                     node_send_roster(from, to);
                     node_send_roster(to, from);
                 }

@@ -19,6 +19,11 @@ struct paxos_id paxos_rig_incarnation(uint32_t seat)
     return id;
 }
 
+uint64_t paxos_rig_name(uint32_t seat)
+{
+    return 100 + seat;
+}
+
 struct paxos_ballot paxos_rig_ballot(uint32_t round, uint32_t seat)
 {
     struct paxos_ballot ballot = {.epoch = 1, .round = round, .node = seat + 1};
@@ -74,6 +79,7 @@ void paxos_rig_init(struct paxos_rig *rig, uint32_t seat, uint32_t member_count)
     config->member_count = member_count;
     config->started = 1;
     for (uint32_t at = 0; at < member_count; at++) {
+        rig->settings.names[at] = paxos_rig_name(at);
         config->node[at] = at + 1;
         config->incarnation[at] = paxos_rig_incarnation(at);
     }
@@ -228,6 +234,7 @@ void paxos_rig_step(struct paxos_rig *rig, const struct paxos_event *event)
 {
     struct paxos_event now = *event;
     now.now_ms = rig->now_ms;
+    now.is_applying |= rig->is_applying;
     paxos_step(rig->core, &now, &rig->effects);
     rig->view = paxos_view_of(rig->core);
     if (rig->watch != NULL) {

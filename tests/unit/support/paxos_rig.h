@@ -22,6 +22,7 @@ struct paxos_rig {
     struct paxos_view view;
     uint64_t now_ms;
     uint64_t block;
+    bool is_applying;                        // of every event
     struct paxos_entry entries[RIG_ENTRIES]; // of the message under way
     // Who watches each step, or NULL; event NULL: the core has just been made.
     void (*watch)(void *context, const struct paxos_event *event);
@@ -45,6 +46,7 @@ void paxos_rig_make_leader(struct paxos_rig *rig);
 void paxos_rig_fini(struct paxos_rig *rig);
 
 struct paxos_id paxos_rig_incarnation(uint32_t seat);
+uint64_t paxos_rig_name(uint32_t seat);
 struct paxos_ballot paxos_rig_ballot(uint32_t round, uint32_t seat);
 /* An entry of this slot; `value` stands for its payload. */
 struct paxos_entry paxos_rig_entry(cs_slot slot, uint64_t value);

@@ -1,0 +1,210 @@
+/* What a node concludes about itself from the Configs of others (Z6, Z7, Z8). */
+#include "unit/support/changed.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { LATER = FIRST_ROUND + 1, NEXT = GENERATION + 1 };
+
+static struct paxos_message
+settled(struct paxos_rig *rig, uint32_t round, const char *seats, uint32_t generation)
+{
+    struct paxos_message message =
+        changed_roster(rig, 1, round, changed_config(seats, generation));
+    message.roster.is_settled = 1;
+    return message;
+}
+
+static uint32_t hear(struct paxos_rig *rig, struct paxos_message message)
+{
+    paxos_rig_receive(rig, &message);
+    return rig->effects.halt;
+}
+
+/* An empty directory with --join, at seat 0. */
+static void start_empty(struct paxos_rig *rig)
+{
+    paxos_rig_init(rig, 0, 3);
+    rig->recovered = (struct paxos_recovered){0};
+    rig->settings.joins = true;
+    paxos_rig_start(rig);
+}
+
+static void start_stale(struct paxos_rig *rig, const char *seats)
+{
+    changed_init(rig, seats);
+    rig->recovered.config.is_guest = 1;
+    rig->settings.incarnation = guest_id(0);
+    paxos_rig_start(rig);
+}
+
+static void a_member_leaves_only_for_a_later_settled_config(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_make(&rig, "vvv");
+    struct paxos_message unsettled = settled(&rig, LATER, "-vv", NEXT);
+    unsettled.roster.is_settled = 0;
+    struct paxos_message foreign = settled(&rig, LATER, "-vv", NEXT);
+    foreign.roster.config.founders++;
+    assert_int_equal(hear(&rig, unsettled), 0);
+    assert_int_equal(hear(&rig, foreign), 0);
+    assert_int_equal(hear(&rig, settled(&rig, FIRST_ROUND - 1, "-vv", NEXT)), 0);
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "-ll", NEXT)), 0); // invalid
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "-vv", NEXT)), PAXOS_HALT_REMOVED);
+    paxos_rig_fini(&rig);
+    changed_make(&rig, "vvv");
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "Lvv", NEXT)), PAXOS_HALT_REPLACED);
+    paxos_rig_fini(&rig);
+}
+
+static void a_stranger_is_told_the_durable_config_after_the_switch(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make(&rig);
+    struct paxos_message call = paxos_rig_hello(&rig, 5);
+    paxos_rig_must_ignore(&rig, &call); // an earlier release could not read the reply
+    for (int i = 0; i < 10; i++) {
+        paxos_rig_tick(&rig);
+        assert_null(paxos_rig_sent_now(&rig, PAXOS_ROSTER, 1));
+    }
+    paxos_rig_fini(&rig);
+    changed_make(&rig, "vvv");
+    paxos_rig_promise(&rig, paxos_rig_ballot(LATER, 1));
+    (void)hear(&rig, paxos_rig_sync(&rig, rig.view.promised, 1));
+    (void)hear(&rig, call);
+    assert_true(ballot_is_none(paxos_rig_sent_now(&rig, PAXOS_ROSTER, 5)->ballot));
+    paxos_rig_persisted(&rig);
+    (void)hear(&rig, call);
+    const struct paxos_message *reply = paxos_rig_sent_now(&rig, PAXOS_ROSTER, 5);
+    assert_int_equal(reply->ballot.round, LATER);
+    assert_int_equal(reply->roster.is_reply, 1);
+    assert_int_equal(reply->roster.is_settled, 0);
+    paxos_rig_fini(&rig);
+}
+
+/* Returns the obstacle that a joining node finds in this reply. */
+static uint32_t find_obstacle(struct paxos_rig *rig, struct paxos_message message)
+{
+    message.roster.is_reply = 1;
+    assert_int_equal(hear(rig, message), 0);
+    return paxos_standing_of(rig->core).obstacle;
+}
+
+static void a_joining_node_learns_why_it_is_not_admitted(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    start_empty(&rig);
+    struct paxos_message message = settled(&rig, LATER, "Vvvvvvv", NEXT);
+    message.roster.is_settled = 0;
+    assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_NO_LEADER);
+    message.roster.is_settled = 1;
+    assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_UNREACHED);
+    message.roster.answering = 1;
+    assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_NAME);
+    message.roster.config.name[0] = paxos_rig_name(9);
+    assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_FULL);
+    message = settled(&rig, LATER + 1, "Vvv-vvv", NEXT + 1);
+    message.roster.config.name[0] = paxos_rig_name(9);
+    assert_int_equal(hear(&rig, message), PAXOS_HALT_RESEATED);
+    assert_int_equal(rig.effects.halt_peer, 3);
+    paxos_rig_fini(&rig);
+}
+
+static void an_empty_directory_takes_only_a_settled_admission(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    start_empty(&rig);
+    struct paxos_message message = settled(&rig, LATER, "lvv", NEXT);
+    message.roster.is_settled = 0;
+    paxos_rig_must_ignore(&rig, &message);
+    assert_int_equal(hear(&rig, settled(&rig, LATER + 1, "-vv", GENERATION)), 0);
+    assert_int_equal(hear(&rig, settled(&rig, LATER + 2, "lvv", NEXT)), 0);
+    assert_int_equal(rig.effects.persist.kind, PAXOS_PERSIST_CONFIG);
+    assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
+    assert_int_equal(hear(&rig, settled(&rig, LATER + 1, "-vv", GENERATION)),
+                     0); // delayed
+    assert_int_equal(hear(&rig, settled(&rig, LATER + 3, "-vv", NEXT + 1)),
+                     PAXOS_HALT_REMOVED);
+    paxos_rig_fini(&rig);
+}
+
+static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    start_stale(&rig, "vl");
+    paxos_rig_wait(&rig, SILENT_MS - 1);
+    assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
+    paxos_rig_wait(&rig, 2 * rig.settings.resend_ms);
+    const struct paxos_config *config = paxos_config_of(rig.core);
+    assert_int_equal(config->is_guest, 0);
+    assert_true(paxos_config_fits(&rig.settings, config));
+    assert_int_equal(paxos_config_members(config), 1);
+    // The cluster that it was copied from is another one now.
+    assert_int_equal(hear(&rig, settled(&rig, 9 * LATER, "vvv", 9 * NEXT)),
+                     PAXOS_HALT_CALLED);
+    paxos_rig_fini(&rig);
+
+    start_stale(&rig, "vl");
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "vvv", NEXT + 2)), 0);
+    paxos_rig_wait(&rig, 3 * SILENT_MS);
+    assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
+    paxos_rig_fini(&rig);
+
+    start_stale(&rig, "vv");
+    paxos_rig_wait(&rig, 3 * SILENT_MS);
+    assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
+    paxos_rig_fini(&rig);
+}
+
+static void a_cluster_of_one_halts_when_it_is_called_unless_restored(void **state)
+{
+    (void)state;
+    for (int is_restored = 0; is_restored <= 1; is_restored++) {
+        struct paxos_rig rig;
+        paxos_rig_init(&rig, 0, 1);
+        rig.settings.is_restored = is_restored != 0;
+        paxos_rig_start(&rig);
+        struct paxos_message call = settled(&rig, LATER, "Vvv", NEXT);
+        call.roster.config.cluster_id.low++;
+        call.roster.config.name[0] = paxos_rig_name(9); // it once had this address
+        assert_int_equal(hear(&rig, call), 0);
+        call.roster.config.name[0] = paxos_rig_name(0);
+        assert_int_equal(hear(&rig, call), is_restored != 0 ? 0 : PAXOS_HALT_CALLED);
+        paxos_rig_fini(&rig);
+    }
+}
+
+static void an_only_voter_that_missed_a_change_was_rolled_back(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_make(&rig, "vl");
+    struct paxos_message message = settled(&rig, LATER, "vv", NEXT);
+    message.roster.is_settled = 0; // it crashed before its own SYNC record
+    assert_int_equal(hear(&rig, message), 0);
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "vv", NEXT)), PAXOS_HALT_AMNESIA);
+    paxos_rig_fini(&rig);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_member_leaves_only_for_a_later_settled_config),
+        cmocka_unit_test(a_stranger_is_told_the_durable_config_after_the_switch),
+        cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
+        cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
+        cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
+        cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
+        cmocka_unit_test(an_only_voter_that_missed_a_change_was_rolled_back),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
