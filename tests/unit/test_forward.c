@@ -197,7 +197,7 @@ static void leader_takes_a_doubled_frame_once(void **state)
     tear_down(&world);
 }
 
-static void leader_drops_frames_older_than_the_newest_and_of_older_boots(void **state)
+static void leader_drops_frames_older_than_the_newest_and_of_other_boots(void **state)
 {
     (void)state;
     struct world world;
@@ -208,9 +208,11 @@ static void leader_drops_frames_older_than_the_newest_and_of_older_boots(void **
     deliver_forgery(&world, &forgery);
     nodes_run(world.nodes, 50);
     assert_int_equal(revision_at(&world, world.leader), 1);
-    forgery.boot = 2; // restarted: numbers begin again
+    forgery.boot = 2; // not the run that the leader hears
     forgery.sequence = 1;
     deliver_forgery(&world, &forgery);
+    nodes_run(world.nodes, 50);
+    assert_int_equal(revision_at(&world, world.leader), 1);
     forgery.boot = 1;
     forgery.sequence = 60;
     deliver_forgery(&world, &forgery);
@@ -506,7 +508,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(follower_forwards_and_answers_from_its_own_apply),
         cmocka_unit_test(leader_takes_a_doubled_frame_once),
-        cmocka_unit_test(leader_drops_frames_older_than_the_newest_and_of_older_boots),
+        cmocka_unit_test(leader_drops_frames_older_than_the_newest_and_of_other_boots),
         cmocka_unit_test(frame_for_another_leadership_is_refused),
         cmocka_unit_test(restarted_leader_says_nothing_about_ballots_it_may_have_led),
         cmocka_unit_test(frame_with_commands_of_another_origin_is_dropped),
