@@ -10,6 +10,7 @@
 #include "fuzz/input.h"
 
 #include "unit/support/wire_samples.h"
+#include "wire/card.h"
 #include "wire/peer_message.h"
 
 enum { MODES = 3, EDITS_MAX = 16, EDIT_BYTES_MAX = 16 };
@@ -130,7 +131,15 @@ static void try_core(uint64_t seed, uint32_t type)
     if (is_changed) {
         (void)wire_sample_draw_changes(&seed, &sample.message);
     }
-    wire_pack_core(&packed, &sample.message, sample.entries, sample.payloads);
+    if (type == PAXOS_ROSTER) {
+        struct cs_buffer cards = {0};
+        card_pack(&cards,
+                  &(struct card){.name = "n1", .peer = "tcp://n1:1", .boot = seed});
+        wire_pack_roster(&packed, &sample.message, view_of_buffer(&cards));
+        buffer_fini(&cards);
+    } else {
+        wire_pack_core(&packed, &sample.message, sample.entries, sample.payloads);
+    }
     CHECK(take(view_of_buffer(&packed)) == WIRE_OK);
     check_same_core(&sample.message);
 }

@@ -228,7 +228,7 @@ static void applicant_that_is_not_reached_leaves_no_trace(void **state)
     assert_string_equal(nodes->node[0].routes[1], "mistyped");
     assert_int_equal(put(0, "a", "1"), CS_CREATED);
     nodes_kill(nodes, 1);
-    nodes_run(nodes, 2 * SILENT_MS);
+    nodes_run(nodes, (uint64_t)2 * SILENT_MS);
     assert_int_equal(replica_view(at(0))->members, 0x1);
     assert_string_equal(nodes->node[0].routes[1], "");
     assert_string_equal(replica_book(at(0))->dialed[1], "");
