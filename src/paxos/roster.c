@@ -232,8 +232,9 @@ static bool is_foreign(const struct paxos_core *core, const struct paxos_config 
         return !id_is_none(core->settings.origin) || // (C9)
                (heard != own && !id_equal(heard->cluster_id, config->cluster_id));
     }
-    // A stale directory may predate the last replacement of a founder.
-    bool knows_founders = own->is_guest == 0 || own->generation > 0;
+    // A stale directory may predate the last appointment (M2). A single founder never makes one.
+    bool knows_founders =
+        own->is_guest == 0 || own->generation > 0 || own->member_count == 1;
     return !id_equal(own->cluster_id, config->cluster_id) ||
            (knows_founders && config_complete(core).founders != config->founders);
 }

@@ -183,6 +183,28 @@ static void a_cluster_of_one_halts_when_it_is_called_unless_restored(void **stat
     }
 }
 
+/* Two copies of a single node may each have gone on alone, and decided different entries. */
+static void a_copy_of_a_single_founder_joins_only_that_founders_cluster(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_init(&rig, 0, 1);
+    rig.recovered.config.is_guest = 1;
+    rig.settings.incarnation = guest_id(0);
+    paxos_rig_start(&rig);
+    struct paxos_message call = settled(&rig, LATER, "vvv", NEXT);
+    assert_int_equal(hear(&rig, call), PAXOS_HALT_CALLED);
+    const struct paxos_rig stopped = rig;
+    paxos_rig_fini(&rig);
+    rig =
+        (struct paxos_rig){.settings = stopped.settings, .recovered = stopped.recovered};
+    paxos_rig_start(&rig);
+    call.roster.config.founders = config_complete(rig.core).founders;
+    assert_int_equal(hear(&rig, call), 0);
+    assert_int_equal(rig.view.members, 7);
+    paxos_rig_fini(&rig);
+}
+
 static void an_only_voter_that_missed_a_change_was_rolled_back(void **state)
 {
     (void)state;
@@ -204,6 +226,7 @@ int main(void)
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
         cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
+        cmocka_unit_test(a_copy_of_a_single_founder_joins_only_that_founders_cluster),
         cmocka_unit_test(an_only_voter_that_missed_a_change_was_rolled_back),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -158,7 +158,8 @@ void node_hear(uint32_t node, uint32_t ballot, const struct config *config)
 
 static bool is_foreign(const struct directory *own, const struct config *config)
 {
-    bool knows_founders = !own->is_guest || own->config.generation > 0;
+    bool knows_founders =
+        !own->is_guest || own->config.generation > 0 || own->config.voters == 1;
     return knows_founders && config_founders(&own->config) != config_founders(config) &&
            !world_has_mutant(MUTANT_FOUNDERS_IGNORED);
 }
@@ -192,7 +193,8 @@ void node_send_roster(uint32_t from, uint32_t to)
     if (is_foreign(own, &sender->config)) {
         // It has missed the last appointment, so it was replaced. A cluster of one that a copy
         // has founded has no other member to call, and is not called by one.
-        if (is_settled && !own->is_switched && !sender->is_apart && !own->is_apart) {
+        if (is_settled && !own->is_switched && !own->is_guest && !sender->is_apart &&
+            !own->is_apart) {
             leave(to, from);
         }
         return;
