@@ -121,13 +121,17 @@ static void promote(struct paxos_core *core, uint32_t seat)
 
 /* ---- joining ---- */
 
-/* True if the index is vacant and the name is new, or if its member has this name and is silent. */
-static bool is_available(const struct paxos_core *core, uint32_t seat, uint64_t name)
+/*
+ * True if the index is vacant and the name is new, or if its member has this name and is silent.
+ * Only --join asks for a vacant one: otherwise a stale directory would undo its own removal.
+ */
+static bool
+is_available(const struct paxos_core *core, uint32_t seat, uint64_t name, bool joins)
 {
     const struct paxos_config config = config_complete(core);
     uint32_t named = paxos_config_find(&config, name);
     if (named == NO_SEAT) {
-        return !mask_has(paxos_config_members(&config), seat);
+        return joins && !mask_has(paxos_config_members(&config), seat);
     }
     return named == seat && seat != core->settings.seat &&
            core->now_ms >= core->peers[seat].heard_ms + MEMBER_SILENT_MS;
@@ -146,7 +150,8 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
     const struct paxos_roster *roster = &message->roster;
     uint32_t seat = message->from;
     struct paxos_id who = message->from_incarnation;
-    if (core->role != PAXOS_LEADER || !is_available(core, seat, roster->name) ||
+    if (core->role != PAXOS_LEADER ||
+        !is_available(core, seat, roster->name, roster->joins != 0) ||
         config_lists(&core->config, seat, who)) {
         return;
     }
@@ -176,7 +181,7 @@ static bool maybe_admit(struct paxos_core *core, uint32_t seat)
     if (core->now_ms >= applicant->until_ms) {
         return false;
     }
-    if (!is_available(core, seat, applicant->name)) {
+    if (!is_available(core, seat, applicant->name, applicant->joins)) {
         applicant->until_ms = 0; // the member is back, and gets its messages again
         return false;
     }

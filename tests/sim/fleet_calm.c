@@ -173,6 +173,15 @@ static struct machine *draw_member(struct fleet *fleet, uint32_t seats)
     return member;
 }
 
+/* The next change may remove the node that has served this one. */
+static void end_calls(struct fleet *fleet)
+{
+    fleet->call_permille = 0;
+    pass(fleet, 200 * MS);
+    fleet->call_permille = BUSY_PERMILLE;
+    fleet->timed = NULL;
+}
+
 static void expect(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t verdict)
 {
     const struct paxos_config before = *settled_of(fleet);
@@ -193,10 +202,8 @@ static void expect(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t v
                    "change %u of seat %u has verdict %u, expected %u; before it: %s",
                    kind, seat, request->change.verdict, verdict, report_config(&before));
     }
-    fleet->call_permille = 0;
     (void)settle(fleet, CHANGE_US, "after a change");
-    fleet->call_permille = BUSY_PERMILLE;
-    fleet->timed = NULL;
+    end_calls(fleet);
 }
 
 static void remove_dead(struct fleet *fleet)
@@ -240,7 +247,7 @@ static void join(struct fleet *fleet, bool is_mistyped)
         configs_seats_of(settled_of(fleet), machine->incarnation) == 0) {
         fleet_discard(fleet, machine);
     }
-    fleet->timed = NULL;
+    end_calls(fleet);
 }
 
 static void change(struct fleet *fleet)

@@ -37,14 +37,20 @@ static void count_change(struct fleet *fleet,
     }
 }
 
-/* Z6: a node that nobody can reach is never admitted. */
-static void judge_admitted(struct fleet *fleet, const struct paxos_config *config)
+/* Z6: a new name is admitted only with --join, and a node that nobody can reach never is. */
+static void judge_admitted(struct fleet *fleet,
+                           const struct paxos_config *before,
+                           const struct paxos_config *after)
 {
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        const struct machine *member = fleet_member(fleet, config, seat);
-        if (member != NULL && fleet_host(fleet, member)->is_mistyped &&
-            fleet->machines.is_quick) {
-            FLEET_FAIL(fleet, "Z6", "%s is admitted with a wrong address",
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && before->generation > 0; seat++) {
+        const struct machine *member = fleet_member(fleet, after, seat);
+        if (member == NULL || before->name[seat] != 0) {
+            continue;
+        }
+        if (!member->joins ||
+            (fleet_host(fleet, member)->is_mistyped && fleet->machines.is_quick)) {
+            FLEET_FAIL(fleet, "Z6",
+                       "%s is admitted without --join, or with a wrong address",
                        machine_label(member));
         }
     }
@@ -80,7 +86,7 @@ static void judge_leading(struct fleet *fleet,
     const struct ballot_fact *parent = configs_note_leading(fleet->world, fact, config);
     if (parent != NULL) {
         count_change(fleet, &parent->config, config);
-        judge_admitted(fleet, config);
+        judge_admitted(fleet, &parent->config, config);
         fleet->trapped = machine;
     }
 }

@@ -271,7 +271,8 @@ void network_send_urgent(void *context, uint32_t to, struct cs_view bytes)
 
 /*
  * A Handover from before may end a leader at any time; not while none may end (L4). What is
- * heard of a member that has gone keeps its seat from a guest (M2); not for seconds.
+ * heard of a member that has gone keeps its seat from a guest (M2); not for seconds. Nor may
+ * old replies make a peer that is cut off seem to answer for seconds (A11).
  */
 static bool is_too_old(struct world *world, const struct frame *frame)
 {
@@ -280,10 +281,12 @@ static bool is_too_old(struct world *world, const struct frame *frame)
         return false;
     }
     bool is_late = world->now_us >= world->network.calm_since_us + SECOND;
-    return (is_late && world->liveness.bound_us == JOIN_BOUND_US) ||
-           (world->liveness.is_judged &&
-            wire_unpack(view_of_buffer(&frame->bytes), contents) == WIRE_OK &&
-            contents->kind == WIRE_CORE && contents->core.type == PAXOS_HANDOVER);
+    bool is_core = wire_unpack(view_of_buffer(&frame->bytes), contents) == WIRE_OK &&
+                   contents->kind == WIRE_CORE;
+    uint32_t type = is_core ? contents->core.type : 0;
+    return (is_late && (world->liveness.bound_us == JOIN_BOUND_US ||
+                        type == PAXOS_HEARTBEAT_REPLY)) ||
+           (world->liveness.is_judged && type == PAXOS_HANDOVER);
 }
 
 void network_arrive(struct world *world, uint32_t frame_index)

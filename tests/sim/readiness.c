@@ -12,10 +12,12 @@ enum {
     TIMEOUT_MIN_MS = 1000, // of a request that counts
 };
 
+/* Frames that a partition dropped count once it has healed: from then on no node can notice it. */
 static uint64_t count_losses(const struct world *world)
 {
     const struct stats *stats = world->stats;
-    return stats->frames_lost + stats->frames_corrupted + stats->frames_over_mark;
+    return stats->frames_lost + stats->frames_corrupted + stats->frames_over_mark +
+           world->network.heal_count;
 }
 
 static bool are_clocks_right(const struct world *world)

@@ -33,6 +33,7 @@ static void join(struct world *world, uint32_t left, uint32_t right)
 
 static void make_whole(struct world *world)
 {
+    world->network.heal_count++;
     for (uint32_t from = 0; from < NODES_MAX; from++) {
         for (uint32_t to = 0; to < NODES_MAX; to++) {
             world->network.links[from][to].is_cut = false;

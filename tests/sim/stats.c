@@ -109,9 +109,14 @@ static void print_kinds(const struct stats *stats)
     for (uint32_t i = 1; i < FRAME_TYPES; i++) {
         row("message", network_type_name(i), stats->messages[i]);
     }
-    for (uint32_t i = 1; i <= PAXOS_TRACE_MEMBER; i++) {
+    for (uint32_t i = 1; i <= PAXOS_TRACE_PROMOTED; i++) {
         row("trace", paxos_trace_name(i), stats->traces[i]);
     }
+#define X(NAME, name, need, words)                                                       \
+    row("members", name, stats->members[MEMBERS_SAW_##NAME]);
+    MEMBERS_SIGHTS(X)
+#undef X
+    row("members", "slowest request, ms", stats->change_pause_most_us / MS);
     for (int i = 0; i < CS_STATUS_COUNT; i++) {
         row("answer", status_word((enum cs_status)i), stats->statuses[i]);
     }

@@ -33,13 +33,16 @@ draw_distance(struct swarm *swarm, uint64_t seed, const struct swarm_options *op
 static void draw_etcd(struct swarm *swarm, uint64_t seed);
 
 /* A third of the seeds begins below the switch; half of these stays there (Z11). */
-static void draw_upgrade(struct swarm *swarm, uint64_t seed)
+static void
+draw_upgrade(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
 {
     struct random random;
     random_init(&random, seed, 50);
     uint64_t kind = random_below(&random, 6);
     uint64_t time_us = random_between(&random, SECOND, swarm->safety_us);
-    swarm->upgrade_us = kind == 0 ? NEVER : kind == 1 ? time_us : 0;
+    swarm->upgrade_us = kind == 0 || options->is_unswitched ? NEVER
+                        : kind == 1                         ? time_us
+                                                            : 0;
 }
 
 void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *options)
@@ -64,7 +67,7 @@ void swarm_draw(struct swarm *swarm, uint64_t seed, const struct swarm_options *
         swarm->operations_min = 1000;
         swarm->operation_target = (uint32_t)random_between(&random, 1100, 2000);
     }
-    draw_upgrade(swarm, seed);
+    draw_upgrade(swarm, seed, options);
     if (options->has_etcd) {
         draw_etcd(swarm, seed);
     }

@@ -80,6 +80,7 @@ struct swarm_options {
     bool has_damage;    // disks rot in every seed, not in a fifth
     bool is_distant;    // links are long or thin in every seed, not in an eighth
     bool has_tokens;    // clients use them in every seed, not in an eighth
+    bool is_unswitched; // every seed stays below the switch, not a sixth (Z11)
     bool has_etcd;      // the world of etcd's API
     bool has_snapshots; // they are made in every seed, not in a third
 };

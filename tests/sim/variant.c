@@ -210,7 +210,8 @@ void variant_print(const struct variant *variant,
            options->is_distant ? " --distant" : "",
            options->has_tokens ? " --tokens" : "", options->has_damage ? " --damage" : "",
            options->has_snapshots ? " --snapshots" : "");
-    append(&out, "%s", options->has_etcd ? " --etcd" : "");
+    append(&out, "%s%s", options->has_etcd ? " --etcd" : "",
+           options->is_unswitched ? " --unswitched" : "");
     append_number(&out, "--salt", variant->salt);
     append_number(&out, "--nodes", variant->node_count);
     append_number(&out, "--clients", variant->client_count);

@@ -244,6 +244,7 @@ struct network {
     size_t frame_capacity;
     uint32_t first_free;
     uint64_t fault_number;  // of the shape in force
+    uint64_t heal_count;    // of shapes that have ended
     uint32_t loss_permille; // now
     bool is_calm;           // liveness: no loss, no delays out of the ordinary
     uint64_t calm_since_us;
