@@ -61,7 +61,8 @@ bool outgoing_warn(const char *directory,
     const struct settings_node *own = &settings->nodes[settings->node_index];
     const char *const names[] = {"http", "client", "etcd", "peer"};
     const char *const endpoints[] = {own->http, own->client, own->etcd, own->peer};
-    size_t count = settings->node_count > 1 ? 4 : 3; // a single node has no peer port
+    // A single node starts even if its peer port is taken.
+    size_t count = settings->node_count > 1 || settings->is_join ? 4 : 3;
     unsigned long first = 0;
     unsigned long last = 0;
     out_warning->text[0] = '\0';

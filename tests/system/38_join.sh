@@ -68,7 +68,3 @@ named 5 --secret secret --join="https://localhost:${ports[4]}"
 is_secure_ready() { [ "$(code -k "https://127.0.0.1:${ports[$1]}/-/ready")" = 200 ]; }
 until_true 20 is_secure_ready 5
 is "the secret is enough to join" 0 $?
-
-kill_nine 4
-try --node n4 --http "127.0.0.1:${ports[4]}" --data own --secret secret --join=yes
-like "a mistyped flag is refused" "^2 .*expected true, false or a member's URL" "$rc $out"

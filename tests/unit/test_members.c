@@ -275,7 +275,7 @@ static void a_name_without_nodes_is_refused(void **state)
     assert_string_equal(
         error,
         "--node n1 (or CONSENS_NODE) needs a configuration file that names the nodes; "
-        "pass one with --config, or omit --node");
+        "pass one with --config, add --http HOST:PORT, or omit --node");
 }
 
 static void listeners_that_others_reach_need_insecure(void **state)
