@@ -96,7 +96,7 @@ static void trace_and_halt(struct replica *replica)
 {
     const struct paxos_effects *effects = &replica->effects;
     for (uint32_t i = 0; i < effects->trace_count; i++) {
-        replica->callbacks.trace(replica->callbacks.context, &effects->traces[i]);
+        members_trace(replica, &effects->traces[i]);
     }
     if (effects->halt != PAXOS_HALT_NONE) {
         set_halt(replica, effects->halt, effects->halt_peer);

@@ -418,6 +418,7 @@ struct contact {
     struct paxos_id directory; // of the member, which an applicant does not change
     struct card applicant;     // of the last one for this seat
     uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
+    struct paxos_trace admission; // it waits for the member's card; all zero: none does
     // As last passed to the route callback; "": closed.
     char name[CARD_NAME_BYTES];
     char address[CARD_ADDRESS_BYTES];
@@ -437,6 +438,8 @@ void members_fini(struct members *members);
  * directory has left.
  */
 uint32_t members_note_step(struct replica *replica, const struct paxos_event *event);
+/* Passes a trace on. That of an admission waits until the new member's name is known. */
+void members_trace(struct replica *replica, const struct paxos_trace *trace);
 /* The cards for a ROSTER. They are valid until the next call. */
 struct cs_view members_pack_cards(struct replica *replica);
 

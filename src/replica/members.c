@@ -150,7 +150,13 @@ static bool follow_core(struct replica *replica, uint32_t seat)
         return is_over;
     }
     contact->route = route;
+    contact->admission = (struct paxos_trace){0};
     contact->farewell_ms = route.name == 0 ? replica->now_ms + FAREWELL_MS : 0;
+    const struct card *card = &replica->members.book.cards[seat];
+    if (route.name != 0 && !route.is_applicant && card->name[0] != '\0' &&
+        !has_name(card, route.name)) {
+        put_card(&replica->members, seat, &(struct card){0}); // it is the predecessor's
+    }
     offer_card(&replica->members, seat, &contact->applicant, false); // it may be admitted
     return true;
 }
@@ -178,6 +184,26 @@ static void announce_route(struct replica *replica, uint32_t seat)
     if (replica->callbacks.route != NULL) {
         replica->callbacks.route(replica->callbacks.context, seat, contact->name,
                                  address[0] != '\0' ? contact->address : NULL);
+    }
+}
+
+void members_trace(struct replica *replica, const struct paxos_trace *trace)
+{
+    if (trace->kind == PAXOS_TRACE_ADMITTED &&
+        replica_card(replica, trace->peer)->name[0] == '\0') {
+        replica->members.contacts[trace->peer].admission = *trace;
+    } else {
+        replica->callbacks.trace(replica->callbacks.context, trace);
+    }
+}
+
+static void retry_admission(struct replica *replica, uint32_t seat)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    const struct paxos_trace admission = contact->admission;
+    if (admission.kind == PAXOS_TRACE_ADMITTED) {
+        contact->admission = (struct paxos_trace){0};
+        members_trace(replica, &admission);
     }
 }
 
@@ -223,6 +249,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
     for (uint32_t seat = 0; changed >> seat != 0; seat++) {
         if (has_seat(changed, seat)) {
             announce_route(replica, seat);
+            retry_admission(replica, seat);
         }
     }
     if (!members->is_stored && replica->view.is_switched &&

@@ -143,6 +143,7 @@ static void one_node_grows_to_three_and_shrinks_with_a_gap(void **state)
     nodes_join(nodes, 2, 1);
     await_members(2, 0x7, 0x7);
     assert_string_equal(replica_name(at(1), 2), "n3");
+    assert_int_equal(nodes->trace_counts[PAXOS_TRACE_ADMITTED], 1 + 2);
     assert_int_equal(change(2, PAXOS_CHANGE_REMOVE, "n2"), PAXOS_VERDICT_DONE);
     assert_int_equal(replica_halt(at(1)), PAXOS_HALT_REMOVED);
     assert_string_equal(nodes->node[0].routes[1], "n2");
@@ -235,6 +236,21 @@ static void applicant_that_is_not_reached_leaves_no_trace(void **state)
     assert_int_equal(nodes->node[0].books_stored, 1);
 }
 
+static void new_member_never_has_the_name_of_its_predecessor(void **state)
+{
+    (void)state;
+    begin(3);
+    (void)nodes_run_until_led(nodes);
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        address_book_list(&at(seat)->members.book, 3, "removed", "there");
+    }
+    nodes_join(nodes, 3, 1);
+    await_members(3, 0xf, 0xf); // the nodes check the name in each trace
+    assert_int_equal(nodes->trace_counts[PAXOS_TRACE_ADMITTED], 3);
+    assert_string_equal(replica_book(at(1))->dialed[3], "n4");
+    assert_string_equal(replica_book(at(1))->listed[3], "");
+}
+
 static void small_node_without_a_vote_stops_no_write(void **state)
 {
     (void)state;
@@ -295,6 +311,7 @@ int main(void)
         cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves,
                                   end),
         cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
+        cmocka_unit_test_teardown(new_member_never_has_the_name_of_its_predecessor, end),
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
         cmocka_unit_test_teardown(
             forward_is_not_judged_again_after_the_seat_changed_hands, end),

@@ -211,6 +211,9 @@ static bool tell(void *context, uint64_t client, const struct response *reply)
 static void trace(void *context, const struct paxos_trace *trace)
 {
     struct nodes_node *node = context;
+    if (trace->kind == PAXOS_TRACE_ADMITTED) {
+        assert_string_equal(replica_name(node->replica, trace->peer), NAMES[trace->peer]);
+    }
     node->nodes->trace_counts[trace->kind % 32]++;
 }
 
