@@ -85,13 +85,12 @@
  *
  * Discovery of members
  *
- * The client asks its node for the client ports of the present members: every 100 ms while it sends
- * requests, and otherwise every second. So it keeps working when all given endpoints are replaced,
- * unless the last member that it knows leaves before it has asked again.
- *   - It uses a learned address only when the given endpoints fail, and only after the node there
- *     has reported the same cluster. It returns to a given endpoint within 10 s of its recovery.
- *   - Learned addresses that it cannot reach, as behind a NAT, delay a failover by at most 50 ms.
- *   - consens_client_set_discovery() or CONSENS_DISCOVERY=off in the environment turns this off.
+ * The client asks its node for the members' client ports: every 100 ms while it sends requests, and
+ * otherwise every second. So it outlives all given endpoints, unless the last member that it knows
+ * leaves before it has asked again. It uses a learned address only when a given one fails, and only
+ * if the node there reports the same cluster; unreachable ones delay a failover by up to 50 ms. It
+ * returns to a given endpoint that has recovered. CONSENS_DISCOVERY=off in the environment, or
+ * consens_client_set_discovery(), turns this off.
  *
  * Threads
  *
@@ -583,8 +582,7 @@ CONSENS_API consens_client_t *consens_client_new_secure(const char *endpoints,
                                                         char *out_error,
                                                         size_t error_bytes);
 
-/* Turns the discovery of members on or off (see above), whatever CONSENS_DISCOVERY says. While it
- * is off, new attempts go only to the given endpoints. */
+/* Overrides CONSENS_DISCOVERY. Without discovery, new attempts go only to the given endpoints. */
 CONSENS_API void consens_client_set_discovery(consens_client_t *client, bool is_on);
 
 /* Destroys the client and sets the pointer to NULL. Completes unfinished requests with

@@ -115,7 +115,8 @@ pid_t dev_start_member_command(char *config, char *word, char *name)
                      name,
                      NULL};
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
-    // These are meant for another cluster. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
+    // These are meant for another cluster.
+    // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)unsetenv("CONSENS_TOKEN");
     (void)unsetenv("CONSENS_CA");
     exit(cli_main(name != NULL ? 6 : 5, words));

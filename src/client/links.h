@@ -70,10 +70,10 @@ void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);
 bool links_send_operation(struct link *link, uint32_t operation, uint64_t id);
 
 /* Finds the first ready link, starting at the preferred one, and makes it the preferred link. Waits
- * up to failover_ms for a link that is connecting, and skips one that failed recently. Once addresses
- * have been learned, the links connect in parallel and the wait is short: a learned address may be
- * unreachable, and a given one a former member's. Returns false if no link is ready; call again at
- * *out_again_ms, or after a connection event. */
+ * up to failover_ms for a link that is connecting, and skips one that failed recently. Once
+ * addresses have been learned, the links connect in parallel and the wait is short: a learned one
+ * may be unreachable, and a given one a former member's. Returns false if no link is ready; call
+ * again at *out_again_ms, or after a connection event. */
 bool links_choose(struct links *links,
                   uint64_t failover_ms,
                   uint64_t now_ms,
@@ -84,8 +84,8 @@ void links_avoid(struct links *links, uint32_t index);
 /* Closes a failed link, whose `error` is set, and schedules a new lookup of its name. */
 void links_fail(struct links *links, uint32_t index, uint64_t now_ms);
 /* True if it is useless to wait for a connection. Only failures after `since`, an earlier
- * failure_count, are considered: every given node has denied the credential, or one knows that the token
- * is invalid and the others have failed too. */
+ * failure_count, are considered: every given node has denied the credential, or one knows that the
+ * token is invalid and the others have failed too. */
 bool links_are_denied(const struct links *links, uint64_t since);
 /* True if no link is ready, and the last failure of one was a denial. */
 bool links_have_denial(const struct links *links);

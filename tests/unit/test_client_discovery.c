@@ -1,5 +1,6 @@
 /* A client with one given endpoint learns the others, and uses them only if they are members. */
 #include "base/clock.h"
+#include "unit/support/client_hand.h"
 #include "unit/support/fake_node.h"
 #include "wire/endpoints.h"
 
@@ -187,6 +188,40 @@ static void an_earlier_release_is_asked_once(void **state)
     assert_int_equal(world.polls[0], 1);
 }
 
+static void answer_poll(struct client_hand *hand, const struct endpoints_report *report)
+{
+    struct cs_buffer packed = {0};
+    assert_int_equal(client_hand_take(hand, 0).command.op.number, OP_ENDPOINTS);
+    endpoints_report_pack(&packed, report);
+    const struct response reply = {.id = DISCOVERY_ID,
+                                   .result.value = view_of_buffer(&packed)};
+    client_hand_answer(hand, 0, &reply);
+    buffer_fini(&packed);
+}
+
+static void the_client_returns_to_a_given_node_once_it_is_ready(void **state)
+{
+    struct client_hand *hand = *state;
+    struct links *links = &hand->calls->links;
+    struct discovery *discovery = &hand->calls->discovery;
+    struct fake_node other;
+    fake_node_open(&other);
+    struct endpoints_report report = {.cluster = CLUSTER, .member_count = 1};
+    report.members[0].client = view_of_text(other.endpoint);
+    discovery_switch(discovery, links, true, 0);
+    discovery_run(discovery, links, discovery_next_ms(discovery));
+    answer_poll(hand, &report);
+    links->preferred = links->given_count;
+    for (uint64_t round = 1; round <= 2; round++) {
+        link_close(&links->items[links->given_count]); // still connecting at each poll
+        discovery_run(discovery, links, round * LIMIT_MS);
+        report.is_ready = round == 2;
+        answer_poll(hand, &report);
+        assert_int_equal(links->preferred, report.is_ready ? 0 : links->given_count);
+    }
+    fake_node_close(&other);
+}
+
 static void a_report_may_have_further_fields_but_must_be_whole(void **state)
 {
     (void)state;
@@ -210,6 +245,7 @@ int main(void)
         TEST(another_cluster_and_a_joining_node_get_no_call),
         TEST(the_given_endpoint_stays_although_no_member_has_it),
         TEST(an_earlier_release_is_asked_once),
+        CLIENT_HAND_TEST(the_client_returns_to_a_given_node_once_it_is_ready),
         cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
