@@ -16,6 +16,7 @@ CHANGE_SECONDS = 15  # a seat is taken over after 3 s of silence, and the log mu
 REQUEST_SECONDS = 3
 SUSPECT_SECONDS = 1.5  # after this time the leader knows that a killed node does not work
 JOIN_FAILED_EXITS = {69}  # a new node gives up when it cannot reach the cluster
+UNDISTURBED = "undisturbed"
 DISTURBANCES = [
     faults.kill_one, faults.kill_majority, faults.kill_all, faults.kill_again_and_again,
     faults.pause_one, faults.cut_one_way, faults.deafen_leader, faults.cut_off_one,
@@ -85,7 +86,7 @@ class Members:
     def disturb(self, after_seconds):
         """Makes and heals a fault, three times out of four."""
         if self.chance.random() < 0.25:
-            return "undisturbed"
+            return UNDISTURBED
         fault = self.chance.choice([one for one in DISTURBANCES if self.nemesis.fits(one)])
         self.nemesis.rest(self.chance.uniform(0, after_seconds))
         return f"during {faults.name_of(fault)} {fault(self.nemesis)}"
@@ -126,19 +127,18 @@ class Members:
         self.tell_clients()
         sentence = self.disturb(0.6)
 
-        def find_problem():
+        def find_absence():
             if node.process is None:
-                if sentence == "undisturbed":
+                if sentence == UNDISTURBED:
                     raise Failure(f"{node.name} gave up joining a healthy cluster")
                 node.start()
-            is_listed = node.name in list_members(seed)
-            return "" if is_listed and node.ask("GET", "/-/ready")[0] == 200 else "it is not"
+            return "" if node.name in list_members(seed) else f"{seed.name} does not list it"
+
+        self.wait(f"{node.name} is admitted", find_absence)
         if node not in self.replicas and len(self.voters()) == 2:
             # A single voter does not promote a single learner by itself (Z6).
-            self.wait(f"{node.name} is admitted", lambda: find_problem() and (
-                "" if node.name in list_members(seed) else "it is not"))
-            self.request("POST", f"/-/members/{node.name}/promote")
-        self.wait(f"{node.name} is a member and ready", find_problem)
+            self.request("POST", f"/-/members/{node.name}/promote?timeout=2s")
+        self.wait(f"{node.name} is ready", lambda: find_absence() or find_unready(node))
         node.may_always_end_with = set()
         return sentence
 
@@ -149,9 +149,14 @@ class Members:
 
 
 def list_members(node):
-    status, body = node.ask("GET", "/-/members")
+    status, body = node.ask("GET", "/-/members", timeout=REQUEST_SECONDS)
     members = json.loads(body)["members"] if status == 200 else []
     return {one["name"]: (one["membership"], one["peer"]) for one in members}
+
+
+def find_unready(node):
+    status, body = node.ask("GET", "/-/ready", timeout=REQUEST_SECONDS)
+    return "" if status == 200 else f"it answers {status} {body}"
 
 
 def join(members):
