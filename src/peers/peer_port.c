@@ -17,7 +17,7 @@ enum {
     LOG_INTERVAL_MS = 60 * 1000,
     TEXT_BYTES = 128,
     OPTIONAL_BIND_MS = 1000, // between attempts to bind a port that was never bound
-    LINE_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key in Z85
+    LINE_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key as text
 };
 
 struct peer_port {
