@@ -19,6 +19,7 @@ struct host {         // what the operator knows of a machine
     bool is_used;     // it has a name and a directory
     bool has_left;    // it has said that it was removed
     bool is_stray;    // its directory is that of another cluster (Z8)
+    bool is_heir;     // it has the newest directory of the only node (Z8)
     bool is_stale;    // its directory is a copy or empty, and has not been started since
     bool is_mistyped; // it advertises an address at which nobody listens
     bool has_url;     // it is started with --join=URL

@@ -9,8 +9,8 @@ enum { CHANGES = 3, BUSY_PERMILLE = 150 };
 
 #define RECOVER_US                                                                       \
     (15 * SECOND) // a seat must fall silent, and a hearsay Config be forgotten
-#define CHANGE_US (2 * SECOND)
-#define NOTICE_US (1500 * MS) // the leader has noticed a dead member by then
+#define CHANGE_US (5 * SECOND) // a snapshot may be replaced while a learner fetches it
+#define NOTICE_US (1500 * MS)  // the leader has noticed a dead member by then
 
 static const struct paxos_config *settled_of(const struct fleet *fleet)
 {

@@ -95,14 +95,11 @@ static void judge_leading(struct fleet *fleet,
  * Z8: a stale only voter goes on alone. That continues the cluster if it has the newest directory
  * of the only member. Otherwise it is another cluster, which must do this one no harm.
  */
-static void note_alone(struct fleet *fleet,
-                       struct machine *machine,
-                       const struct paxos_config *config)
+static void note_alone(struct fleet *fleet, struct host *host)
 {
-    struct judge *judge = &fleet->world->judge;
     FLEET_SAW(fleet, ALONE);
-    fleet_host(fleet, machine)->is_stray =
-        judge->settled.generation > 0 || config->generation > 0;
+    host->is_stray = !host->is_heir;
+    host->is_heir = false;
 }
 
 /* DONE is true of a ballot that was settled while the request was open. */
@@ -163,7 +160,7 @@ static void judge_step(void *context,
         if (kind == PAXOS_TRACE_LEADING) {
             judge_leading(fleet, machine, core, view);
         } else if (kind == PAXOS_TRACE_ALONE) {
-            note_alone(fleet, machine, config);
+            note_alone(fleet, host);
         } else if (kind >= PAXOS_TRACE_ADMITTED || kind == PAXOS_TRACE_NAMED) {
             fleet->trapped = machine;
         }
@@ -234,7 +231,7 @@ static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
 {
     struct fleet *fleet = context;
     struct host *host = fleet_host(fleet, machine);
-    if (halt == PAXOS_HALT_CALLED && host->is_stray) {
+    if (halt == PAXOS_HALT_CALLED && (host->is_stray || !host->is_member)) {
         FLEET_SAW(fleet, CALLED);
         fleet_wipe(fleet, machine, SECOND);
         host->has_url = true;

@@ -126,7 +126,7 @@ static bool knows(const struct machine *caller, const struct machine *called)
 static bool are_addresses_known(struct fleet *fleet)
 {
     const struct paxos_config *config = &fleet->world->judge.settled;
-    bool are_known = fleet->level_max == 0;
+    bool are_known = true;
     for (uint32_t from = 0; from < config->member_count; from++) {
         for (uint32_t to = 0; to < config->member_count; to++) {
             const struct machine *caller = fleet_member(fleet, config, from);
@@ -140,13 +140,14 @@ static bool are_addresses_known(struct fleet *fleet)
 
 static void move(struct fleet *fleet, struct machine *machine)
 {
-    if (are_addresses_known(fleet) && replica_view(machine->replica)->is_switched) {
+    bool is_member =
+        configs_seats_of(&fleet->world->judge.settled, machine->incarnation) != 0;
+    if (is_member && are_addresses_known(fleet)) {
         TRACE(fleet->world, NULL, "%s moves", machine_label(machine));
         machine_crash(machine, 100 * MS);
         fleet_move(fleet, machine);
         for (uint32_t i = 0; i < MACHINES_MAX; i++) {
-            wiring_edit_settings(&fleet->machines.at[i],
-                                 machine); // read after a lost disk
+            wiring_edit_settings(&fleet->machines.at[i], machine);
         }
         FLEET_SAW(fleet, MOVED);
     }
@@ -192,9 +193,30 @@ static void copy(struct fleet *fleet, struct machine *machine)
     }
     sim_disk_move(machine->disk);
     host->is_stale = true;
+    host->is_heir = is_single;
     if (is_single) {
         pass(fleet, 5 * SECOND); // a node that joined now would find no member
     }
+}
+
+/* An old copy of the directory is started beside it, on a machine with another address. */
+static void start_twin(struct fleet *fleet, const struct machine *machine)
+{
+    const struct host *host = fleet_host(fleet, machine);
+    struct machine *copy =
+        host->has_image ? fleet_join(fleet, machine->name, machine->is_replica) : NULL;
+    if (copy == NULL) {
+        return;
+    }
+    TRACE(fleet->world, NULL, "%s has a copy of its namesake's directory",
+          machine_label(copy));
+    sim_disk_copy_image(copy->disk, machine->disk);
+    sim_disk_move(copy->disk);
+    copy->settings = machine->settings;
+    copy->joins = machine->joins;
+    wiring_advertise(copy, copy->address);
+    fleet_host(fleet, copy)->has_url = host->has_url;
+    fleet_host(fleet, copy)->has_config = true;
 }
 
 static void keep_images(struct fleet *fleet)
@@ -203,7 +225,7 @@ static void keep_images(struct fleet *fleet)
         struct host *host = &fleet->hosts[i];
         struct machine *machine = &fleet->machines.at[i];
         if (machine->replica != NULL && !host->is_stray && !host->has_image &&
-            replica_view(machine->replica)->durable > 0) {
+            host->is_member) {
             sim_disk_keep_image(machine->disk);
             host->has_image = true;
         }
@@ -224,7 +246,7 @@ static void act(struct fleet *fleet)
 {
     struct machine *machine = fleet_draw_running(fleet);
     struct machine *leader = fleet_leader(fleet);
-    uint64_t action = random_below(&fleet->random, 32);
+    uint64_t action = random_below(&fleet->random, 33);
     if (action < 6 || machine == NULL) {
         heal(fleet);
     } else if (action < 11) {
@@ -241,6 +263,8 @@ static void act(struct fleet *fleet)
         copy(fleet, machine);
     } else if (action == 29) {
         move(fleet, machine);
+    } else if (action == 30) {
+        start_twin(fleet, machine);
     } else {
         restart_removed(fleet);
     }

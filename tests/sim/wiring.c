@@ -80,6 +80,19 @@ void wiring_list_members(struct machine *machine, const struct machine *known)
     machine->joins = true;
 }
 
+/* An address that was edited in the settings replaces the stored one (Z9). */
+static void take_edits(const struct address_book *settings, struct address_book *book)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const char *listed = settings->listed[seat];
+        if (listed[0] != '\0' && book->listed[seat][0] != '\0' &&
+            strcmp(listed, book->listed[seat]) != 0) {
+            memcpy(book->listed[seat], listed, CARD_ADDRESS_BYTES);
+            memcpy(book->dialed[seat], listed, CARD_ADDRESS_BYTES);
+        }
+    }
+}
+
 uint32_t wiring_open_book(struct machine *machine,
                           const struct paxos_config *config,
                           struct address_book *out_book)
@@ -90,6 +103,7 @@ uint32_t wiring_open_book(struct machine *machine,
         *out_book = *settings;
     } else {
         CHECK(address_book_unpack(view_of_buffer(&bytes), out_book));
+        take_edits(settings, out_book);
     }
     buffer_fini(&bytes);
     uint32_t seat = paxos_config_find(config, card_name_digest(machine->name));
