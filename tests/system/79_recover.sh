@@ -76,3 +76,48 @@ for i in 0 1 2; do begin $i; done
 serves "the printed commands make a new cluster"
 is "with the keys of the snapshot" 1 "$(get_until 1 early)"
 is "and those of the log" a-value-to-find-3 "$(get_until 2 late3)"
+
+# ---- as a cluster of one, which the others join (Z10)
+force() { "$consens" recover --force --config c.cfg --node n1 --data "$@" 2>&1; }
+out=$(force d)
+is "--force refuses a running node" 73 $?
+out=$(force nowhere)
+is "and a missing directory" 73 $?
+out=$(force d file)
+is "and a file" 2 $?
+acknowledged=$(write 1 last 4)
+old_id=$(field 1 cluster_id)
+for i in 0 1 2; do kill_nine $i; done
+rm -r d/n0 d/n2
+before=$(cd d/n1 && cksum superblock log-*)
+echo mine >d/n1/notes
+
+mkdir d/n1/recovering # interrupted while the files move
+mv d/n1/log-* d/n1/recovering
+out=$(timeout 10 "$consens" server --config c.cfg --data d --node n1 2>&1)
+is "an interrupted recovery does not start" 65 $?
+like "and names the command" 'recover --force for this node again' "$out"
+like "which finishes it" "^n1: revision $acknowledged, .* cluster of one" "$(force d)"
+mv d/n1/before-recovery-1 d/n1/recovering # interrupted before the last step
+out=$(force d --json)
+is "also from its last step" "$acknowledged d/n1/before-recovery-1" \
+    "$(value_of revision <<<"$out") $(value_of kept <<<"$out")"
+is "the old files are kept" "$before" "$(cd d/n1/before-recovery-1 && cksum superblock log-*)"
+is "and other files stay" mine "$(cat d/n1/notes)"
+
+begin 1
+until_true 10 is_ready 1
+is "the node serves alone, although its file lists three" 4 "$(get_until 1 last)"
+is "as another cluster" 1 "$([ "$(field 1 cluster_id)" != "$old_id" ] && echo 1)"
+below "with later revisions" "$(write 1 alone 5)" $((acknowledged + 10 ** 12))
+begin 0 --join
+begin 2 --join="$(url 1)"
+until_true 20 has_voters 1 3
+is "the others join and vote" 0 $?
+acknowledged=$(write 0 grown 6)
+kill_nine 1
+is "they have the data, and go on without it" "a-value-to-find-3 5 6" \
+    "$(get_until 2 late3) $(get_until 0 alone) $(get_until 2 grown)"
+for i in 0 2; do kill_nine $i; done
+kept=2
+is "a node that joined is recovered, too" "$acknowledged" "$(recover file d --json | value_of revision)"

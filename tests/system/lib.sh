@@ -185,6 +185,10 @@ leader_index() { # prints the index of the leader, or nothing
 }
 find_leader() { until_true 10 leader_index; } # the same, once there is one
 
+has_voters() { # node, COUNT: in its list of members
+    [ "$(curl -s -m 5 "$(url "$1")/-/members" | grep -oE '"membership": ?"voter"' | wc -l)" = "$2" ]
+}
+
 same_digests() { # of three nodes
     local first
     first=$(field 0 state_digest)
