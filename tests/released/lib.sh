@@ -9,6 +9,7 @@ ip link set lo up
 released=$here/../released
 free_ports 3
 ports[3]=6400
+new_port=6500
 
 {
     printf 'cluster\n    node\n'
@@ -30,6 +31,15 @@ start_released() { # [OPTION...]: all four, on $work/cluster and $work/single
     PORT=6400 "$consens" server --data "$work/single" >>"$work/node-3.log" 2>&1 &
     pids[3]=$!
     until_true 30 all_ready
+}
+
+join_new() { # NODE [OPTION...]: node 4 joins its cluster with an empty directory, and catches up
+    local ports=("${ports[@]}" "$new_port")
+    rm -rf "$work/new"
+    PORT=$new_port "$consens" server --data "$work/new" --join="$(url "$1")" "${@:2}" \
+        >>"$work/node-4.log" 2>&1 &
+    pids[4]=$!
+    until_true 20 is_ready 4
 }
 
 stop_released() { # n1 as one should, the others by kill -9

@@ -22,6 +22,13 @@ if "$consens" help server | grep -q -- --join; then
     until_true 20 is_ready 2
     is "n3 is filled after its disk was lost" 0 $?
 fi
+# So has a Config whose members have changed.
+for i in 0 3; do
+    join_new $i --replica
+    is "a replica joins" 0 $?
+    is "and is removed" 200 "$(code -XDELETE "$(url $i)/-/members/127.0.0.1:$new_port")"
+    kill_nine 4
+done
 stop_released
 for name in cluster single; do
     tar -C "$work" --owner=0 --group=0 -cJf "$to/$name.tar.xz" $name

@@ -1,10 +1,21 @@
-# Data directories that earlier commits wrote (tests/released) open with everything in them.
+# Data directories that earlier commits wrote (tests/released) open with everything in them, and take new members.
 # needs: root
 . "$(dirname "$0")/../released/lib.sh"
 
 unpack() { # ARCHIVE: into $work; of the zeros that files are prepared with, none is written
     tar -C "$work" --no-same-owner -xJf "$1" --to-command='mkdir -p "${TAR_FILENAME%/*}" &&
         dd of="$TAR_FILENAME" bs=64K iflag=fullblock conv=sparse status=none'
+}
+
+grow() {
+    join_new 0
+    until_true 10 has_voters 0 4
+    is "$commit: the cluster grows" 0 $?
+    is "$commit: with its data" "after $commit" "$(insist "http://127.0.0.1:$new_port/new")"
+    kill_nine 4
+    join_new 3 --replica
+    is "$commit: so does the single node" "after $commit" "$(insist "http://127.0.0.1:$new_port/new")"
+    kill_nine 4
 }
 
 for folder in "$released"/*/; do
@@ -43,6 +54,7 @@ for folder in "$released"/*/; do
         is "$commit: a backup of hard links is as it was" "$before" \
             "$(sha256sum <"$work/linked/log-0000000001")"
     fi
+    case $commit in ab99a58 | bde215c) grow ;; esac # the first and the last format with fixed members
     for i in 0 1 2 3; do kill_nine $i; done
 done
 

@@ -1,12 +1,14 @@
 #!/usr/bin/env bash
 # A cluster of release d24b885 is upgraded node by node while clients write. At each step either
-# release leads, and a node of the other one catches up with it.
+# release leads, and a node of the other one catches up with it. Then a new node replaces one.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 earlier=$("$here/../released/build.sh" d24b885)
 is "the earlier release is built" 0 $?
 
-free_ports 3
+free_ports 4
+new_port=${ports[3]}
+unset 'ports[3]'
 programs=("$earlier" "$earlier" "$earlier")
 begin() { consens=${programs[$1]} start "$1"; }
 leads() {
@@ -52,17 +54,18 @@ for i in 0 1 2; do
     until_true 30 all_ready
     is "node $i is ready with this release" 0 $?
     if [ $i -lt 2 ]; then
-        is "the cluster stays at level 1" '4 1' "$(field $i level) $(field $i cluster_level)"
+        is "the cluster stays at level 1" '5 1' "$(field $i level) $(field $i cluster_level)"
         is "an earlier node serves the next page of this one" /many/0002 \
             "$(insist "$(url 2)$(curl -sS -o /dev/null -w '%header{link}' "$(url $i)/many/?limit=1" | sed 's/<\(.*\)>.*/\1/')")"
         like "and two adds are refused as before" written_twice "$(add_twice $i "mixed-$i")"
+        is "as is a change of members" 503 "$(code -XDELETE "$(url $i)/-/members/$(field 2 node)")"
         catch_up $i 2 "$((i + 1)) upgraded, this release leads"
         catch_up 2 $i "$((i + 1)) upgraded, d24b885 leads"
     fi
 done
-is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 444 ]; }
+is_raised() { [ "$(field 0 cluster_level)$(field 1 cluster_level)$(field 2 cluster_level)" = 555 ]; }
 until_true 30 is_raised
-is "after the last upgrade all nodes are at level 4" 0 $?
+is "after the last upgrade all nodes are at level 5" 0 $?
 like "two adds are taken now" '"created".*"created"' "$(add_twice 0 raised)"
 like "and the answer from level 1 is repeated" written_twice "$(add_twice 0 mixed-1)"
 kill "$writing"
@@ -84,3 +87,16 @@ kill_nine 0
 begin 0
 until_true 30 all_ready
 is "and this release starts again" 0 $?
+
+ports[3]=$new_port
+start 3 CLUSTER= JOIN="$(url 1)"
+until_true 20 has_voters 1 4
+is "a fourth node joins" 0 $?
+is "and a first one is removed" 200 "$(code -XDELETE "$(url 3)/-/members/$(field 0 node)")"
+has_state() { [ "$(field 3 state_digest)" = "$(field 2 state_digest)" ] && has_voters 3 3; }
+until_true 10 has_state
+is "the new node has the state of the others" 0 $?
+kill_nine 1
+out=$(cd "$work" && CLUSTER=$(others 1) PORT=${ports[1]} timeout 10 "$earlier" server 2>&1)
+is "d24b885 refuses a directory with changed members" 65 $?
+like "as that of another release" 'another release' "$out"
