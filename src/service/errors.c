@@ -54,8 +54,7 @@ static const char *const OBSTACLES[] = {
     [PAXOS_OBSTACLE_NO_LEADER] = "the cluster has no leader that could admit it",
     [PAXOS_OBSTACLE_FULL] = "the cluster has the largest number of members. Remove one",
     [PAXOS_OBSTACLE_NAME] = "a running member has its name. Stop that, or choose another",
-    [PAXOS_OBSTACLE_UNREACHED] = "the leader has not reached it at its peer address. If "
-                                 "this persists, check that address and the network",
+    [PAXOS_OBSTACLE_UNREACHED] = "the leader has not reached its peer address yet",
 };
 
 static void add_learner(const struct replica *replica, struct error *out)

@@ -78,8 +78,8 @@ struct waiter {
     bool is_cancellable; // request_needs_client(); only such a request can be held
 
     // All but plain writes
-    // Reads: the bytes of the views in `read`. Writes: the key of their queue. Changes: the member's
-    // name, with a NUL. A small buffer is kept for the next request.
+    // Reads: the bytes of the views in `read`. Writes: the key of their queue. Changes: the
+    // member's name, with a NUL. A small buffer is kept for the next request.
     struct cs_buffer key;
     struct waiter *list_next;
     struct waiter *list_previous;
