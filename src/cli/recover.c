@@ -258,9 +258,9 @@ static bool print_text(const struct recovery *recovery)
          seat++) {
         (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
     }
-    (void)fprintf(
-        stream,
-        "\nOr run consens recover --force on the chosen node: it goes on as a cluster of one, which the others join.\n");
+    (void)fprintf(stream,
+                  "\nOr run consens recover --force on the chosen node: it goes on as a "
+                  "cluster of one, which the others join.\n");
     return fflush(stream) == 0 && ferror(stream) == 0;
 }
 
@@ -268,8 +268,8 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
 {
     static const char NEXT[] =
         "Start this node under the same name. Then move the data directory of each other "
-        "node aside and start it with --join=URL, where URL is this node's. Never start a "
-        "node on its old directory: a majority of those would resume the old cluster.";
+        "node aside and start it with --join=URL, where URL is this node's. Never start "
+        "a node on its old directory: a majority of those would resume the old cluster.";
     const struct settings *settings = &recovery->settings;
     if (recovery->is_json) {
         struct cs_buffer line = {0};

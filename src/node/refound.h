@@ -38,7 +38,7 @@ int refound_open(struct refound *out_refound,
                  struct survivor *out_survivor,
                  struct error *out_error);
 
-/* Takes the steps. survivor->kv gets the new cluster's revision. Returns 0, or 74 with a message. */
+/* Takes the steps, and raises the revision of survivor->kv. Returns 0, or 74 with a message. */
 int refound_write(struct refound *refound,
                   const struct survivor *survivor,
                   struct error *out_error);

@@ -47,9 +47,9 @@ enum wal_status catalog_read(struct wal *wal, struct catalog *catalog)
                              files_strerror(error).text);
     }
     if (catalog->is_recovering) {
-        return wal_set_error(
-            wal, WAL_DAMAGED,
-            "the recovery of this data directory did not finish. Run consens recover --force for this node again.");
+        return wal_set_error(wal, WAL_DAMAGED,
+                             "the recovery of this data directory did not finish. Run "
+                             "consens recover --force for this node again.");
     }
     return WAL_OK;
 }
