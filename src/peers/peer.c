@@ -340,7 +340,10 @@ static void take_name(struct peer *peer, const char *response, int bytes)
     peer->is_looped = peer->is_looped || bytes == 0; // its own name query
     bool is_expected = strcmp(name, peer->name) == 0;
     peer->is_state_logged = true;
-    if (is_expected && !peer->is_up && !dialing_is_tentative(&peer->dialing)) {
+    // The response may come from a tentative connection that this node has just closed.
+    bool is_usable = !has_keys(peer) || (peer->attempt.is_established &&
+                                         !dialing_is_tentative(&peer->dialing));
+    if (is_expected && !peer->is_up && is_usable) {
         peer->is_up = true;
         peer->is_secure = suffix_bytes > 0;
         peer->wrong_name[0] = '\0';
