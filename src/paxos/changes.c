@@ -341,7 +341,10 @@ void changes_receive(struct paxos_core *core, const struct paxos_message *messag
         return;
     }
     if (message->type == PAXOS_CHANGE_REPLY) {
-        answer(core, message->change);
+        // A repetition of the request may already be with a later leader.
+        if (ballot_equal(message->ballot, core->election.leader)) {
+            answer(core, message->change);
+        }
         return;
     }
     // A delayed request must not act under a later ballot.

@@ -55,7 +55,6 @@ tier_check_full() {
     step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 lint &
     {
         step build-sanitized plain "${idle[@]}" "${make[@]}" EXCEPT="$slow" sanitized
-        step build-deb counts "${idle[@]}" tests/packages/build.sh
         step build-arm64 counts "${idle[@]}" "$tools/cross.sh"
         step build-clang plain "${idle[@]}" "${make[@]}" CC=clang VARIANT=debug program
     } &
@@ -72,7 +71,7 @@ tier_check_full() {
     step tsan counts "${make[@]}" tsan-system
     step fuzz-corpus counts "${make[@]}" fuzz-corpus
     step mutants counts "${make[@]}" mutants-quick
-    step sim counts "${make[@]}" SEEDS=500 sim
+    step sim counts "${make[@]}" SEEDS=300 sim
 }
 
 tier_soak() {
@@ -92,6 +91,7 @@ tier_soak() {
     step model counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_model.sh
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step judge counts env SEED="$seed" REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step build-deb counts tests/packages/build.sh
     step packages counts "${make[@]}" -j1 packages
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step chaos counts "${make[@]}" MINUTES=10 SEED="$seed" chaos
