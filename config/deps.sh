@@ -12,7 +12,7 @@ deb_packages='build-essential debhelper'
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
-    lintian systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
+    systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
     postgresql promtool|prometheus'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
@@ -20,7 +20,7 @@ full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppch
 node_packages=
 command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs npm'
 ui_packages='chromium fonts-dejavu-core'
-soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr debootstrap'
+soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr debootstrap lintian'
 bench_packages='etcd-server redis-server redis-tools python3 xz-utils' # measured beside us, in the same run
 
 wanted=

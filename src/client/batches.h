@@ -17,7 +17,7 @@ enum {
     BATCH_VALUE_BYTES = 4096, // a larger value gains little, and delays the others
 };
 
-enum batch_kind { // what its requests wait for
+enum batch_kind { // the requests of a batch wait for the same event
     BATCH_LOCAL_READS,
     BATCH_READS,
     BATCH_WRITES,

@@ -115,7 +115,7 @@ if search '^(<{7}|>{7}) .*'; then # a merge's conflict, committed with its marks
 fi
 known=$(sed -nE 's/^(### |\| \*\*)([A-Z][A-Z0-9_]+)(:|\*\*).*/\2/p' $rules)
 letters=$(grep -oE '^[A-Z][0-9]' <<<"$known" | cut -c 1 | sort -u | tr -d '\n')
-words='C11 C99 P50 P90 P99 U32 U64 X11 X86' # no rules
+words='C11 C99 P50 P90 P99 U32 U64 X11 X86 Z0 Z85' # no rules
 documents='PAXOS|PRODUCT|DESIGN|TESTING|IDENTITY|STYLE|BENCH|FACTS'
 {
     # The web page has SVG paths, whose commands look like ids.
