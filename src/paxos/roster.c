@@ -10,7 +10,7 @@
 static void fill(const struct paxos_core *core, struct paxos_message *message)
 {
     struct paxos_roster *roster = &message->roster;
-    if (core->config_is_durable) {
+    if (core->is_start_durable) { // a stale directory may predate START
         roster->config = config_complete(core);
     }
     // Only durable values (I10). A node that abstains would not show this ballot in a promise.

@@ -209,8 +209,9 @@ static void judge_config(struct monitor *monitor)
     }
     uint32_t kind = monitor->step->effects->persist.kind;
     bool is_first = id_is_none(before->cluster_id);
-    bool is_switched = monitor->step->view->is_switched && (before->started != 0 || after->is_guest != 0);
-if (is_switched || spec_roster_goes_alone(monitor)) {
+    bool is_switched = monitor->step->view->is_switched &&
+                       (before->started != 0 || (is_first && after->is_guest != 0));
+    if (is_switched || spec_roster_goes_alone(monitor)) {
         spec_roster_judge_config(monitor);
         return;
     }

@@ -337,6 +337,8 @@ bool spec_roster_goes_alone(const struct monitor *monitor);
 bool spec_roster_has_quorum(const struct monitor *monitor,
                             const struct paxos_promise *best,
                             uint32_t count);
+/* Does the new leader have the Config of this log? */
+bool spec_roster_keeps(const struct monitor *monitor, const struct paxos_promise *best);
 void spec_roster_judge_leading(struct monitor *monitor, const struct paxos_promise *best);
 /* The step has changed Config, after the switch. */
 void spec_roster_judge_config(struct monitor *monitor);

@@ -150,17 +150,24 @@ static struct paxos_ballot judge_phase_one(struct monitor *monitor)
            "leads, but its own promise of %s is not durable",
            spec_ballot(after->promised));
     bool has_quorum = false;
-    for (uint32_t count = candidacy->count + 1; count-- > 0;) {
+    bool is_led = false;
+    // Promises that came while it fetched the best log need not count.
+    for (uint32_t count = 0; count <= candidacy->count; count++) {
         const struct paxos_promise *logs[] = {candidacy->firsts, candidacy->promises};
         for (uint32_t i = 0; i < 2; i++) {
             const struct paxos_promise *found = best_of(monitor, logs[i], count);
             bool is_enough = spec_roster_has_quorum(monitor, found, count);
+            bool is_kept = is_led && spec_roster_keeps(monitor, best);
             has_quorum = has_quorum || is_enough;
-            if (is_enough && is_led_by(monitor, logs[i], count)) {
-                spec_roster_judge_leading(monitor, found);
-                return found == NULL ? monitor->view.accepted : found->accepted;
+            if (is_enough && !is_kept && is_led_by(monitor, logs[i], count)) {
+                best = !is_led || spec_roster_keeps(monitor, found) ? found : best;
+                is_led = true;
             }
         }
+    }
+    if (is_led) {
+        spec_roster_judge_leading(monitor, best);
+        return best == NULL ? monitor->view.accepted : best->accepted;
     }
     EXPECT(monitor, monitor->config.generation > 0 ? RULE_Z2 : RULE_P2, has_quorum,
            "leads with promises of the seats %x: no quorum of the best log's Config",

@@ -94,6 +94,11 @@ bool spec_roster_has_quorum(const struct monitor *monitor,
     return has_quorum_of(monitor, config_of(monitor, best), count);
 }
 
+bool spec_roster_keeps(const struct monitor *monitor, const struct paxos_promise *best)
+{
+    return is_same(config_of(monitor, best), monitor->step->config);
+}
+
 void spec_roster_judge_leading(struct monitor *monitor, const struct paxos_promise *best)
 {
     const struct paxos_config *before = config_of(monitor, best);
