@@ -19,7 +19,7 @@
 
 enum {
     REFOUND_PATH_BYTES =
-        sizeof((struct settings *)0)->data_directory + 2 * FILES_NAME_BYTES
+        sizeof((struct settings *)0)->data_directory + (size_t)2 * FILES_NAME_BYTES
 };
 
 struct refound {
