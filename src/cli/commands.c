@@ -302,7 +302,8 @@ static const struct cli_command COMMANDS[] = {
       "                                  [--local] [--timeout TIME]\n"
       "       consens snapshot verify FILE [--json]\n"
       "       consens snapshot restore FILE [--config FILE] [--node NAME]\n"
-      "                                     [--data DIR] [--word WORD]\n"
+      "                                     [--http HOST:PORT] [--data DIR]\n"
+      "                                     [--word WORD]\n"
       "\n"
       "save writes a consistent backup to FILE while the cluster keeps serving. It\n"
       "includes every write acknowledged before the command began. Nodes that hang or\n"
@@ -317,27 +318,27 @@ static const struct cli_command COMMANDS[] = {
       "restore prepares a node's data directory for a new cluster. Run it for every\n"
       "node with the same FILE. The cluster forms once all nodes have connected; a\n"
       "restored node never joins an existing cluster. Revisions continue far above\n"
-      "the old ones, and sessions end. It takes --config, --node, --data and:\n"
+      "the old ones, and sessions end. It takes --config, --node, --http, --data and:\n"
       "  --word WORD         cluster token: only nodes with the same WORD connect\n"
       "\n"
       "Exit codes: 0 success, 2 usage error, 4 no node responded, 6 access denied,\n"
       "65 FILE is damaged, 73 the data directory is not empty or unusable, 74 a file\n"
       "cannot be written.\n",
      .words = "save verify restore --endpoints= --config= --node= --data= --word= "
-      "--local --timeout= --json --token-file= --ca= ",
+      "--http= --local --timeout= --json --token-file= --ca= ",
      .run = cli_run_snapshot},
     {.name = "recover",
      .about = "go on from a stopped node after quorum loss",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
-      "                            [--partial] [--json]\n"
+      "                            [--http HOST:PORT] [--partial] [--json]\n"
       "       consens recover --force [the same options]\n"
       "\n"
       "Reads the data directory of a stopped node without modifying it, and writes a\n"
       "backup that includes its entire log to FILE (- for stdout). Reports which\n"
       "writes may be lost, how to choose among several nodes, and how to restore.\n"
       "\n"
-      "  --config, --node, --data   see \"consens help server\"\n"
+      "  --config, --node, --http, --data   see \"consens help server\"\n"
       "  --force             write no backup, but make this node a new cluster of one,\n"
       "                      which the others join empty. Its old files are kept\n"
       "  --partial           if the log is damaged, save the state before the damage\n"
@@ -345,7 +346,7 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Exit codes: 0 success, 2 usage error, 65 the directory is damaged, 73 it is\n"
       "missing, empty or in use, 74 FILE or the directory cannot be written.\n",
-     .words = "--config= --node= --data= --force --partial --json ",
+     .words = "--config= --node= --http= --data= --force --partial --json ",
      .run = cli_run_recover},
     {.name = "config",
      .about = "check a configuration file, or show the effective settings",

@@ -147,6 +147,8 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
     add_option(&command, "--config", recovery->source.file);
     add_option(&command, "--node",
                settings->is_file_cluster ? settings->nodes[seat].name : NULL);
+    add_option(&command, "--http",
+               seat == settings->node_index ? recovery->source.http : NULL);
     add_option(&command, "--data", recovery->source.data);
     return command;
 }
@@ -406,13 +408,11 @@ int cli_run_recover(int argc, char **argv)
     struct recovery recovery = {0};
     struct settings_source *source = &recovery.source;
     settings_source_from_environment(&environment, source);
-    const struct cli_option options[] = {{"config", .value = &source->file},
-                                         {"node", .value = &source->node},
-                                         {"data", .value = &source->data},
-                                         {"partial", .flag = &recovery.is_partial},
-                                         {"json", .flag = &recovery.is_json},
-                                         {"force", .flag = &recovery.is_forced},
-                                         {0}};
+    const struct cli_option options[] = {
+        {"config", .value = &source->file},        {"node", .value = &source->node},
+        {"http", .value = &source->http},          {"data", .value = &source->data},
+        {"partial", .flag = &recovery.is_partial}, {"json", .flag = &recovery.is_json},
+        {"force", .flag = &recovery.is_forced},    {0}};
     struct cli_arguments arguments = {0};
     struct error error = {0};
     int code = cli_parse(argc, argv, options, NULL, &arguments);

@@ -228,11 +228,10 @@ static int restore(int argc, char **argv)
     struct settings_source source;
     const char *word = "";
     settings_source_from_environment(&environment, &source);
-    const struct cli_option options[] = {{"config", .value = &source.file},
-                                         {"node", .value = &source.node},
-                                         {"data", .value = &source.data},
-                                         {"word", .value = &word},
-                                         {0}};
+    const struct cli_option options[] = {
+        {"config", .value = &source.file}, {"node", .value = &source.node},
+        {"http", .value = &source.http},   {"data", .value = &source.data},
+        {"word", .value = &word},          {0}};
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, options, NULL, &arguments);
     if (code != CLI_CONTINUE) {

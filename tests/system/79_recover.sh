@@ -121,3 +121,5 @@ is "they have the data, and go on without it" "a-value-to-find-3 5 6" \
 for i in 0 2; do kill_nine $i; done
 kept=2
 is "a node that joined is recovered, too" "$acknowledged" "$(recover file d --json | value_of revision)"
+like "also one that no file lists" '^  consens snapshot restore file --node n2 --http 127' \
+    "$("$consens" recover file --node n2 --http "127.0.0.1:${ports[2]}" --data d)"
