@@ -55,7 +55,7 @@ void roster_answer_stranger(struct paxos_core *core, const struct paxos_message 
     // Each running node sends one of these regularly.
     bool is_call = message->type == PAXOS_HELLO || message->type == PAXOS_HEARTBEAT ||
                    (message->type == PAXOS_MEMBERS && message->members.answers == 0);
-    // A contact that moved before it learned of the switch is called in vain, and sends no card (Z9).
+    // A contact that moved before it knew of the switch is called in vain, and sends no card (Z9).
     bool is_unreached = message->type != PAXOS_HEARTBEAT &&
                         !mask_has(contacts_answering(core), message->from);
     if (is_call && (is_unreached || !is_contact(core, message))) {

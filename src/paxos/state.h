@@ -320,8 +320,8 @@ struct disk {
     bool is_full; // growing writes are refused (507)
 };
 
-struct
-    hearsay { // the Config of a ballot above `accepted`, as long as its holder is heard (Z5)
+/* The Config of a ballot above `accepted`, as long as its holder is heard (Z5). */
+struct hearsay {
     struct paxos_ballot ballot; // none: there is none
     struct paxos_config config;
     uint64_t until_ms;

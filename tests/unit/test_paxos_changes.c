@@ -72,14 +72,21 @@ static uint32_t voters_of(const struct paxos_rig *rig)
     return paxos_config_voters(paxos_config_of(rig->core));
 }
 
-/* guest_id(seat) asks for that seat. If it is reached, it also replies at its address. */
-static void apply(struct paxos_rig *rig, uint32_t seat, bool is_reached)
+/* guest_id(seat) asks for that seat. */
+static struct paxos_message application(struct paxos_rig *rig, uint32_t seat)
 {
     struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, seat, rig);
     message.from_incarnation = guest_id(seat);
     message.roster = (struct paxos_roster){.config.is_guest = 1,
                                            .name = paxos_rig_name(seat),
                                            .joins = 1};
+    return message;
+}
+
+/* An applicant that is reached also replies at its address. */
+static void apply(struct paxos_rig *rig, uint32_t seat, bool is_reached)
+{
+    struct paxos_message message = application(rig, seat);
     paxos_rig_receive(rig, &message);
     message.type = PAXOS_MEMBERS;
     message.members =
@@ -158,13 +165,17 @@ static void an_applicant_is_admitted_once_it_is_reached(void **state)
     (void)state;
     struct paxos_rig rig;
     lead(&rig, "vvv", ALL);
+    struct paxos_message stray = application(&rig, 3);
+    stray.roster.joins = 0; // a stale directory would undo its own removal
+    paxos_rig_receive(&rig, &stray);
+    assert_null(paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 3));
     apply(&rig, 3, false);
     assert_true(paxos_route_of(rig.core, 3).is_applicant);
-    talk(&rig, ALL, 2 * SILENT_MS);
+    talk(&rig, ALL, 2 * (uint64_t)SILENT_MS);
     assert_int_equal(rig.view.role, PAXOS_LEADER);
     assert_int_equal(paxos_route_of(rig.core, 3).name, 0);
     apply(&rig, 3, true);
-    talk(&rig, ALL, 4 * TALK_MS);
+    talk(&rig, ALL, 4 * (uint64_t)TALK_MS);
     paxos_rig_persisted(&rig);
     promise(&rig, SECOND);
     assert_int_equal(paxos_config_of(rig.core)->learners, FOURTH);
@@ -189,7 +200,7 @@ static void an_applicant_replaces_only_a_silent_member_and_not_its_vote(void **s
     talk(&rig, SECOND, SILENT_MS);
     assert_int_equal(rig.view.role, PAXOS_LEADER);
     apply(&rig, 2, true);
-    talk(&rig, SECOND, 4 * TALK_MS);
+    talk(&rig, SECOND, 4 * (uint64_t)TALK_MS);
     paxos_rig_persisted(&rig);
     promise(&rig, SECOND);
     assert_true(config_lists(paxos_config_of(rig.core), 2, guest_id(2)));
@@ -210,10 +221,10 @@ static void a_learner_is_promoted_once_it_has_caught_up(void **state)
         paxos_rig_persisted(&rig);
         ack(&rig, SECOND);
     }
-    talk(&rig, ALL, 4 * TALK_MS);
+    talk(&rig, ALL, 4 * (uint64_t)TALK_MS);
     assert_int_equal(rig.view.role, PAXOS_LEADER);
     ack(&rig, THIRD);
-    talk(&rig, ALL, 4 * TALK_MS);
+    talk(&rig, ALL, 4 * (uint64_t)TALK_MS);
     paxos_rig_persisted(&rig);
     promise(&rig, SECOND);
     assert_int_equal(voters_of(&rig), 7);
@@ -239,6 +250,25 @@ static void a_refused_or_delayed_request_never_acts(void **state)
     message.ballot = rig.view.promised;
     paxos_rig_receive(&rig, &message);
     assert_int_equal(rig.view.role, PAXOS_PREPARING);
+    paxos_rig_fini(&rig);
+}
+
+static void only_the_present_leader_gives_a_verdict(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_make(&rig, "vvv");
+    paxos_rig_follow(&rig, paxos_rig_ballot(FIRST_ROUND + 1, 1), 0);
+    assert_int_equal(request(&rig, 1, PAXOS_CHANGE_REMOVE, 2), PAXOS_VERDICT_NONE);
+    struct paxos_message reply = paxos_rig_message(PAXOS_CHANGE_REPLY, 1, &rig);
+    reply.change = paxos_rig_sent_now(&rig, PAXOS_CHANGE, 1)->change;
+    reply.change.verdict = PAXOS_VERDICT_DOWN;
+    reply.ballot = paxos_rig_ballot(FIRST_ROUND, 1);
+    paxos_rig_receive(&rig, &reply);
+    assert_int_equal(rig.effects.answer.id, 0);
+    reply.ballot = rig.view.promised;
+    paxos_rig_receive(&rig, &reply);
+    assert_int_equal(rig.effects.answer.verdict, PAXOS_VERDICT_DOWN);
     paxos_rig_fini(&rig);
 }
 
@@ -277,6 +307,7 @@ int main(void)
         cmocka_unit_test(an_applicant_replaces_only_a_silent_member_and_not_its_vote),
         cmocka_unit_test(a_learner_is_promoted_once_it_has_caught_up),
         cmocka_unit_test(a_refused_or_delayed_request_never_acts),
+        cmocka_unit_test(only_the_present_leader_gives_a_verdict),
         cmocka_unit_test(a_learner_with_another_log_does_not_stop_the_leader),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

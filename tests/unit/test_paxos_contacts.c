@@ -128,7 +128,7 @@ static void a_later_config_gives_contacts_while_its_holder_is_heard(void **state
         paxos_rig_prepare(&rig, paxos_rig_ballot(LATER + 1, 3));
     paxos_rig_receive(&rig, &message);
     assert_non_null(paxos_rig_sent_after_sync(&rig, PAXOS_PROMISE, 3));
-    paxos_rig_wait(&rig, SILENT_MS + 2 * rig.settings.resend_ms);
+    paxos_rig_wait(&rig, SILENT_MS + 2 * (uint64_t)rig.settings.resend_ms);
     assert_int_equal(rig.view.members, 7);
     assert_int_equal(paxos_route_of(rig.core, 3).name, 0);
     paxos_rig_fini(&rig);

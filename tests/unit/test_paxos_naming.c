@@ -272,7 +272,8 @@ static void a_replaced_directory_cannot_spread_its_appointment(void **state)
     paxos_rig_make(&rig); // ... but not after the switch
     paxos_rig_step(&rig,
                    &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = true});
-    paxos_rig_must_ignore(&rig, &message);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.effects.halt, PAXOS_HALT_NONE);
     paxos_rig_fini(&rig);
 }
 

@@ -143,7 +143,7 @@ static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
     start_stale(&rig, "vl");
     paxos_rig_wait(&rig, SILENT_MS - 1);
     assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
-    paxos_rig_wait(&rig, 2 * rig.settings.resend_ms);
+    paxos_rig_wait(&rig, 2 * (uint64_t)rig.settings.resend_ms);
     const struct paxos_config *config = paxos_config_of(rig.core);
     assert_int_equal(config->is_guest, 0);
     assert_true(paxos_config_fits(&rig.settings, config));
@@ -155,12 +155,12 @@ static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
 
     start_stale(&rig, "vl");
     assert_int_equal(hear(&rig, settled(&rig, LATER, "vvv", NEXT + 2)), 0);
-    paxos_rig_wait(&rig, 3 * SILENT_MS);
+    paxos_rig_wait(&rig, 3 * (uint64_t)SILENT_MS);
     assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
     paxos_rig_fini(&rig);
 
     start_stale(&rig, "vv");
-    paxos_rig_wait(&rig, 3 * SILENT_MS);
+    paxos_rig_wait(&rig, 3 * (uint64_t)SILENT_MS);
     assert_int_equal(paxos_config_of(rig.core)->is_guest, 1);
     paxos_rig_fini(&rig);
 }

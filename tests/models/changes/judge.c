@@ -142,22 +142,26 @@ bool judge_can_spare(uint32_t node)
     return can_spare;
 }
 
-/* Each node calls its contacts, and they answer. */
+/* The node calls its contacts, and they answer. */
+static void call_contacts(uint32_t from)
+{
+    uint32_t contacts = node_contacts(from) & ~(1u << from);
+    for (uint32_t to = 1; to < world.directory_count; to++) {
+        if (mask_has(contacts, to) && world_delivers(from) && world_delivers(to)) {
+            node_send_roster(from, to);
+            node_send_roster(to, from);
+        }
+    }
+}
+
 static void exchange_rosters(void)
 {
     for (uint32_t node = 1; node < world.directory_count; node++) {
         node_forget_hearsay(node);
     }
     for (uint32_t pass = 0; pass < RECOVERY_ROUNDS; pass++) {
-        for (uint32_t from = 1; from < world.directory_count; from++) {
-            uint32_t contacts = node_contacts(from) & ~(1u << from);
-            for (uint32_t to = 1; to < world.directory_count; to++) {
-                if (mask_has(contacts, to) && world_delivers(from) &&
-                    world_delivers(to)) {
-                    node_send_roster(from, to);
-                    node_send_roster(to, from);
-                }
-            }
+        for (uint32_t node = 1; node < world.directory_count; node++) {
+            call_contacts(node);
         }
     }
 }

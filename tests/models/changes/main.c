@@ -138,6 +138,15 @@ static void add_directory(void)
     world_say("d%u is a guest at seat %u", node, own->seat);
 }
 
+static void send_rosters(uint32_t node)
+{
+    for (uint32_t to = 1; to < world.directory_count; to++) {
+        if (to != node && world_delivers(to)) {
+            node_send_roster(node, to);
+        }
+    }
+}
+
 static void maybe_die(uint32_t node)
 {
     if (judge_can_spare(node)) {
@@ -198,11 +207,7 @@ static void step_any(enum step step, uint32_t node, uint32_t other)
     } else if (step == STEP_MEMBERS && is_pair && !directory_at(other)->is_apart) {
         node_learn(node, other, &directory_at(other)->config);
     } else if (step == STEP_ROSTER) {
-        for (uint32_t to = 1; to < world.directory_count; to++) {
-            if (to != node && world_delivers(to)) {
-                node_send_roster(node, to);
-            }
-        }
+        send_rosters(node);
     } else if (step == STEP_SILENCE) {
         node_forget_hearsay(node);
         node_maybe_go_alone(node);
@@ -229,7 +234,7 @@ static void take_step(enum step step)
     } else if (step == STEP_DIE && ballot != NULL && world_draw(2) == 0) {
         if (ballot->has_log) { // its SYNC record is durable, and some nodes hear of it
             ballot_deliver_log(ballot, ballot->proposer);
-            step_any(STEP_ROSTER, ballot->proposer, 0);
+            send_rosters(ballot->proposer);
         }
         maybe_die(ballot->proposer);
     } else if (step < STEP_APPOINT) {
