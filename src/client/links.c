@@ -356,32 +356,40 @@ bool links_send_operation(struct link *link, uint32_t operation, uint64_t id)
     return is_sent;
 }
 
+/* Until when a link that is not usable yet has precedence over the later ones; 0: it has none. */
+static uint64_t
+reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_ms)
+{
+    const struct link *link = &links->items[index];
+    if (link->address[0] == '\0') {
+        uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
+        return since_ms != 0 ? since_ms + earlier(failover_ms, URL_HEAD_START_MS) : 0;
+    }
+    if (link->state == LINK_CLOSED) {
+        return 0;
+    }
+    bool has_learned = links->count > links->given_count;
+    return link->since_ms +
+           (has_learned ? earlier(failover_ms, HEAD_START_MS) : failover_ms);
+}
+
 bool links_choose(struct links *links,
                   uint64_t failover_ms,
                   uint64_t now_ms,
                   uint32_t *out_index,
                   uint64_t *out_again_ms)
 {
-    uint64_t reserved_ms = 0; // until then, an earlier link has precedence
+    bool is_parallel = links->count > links->given_count;
+    bool is_reserved = false; // an earlier link has precedence
     *out_again_ms = look_up(links, now_ms);
-    for (uint32_t i = 0; i < links->count; i++) {
+    for (uint32_t i = 0; i < links->count && (is_parallel || !is_reserved); i++) {
         uint32_t index = (links->preferred + i) % links->count;
-        struct link *link = &links->items[index];
+        const struct link *link = &links->items[index];
         if (links_is_learned(links, index) && is_former(links, index)) {
             continue;
         }
-        if (link->address[0] == '\0') {
-            uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
-            uint64_t skip_ms = since_ms + earlier(failover_ms, URL_HEAD_START_MS);
-            if (since_ms != 0 && now_ms < skip_ms) {
-                *out_again_ms = earlier(*out_again_ms, skip_ms);
-                return false;
-            }
-            continue;
-        }
         links_maybe_connect(links, index, now_ms);
-        if (is_usable(links, index) && now_ms < reserved_ms) {
-            *out_again_ms = earlier(*out_again_ms, reserved_ms);
+        if (is_usable(links, index) && is_reserved) {
             return false;
         }
         if (is_usable(links, index)) {
@@ -389,15 +397,12 @@ bool links_choose(struct links *links,
             *out_index = index;
             return true;
         }
-        uint64_t until_ms = link->since_ms + failover_ms;
-        if (link->state == LINK_CLOSED) {
-            *out_again_ms = earlier(*out_again_ms, link->due_ms);
-        } else if (links->count > links->given_count) {
-            until_ms = link->since_ms + earlier(failover_ms, HEAD_START_MS);
-            reserved_ms = until_ms > reserved_ms ? until_ms : reserved_ms;
-        } else if (now_ms < until_ms) {
+        uint64_t until_ms = reserved_until_ms(links, index, failover_ms);
+        if (now_ms < until_ms) {
+            is_reserved = true;
             *out_again_ms = earlier(*out_again_ms, until_ms);
-            return false;
+        } else if (link->state == LINK_CLOSED && link->address[0] != '\0') {
+            *out_again_ms = earlier(*out_again_ms, link->due_ms);
         }
     }
     return false;
