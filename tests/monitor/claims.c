@@ -470,7 +470,8 @@ void spec_claims_judge_sent(struct monitor *monitor)
         bool begins_round =
             sent.message->type == PAXOS_HEARTBEAT && paxos_is_urgent(sent.message);
         sent.is_before =
-            sent.is_before && (!begins_round || monitor->view.role == PAXOS_LEADER);
+            sent.is_before && (!begins_round || spec_members_names(monitor) ||
+                               spec_roster_may_change(monitor));
         monitor->tally.sent[sent.message->type]++;
         judge_one(monitor, &sent);
     }

@@ -45,6 +45,17 @@ see(struct monitor *monitor, uint32_t seat, const struct paxos_watermark *shown)
  * ---- Hello: the gate
  */
 
+/* A Hello that a stranger relays may be dropped. */
+static bool answers_hello(const struct monitor *monitor)
+{
+    const struct paxos_effects *effects = monitor->step->effects;
+    bool answers = false;
+    for (uint32_t i = 0; i < effects->now_count; i++) {
+        answers = answers || effects->messages_now[i].type == PAXOS_HELLO_REPLY;
+    }
+    return answers;
+}
+
 static bool receive_hello(struct monitor *monitor, const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
@@ -54,6 +65,7 @@ static bool receive_hello(struct monitor *monitor, const struct paxos_message *m
     monitor->identity.asker = (struct paxos_watermark){0};
     // Until the Config is on disk it is not certain who is a member.
     if (monitor->disk.is_formed && is_ours &&
+        (hello->relayed == 0 || answers_hello(monitor)) &&
         is_of_seat(monitor, hello->author, hello->incarnation)) {
         const struct paxos_watermark shown = {.boot = hello->boot,
                                               .block = hello->block,

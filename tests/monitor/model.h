@@ -333,7 +333,7 @@ const struct paxos_config *spec_contact_after(const struct monitor *monitor,
 /* Does a settled leader take a ballot in this step, perhaps for a change (Z4)? */
 bool spec_roster_may_change(const struct monitor *monitor);
 bool spec_roster_goes_alone(const struct monitor *monitor);
-/* Has a quorum of the best log's Config promised, with the first `count` promises? NULL: own log. */
+/* Are the first `count` promises a quorum of the best log's Config? NULL: own log. */
 bool spec_roster_has_quorum(const struct monitor *monitor,
                             const struct paxos_promise *best,
                             uint32_t count);

@@ -190,10 +190,10 @@ static void judge_synced(struct monitor *monitor)
 {
     const struct paxos_config *sent = &monitor->following.config;
     const struct paxos_config *after = monitor->step->config;
-    EXPECT(
-        monitor, RULE_Z1, is_same(after, sent->generation > 0 ? sent : &monitor->config),
-        "accepts a log with a Config of generation %u; its leader sent %u, or other members",
-        after->generation, sent->generation);
+    EXPECT(monitor, RULE_Z1,
+           is_same(after, sent->generation > 0 ? sent : &monitor->config),
+           "accepts a log with generation %u; its leader sent %u, or other members",
+           after->generation, sent->generation);
 }
 
 /* ---- the Configs of others ---- */

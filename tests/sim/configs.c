@@ -145,10 +145,9 @@ void configs_note_accepted(struct world *world,
         (config->generation == 0 ||
          (config->generation == 1 && configs_differences(config, &fact->config) == 0));
     if (!is_first && !is_same(config, &fact->config)) {
-        report_fail(
-            world, "Z1", NULL, 0, fact->ballot,
-            "seat %u has accepted it with generation %u; its leader has %u, or other members",
-            seat, config->generation, fact->config.generation);
+        report_fail(world, "Z1", NULL, 0, fact->ballot,
+                    "seat %u accepts it with generation %u, not %u, or other members",
+                    seat, config->generation, fact->config.generation);
     }
     fact->holders |= 1u << seat;
     fact->is_settled = configs_is_quorum(&fact->config, fact->holders);

@@ -1,6 +1,6 @@
 /*
- * members.c - an operator adds, removes, promotes, demotes, moves and replaces nodes, with the usual
- * slips, while machines crash and the network splits. Faults prefer the moments of a change.
+ * members.c - an operator adds, removes, promotes, demotes, moves and replaces nodes, with the
+ * usual slips, while machines crash and the network splits. Faults prefer the moments of a change.
  */
 #include "sim/members.h"
 

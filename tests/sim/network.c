@@ -112,6 +112,16 @@ const char *network_type_name(uint32_t type)
     return type < FRAME_FORWARD ? paxos_message_name(type) : names[type - FRAME_FORWARD];
 }
 
+const struct address_book *network_book(const struct world *world)
+{
+    static struct address_book book;
+    book = (struct address_book){0};
+    for (uint32_t seat = 0; seat < world->swarm.node_count; seat++) {
+        address_book_list(&book, seat, report_name(seat), report_name(seat));
+    }
+    return &book;
+}
+
 void network_trace_troubles(const struct world *world)
 {
     static const char *const words[TROUBLE_KINDS] = {"", "lost", "doubled", "late"};

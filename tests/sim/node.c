@@ -92,14 +92,10 @@ static void make_settings(struct world *world,
 {
     const struct swarm *swarm = &world->swarm;
     struct random *random = &node->identity_random;
-    static struct address_book book; // replica_new() copies it
-    book = (struct address_book){0};
-    for (uint32_t seat = 0; seat < swarm->node_count; seat++) {
-        address_book_list(&book, seat, report_name(seat), report_name(seat));
-    }
+
     *settings = (struct replica_settings){
         .core = swarm->core,
-        .book = &book,
+        .book = network_book(world),
         .requests_waiting_max = swarm->requests_waiting_max,
         .request_bytes_waiting_max = 1024 * 1024,
         .batch_commands_max = swarm->batch_commands_max,

@@ -413,6 +413,8 @@ bool node_is_leading(const struct node *node);
 void network_reset(struct world *world);
 void network_fini(struct network *network);
 const char *network_type_name(uint32_t type); // of frames
+/* For replica_settings: all founders. Valid until the next call. */
+const struct address_book *network_book(const struct world *world);
 void network_trace_troubles(const struct world *world);
 /* A replica's callbacks. */
 void network_send(void *context, uint32_t to, struct cs_buffer *frame);

@@ -1,10 +1,13 @@
 #!/usr/bin/env bash
 # 80_trace.sh: three real processes write their steps down (CONSENS_TRACE) while clients work and
-# the leader is killed and started again; the monitor (tests/monitor) then judges every step of them.
+# the leader is killed and started again. A fourth joins and is removed. The monitor (tests/monitor)
+# then judges every step of them.
 . "$(dirname "$0")/lib.sh"
 monitor=${MONITOR:-$PWD/build/release/monitor}
 
-free_ports 3
+free_ports 4
+joiner=${ports[3]}
+ports=("${ports[@]:0:3}")
 for i in 0 1 2; do
     start "$i" CONSENS_TRACE="$work/steps-$i"
 done
@@ -31,6 +34,14 @@ start "$leader" CONSENS_TRACE="$work/steps-$leader"
 until_true 10 all_ready
 is "the killed node is back" 0 $?
 read_all after
+(cd "$work" && CONSENS_TRACE="$work/steps-3" exec "$consens" server --node n3 \
+    --http "127.0.0.1:$joiner" --join="$(url 0)" >>"$work/node-3.log" 2>&1) &
+pids[3]=$!
+is_promoted() { [ "$(code -XPOST "$(url 0)/-/members/n3/promote")" = 200 ]; }
+until_true 10 is_promoted
+is "a fourth node gets a vote" 0 $?
+is "it is removed" 200 "$(code -XDELETE "$(url 0)/-/members/n3")"
+until_true 10 grep -q event=stopped "$work/node-3.log" && wait "${pids[3]}" && pids[3]=
 wait "$load"
 for i in 0 1 2; do
     kill -TERM "${pids[$i]}"
@@ -38,13 +49,13 @@ for i in 0 1 2; do
     pids[i]=
 done
 
-verdict=$("$monitor" "$work"/steps-0 "$work"/steps-1 "$work"/steps-2 2>&1)
+verdict=$("$monitor" "$work"/steps-[0-3] 2>&1)
 echo "$verdict"
-is "no step diverges from the rules" "3 passed, 0 failed" "$(tail -n 1 <<<"$verdict")"
+is "no step diverges from the rules" "4 passed, 0 failed" "$(tail -n 1 <<<"$verdict")"
 like "the killed node had two lives" "steps-$leader: [0-9]+ steps in 2 lives" "$verdict"
 for what in 'step +TICK' 'step +PERSISTED' 'step +PROPOSE' 'step +READ' 'message +PREPARE' \
     'message +PROMISE' 'message +ACCEPT_SYNC' 'message +ACCEPT' 'message +ACCEPTED' 'message +READ' \
     'rule +A3' 'rule +A5' 'rule +A6' 'rule +P1' 'rule +P2' 'rule +D1' 'rule +R1' 'rule +E4' \
-    'rule +G2' 'rule +I11'; do
+    'rule +G2' 'rule +I11' 'rule +Z1' 'rule +Z3' 'rule +Z4' 'rule +Z7' 'rule +Z11'; do
     like "judged: $what" "$what +[1-9][0-9]*( |\$)" "$verdict"
 done

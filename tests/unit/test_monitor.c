@@ -66,6 +66,7 @@ static void watch(void *context, const struct paxos_event *event)
         .effects = &told.effects,
         .view = &told.view,
         .config = &told.config,
+        .latest = &told.config,
         .entries = told.entries,
         .proposed = told.effects.proposed_slot != 0 ? &told.proposed : NULL,
     };

@@ -248,7 +248,7 @@ static void falsified_view_is_found(void **state)
     (void)live(NO_LIMIT);
     long config = (long)sizeof(struct paxos_config);
     long view = (long)sizeof(struct paxos_view);
-    damage(-config - view + (long)offsetof(struct paxos_view, length));
+    damage(-2 * config - view + (long)offsetof(struct paxos_view, length));
     struct monitor *monitor = monitor_new();
     struct replay_result result;
     replay_file(path, monitor, &result);
