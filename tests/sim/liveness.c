@@ -398,7 +398,9 @@ void liveness_judge(struct world *world)
                     (unsigned long long)(world->liveness.bound_us / SECOND));
     }
     for (uint32_t i = 0; i < world->swarm.node_count; i++) {
-        bool is_due = (world->liveness.core_mask >> i & 1) && can_reach(world, i, leader);
+        bool is_due = (world->liveness.core_mask >> i & 1) &&
+                      can_reach(world, i, leader) &&
+                      world->now_us >= world->liveness.due_us[i];
         if (is_due && !world->liveness.probe_done[i] && !is_excused(world, i)) {
             report_fail(world, "L1", &world->nodes[i], 0, NO_BALLOT,
                         "no fresh write succeeds here after %llu s without faults",
@@ -430,6 +432,12 @@ void liveness_trace(struct world *world,
     bool is_end = trace->kind == PAXOS_TRACE_STEP_DOWN && node == world->liveness.leader;
     if (trace->kind == PAXOS_TRACE_NAMED || may_change_members(world, node, trace)) {
         world->liveness.naming = trace->ballot; // a guest that is reached late (M2)
+    }
+    for (uint32_t i = 0; i < world->swarm.node_count; i++) {
+        if (trace->kind == PAXOS_TRACE_HANDOVER && !can_reach(world, i, node)) {
+            world->liveness.due_us[i] =
+                world->now_us + SETTLED_US * world->swarm.slowness;
+        }
     }
     bool is_change = trace->kind == PAXOS_TRACE_TAKE_OVER || is_end;
     if (world->liveness.is_judged && !may_change(world) &&

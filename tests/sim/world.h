@@ -309,8 +309,10 @@ struct liveness {
     bool probe_done[NODES_MAX];
     bool probe_answered[NODES_MAX]; // well or not
     bool must_join[NODES_MAX];      // lost its disk and is heard by the core: a guest
-    uint32_t probe[NODES_MAX];      // operation
-    uint32_t leader_changes;        // after it settled
+    uint64_t
+        due_us[NODES_MAX]; // a leader that it cannot reach has handed over: it needs time
+    uint32_t probe[NODES_MAX]; // operation
+    uint32_t leader_changes;   // after it settled
 };
 
 struct atlas {
