@@ -39,7 +39,10 @@ bool atlas_explains_halt(const struct world *world,
         return halt == PAXOS_HALT_AMNESIA ||
                (halt == PAXOS_HALT_WIPED && !has_config(&node->shadow.durable.config));
     case LOSS_REPLACED:
-        return halt == PAXOS_HALT_REPLACED;
+        // After the switch the members' Config is that of other founders (Z8).
+        return halt == PAXOS_HALT_REPLACED ||
+               (halt == PAXOS_HALT_AMNESIA &&
+                node->shadow.durable.config.generation == 0);
     case LOSS_DOUBTED:
     case LOSS_REFUSED:
     case LOSS_NONE:

@@ -92,7 +92,6 @@ static void make_settings(struct world *world,
 {
     const struct swarm *swarm = &world->swarm;
     struct random *random = &node->identity_random;
-
     *settings = (struct replica_settings){
         .core = swarm->core,
         .book = network_book(world),

@@ -60,14 +60,22 @@ static struct paxos_digest chain_found(const struct world *world,
     return slot <= before->length ? shadow_chain(before, slot) : (struct paxos_digest){0};
 }
 
+static void take_holes(struct node *node)
+{
+    size_t fault_count = 0;
+    const struct wal_fault *faults = wal_faults(node->log.wal, &fault_count);
+    for (size_t i = 0; i < fault_count; i++) {
+        holes_mark(&node->holes, faults[i].first, faults[i].last, HOLE_ROTTEN);
+    }
+    node->has_rotted = true; // what is missing it tells at each start
+}
+
 /* Part of its disk is of another time: what the start found there is what it holds now. */
 static void
 take_found(struct world *world, struct node *node, const struct paxos_recovered *core)
 {
     struct shadow *shadow = &node->shadow;
     struct shadow_log *log = &shadow->durable;
-    size_t fault_count = 0;
-    const struct wal_fault *faults = wal_faults(node->log.wal, &fault_count);
     shadow_log_cut(log, 0);
     for (cs_slot slot = 1; slot <= core->length; slot++) {
         shadow_log_push(log, chain_found(world, node, core, slot));
@@ -79,10 +87,7 @@ take_found(struct world *world, struct node *node, const struct paxos_recovered 
     shadow->durable_token = core->token;
     shadow_crash(shadow);
     node->remembered = memory_of(&core->config, core->watermarks);
-    for (size_t i = 0; i < fault_count; i++) {
-        holes_mark(&node->holes, faults[i].first, faults[i].last, HOLE_ROTTEN);
-    }
-    node->has_rotted = true; // what is missing it tells at each start
+    take_holes(node);
 }
 
 /* Is something missing that was durable? Then it must be in doubt, or others remember it. */
@@ -99,6 +104,12 @@ judge_patched(struct world *world, struct node *node, const struct wal_recovery 
     if (!is_doubted && is_whole) {
         TRACE(world, node, "nothing is missing");
         node->loss = LOSS_NONE;
+        // An old superblock may need a file that was being removed when the power failed (W8).
+        size_t damage_count = 0;
+        (void)wal_damages(node->log.wal, &damage_count);
+        if (damage_count > 0 && recovery->base.slot < node->beginning.base.slot) {
+            take_holes(node);
+        }
         return;
     }
     if (!is_doubted && node->loss == LOSS_DOUBTED) {
