@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/entropy.h"
+#include "node/book_store.h"
 #include "node/boot.h"
 #include "node/restore.h"
 #include "node/state_file.h"
@@ -184,6 +185,24 @@ static int write_cluster(const struct refound *refound,
 
 /* ---- the steps ---- */
 
+/* The new Config gives the node the name of its settings, so a mistake would rename it. */
+static bool is_own_directory(const struct refound *refound, struct error *out_error)
+{
+    const struct settings *settings = refound->settings;
+    struct book_store store = {0};
+    struct address_book book;
+    book_store_load(&store, &refound->files, &book);
+    book_store_fini(&store);
+    const char *name = book.cards[book.own_seat].name;
+    const char *given = settings->nodes[settings->node_index].name;
+    return name[0] == '\0' || strcmp(name, given) == 0 ||
+           error_set(
+               out_error,
+               "the data directory %s belongs to %s, not to %s. Nothing was changed. "
+               "Pass the options with which that node was started",
+               settings->data_directory, name, given);
+}
+
 int refound_open(struct refound *out_refound,
                  const struct settings *settings,
                  struct survivor *out_survivor,
@@ -198,6 +217,9 @@ int refound_open(struct refound *out_refound,
     files_close_directory(files);
     if (refused != 0 || files_open_directory(files, directory, out_error->text,
                                              sizeof out_error->text) != 0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    if (!is_own_directory(out_refound, out_error)) {
         return ENGINE_EXIT_DIRECTORY;
     }
     bool is_resumed = false;

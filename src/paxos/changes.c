@@ -123,7 +123,7 @@ static void promote(struct paxos_core *core, uint32_t seat)
 
 /*
  * True if the index is vacant and the name is new, or if its member has this name and is silent.
- * Only --join asks for a vacant one: otherwise a stale directory would undo its own removal.
+ * Only an empty directory with --join gets a vacant one: a stale one would undo its own removal.
  */
 static bool
 is_available(const struct paxos_core *core, uint32_t seat, uint64_t name, bool joins)
@@ -150,8 +150,8 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
     const struct paxos_roster *roster = &message->roster;
     uint32_t seat = message->from;
     struct paxos_id who = message->from_incarnation;
-    if (core->role != PAXOS_LEADER ||
-        !is_available(core, seat, roster->name, roster->joins != 0) ||
+    bool may_join = roster->joins != 0 && id_is_none(roster->config.cluster_id);
+    if (core->role != PAXOS_LEADER || !is_available(core, seat, roster->name, may_join) ||
         config_lists(&core->config, seat, who)) {
         return;
     }
@@ -168,6 +168,7 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
         .since_ms = is_new ? core->now_ms : applicant->since_ms,
         .until_ms = core->now_ms + ANSWER_FRESH_MS,
         .joins = roster->joins != 0,
+        .may_join = may_join,
         .is_replica = roster->is_replica != 0 || mask_has(core->config.replicas, seat),
     };
     core->seat_count = seat < core->seat_count ? core->seat_count : seat + 1;
@@ -181,7 +182,7 @@ static bool maybe_admit(struct paxos_core *core, uint32_t seat)
     if (core->now_ms >= applicant->until_ms) {
         return false;
     }
-    if (!is_available(core, seat, applicant->name, applicant->joins)) {
+    if (!is_available(core, seat, applicant->name, applicant->may_join)) {
         applicant->until_ms = 0; // the member is back, and gets its messages again
         return false;
     }

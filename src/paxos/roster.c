@@ -190,7 +190,8 @@ static void hear_as_learner(struct paxos_core *core, const struct paxos_message 
     if (config->generation < core->config.generation && was_admitted) {
         return; // a delayed message
     }
-    if (!has_name && (was_admitted || !core->settings.joins)) {
+    // Only an empty directory joins: a --join that was left in must not undo a removal.
+    if (!has_name && (core->config.member_count > 0 || !core->settings.joins)) {
         core_halt(core, PAXOS_HALT_REMOVED, message->from);
     } else if (seat != own && seat != NO_SEAT) {
         core_halt(core, PAXOS_HALT_RESEATED, seat);

@@ -114,7 +114,8 @@ struct applicant { // a directory that asks the leader for a member index (Z6)
     uint64_t name;
     uint64_t since_ms;
     uint64_t until_ms; // it has stopped asking by then
-    bool joins;
+    bool joins;        // it is called at the address that it states (Z9)
+    bool may_join;     // it may take a vacant index
     bool is_replica;
 };
 

@@ -266,6 +266,11 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 
 bool advice_add(const struct replica *replica, struct error *out)
 {
+    // Members with a leader have replied to this learner, so the cluster needs no recovery.
+    uint32_t obstacle = paxos_standing_of(replica_core(replica)).obstacle;
+    if (obstacle != PAXOS_OBSTACLE_NONE && obstacle != PAXOS_OBSTACLE_NO_LEADER) {
+        return false;
+    }
     const struct survey survey = take_survey(replica);
     bool is_forming = survey.is_begun || (replica_view(replica)->role == PAXOS_FORMING &&
                                           !survey.is_learner);

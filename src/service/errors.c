@@ -53,7 +53,8 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
 static const char *const OBSTACLES[] = {
     [PAXOS_OBSTACLE_NO_LEADER] = "the cluster has no leader that could admit it",
     [PAXOS_OBSTACLE_FULL] = "the cluster has the largest number of members. Remove one",
-    [PAXOS_OBSTACLE_NAME] = "a running member has its name. Stop that, or choose another",
+    [PAXOS_OBSTACLE_NAME] = "a running member has its name. If that member has replaced "
+                            "this node, stop this one",
     [PAXOS_OBSTACLE_UNREACHED] = "the leader has not reached its peer address yet",
 };
 

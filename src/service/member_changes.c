@@ -182,8 +182,14 @@ void member_changes_add(struct member_changes *changes,
         finish_unknown_name(changes, waiter);
         return;
     }
-    waiter->target = seats_find(changes->replica, name);
-    buffer_append(&waiter->key, name.data, name.bytes);
+    // A node that was started with PORT is named after its numeric address.
+    size_t skipped = 0;
+    if (view_begins_with(name, view_of_text("localhost:"))) {
+        skipped = strlen("localhost");
+        buffer_append(&waiter->key, "127.0.0.1", strlen("127.0.0.1"));
+    }
+    buffer_append(&waiter->key, name.data + skipped, name.bytes - skipped);
+    waiter->target = seats_find(changes->replica, view_of_buffer(&waiter->key));
     buffer_append(&waiter->key, "", 1);
     waiter_list_push(&changes->waiting, waiter);
 }

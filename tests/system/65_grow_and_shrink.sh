@@ -77,4 +77,4 @@ for node in "$leader" 5 6 7; do
 done
 finish_step '3 -> 1, the leader first' "$last" 1
 like 'the last voter stays' 'only voter' \
-    "$("$consens" member rm "$(name "$last")" --endpoints "$(endpoint "$last")" 2>&1)"
+    "$("$consens" member rm "localhost:${ports[last]}" --endpoints "$(endpoint "$last")" 2>&1)"

@@ -169,6 +169,11 @@ static void an_applicant_is_admitted_once_it_is_reached(void **state)
     stray.roster.joins = 0; // a stale directory would undo its own removal
     paxos_rig_receive(&rig, &stray);
     assert_null(paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 3));
+    stray.roster.joins = 1; // also with --join
+    stray.roster.config = changed_config("vvvv", GENERATION - 1);
+    stray.roster.config.is_guest = 1;
+    paxos_rig_receive(&rig, &stray);
+    assert_null(paxos_rig_sent_after_sync(&rig, PAXOS_MEMBERS, 3));
     apply(&rig, 3, false);
     assert_true(paxos_route_of(rig.core, 3).is_applicant);
     talk(&rig, ALL, 2 * (uint64_t)SILENT_MS);

@@ -136,6 +136,19 @@ static void an_empty_directory_takes_only_a_settled_admission(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void a_stale_directory_cannot_undo_its_removal(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_init(&rig, "vvv");
+    rig.recovered.config.is_guest = 1;
+    rig.settings.incarnation = guest_id(0);
+    rig.settings.joins = true;
+    paxos_rig_start(&rig);
+    assert_int_equal(hear(&rig, settled(&rig, LATER, "-vv", NEXT)), PAXOS_HALT_REMOVED);
+    paxos_rig_fini(&rig);
+}
+
 static void a_stale_only_voter_goes_on_alone_unless_it_is_called(void **state)
 {
     (void)state;
@@ -224,6 +237,7 @@ int main(void)
         cmocka_unit_test(a_stranger_is_told_the_durable_config_after_the_switch),
         cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
+        cmocka_unit_test(a_stale_directory_cannot_undo_its_removal),
         cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
         cmocka_unit_test(a_copy_of_a_single_founder_joins_only_that_founders_cluster),
