@@ -63,9 +63,27 @@ static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
     }
 }
 
+/* True if this node knows one of the listed members, or if they know its present address. */
+static bool is_in_touch(const struct seating_sources *sources,
+                        const struct address_book *listed)
+{
+    const struct card own = seating_own_card(sources->settings);
+    const struct address_book *stored = &sources->stored;
+    bool is_known = stored->cards[stored->own_seat].name[0] == '\0'; // it cannot tell
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct card *member = &listed->cards[seat];
+        if (strcmp(member->name, own.name) == 0) {
+            is_known = is_known || strcmp(member->peer, own.peer) == 0;
+        } else if (member->name[0] != '\0') {
+            is_known = is_known || strcmp(member->name, stored->cards[seat].name) == 0;
+        }
+    }
+    return is_known;
+}
+
 /*
- * A member starts even if the URL is dead. After a change of members it even starts if the URL
- * leads to another cluster: the address of a former member may have been used again.
+ * A member starts even if the URL is dead, but not if it leads to another cluster. That may be the
+ * recovery of this one (Z10), and a majority of old directories would serve beside it.
  */
 static enum engine_exit ask_as_member(struct seating_sources *sources,
                                       struct error *out_error)
@@ -78,20 +96,27 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
         (listing.cluster_id.high == 0 && listing.cluster_id.low == 0)) {
         return ENGINE_EXIT_OK;
     }
-    if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) ==
+    if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=
         0) {
-        sources->told = listing.book;
-        return ENGINE_EXIT_OK;
-    }
-    (void)error_set(out_error,
-                    "the data directory %s belongs to another cluster than %s. Only an "
-                    "empty directory can join: move it aside, or choose another with "
-                    "--data. To keep this node in its cluster, omit --join",
-                    settings->data_directory, settings->join_url);
-    if (config->generation == 0) {
+        (void)error_set(
+            out_error,
+            "the data directory %s belongs to another cluster than %s. Only an "
+            "empty directory can join: move it aside, or choose another with "
+            "--data. To keep this node in its cluster, omit --join",
+            settings->data_directory, settings->join_url);
         return ENGINE_EXIT_DAMAGED;
     }
-    log_line(LOG_LEVEL_WARN, "event=join_ignored meaning=\"%s\"", out_error->text);
+    if (!is_in_touch(sources, &listing.book)) {
+        (void)error_set(
+            out_error,
+            "all members that the data directory %s knows have left the cluster "
+            "at %s, and the present ones do not call this address. If this node "
+            "has moved, start it once at its old address. Otherwise move the "
+            "directory aside to join again",
+            settings->data_directory, settings->join_url);
+        return ENGINE_EXIT_DAMAGED;
+    }
+    sources->told = listing.book;
     return ENGINE_EXIT_OK;
 }
 
@@ -177,6 +202,12 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
         error_add(out,
                   "a running member has this name. Choose another name, or stop that "
                   "member to replace it");
+    } else if (obstacle == PAXOS_OBSTACLE_UNREACHED &&
+               !engine->membership.seating.joins) {
+        error_add(out,
+                  "the leader does not reach it at %s. If this address is new, restart "
+                  "the node with --join: a copied directory needs that to move",
+                  own->peer);
     } else if (obstacle == PAXOS_OBSTACLE_UNREACHED) {
         error_add(
             out,

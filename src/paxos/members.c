@@ -149,7 +149,10 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
     struct peer *peer = &core->peers[message->from];
     bool is_guest = members->config.is_guest != 0;
     bool has_past = !id_is_none(members->config.cluster_id);
-    peer->sight = (struct paxos_sight){
+    // A learner that asks may run at another address, beside the member or a dead one (Z9).
+    bool is_there = !core->roster.is_switched || !is_guest ||
+                    members->answers == core->settings.nonce;
+    const struct paxos_sight sight = {
         .is_seen = true,
         .is_guest = is_guest,
         .is_forming = members->config.member_count > 0 && members->config.started == 0,
@@ -159,13 +162,14 @@ void members_receive(struct paxos_core *core, const struct paxos_message *messag
         .incarnation = message->from_incarnation,
         .cluster_id = members->config.cluster_id,
     };
+    peer->sight = is_there ? sight : peer->sight;
     if (has_past && core->config_is_durable) {
         if (!is_of_cluster(core, &members->config)) {
             return;
         }
         learn(core, &members->config, message);
     }
-    core->election.heard_now |= 1u << message->from;
+    core->election.heard_now |= (uint32_t)is_there << message->from;
     core->roster.standing.reached_ms = core->now_ms;
     if (members->answers == core->settings.nonce && is_guest) {
         // The learner was reached at the member's address, as its appointment requires (M2).

@@ -55,7 +55,9 @@ static const char *const OBSTACLES[] = {
     [PAXOS_OBSTACLE_FULL] = "the cluster has the largest number of members. Remove one",
     [PAXOS_OBSTACLE_NAME] = "a running member has its name. If that member has replaced "
                             "this node, stop this one",
-    [PAXOS_OBSTACLE_UNREACHED] = "the leader has not reached its peer address yet",
+    [PAXOS_OBSTACLE_UNREACHED] =
+        "the leader has not reached its peer address yet. If that "
+        "is new, the node needs --join",
 };
 
 static void add_learner(const struct replica *replica, struct error *out)

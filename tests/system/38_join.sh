@@ -42,6 +42,7 @@ expect "with a third, both get a vote; a replica gets none" "3 0 1" 0
 is "the replica reads what was written before" v "$(get_until 3 k)"
 is "no joiner believes that it formed a cluster" "" "$(grep -l formed_anew node-*.log)"
 
+kill_nine 3
 is "the founder is removed" 200 "$(code -XDELETE "$(url 0)/-/members/n0")"
 until_true 10 grep -q event=stopped node-0.log && wait "${pids[0]}"
 is "it exits with 0" 0 $?
@@ -56,6 +57,13 @@ PORT=${ports[1]} serve 1
 serve 2 --node n2 --http "127.0.0.1:${ports[0]}" --join="$(url 2)"
 until_true 20 is_ready 1
 is "a member that moved finds one with a damaged file" updated "$(put_until 1 k w)"
+
+# A directory of a changed cluster must not serve beside the cluster that the URL names.
+named 5 --data elsewhere
+until_true 20 is_ready 5
+try --node n3 --http "127.0.0.1:${ports[3]}" --join="$(url 5)"
+like "a URL of another cluster is refused" "^65 .*another cluster" "$rc $(tr '\n' ' ' <<<"$out")"
+kill_nine 5
 
 # ---- secure ----
 (umask 077 && printf '%064d\n' 1 >secret && printf '%064d\n' 2 >other)

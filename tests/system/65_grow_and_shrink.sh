@@ -58,6 +58,10 @@ finish_step '1 -> 3' 0 3
 run_node 3 --join="$(url 1)"
 run_node 4 --join="$(url 2)"
 finish_step '3 -> 5' 0 5
+mkdir "$work/missed"
+kill -STOP "${pids[4]}"
+cp -a "$work/consens-data-${ports[4]}/." "$work/missed"
+kill -CONT "${pids[4]}"
 remove 4 0
 remove 3 3
 finish_step '5 -> 3' 0 3
@@ -69,6 +73,9 @@ for old in 0 1 2; do
     remove $old $new
     finish_step "node $new replaces node $old" $new 3
 done
+
+like 'a directory that missed all of this is told so' 'have left the cluster' \
+    "$(cd "$work" && PORT=${ports[4]} timeout 10 "$consens" server --data missed --join="$(url 7)" 2>&1)"
 
 leader=$(find_leader)
 for node in "$leader" 5 6 7; do
