@@ -344,7 +344,7 @@ static void judge_lost(struct world *world)
 static bool may_change(struct world *world)
 {
     return is_beyond(world) || world->liveness.is_leader_burdened ||
-           world->liveness.burden == BURDEN_FULL_DISK;
+           world->liveness.has_stalled || world->liveness.burden == BURDEN_FULL_DISK;
 }
 
 /*
@@ -438,6 +438,11 @@ void liveness_trace(struct world *world,
             world->liveness.due_us[i] =
                 world->now_us + SETTLED_US * world->swarm.slowness;
         }
+    }
+    // Each reordered frame restarts a stream, which takes two round trips: a few stall a leader.
+    if (trace->kind == PAXOS_TRACE_HANDOVER && world->liveness.is_judged &&
+        !world->swarm.is_ordered && world->swarm.distance_us > 0) {
+        world->liveness.has_stalled = true;
     }
     bool is_change = trace->kind == PAXOS_TRACE_TAKE_OVER || is_end;
     if (world->liveness.is_judged && !may_change(world) &&

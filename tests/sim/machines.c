@@ -331,6 +331,7 @@ static void maybe_restart(struct machine *machine)
     uint32_t peer = replica_halt_peer(machine->replica);
     TRACE(machine->machines->world, NULL, "%s ends, halt=%s peer=%u",
           machine_label(machine), paxos_halt_name(halt), peer);
+    wal_close(&machine->wal); // only the superblock of a closed log may be changed
     machine_crash(machine, 0);
     if (hooks->halted != NULL && hooks->halted(hooks->context, machine, halt)) {
         return;

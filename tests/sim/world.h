@@ -297,6 +297,7 @@ struct liveness {
     enum burden burden;
     uint32_t burdened;        // seat
     cs_slot burdened_applied; // when the phase began
+    bool has_stalled;         // a leader resigned on long links that reorder frames (E6)
     bool is_leader_burdened;  // when judged
     uint32_t core_mask;
     bool is_borne;              // its disks have all that was chosen
