@@ -1,5 +1,7 @@
 #include "models/small_world.h"
 
+#include "paxos/core.h"
+
 #include "base/check.h"
 
 /* What can happen next in a small world. */
@@ -24,8 +26,8 @@ static void list_guests(const struct small_world *world,
                         uint32_t *count)
 {
     const struct budget *budget = &world->budget;
-    bool may_name =
-        budget->takeovers > 0 && view_of(&world->nodes[at]).role == PAXOS_LEADER;
+    bool may_name = budget->takeovers > 0 &&
+                    changes_is_settled((const void *)world->nodes[at].memory);
     for (uint32_t other = 0; other < NODES && may_name; other++) {
         if (world_is_unnamed(world, other, at)) {
             add(actions, count, ACTION_NAME, at, other);
