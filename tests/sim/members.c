@@ -149,8 +149,16 @@ static void move(struct fleet *fleet, struct machine *machine)
         for (uint32_t i = 0; i < MACHINES_MAX; i++) {
             wiring_edit_settings(&fleet->machines.at[i], machine);
         }
+        fleet->has_moved = true;
         FLEET_SAW(fleet, MOVED);
     }
+}
+
+/* A disk may also be the only one that knows where a member has moved to (Z9). */
+static bool may_lose(struct fleet *fleet, const struct machine *machine)
+{
+    fleet->has_moved = fleet->has_moved && !are_addresses_known(fleet);
+    return !fleet->has_moved && fleet_bears(fleet, machine);
 }
 
 static void lose_disk(struct fleet *fleet, struct machine *machine)
@@ -158,7 +166,7 @@ static void lose_disk(struct fleet *fleet, struct machine *machine)
     struct host *host = fleet_host(fleet, machine);
     uint64_t kind = random_below(&fleet->random, 4);
     bool is_switched = replica_view(machine->replica)->is_switched;
-    if (!fleet_bears(fleet, machine)) {
+    if (!may_lose(fleet, machine)) {
         return;
     }
     if (kind == 0 && is_switched) {
@@ -181,7 +189,7 @@ static void copy(struct fleet *fleet, struct machine *machine)
     struct host *host = fleet_host(fleet, machine);
     bool is_single = fleet->name_count == 1 && !fleet->hosts[1].is_used &&
                      fleet->world->judge.settled.generation == 0;
-    if (!host->has_config || !(is_single || fleet_bears(fleet, machine))) {
+    if (!host->has_config || !(is_single || may_lose(fleet, machine))) {
         return;
     }
     bool is_old = random_permille(&fleet->random, 700) && host->has_image && !is_single;

@@ -24,7 +24,7 @@ struct world;
     X(REFUSED, "refused", "must", "a change that could stop the cluster")                \
     X(MOVED, "moved", "must", "a member, to another address")                            \
     X(ALONE, "alone", "must", "a stale only voter went on")                              \
-    X(CALLED, "called", "rare", "a cluster of one halted")                               \
+    X(CALLED, "called", "may", "a cluster of one halted")                                \
     X(UPGRADED, "upgraded", "must", "after a learner was appointed")                     \
     X(SERVED, "served", "must", "a cluster came through all calm changes")               \
     X(BEYOND, "beyond", "may", "a disk was lost during a change, and with it the quorum")
