@@ -24,7 +24,8 @@ size_t name_distance(const char *left, const char *right);
 const char *name_find_nearest(const char *given, const char *const *names, size_t count);
 
 #define NAME_NOT_OF_NODE                                                                 \
-    "cannot be the name of a node: use 1 to 63 letters, digits, dots, dashes and underscores, not starting with a dot"
+    "cannot be the name of a node: use 1 to 63 letters, digits, dots, dashes "           \
+    "and underscores, not starting with a dot"
 
 /* A node's name is also that of its directory. */
 bool name_is_of_node(const char *name);

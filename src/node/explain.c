@@ -162,8 +162,9 @@ explain_wiped(const struct engine *engine, const char *peer, struct error *out)
     const char *own = own_name(engine);
     (void)error_set(
         out,
-        "the data directory of %s (%s) is empty, but %s belongs to a cluster that exists already. "
-        "Check that the disk is mounted and the path is correct. If the data is lost, or the node is new, "
+        "the data directory of %s (%s) is empty, but %s belongs to a cluster that "
+        "exists already. Check that the disk is mounted and the path is correct. If the "
+        "data is lost, or the node is new, "
         "start %s with JOIN=true (or --join) to copy it from the other nodes. Never put "
         "a backup there. The other nodes continue without %s as long as they have a "
         "quorum. If a majority of the disks are lost, run consens recover on a node "

@@ -194,8 +194,9 @@ enum fetch_outcome join_take_seat(const struct card *own,
         (void)error_set(
             out_error,
             "its cluster cannot change members yet. That needs cluster level %d: all "
-            "members must run release 0.%d.0 or later at the same time. To replace a lost "
-            "member first, list the same nodes as the others, and use --join without a URL",
+            "members must run release 0.%d.0 or later at the same time. To replace a "
+            "lost member first, list the same nodes as the others, and use --join "
+            "without a URL",
             LEVEL_MEMBERS, LEVEL_MEMBERS);
         return FETCH_DOWN; // a new cluster gets there in a moment
     }

@@ -44,13 +44,13 @@ example() {
     is "$1" "$wanted" "$got"
 }
 
-# examples PAGE: what follows `$ ` in its blocks. Other tests start nodes, run make and compile.
+# examples PAGE: what follows `$ ` in its blocks. Other tests start and remove nodes, run make and compile.
 examples() {
     local line command='' expected='' is_inside='' count=0
     while IFS= read -r line; do
         if [[ $line == '```'* || ($is_inside && $line == '$ '*) ]]; then
             case $command in
-            '' | make\ * | cc\ * | ./example\ * | build/consens\ @(dev|server)*) ;;
+            '' | make\ * | cc\ * | ./example\ * | *build/consens\ @(dev|server|member\ rm)*) ;;
             *) example "$command" "${expected%$'\n'}" && count=$((count + 1)) ;;
             esac
             command='' expected=''
@@ -71,7 +71,7 @@ examples include/consens/recipes.md
 program=$(sed -n '/^```python$/,/^```$/{/^```$/q;/^```/!p}' "$root/include/consens/protocol.md")
 is "the example of protocol.md" "$(sed -n 's/.*# \(\[.*\]\)$/\1/p' <<<"$program" | tr -s 0-9 N)" \
     "$(/usr/bin/python3 -c "$(here_and_now "$program")" 2>&1 | tr -s 0-9 N)"
-is "its table of operations" "20 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
+is "its table of operations" "21 requests" "$(/usr/bin/python3 "$here/protocol_examples.py" \
     "$root/include/consens/protocol.md" "tcp://127.0.0.1:$((ports[0] + 20000))" "n$(($(find_leader) + 1))" 2>&1)"
 
 # lacks PAGE WORD...: those that the page does not have between backquotes.

@@ -50,5 +50,5 @@ for _ in 1 2 3 4; do
 done
 is "leadership was handed over nine times" '' "$wrong"
 like "and no write failed" '^answers: \{(200: [0-9]+, )?201: [0-9]+\}$' "$(cat "$work/answers")"
-like "the nodes are listed" "^${names[0]} +(leader|follower) .* - *$" \
+like "the nodes are listed" "^${names[0]} +(leader|follower) .* - +voter$" \
     "$("$consens" member ls --endpoints "tcp://127.0.0.1:$((ports[1] + 20000))")"

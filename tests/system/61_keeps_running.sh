@@ -2,7 +2,10 @@
 # that stands still, a supervisor that asks while a long log is read.
 . "$(dirname "$0")/lib.sh"
 
-free_ports 3
+free_ports 4
+spare=${ports[3]} # for single nodes: the members would stop one that had the first node's port
+unset 'ports[3]'
+first=${ports[0]}
 start_all
 until_true 20 all_ready
 # Had it begun to stop, the second signal would cut that short: exit code 143.
@@ -12,6 +15,7 @@ wait "${pids[0]}"
 is "SIGHUP does not stop a node" 0 $?
 pids[0]=
 is "nor is it said to" 0 "$(grep -c 'event=stopping signal=1$' "$work/node-0.log")"
+ports[0]=$spare
 python3 - "$consens" "$work/terminal" "${ports[0]}" <<'PY'
 import pty, signal, subprocess, sys
 program, data, port = sys.argv[1:]
@@ -79,6 +83,7 @@ wait "${pids[0]}"
 is "nobody ever reads: it stops with code 0" 0 $?
 below "and soon" 8000 $(($(now_ms) - since))
 pids[0]=
+ports[0]=$first
 
 # Whoever opens a file waits while another process has a lease on it: so long the node reads its log.
 python3 - "$work/consens-data-${ports[0]}/log-0000000001" >"$work/leases" <<'PY' &

@@ -89,8 +89,8 @@ acknowledged=$(write 1 last 4)
 old_id=$(field 1 cluster_id)
 for i in 0 1 2; do kill_nine $i; done
 rm -r d/n0 d/n2
-like "and the directory of another node" 'belongs to n1, not to n2' \
-    "$("$consens" recover --force --config c.cfg --node n2 --data d/n1 2>&1)"
+like "and the directory of another node" 'belongs to n1, not to 127' \
+    "$("$consens" recover --force --data d/n1 2>&1)"
 before=$(cd d/n1 && cksum superblock log-*)
 echo mine >d/n1/notes
 

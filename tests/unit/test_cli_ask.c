@@ -201,9 +201,9 @@ struct refusal {
     const char *sentence;         // behind "consens COMMAND: "
 };
 
-#define ONLY_LS                                                                          \
-    "the only subcommand is \"consens member ls\"; the members are fixed when a "        \
-    "cluster is created"
+#define NO_SUBCOMMAND                                                                    \
+    "expected ls, rm NAME, promote NAME or demote NAME. To add a member, start it "      \
+    "with \"consens server --join=URL\""
 #define SEE_HELP(command) "; see \"consens help " command "\"; "
 #define DASH_VALUE        "pass a value that begins with \"-\" with --text or after --"
 #define DASH_KEY          "pass a key that begins with \"-\" after --"
@@ -243,8 +243,8 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
         {{"status", "n1"}, "unexpected argument \"n1\"; it takes only options"},
         {{"leader"}, "the name of a node is missing: consens leader NAME"},
         {{"leader", "n1", "n2"}, "unexpected argument \"n2\"; it takes one name"},
-        {{"member"}, ONLY_LS},
-        {{"member", "add"}, ONLY_LS},
+        {{"member"}, NO_SUBCOMMAND},
+        {{"member", "add"}, NO_SUBCOMMAND},
         {{"put", "k", "-1"}, "unknown option \"-1\"" SEE_HELP("put") DASH_VALUE},
         {{"put", "k", "-12"}, "unknown option \"-12\"" SEE_HELP("put") DASH_VALUE},
         {{"get", "-k"}, "unknown option \"-k\"" SEE_HELP("get") DASH_KEY},

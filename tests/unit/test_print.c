@@ -55,6 +55,7 @@ static void what_is_printed_reads_back_to_the_same_settings(void **state)
     for (uint32_t i = 0; i < first.node_count; i++) {
         first.nodes[i].line = second.nodes[i].line; // the only thing that may differ
     }
+    first.own_written.line = second.own_written.line;
     assert_memory_equal(&first, &second, sizeof first);
 }
 

@@ -197,7 +197,8 @@ static void join_is_true_or_false_and_needs_others(void **state)
                    "JOIN=yes is invalid: expected true, false or a member's URL");
     assert_refused(
         &(struct settings_source){.join = "true"},
-        "JOIN=true, but this node is alone and has no cluster to join; pass a member's address as --join=URL, name the other "
+        "JOIN=true, but this node is alone and has no cluster to join; pass a member's "
+        "address as --join=URL, name the other "
         "nodes in CLUSTER or in the file, or unset JOIN");
 }
 
