@@ -239,8 +239,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "rm removes a member, which then exits. promote gives a member a vote, and demote\n"
       "makes it a replica. They need the right admin, and may be repeated. A change\n"
-      "that could stop the cluster is refused. To add a member, start it with\n"
-      "\"consens server --join=URL\".\n"
+      "that could stop the cluster is refused. To add a member, see\n"
+      "\"consens help server\".\n"
       "\n"
       "Exit codes: 0 done (rm: or NAME is not a member), 1 no such member, 3 refused,\n"
       "4 nothing was changed, 5 the change may still happen.\n",

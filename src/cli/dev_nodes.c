@@ -3,7 +3,9 @@
 #include "cli/dev_nodes.h"
 
 #include "base/check.h"
-#include "cli/cli.h"
+#include "base/level.h"
+#include "cli/commands.h"
+#include "cli/console.h"
 #include "node/server.h"
 
 #include <arpa/inet.h>
@@ -107,19 +109,13 @@ pid_t dev_start_member_command(char *config, char *word, char *name)
     if (pid != 0) {
         return pid;
     }
-    char *words[] = {(char[]){"consens"},
-                     (char[]){"member"},
-                     (char[]){"--config"},
-                     config,
-                     word,
-                     name,
-                     NULL};
+    char *words[] = {(char[]){"member"}, (char[]){"--config"}, config, word, name, NULL};
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
     // These are meant for another cluster.
     // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)unsetenv("CONSENS_TOKEN");
     (void)unsetenv("CONSENS_CA");
-    exit(cli_main(name != NULL ? 6 : 5, words));
+    exit(console_flush(cli_run_member(name != NULL ? 5 : 4, words)));
     // NOLINTEND(concurrency-mt-unsafe)
 }
 

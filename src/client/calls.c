@@ -544,9 +544,8 @@ void calls_receive(struct calls *calls,
 {
     bool has_no_id = response->id == 0;
     if (response->id == DISCOVERY_ID) {
-        calls->must_scan =
-            discovery_receive(&calls->discovery, &calls->links, link, response) ||
-            calls->must_scan;
+        calls->must_scan |=
+            discovery_receive(&calls->discovery, &calls->links, link, response);
         return;
     }
     if (has_no_id && calls->links.items[link].batch_count > 0) {

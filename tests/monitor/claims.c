@@ -260,9 +260,13 @@ static void judge_common(struct monitor *monitor, uint32_t seat, cs_slot from)
     const struct paxos_promise *newest = &candidacy->promises[seat];
     bool has_first =
         monitor->view.role != PAXOS_LEADER && (candidacy->voted >> seat & 1) != 0;
+    // The stream to a member without a vote began with an earlier promise, and has waited (Z7).
+    bool has_waited = (monitor->step->view->voters >> seat & 1) == 0 &&
+                      (monitor->step->event->type != PAXOS_EVENT_MESSAGE ||
+                       monitor->step->event->message->type != PAXOS_PROMISE);
     EXPECT(
         monitor, RULE_A1,
-        is_from_proved(monitor, seat, newest, from) ||
+        has_waited || is_from_proved(monitor, seat, newest, from) ||
             (has_first && is_from_proved(monitor, seat, &candidacy->firsts[seat], from)),
         "AcceptSync follows slot %llu, n%u has proved %llu, in memory are %llu on",
         ull(from), seat, ull(proved_by(monitor, seat, newest)),

@@ -154,11 +154,16 @@ static void move(struct fleet *fleet, struct machine *machine)
     }
 }
 
-/* A disk may also be the only one that knows where a member has moved to (Z9). */
-static bool may_lose(struct fleet *fleet, const struct machine *machine)
+/* Until then a member may be the only link between the moved one and the others (Z9). */
+static bool is_move_unknown(struct fleet *fleet)
 {
     fleet->has_moved = fleet->has_moved && !are_addresses_known(fleet);
-    return !fleet->has_moved && fleet_bears(fleet, machine);
+    return fleet->has_moved;
+}
+
+static bool may_lose(struct fleet *fleet, const struct machine *machine)
+{
+    return !is_move_unknown(fleet) && fleet_bears(fleet, machine);
 }
 
 static void lose_disk(struct fleet *fleet, struct machine *machine)
@@ -260,7 +265,9 @@ static void act(struct fleet *fleet)
     } else if (action < 11) {
         join(fleet, machine);
     } else if (action < 16) {
-        request(fleet, machine, PAXOS_CHANGE_REMOVE);
+        if (!is_move_unknown(fleet)) {
+            request(fleet, machine, PAXOS_CHANGE_REMOVE);
+        }
     } else if (action < 21) {
         request(fleet, machine, action < 19 ? PAXOS_CHANGE_PROMOTE : PAXOS_CHANGE_DEMOTE);
     } else if (action < 25) {
