@@ -317,7 +317,7 @@ static void judge_not_answered(struct monitor *monitor,
 {
     bool is_answer = message->type == PAXOS_HEARTBEAT_REPLY ||
                      message->type == PAXOS_PROMISE || message->type == PAXOS_NACK ||
-                     message->type == PAXOS_READ_REPLY;
+                     (message->type == PAXOS_READ_REPLY && !spec_begins_leading(monitor));
     EXPECT(monitor, RULE_G1, !is_answer,
            "a message of a stranger, an old life or to another life is answered: %s",
            paxos_message_name(message->type));

@@ -284,6 +284,13 @@ static void end_faults(struct fleet *fleet)
         machine->start_at_us = machine->start_at_us == NEVER ? NEVER : 0;
         if (fleet->hosts[i].is_mistyped && !fleet->hosts[i].has_config) {
             fleet_discard(fleet, machine); // it has given up, as a server does
+        } else if (fleet->hosts[i].is_mistyped) {
+            // The leader reached it on the route to an earlier node. Its operator corrects it.
+            if (machine->replica != NULL) {
+                machine_crash(machine, 100 * MS);
+            }
+            wiring_advertise(machine, machine->address);
+            fleet->hosts[i].is_mistyped = false;
         }
     }
 }

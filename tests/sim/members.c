@@ -126,13 +126,16 @@ static bool knows(const struct machine *caller, const struct machine *called)
 static bool are_addresses_known(struct fleet *fleet)
 {
     const struct paxos_config *config = &fleet->world->judge.settled;
+    uint32_t members = paxos_config_members(config);
     bool are_known = true;
     for (uint32_t from = 0; from < config->member_count; from++) {
         for (uint32_t to = 0; to < config->member_count; to++) {
             const struct machine *caller = fleet_member(fleet, config, from);
             const struct machine *called = fleet_member(fleet, config, to);
-            are_known = are_known && (caller == NULL || called == NULL || from == to ||
-                                      knows(caller, called));
+            bool is_pair = from != to && (members >> from & members >> to & 1u) != 0;
+            are_known =
+                are_known &&
+                (!is_pair || (caller != NULL && called != NULL && knows(caller, called)));
         }
     }
     return are_known;

@@ -119,7 +119,9 @@ describe loop 'http=localhost:3000 peer=tcp://[::1]:13000' 'http=localhost:3001 
 echo 13500 13501 >/proc/sys/net/ipv4/ip_local_port_range
 run 0
 is_looped() { [ -n "$(ss -Htn state established src '[::1]:13501' dst '[::1]:13501')" ]; }
-until_true 60 is_looped
+# The node may have closed it already.
+has_looped() { [ -n "$(ss -Htan src '[::1]:13501' dst '[::1]:13501')" ]; }
+until_true 60 has_looped
 is 'a node connects to itself on ::1' 0 $?
 echo 32768 60999 >/proc/sys/net/ipv4/ip_local_port_range
 run 1
