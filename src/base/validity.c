@@ -61,7 +61,7 @@ void validity_add_warnings(const struct validity_report *report,
                            enum validity_subject subject,
                            struct error *out)
 {
-    struct error warning;
+    struct error warning = {0};
     if (validity_warn_of_time(report, subject, &warning)) {
         error_add(out, "%s%s", out->text[0] != '\0' ? "; " : "", warning.text);
     }

@@ -34,6 +34,7 @@ int cli_run_server(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
+    // cppcheck-suppress knownConditionTrueFalse ; cli_parse() sets it
     if (joins && url == NULL && arguments.count == 1 &&
         strstr(arguments.values[0], "://") != NULL) {
         url = arguments.values[--arguments.count]; // --join URL

@@ -126,7 +126,6 @@ static enum fetch_outcome get(const struct address *address,
                               struct cs_buffer *response,
                               struct error *out_error)
 {
-    char host[ADDRESS_TEXT_BYTES];
     char token[TOKEN_TEXT_BYTES] = "";
     enum fetch_outcome outcome = FETCH_OK;
     BIO *stream = dial(address);
@@ -140,6 +139,7 @@ static enum fetch_outcome get(const struct address *address,
         outcome = shake_hands(stream, out_error);
     }
     if (outcome == FETCH_OK) {
+        char host[ADDRESS_TEXT_BYTES];
         address_format("", address, host, sizeof host);
         (void)BIO_printf(stream, "GET %s HTTP/1.0\r\n%s%s%sHost: %s\r\n\r\n", path,
                          secret != NULL ? "Authorization: Bearer " : "", token,

@@ -86,7 +86,7 @@ static void close_client(struct grpc *grpc, struct client *client)
 
 static void check_certificate(struct client *client)
 {
-    struct refusal refusal;
+    struct refusal refusal = {0};
     if (!tls_check_client(client->channel->tls, &refusal)) {
         session_distrust(&client->session, refusal_detail(&refusal));
     }
