@@ -67,10 +67,23 @@ static void begin(struct paxos_core *core, const struct paxos_config *next)
 
 /* ---- the state of the members ---- */
 
+/* While a round waits for a distant peer (E9) there are no heartbeats, so any message counts. */
+static uint32_t find_running(const struct paxos_core *core)
+{
+    uint32_t running = contacts_answering(core);
+    for (uint32_t seat = 0; seat < core->seat_count && core->election.is_overtime;
+         seat++) {
+        uint64_t until_ms =
+            core->peers[seat].heard_ms + HELLO_OPEN_MS + core->settings.resend_ms;
+        running |= (uint32_t)(core->now_ms < until_ms) << seat;
+    }
+    return running;
+}
+
 /* Mask of the voters that would promise now, the leader included. */
 static uint32_t find_working(const struct paxos_core *core)
 {
-    uint32_t working = contacts_answering(core);
+    uint32_t working = find_running(core);
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         working &= ~((uint32_t)(core->peers[seat].reply.gated != 0) << seat);
     }
@@ -91,9 +104,9 @@ static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     const struct slot_log *log = &core->log;
-    return mask_has(contacts_answering(core), seat) && peer->is_streaming &&
-           peer->has_acked && peer->reply.gated == 0 &&
-           peer->reply.disk_us != UINT32_MAX && peer->acked >= log->base &&
+    return mask_has(find_running(core), seat) && peer->is_streaming && peer->has_acked &&
+           peer->reply.gated == 0 && peer->reply.disk_us != UINT32_MAX &&
+           peer->acked >= log->base &&
            log->length - peer->acked <= core->settings.window_entries &&
            log_bytes_between(log, peer->acked, log->length) <=
                core->settings.window_bytes;

@@ -45,6 +45,15 @@ static bool reaches_member(struct fleet *fleet, const struct machine *machine)
     return reaches;
 }
 
+/* True if the machine's settings have an old address of the leader: they need an edit (Z9). */
+static bool lists_old_leader(const struct machine *machine, const struct machine *leader)
+{
+    const struct address_book *book = replica_book(machine->replica);
+    return machine->routes[leader->seat] != leader->address &&
+           book->listed[leader->seat][0] != '\0' &&
+           strcmp(book->listed[leader->seat], book->dialed[leader->seat]) == 0;
+}
+
 /* What a running machine that is no member has yet to do; or NULL. */
 static const char *find_lack_outside(struct fleet *fleet,
                                      const struct machine *machine,
@@ -66,7 +75,8 @@ static const char *find_lack_outside(struct fleet *fleet,
         return is_full || !machine->joins ? NULL : "is not admitted to a vacant seat";
     }
     bool is_called = machine->joins || leader->routes[seat] == machine->address;
-    return is_called && fleet_member(fleet, config, seat) == NULL
+    return is_called && fleet_member(fleet, config, seat) == NULL &&
+                   !lists_old_leader(machine, leader)
                ? "is not admitted in place of a lost directory"
                : NULL;
 }
