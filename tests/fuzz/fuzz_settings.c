@@ -142,6 +142,8 @@ static void check_printed(const struct settings *first,
     CHECK(code == 0);
     struct settings expected = *first;
     expected.is_file_blank = false;
+    // As the file spells this node: the printed one has resolved and completed addresses.
+    expected.own_written = again.own_written;
     for (uint32_t i = 0; i < expected.node_count; i++) {
         expected.nodes[i].line = again.nodes[i].line;
     }
