@@ -331,6 +331,8 @@ static void maybe_restart(struct machine *machine)
     uint32_t peer = replica_halt_peer(machine->replica);
     TRACE(machine->machines->world, NULL, "%s ends, halt=%s peer=%u",
           machine_label(machine), paxos_halt_name(halt), peer);
+    const struct paxos_config *config = paxos_config_of(replica_core(machine->replica));
+    bool is_founder = config->member_count > 0 && config->generation == 0;
     wal_close(&machine->wal); // only the superblock of a closed log may be changed
     machine_crash(machine, 0);
     if (hooks->halted != NULL && hooks->halted(hooks->context, machine, halt)) {
@@ -342,6 +344,8 @@ static void maybe_restart(struct machine *machine)
         CHECK(wal_mark_stale(&machine->files, machines_draw_id(machine->machines)) == 0);
     } else if (halt == PAXOS_HALT_WIPED) {
         machine->joins = true;
+    } else if (halt == PAXOS_HALT_RESEATED && is_founder) {
+        machine->start_at_us = NEVER; // a server refuses a founder another seat
     } else if (halt == PAXOS_HALT_RESEATED) {
         machine->next_seat = peer;
     } else {
