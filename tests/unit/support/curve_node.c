@@ -7,6 +7,7 @@
 
 #include <poll.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 
 enum { ZAP_FRAMES = 7, ZAP_ID = 1, ZAP_KEY = 6, FRAME_BYTES = 64 };
@@ -60,6 +61,9 @@ void curve_node_open(struct curve_node *node,
     struct fake_node *fake = &node->fake;
     struct curve_pair pair = secret_port_pair(secret);
     size_t bytes = sizeof fake->endpoint;
+    // As in fake_node_open(): a test reads every request, so its clients must not poll.
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): only this thread creates clients
+    CHECK(setenv("CONSENS_DISCOVERY", "off", 0) == 0);
     memcpy(node->admitted, token_digests_of(token).key, CURVE_KEY_BYTES);
     atomic_store(&node->zap_status, 200);
     fake->context = zmq_ctx_new();
