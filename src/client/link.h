@@ -51,7 +51,7 @@ struct link_health {    // of the link's node; see holds.h
     bool is_unready;    // it has refused a probe since ready_ms
 };
 
-struct link_report {     // what `endpoints` has shown on this connection; see discovery.h
+struct link_report {     // the responses to `endpoints` on this connection (discovery.h)
     uint64_t asked_ms;   // of the request that has no response yet; 0: none
     bool has_responded;  // to any such request
     bool is_unsupported; // by the node's release

@@ -92,7 +92,7 @@ bool seating_has_joined(const struct seating_sources *sources)
            stored->cards[stored->own_seat].has_joined;
 }
 
-/* ---- who sits where ---- */
+/* ---- seats ---- */
 
 static uint32_t count_cards(const struct address_book *book)
 {
@@ -197,7 +197,7 @@ static bool name_from_config(const struct seating_sources *sources, struct seati
     return seat != NONE;
 }
 
-/* ---- where they are ---- */
+/* ---- addresses ---- */
 
 /* The address that was dialed last stays, unless the settings were edited since (Z9). */
 static void

@@ -98,7 +98,7 @@ struct model_roster {
     struct paxos_ballot highest; // of any Config that was heard
     uint64_t heard_ms;           // when `latest` was last heard
     struct paxos_ballot parent; // settled when this node took its present ballot; or none
-    // What a member had shown when a later Config hid it. That Config may be forgotten (Z5).
+    // A member's watermark from before a later Config hid it. That Config may be forgotten (Z5).
     struct paxos_watermark hidden[PAXOS_MEMBERS_MAX];
 };
 

@@ -273,7 +273,7 @@ void spec_roster_judge(struct monitor *monitor)
     }
 }
 
-/* ---- what goes out ---- */
+/* ---- outgoing messages ---- */
 
 static void judge_roster(struct monitor *monitor, const struct sent *sent)
 {

@@ -6,7 +6,7 @@ enum { REPEAT_MS = 20, READ_PERMILLE = 300, CALL_TIMEOUT_MS = 1000 };
 
 #define REQUEST_US (3 * SECOND)
 
-/* ---- what is true ---- */
+/* ---- the true state of the cluster ---- */
 
 struct host *fleet_host(struct fleet *fleet, const struct machine *machine)
 {

@@ -1,4 +1,4 @@
-/* judge.c - what must hold in every walk. */
+/* judge.c - the invariants of every walk. */
 #include "models/changes/changes.h"
 
 #include <stddef.h>
