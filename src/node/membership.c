@@ -93,7 +93,7 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
     struct join_listing listing;
     struct error unused;
     if (join_ask(settings, &listing, &unused) != FETCH_OK ||
-        (listing.cluster_id.high == 0 && listing.cluster_id.low == 0)) {
+        id_is_none(listing.cluster_id)) {
         return ENGINE_EXIT_OK;
     }
     if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=

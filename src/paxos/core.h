@@ -17,17 +17,10 @@ bool ballot_is_none(struct paxos_ballot ballot);
 bool ballot_less(struct paxos_ballot left, struct paxos_ballot right);
 bool ballot_equal(struct paxos_ballot left, struct paxos_ballot right);
 bool id_equal(struct paxos_id left, struct paxos_id right);
-bool id_is_none(struct paxos_id id);
 bool digest_equal(struct paxos_digest left, struct paxos_digest right);
 /* The largest slot that at least `quorum` of `count` slots reach. Sorts `slots`. */
 cs_slot quorum_slot(cs_slot *slots, uint32_t count, uint32_t quorum);
 
-static inline bool mask_has(uint32_t mask, uint32_t seat)
-{
-    return (mask >> seat & 1u) != 0;
-}
-
-uint32_t mask_count(uint32_t mask);
 /* True if the members in `mask` include q1 of `voters`; with --adopt, all of them (M1). */
 bool quorum_promises(const struct paxos_core *core, uint32_t voters, uint32_t mask);
 /* True if they include q2 of `voters`. */

@@ -1,5 +1,5 @@
 /*
- * member.h - a core's view of the other members, for status output.
+ * member.h - sets of members, and a core's view of the other members for status output.
  *
  * Thread: the core's caller.
  */
@@ -7,6 +7,26 @@
 #define CONSENS_PAXOS_MEMBER_H
 
 #include <consens/paxos.h>
+
+/* A set of members is a bit mask by seat. */
+static inline bool mask_has(uint32_t mask, uint32_t seat)
+{
+    return (mask >> seat & 1u) != 0;
+}
+
+static inline uint32_t mask_count(uint32_t mask)
+{
+    uint32_t count = 0;
+    for (; mask != 0; mask &= mask - 1) {
+        count++;
+    }
+    return count;
+}
+
+static inline bool id_is_none(struct paxos_id id)
+{
+    return id.high == 0 && id.low == 0;
+}
 
 struct paxos_member {
     uint64_t heard_ms;  // the member's last message, or this node's startup

@@ -32,11 +32,6 @@ bool id_equal(struct paxos_id left, struct paxos_id right)
     return left.high == right.high && left.low == right.low;
 }
 
-bool id_is_none(struct paxos_id id)
-{
-    return id.high == 0 && id.low == 0;
-}
-
 bool digest_equal(struct paxos_digest left, struct paxos_digest right)
 {
     return left.high == right.high && left.low == right.low;
@@ -51,15 +46,6 @@ uint32_t paxos_quorum_accept(uint32_t member_count)
 {
     // Both are majorities, though q1 + q2 > n would suffice (T4).
     return member_count / 2 + 1;
-}
-
-uint32_t mask_count(uint32_t mask)
-{
-    uint32_t count = 0;
-    for (; mask != 0; mask &= mask - 1) {
-        count++;
-    }
-    return count;
 }
 
 bool quorum_promises(const struct paxos_core *core, uint32_t voters, uint32_t mask)

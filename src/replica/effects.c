@@ -84,7 +84,7 @@ static void send_all(struct replica *replica)
 static void forget_seats(struct replica *replica, uint32_t seats)
 {
     for (uint32_t seat = 0; seats >> seat != 0; seat++) {
-        if (has_seat(seats, seat)) {
+        if (mask_has(seats, seat)) {
             replica->saving.fetching_until_ms[seat] = 0;
             reports_forget(replica, seat);
             receiver_forget(replica, seat);

@@ -502,11 +502,6 @@ static inline void set_halt(struct replica *replica, uint32_t reason, uint32_t p
     replica->halt_peer = peer;
 }
 
-static inline bool has_seat(uint32_t mask, uint32_t seat)
-{
-    return (mask >> seat & 1u) != 0;
-}
-
 /* True if a restore wrote the last snapshot (C9). */
 static inline bool has_restored_base(const struct replica *replica)
 {

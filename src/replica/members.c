@@ -35,11 +35,6 @@ void members_fini(struct members *members)
 
 /* ---- cards ---- */
 
-static bool is_none(struct paxos_id id)
-{
-    return id.high == 0 && id.low == 0;
-}
-
 static bool has_name(const struct card *card, uint64_t name)
 {
     return card->name[0] != '\0' && card_name_digest(card->name) == name;
@@ -48,7 +43,7 @@ static bool has_name(const struct card *card, uint64_t name)
 /* True if the directory that the route leads to has written this card. */
 static bool is_authentic(const struct card *card, const struct paxos_route *route)
 {
-    return !is_none(route->incarnation) &&
+    return !id_is_none(route->incarnation) &&
            field_same_id(card->incarnation, route->incarnation) &&
            has_name(card, route->name);
 }
@@ -61,7 +56,7 @@ choose_address(const struct address_book *book, uint32_t seat, const struct card
     if (strcmp(previous->name, card->name) != 0 || book->dialed[seat][0] == '\0') {
         return card->peer;
     }
-    bool is_news = is_none(previous->incarnation)
+    bool is_news = id_is_none(previous->incarnation)
                        ? card->has_joined || book->listed[seat][0] == '\0'
                        : strcmp(previous->peer, card->peer) != 0;
     return is_news && card->peer[0] != '\0' ? card->peer : book->dialed[seat];
@@ -106,7 +101,7 @@ static void offer_card(struct members *members,
 static void take_cards(struct replica *replica, const struct paxos_message *message)
 {
     struct paxos_id cluster_id = paxos_latest_of(replica->core)->cluster_id;
-    bool is_of_cluster = !is_none(cluster_id) &&
+    bool is_of_cluster = !id_is_none(cluster_id) &&
                          field_same_id(message->roster.config.cluster_id, cluster_id);
     struct reader reader = reader_over(replica->frame.cards, true);
     while (!reader.has_failed && !reader_end(&reader)) {
@@ -127,7 +122,7 @@ struct cs_view members_pack_cards(struct replica *replica)
     members->cards.bytes = 0;
     card_pack(&members->cards, &book->cards[book->own_seat]);
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (has_seat(replica->view.peers, seat) && book->cards[seat].name[0] != '\0') {
+        if (mask_has(replica->view.peers, seat) && book->cards[seat].name[0] != '\0') {
             card_pack(&members->cards, &book->cards[seat]);
         }
     }
@@ -214,7 +209,7 @@ static bool has_left(struct contact *contact)
     if (!contact->route.is_applicant) {
         contact->directory = contact->route.incarnation;
     }
-    return !is_none(before) && !field_same_id(before, contact->directory);
+    return !id_is_none(before) && !field_same_id(before, contact->directory);
 }
 
 /* The steps of each write and read. If a timer changes a contact in one, a later step sees that. */
@@ -237,7 +232,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
     uint32_t changed = 0;
     uint32_t left = 0;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (has_seat(others, seat) && follow_core(replica, seat)) {
+        if (mask_has(others, seat) && follow_core(replica, seat)) {
             changed |= 1u << seat;
             left |= (uint32_t)has_left(&members->contacts[seat]) << seat;
         }
@@ -247,7 +242,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
         changed = others;
     }
     for (uint32_t seat = 0; changed >> seat != 0; seat++) {
-        if (has_seat(changed, seat)) {
+        if (mask_has(changed, seat)) {
             announce_route(replica, seat);
             retry_admission(replica, seat);
         }

@@ -121,7 +121,7 @@ static uint32_t find_common_level(const struct replica *replica)
 {
     uint32_t common = UINT32_MAX;
     for (uint32_t seat = 0; replica->view.members >> seat != 0; seat++) {
-        if (has_seat(replica->view.members, seat)) {
+        if (mask_has(replica->view.members, seat)) {
             uint32_t level = paxos_member_of(replica->core, seat).level;
             common = level < common ? level : common;
         }

@@ -162,7 +162,7 @@ static bool is_for_us(const struct replica *replica,
     struct paxos_id own = paxos_config_of(replica->core)->cluster_id;
     bool has_cluster = own.high != 0 || own.low != 0;
     return has_cluster && field_same_id(cluster_id, own) &&
-           to == replica->settings.core.seat && has_seat(replica->view.peers, from);
+           to == replica->settings.core.seat && mask_has(replica->view.peers, from);
 }
 
 static void receive_core(struct replica *replica, struct shared *owner)
@@ -428,7 +428,7 @@ void replica_flush_background(struct replica *replica, bool is_busy)
     saves_flush(replica, is_busy);
     space_flush(replica);
     reports_flush(replica);
-    if (!has_seat(replica->view.voters, replica->settings.core.seat)) {
+    if (!mask_has(replica->view.voters, replica->settings.core.seat)) {
         log_repair_notify_core(replica); // before the leader promotes this node
     }
 }

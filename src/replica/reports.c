@@ -49,7 +49,7 @@ void reports_forget(struct replica *replica, uint32_t seat)
 bool reports_is_too_small(const struct replica *replica)
 {
     uint32_t own = replica->settings.core.seat;
-    return !has_seat(replica->view.voters, own) &&
+    return !mask_has(replica->view.voters, own) &&
            kv_bytes(replica->kv) > replica->reports.limits[own].bytes_max;
 }
 
@@ -162,7 +162,7 @@ struct state_limit replica_state_limit(const struct replica *replica)
     const struct state_limit *limits = replica->reports.limits;
     uint32_t own = replica->settings.core.seat;
     struct state_limit smallest = {.bytes_max = UINT64_MAX, .seat = own};
-    if (has_seat(replica->view.voters, own)) {
+    if (mask_has(replica->view.voters, own)) {
         smallest = limits[own];
         smallest.seat = own;
     }
@@ -172,7 +172,7 @@ struct state_limit replica_state_limit(const struct replica *replica)
         is_heard =
             is_heard || (limits[seat].is_for_disk &&
                          replica->now_ms < replica->reports.heard_ms[seat] + RESTART_MS);
-        if (is_heard && has_seat(replica->view.voters, seat) &&
+        if (is_heard && mask_has(replica->view.voters, seat) &&
             limits[seat].bytes_max < smallest.bytes_max) {
             smallest = limits[seat];
             smallest.seat = seat;

@@ -88,7 +88,7 @@ static struct survey take_survey(const struct replica *replica)
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
     struct survey survey = {
-        .count = seats_count(voters),
+        .count = mask_count(voters),
         .own = voters & 1u << replica_settings_of(replica)->core.seat,
         .is_learner = config->is_guest != 0,
         .has_config = config->member_count > 0,
@@ -214,9 +214,9 @@ static void add_recovery_steps(const struct replica *replica,
     uint32_t own = survey->is_learner ? 0 : survey->own;
     uint32_t survivors = survey->seats[MEMBER] | survey->seats[COPY] | own;
     uint32_t count = survey->count;
-    bool have_data = seats_count(survivors | survey->seats[UNREACHABLE]) == count;
+    bool have_data = mask_count(survivors | survey->seats[UNREACHABLE]) == count;
     bool are_most_copies =
-        count - seats_count(survey->seats[COPY]) < paxos_quorum_promise(count);
+        count - mask_count(survey->seats[COPY]) < paxos_quorum_promise(count);
     if (have_data && are_most_copies) {
         error_add(out,
                   ". If the originals are lost, start all nodes with --adopt: the "
@@ -239,10 +239,10 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 {
     uint32_t count = survey->count;
     uint32_t voters =
-        seats_count(survey->seats[MEMBER] | (survey->is_learner ? 0 : survey->own));
+        mask_count(survey->seats[MEMBER] | (survey->is_learner ? 0 : survey->own));
     uint32_t foreign = find_foreign(survey);
     // Unreachable nodes alone have their own error message. A happy node knows of a quorum.
-    bool has_learners = voters + seats_count(survey->seats[UNREACHABLE]) < count;
+    bool has_learners = voters + mask_count(survey->seats[UNREACHABLE]) < count;
     if (has_learners && voters < paxos_quorum_promise(count) &&
         !replica_view(replica)->happy) {
         error_add(out, "too few voters remain: %u of %u", voters, count);

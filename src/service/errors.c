@@ -32,7 +32,7 @@ void errors_add_no_quorum(const struct replica *replica, struct error *out)
     uint32_t voters = replica_view(replica)->voters;
     uint32_t unreachable =
         advice_add_names(replica, voters & seats_of_unheard(replica), &names);
-    uint32_t voter_count = seats_count(voters);
+    uint32_t voter_count = mask_count(voters);
     uint32_t quorum = paxos_quorum_accept(voter_count);
     if (unreachable > 0) {
         error_add(out, "%u of %u %s cannot be reached from %s (no response from %s); ",
@@ -142,7 +142,7 @@ static void add_starting(const struct replica *replica, struct error *out)
         error_add(out,
                   "%s is waiting for the cluster to form: all %u nodes must be running "
                   "for the first start",
-                  own, seats_count(voters));
+                  own, mask_count(voters));
     } else if (replica_settings_of(replica)->core.adopts) {
         error_add(out,
                   "%s was started with --adopt and must first contact all other nodes. "
@@ -150,8 +150,8 @@ static void add_starting(const struct replica *replica, struct error *out)
                   own);
     } else {
         error_add(out, "%s has just started and must first contact %u other nodes", own,
-                  paxos_quorum_promise(seats_count(voters)) -
-                      seats_has(voters, replica_settings_of(replica)->core.seat));
+                  paxos_quorum_promise(mask_count(voters)) -
+                      mask_has(voters, replica_settings_of(replica)->core.seat));
     }
     if (errors_add_unreachable(replica, &unreachable) > 0) {
         error_add(out, " (no response from %s)", unreachable.text);

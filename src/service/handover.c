@@ -39,7 +39,7 @@ maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
     if (is_led_by(handovers->replica, waiter->target)) {
         error_add(&message, "%s is %s the leader", target, was_asked ? "now" : "already");
         responder_finish_text(handovers->responder, waiter, CS_OK, message.text);
-    } else if (!seats_has(replica_view(handovers->replica)->voters, waiter->target)) {
+    } else if (!mask_has(replica_view(handovers->replica)->voters, waiter->target)) {
         error_add(&message,
                   "%s cannot become the leader: it has no vote. Promote it first",
                   target);

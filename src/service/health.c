@@ -91,10 +91,10 @@ bool health_is_ready(const struct replica *replica)
 
 uint32_t health_count_tolerated(const struct replica *replica)
 {
-    uint32_t quorum = paxos_quorum_accept(seats_count(replica_view(replica)->voters));
+    uint32_t quorum = paxos_quorum_accept(mask_count(replica_view(replica)->voters));
     uint32_t working =
         replica_view(replica)->voter_mask & ~replica_liveness_of(replica)->stuck_mask;
-    uint32_t voters = seats_count(working);
+    uint32_t voters = mask_count(working);
     return voters > quorum ? voters - quorum : 0;
 }
 

@@ -87,8 +87,8 @@ static void plan_yield(const struct long_polls *polls, struct queue *queue)
     uint32_t own = 1u << replica_settings_of(polls->replica)->core.seat;
     uint32_t members = replica_view(polls->replica)->members | own;
     uint64_t revision = kv_revision(replica_state(polls->replica));
-    if (digest_words(&revision, 1).low % seats_count(members) ==
-        seats_count(members & (own - 1))) {
+    if (digest_words(&revision, 1).low % mask_count(members) ==
+        mask_count(members & (own - 1))) {
         queue->yield_until_ms = 0;
     } else if (queue->yield_until_ms == 0) {
         queue->yield_until_ms = replica_now_ms(polls->replica) + YIELD_MS;

@@ -117,7 +117,7 @@ static bool add_old_level(const struct replica *replica, struct error *out)
     SEATS_FOREACH(seat, seats_of_members(replica))
     {
         const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
-        if (!seats_has(view->heard_mask, seat)) {
+        if (!mask_has(view->heard_mask, seat)) {
             down |= (uint32_t)(replica_now_ms(replica) >= member.heard_ms + SILENT_MS)
                     << seat;
         } else if (member.is_known && !member.is_guest && member.level < LEVEL_MEMBERS) {

@@ -32,13 +32,13 @@ uint32_t seats_find(const struct replica *replica, struct cs_view name)
 enum membership seats_membership(const struct replica *replica, uint32_t seat)
 {
     const struct paxos_core *core = replica_core(replica);
-    if (seats_has(paxos_latest_of(core)->replicas, seat)) {
+    if (mask_has(paxos_latest_of(core)->replicas, seat)) {
         return MEMBERSHIP_REPLICA;
     }
     bool is_guest = seat == replica_settings_of(replica)->core.seat
                         ? paxos_config_of(core)->is_guest != 0
                         : paxos_member_of(core, seat).is_guest;
-    return !is_guest && seats_has(replica_view(replica)->voters, seat)
+    return !is_guest && mask_has(replica_view(replica)->voters, seat)
                ? MEMBERSHIP_VOTER
                : MEMBERSHIP_LEARNER;
 }

@@ -7,24 +7,15 @@
 #ifndef CONSENS_SERVICE_SEATS_H
 #define CONSENS_SERVICE_SEATS_H
 
+#include "paxos/member.h"
 #include "replica/inspect.h"
 
 enum membership { MEMBERSHIP_VOTER, MEMBERSHIP_LEARNER, MEMBERSHIP_REPLICA };
 
-static inline bool seats_has(uint32_t seats, uint32_t seat)
-{
-    return (seats >> seat & 1u) != 0;
-}
-
-static inline uint32_t seats_count(uint32_t seats)
-{
-    return (uint32_t)__builtin_popcount(seats);
-}
-
 /* The lowest of the seats from `seat` on, or NO_SEAT. */
 static inline uint32_t seats_next(uint32_t seats, uint32_t seat)
 {
-    while (seat < NO_SEAT && !seats_has(seats, seat)) {
+    while (seat < NO_SEAT && !mask_has(seats, seat)) {
         seat++;
     }
     return seat;

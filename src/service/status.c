@@ -141,7 +141,7 @@ static void write_members(const struct replica *replica, struct json *json)
     }
     json_close_array(json);
     json_put_u64(json, "quorum",
-                 paxos_quorum_accept(seats_count(replica_view(replica)->voters)));
+                 paxos_quorum_accept(mask_count(replica_view(replica)->voters)));
     json_put_u64(json, "failures_tolerated", health_count_tolerated(replica));
 }
 

@@ -14,10 +14,10 @@ static void add_clause(const struct replica *replica,
     for (uint32_t left = seats; left != 0; left &= left - 1) {
         error_add(out, "%s%s", separator,
                   replica_name(replica, (uint32_t)__builtin_ctz(left)));
-        separator = __builtin_popcount(left) == 2 ? " and " : ", ";
+        separator = mask_count(left) == 2 ? " and " : ", ";
     }
     if (seats != 0) {
-        error_add(out, " %s", __builtin_popcount(seats) == 1 ? of_one : of_several);
+        error_add(out, " %s", mask_count(seats) == 1 ? of_one : of_several);
     }
 }
 
@@ -86,7 +86,7 @@ static void
 add_complete(const struct replica *replica, const char *state, struct error *out)
 {
     const struct paxos_view *view = replica_view(replica);
-    uint32_t count = seats_count(view->voters);
+    uint32_t count = mask_count(view->voters);
     uint32_t others = seats_of_members(replica) & ~view->voters;
     const char *noun = others == 0 ? "node" : "voter";
     if (count == 1) {

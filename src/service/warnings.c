@@ -134,7 +134,7 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     if (advice_add_names(replica, replica_differing(replica), &names) > 0) {
         WARN(list, WARNING_DIFFERS, replica_own_name(replica), names.text);
     }
-    uint32_t count = seats_count(replica_view(replica)->voters);
+    uint32_t count = mask_count(replica_view(replica)->voters);
     if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
         WARN(list,
              "a cluster of %u %s tolerates %u failures, the same as a cluster of %u: "
@@ -192,7 +192,7 @@ static void warn_of_space(const struct replica *replica, struct list *list)
              limit.is_for_disk ? "disk space" : "memory");
     }
     const struct replica_settings *own = replica_settings_of(replica);
-    if (!seats_has(replica_view(replica)->voters, own->core.seat) &&
+    if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
         own->state_bytes_max != 0 && bytes > own->state_bytes_max) {
         WARN(
             list,
