@@ -1,6 +1,8 @@
 /* What a node concludes about itself from the Configs of others (Z6, Z7, Z8). */
 #include "unit/support/changed.h"
 
+#include "paxos/member.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -230,6 +232,29 @@ static void an_only_voter_that_missed_a_change_was_rolled_back(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* A learner may run at any address. Only its response comes from the voter's (Z9). */
+static void a_stray_learner_does_not_make_a_dead_voter_look_heard(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    changed_make(&rig, "vvv");
+    paxos_rig_wait(&rig, 5000);
+    assert_int_equal(rig.view.heard_mask, 1);
+    struct paxos_message message =
+        members_message(&rig, GUEST_SEAT, &rig.recovered.config);
+    message.from_incarnation = guest_id(0);
+    message.members.config.is_guest = 1;
+    message.members.asks = 55;
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.view.heard_mask, 1);
+    assert_false(paxos_sight_of(rig.core, GUEST_SEAT).is_guest);
+    message.members.answers = rig.settings.nonce;
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(rig.view.heard_mask, 1 | 1u << GUEST_SEAT);
+    assert_true(paxos_sight_of(rig.core, GUEST_SEAT).is_guest);
+    paxos_rig_fini(&rig);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -242,6 +267,7 @@ int main(void)
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
         cmocka_unit_test(a_copy_of_a_single_founder_joins_only_that_founders_cluster),
         cmocka_unit_test(an_only_voter_that_missed_a_change_was_rolled_back),
+        cmocka_unit_test(a_stray_learner_does_not_make_a_dead_voter_look_heard),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
