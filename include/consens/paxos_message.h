@@ -142,7 +142,7 @@ struct paxos_hello_reply {
     uint64_t about_nonce;        // echo of the Hello
     struct paxos_watermark seen; // highest seen of `about`, before this Hello
     uint64_t twin_nonce;         // of a second live process with that boot (G4), or 0
-    struct paxos_id known_incarnation; // of `about` in the author's Config, if it has one
+    struct paxos_id known_incarnation; // of `about`, as far as the author knows (G2)
 };
 
 struct paxos_form { // FORM, FORM_REPLY and START

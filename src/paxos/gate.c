@@ -55,13 +55,18 @@ static void raise_to(uint64_t *value, uint64_t to)
     *value = to > *value ? to : *value;
 }
 
-void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark shown)
+static void raise_watermark(struct paxos_watermark *seen, struct paxos_watermark shown)
 {
-    struct paxos_watermark *seen = &core->peers[seat].seen;
     raise_to(&seen->boot, shown.boot);
     raise_to(&seen->block, shown.block);
     seen->promised =
         ballot_less(seen->promised, shown.promised) ? shown.promised : seen->promised;
+}
+
+void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark shown)
+{
+    struct paxos_watermark *seen = &core->peers[seat].seen;
+    raise_watermark(seen, shown);
     // The disk keeps watermarks by index, for the members of the Config beside them.
     if (id_equal(contacts_at(core, seat)->incarnation[seat],
                  core->config.incarnation[seat])) {
@@ -76,6 +81,25 @@ static bool is_member(const struct paxos_core *core, const struct paxos_hello *h
                                                    hello->author, hello->incarnation);
 }
 
+/* True if this node has heard of the author's appointment (M2), but has not stored it. */
+static bool is_appointee(const struct paxos_core *core, const struct paxos_hello *hello)
+{
+    return core->config_is_durable && !core->roster.is_switched &&
+           !is_member(core, hello) &&
+           id_equal(core->known.incarnation[hello->author], hello->incarnation);
+}
+
+static void note_appointee(struct peer *peer,
+                           struct paxos_id incarnation,
+                           struct paxos_watermark shown)
+{
+    if (!id_equal(peer->appointee, incarnation)) {
+        peer->appointee = incarnation;
+        peer->appointee_seen = (struct paxos_watermark){0};
+    }
+    raise_watermark(&peer->appointee_seen, shown);
+}
+
 /*
  * Records the author's two latest processes. Processes on copies of one directory have the same
  * incarnation and possibly the same boot number, but never the same nonce (G4). A wiped directory
@@ -84,7 +108,8 @@ static bool is_member(const struct paxos_core *core, const struct paxos_hello *h
 static void note_nonce(struct paxos_core *core, const struct paxos_hello *hello)
 {
     struct peer *peer = &core->peers[hello->author];
-    if (core->config_is_durable && !is_member(core, hello)) {
+    if (core->config_is_durable && !is_member(core, hello) &&
+        !is_appointee(core, hello)) {
         return;
     }
     bool is_new_directory = !id_equal(hello->incarnation, peer->nonce_incarnation);
@@ -123,6 +148,7 @@ static uint64_t living_twin(const struct paxos_core *core,
 static void answer_hello(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
+    const struct peer *peer = &core->peers[hello->author];
     struct paxos_message *message_out =
         core_send_now(core, PAXOS_HELLO_REPLY, message->from);
     struct paxos_hello_reply *reply = &message_out->hello_reply;
@@ -136,10 +162,15 @@ static void answer_hello(struct paxos_core *core, const struct paxos_message *me
     // A learner may remember too little of the author, so it vouches for no node (M1).
     if (core->config_is_durable && core->config.is_guest == 0) {
         reply->known_incarnation =
-            contacts_at(core, hello->author)->incarnation[hello->author];
+            is_appointee(core, hello)
+                ? hello->incarnation
+                : contacts_at(core, hello->author)->incarnation[hello->author];
     }
     if (is_member(core, hello) && core->config.is_guest == 0) {
-        reply->seen = core->peers[hello->author].seen;
+        reply->seen = peer->seen;
+    } else if (id_equal(peer->appointee, hello->incarnation) &&
+               core->config.is_guest == 0) {
+        reply->seen = peer->appointee_seen;
     }
 }
 
@@ -182,12 +213,15 @@ void gate_receive_hello(struct paxos_core *core, const struct paxos_message *mes
     }
     note_nonce(core, hello);
     answer_hello(core, message);
-    if (!is_member(core, hello)) {
-        return;
-    }
     struct paxos_watermark shown = {.boot = hello->boot,
                                     .block = hello->block,
                                     .promised = hello->promised};
+    if (is_appointee(core, hello)) {
+        note_appointee(&core->peers[hello->author], hello->incarnation, shown);
+    }
+    if (!is_member(core, hello)) {
+        return;
+    }
     gate_note(core, hello->author, shown);
     core->peers[hello->author].heard_ms = core->now_ms;
     if (hello->relayed == 0 && id_equal(hello->cluster_id, core->config.cluster_id)) {

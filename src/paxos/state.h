@@ -124,7 +124,9 @@ struct peer {
     struct peer_link link;
     // identity and startup check
     struct paxos_watermark seen;
-    struct paxos_id nonce_incarnation; // G4: the directory of these processes
+    struct paxos_id appointee; // G2: appointed here by a Config that is only heard of
+    struct paxos_watermark appointee_seen; // of its Hellos; not persisted
+    struct paxos_id nonce_incarnation;     // G4: the directory of these processes
     uint64_t nonce;
     uint64_t nonce_boot;
     uint64_t nonce_heard_ms;

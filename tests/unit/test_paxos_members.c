@@ -129,6 +129,52 @@ static void a_refused_proposer_comes_back_with_the_newer_config(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* The reply to a Hello of this learner, which shows this block. */
+static struct paxos_hello_reply
+greet(struct paxos_rig *rig, uint32_t number, uint64_t block, uint64_t nonce)
+{
+    struct paxos_message message = paxos_rig_hello(rig, GUEST_SEAT);
+    message.from_incarnation = message.hello.incarnation = guest_id(number);
+    message.hello.block = block;
+    message.hello.nonce = nonce;
+    paxos_rig_receive(rig, &message);
+    const struct paxos_message *sent =
+        paxos_rig_sent_now(rig, PAXOS_HELLO_REPLY, GUEST_SEAT);
+    assert_non_null(sent);
+    return sent->hello_reply;
+}
+
+static void hear_of_appointment(struct paxos_rig *rig, uint32_t number, uint32_t round)
+{
+    const struct paxos_config config = named_config(rig, GUEST_SEAT, number, round);
+    const struct paxos_message message = members_message(rig, 1, &config);
+    paxos_rig_receive(rig, &message);
+}
+
+static void a_member_vouches_for_an_appointment_that_it_has_only_heard_of(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make(&rig);
+    const struct paxos_id stored = paxos_rig_incarnation(GUEST_SEAT);
+    assert_true(is_same_id(greet(&rig, 0, 40, 1).known_incarnation, stored));
+    hear_of_appointment(&rig, 0, 4);
+    assert_true(is_same_id(greet(&rig, 1, 90, 1).known_incarnation, stored));
+    assert_true(is_same_id(greet(&rig, 0, 50, 1).known_incarnation, guest_id(0)));
+    // It detects a rollback and a second process of that directory (G2, G4).
+    assert_int_equal(greet(&rig, 0, 30, 1).seen.block, 50);
+    assert_int_equal(greet(&rig, 0, 30, 2).twin_nonce, 1);
+    assert_int_equal(paxos_watermarks_of(rig.core)[GUEST_SEAT].block, 0);
+    // The next directory does not inherit the watermark.
+    hear_of_appointment(&rig, 1, 5);
+    assert_int_equal(greet(&rig, 1, 20, 1).seen.block, 0);
+    assert_int_equal(greet(&rig, 1, 20, 1).seen.block, 20);
+    paxos_rig_step(&rig,
+                   &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = true});
+    assert_true(is_same_id(greet(&rig, 1, 20, 1).known_incarnation, stored));
+    paxos_rig_fini(&rig);
+}
+
 static void without_a_naming_prepare_is_that_of_earlier_releases(void **state)
 {
     (void)state;
@@ -425,6 +471,7 @@ int main(void)
         cmocka_unit_test(an_older_config_is_refused_with_the_newer_one),
         cmocka_unit_test(an_earlier_releases_prepare_is_refused_after_a_naming),
         cmocka_unit_test(a_refused_proposer_comes_back_with_the_newer_config),
+        cmocka_unit_test(a_member_vouches_for_an_appointment_that_it_has_only_heard_of),
         cmocka_unit_test(without_a_naming_prepare_is_that_of_earlier_releases),
         cmocka_unit_test(a_prepare_that_does_not_fit_is_dropped),
         cmocka_unit_test(a_gated_member_does_not_promise),
