@@ -35,7 +35,7 @@ enum {
     BOOT_STEP_BITS = 24,
 };
 
-static struct paxos_id draw_id(void)
+struct paxos_id boot_draw_id(void)
 {
     struct paxos_id id = {.high = entropy_draw_u64(), .low = entropy_draw_u64()};
     return id;
@@ -179,7 +179,7 @@ static void fill_wal_settings(struct engine *engine)
         .window_entries = LIMIT_WINDOW_ENTRIES,
         .is_alone = founder_count == 1 && !settings->is_join,
         .boot_step = 1 + (entropy_draw_u64() >> (64 - BOOT_STEP_BITS)),
-        .fresh_incarnation = draw_id(),
+        .fresh_incarnation = boot_draw_id(),
         .seat = seat,
         .name = card_name_digest(settings->nodes[settings->node_index].name),
         .adopts = engine->settings->is_adopt,
@@ -234,7 +234,7 @@ enum wal_status boot_adopt_base(struct engine *engine)
 
 enum wal_status boot_mark_stale(struct engine *engine)
 {
-    int error = wal_mark_stale(&engine->files, draw_id());
+    int error = wal_mark_stale(&engine->files, boot_draw_id());
     if (error != 0) {
         log_message(
             "cannot mark the data directory %s as out of date: %s. Do not start this "
@@ -251,14 +251,14 @@ static struct paxos_id draw_cluster_id(const struct engine *engine)
 {
     struct paxos_id origin = engine->recovery.base.origin;
     if (!origin_is_one(origin)) {
-        return draw_id();
+        return boot_draw_id();
     }
     uint64_t site = 0;
     for (uint32_t seat = 0; seat < engine->settings->node_count; seat++) {
         const char *address = engine->settings->nodes[seat].peer_advertise;
         site = digest_128(address, strlen(address), site).low;
     }
-    return origin_draw_cluster_id(origin, site, clock_wall_us(), draw_id());
+    return origin_draw_cluster_id(origin, site, clock_wall_us(), boot_draw_id());
 }
 
 static void fill_core_settings(const struct engine *engine,

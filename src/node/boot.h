@@ -76,6 +76,9 @@ struct engine {
 struct replica_callbacks callbacks_of_replica(struct engine *engine);
 struct service_callbacks callbacks_of_service(struct engine *engine);
 
+/* A random id, for an incarnation or a cluster. Thread: any. */
+struct paxos_id boot_draw_id(void);
+
 /* The steps, in order. A step that fails sets out_error. */
 
 /*

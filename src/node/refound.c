@@ -1,7 +1,6 @@
 #include "node/refound.h"
 
 #include "base/clock.h"
-#include "base/entropy.h"
 #include "node/book_store.h"
 #include "node/boot.h"
 #include "node/restore.h"
@@ -129,11 +128,6 @@ static int keep_old_files(struct refound *refound)
 
 /* ---- the new cluster ---- */
 
-static struct paxos_id draw_id(void)
-{
-    return (struct paxos_id){.high = entropy_draw_u64(), .low = entropy_draw_u64()};
-}
-
 /*
  * The Config has a generation, so it holds the node's name and counts whichever other nodes the
  * settings list. The node keeps its seat among those: they expect it there.
@@ -144,9 +138,10 @@ static struct paxos_config draw_config(const struct settings *settings,
     uint32_t seat = settings->node_index;
     const struct settings_node *own = &settings->nodes[seat];
     uint64_t site = digest_128(own->peer_advertise, strlen(own->peer_advertise), 0).low;
-    struct paxos_id incarnation = draw_id();
+    struct paxos_id incarnation = boot_draw_id();
     struct paxos_config config = {
-        .cluster_id = origin_draw_cluster_id(origin, site, clock_wall_us(), draw_id()),
+        .cluster_id =
+            origin_draw_cluster_id(origin, site, clock_wall_us(), boot_draw_id()),
         .epoch = 1,
         .member_count = seat + 1,
         .started = 1,

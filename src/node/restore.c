@@ -1,6 +1,5 @@
 #include "node/restore.h"
 
-#include "base/entropy.h"
 #include "kv/record.h"
 #include "node/boot.h"
 #include "node/state_file.h"
@@ -81,9 +80,7 @@ static int write_directory(const struct settings *settings,
                              sizeof out_error->text) != 0) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    const struct paxos_id incarnation = {.high = entropy_draw_u64(),
-                                         .low = entropy_draw_u64()};
-    code = restore_write(&files, kv, head, incarnation, &why);
+    code = restore_write(&files, kv, head, boot_draw_id(), &why);
     if (code != ENGINE_EXIT_OK) {
         (void)error_set(out_error, "the data directory %s %s", settings->data_directory,
                         why.text);
