@@ -3,6 +3,7 @@
  */
 #include "base/error.h"
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "config/settings.h"
@@ -41,8 +42,7 @@ static int check(const char *file)
         (void)printf("%s: ok, no nodes: they come from CLUSTER and PORT\n", file);
         return CLI_OK;
     }
-    (void)printf("%s: ok, %u node%s\n", file, settings.node_count,
-                 settings.node_count == 1 ? "" : "s");
+    (void)printf("%s: ok, %s\n", file, plural_of(settings.node_count, "node").text);
     return CLI_OK;
 }
 

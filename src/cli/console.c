@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 
 #include <stdio.h>
@@ -45,7 +46,7 @@ void console_show_progress(uint64_t keys, uint64_t percent)
         return;
     }
     is_progress_shown = true;
-    (void)fprintf(stderr, "\r%llu keys", (unsigned long long)keys);
+    (void)fprintf(stderr, "\r%s", plural_of(keys, "key").text);
     if (percent <= 100) {
         (void)fprintf(stderr, ", %llu %% ", (unsigned long long)percent);
     }

@@ -4,6 +4,7 @@
 #include "cli/dev.h"
 
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "config/address.h"
@@ -71,8 +72,9 @@ static bool read_port(const struct dev_options *options, struct dev *dev)
     uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
     if (port == 0) {
         log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
-                    "because %u nodes need ports up to BASE + %u",
-                    text, max, find_last(dev), ADDRESS_PORT_MAX - max);
+                    "because a cluster of %s needs ports up to BASE + %u",
+                    text, max, plural_of(find_last(dev), "node").text,
+                    ADDRESS_PORT_MAX - max);
     }
     for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
         struct dev_node *node = &dev->nodes[i];

@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/dev.h"
 #include "config/members.h"
@@ -461,8 +462,7 @@ static void handle_signals(struct run *run)
         if (run->colours_out) {
             (void)putchar('\n'); // after the terminal's ^C
         }
-        report(run, "stopping %u %s", dev_count_members(run->dev),
-               dev_count_members(run->dev) == 1 ? "node" : "nodes");
+        report(run, "stopping %s", plural_of(dev_count_members(run->dev), "node").text);
         stop(run);
     }
 }

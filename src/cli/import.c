@@ -9,6 +9,7 @@
 #include "base/digest.h"
 #include "base/json.h"
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/fencing.h"
@@ -337,9 +338,10 @@ static int run(struct import *import)
     if (code == CLI_OK && import->skipped > 0) {
         import->is_complete = true;
         fail(import, consens_code_word(CONSENS_NO_OWNER),
-             "no_owner: %llu keys were skipped: their owner is missing, has "
-             "expired or has an owner itself, or they own keys",
-             (unsigned long long)import->skipped);
+             "no_owner: %s %s skipped: the owner is missing, has expired or has an "
+             "owner itself, or the key owns keys",
+             plural_of(import->skipped, "key").text,
+             import->skipped == 1 ? "was" : "were");
         return CLI_CONFLICT;
     }
     return code;
@@ -365,22 +367,26 @@ static void print_json(const struct import *import)
 
 static void print_summary(const struct import *import)
 {
-    unsigned long long keys = (unsigned long long)import->keys;
+    uint64_t keys = import->keys;
     if (import->remote->is_json) {
         print_json(import);
         return;
     }
     if (import->error_code == NULL) {
-        (void)printf("%llu keys\n", keys);
+        (void)printf("%s\n", plural_of(keys, "key").text);
         return;
     }
     log_message("consens import: %s", import->reason.text);
-    if (import->is_complete) {
-        log_message("consens import: all other %llu keys were written", keys);
+    if (import->is_complete && keys == 1) {
+        log_message("consens import: the only other key was written");
+    } else if (import->is_complete && keys > 1) {
+        log_message("consens import: all other %llu keys were written",
+                    (unsigned long long)keys);
     } else if (keys > 0 || import->is_unknown) {
-        log_message("consens import: %llu keys were written before the error%s; it "
+        log_message("consens import: %s %s written before the error%s; it "
                     "is safe to repeat the import",
-                    keys, import->is_unknown ? ", and perhaps more" : "");
+                    plural_of(keys, "key").text, keys == 1 ? "was" : "were",
+                    import->is_unknown ? ", and perhaps more" : "");
     } else {
         log_message("consens import: nothing was written");
     }

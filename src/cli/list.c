@@ -4,6 +4,7 @@
  */
 #include "base/escape.h"
 #include "base/log.h"
+#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/items.h"
@@ -178,7 +179,7 @@ int cli_run_export(int argc, char **argv)
                                                     isatty(STDOUT_FILENO) == 0};
     code = print_keys(&remote, &scan, &listing);
     if (code == CLI_OK && listing.shows_progress) {
-        (void)fprintf(stderr, "%llu keys\n", (unsigned long long)listing.keys);
+        (void)fprintf(stderr, "%s\n", plural_of(listing.keys, "key").text);
     }
     return code;
 }

@@ -2,6 +2,7 @@
 
 #include "base/bytes.h"
 #include "base/check.h"
+#include "base/plural.h"
 #include "config/lines.h"
 
 #include <czmq.h>
@@ -76,9 +77,9 @@ static bool scan_depth(const struct zpl *zpl,
         depth_max = zpl->items[zpl->item_count - 1].depth + 1;
     }
     if (spaces % INDENT_SPACES != 0) {
-        return error_set(out_error,
-                         "%s:%u: indented by %zu spaces; indent by %d per level",
-                         line->file, line->number, spaces, INDENT_SPACES);
+        return error_set(out_error, "%s:%u: indented by %s; indent by %d per level",
+                         line->file, line->number, plural_of(spaces, "space").text,
+                         INDENT_SPACES);
     }
     if (depth >= ZPL_DEPTH_MAX) {
         return error_set(out_error, "%s:%u: nested deeper than %d levels", line->file,

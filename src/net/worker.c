@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/plural.h"
 #include "net/body.h"
 #include "net/render.h"
 #include "net/streams.h"
@@ -181,9 +182,9 @@ static bool admit(struct call *call, enum http_pool wanted)
         return false;
     }
     (void)refuse(&call->refusal, CS_OVERLOADED,
-                 "this node is already serving %u %s: try again, use "
+                 "this node is already serving %s: try again, use "
                  "another node, or raise server/http/threads",
-                 pool->size, is_long_poll ? "long polls" : "requests");
+                 plural_of(pool->size, is_long_poll ? "long poll" : "request").text);
     call->refusal.must_close = !call->request.has_whole_body;
     return false;
 }

@@ -1,4 +1,5 @@
 #include "service/errors.h"
+#include "base/plural.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/seats.h"
@@ -149,9 +150,10 @@ static void add_starting(const struct replica *replica, struct error *out)
                   "If its data directory is not a copy, start it without --adopt",
                   own);
     } else {
-        error_add(out, "%s has just started and must first contact %u other nodes", own,
-                  paxos_quorum_promise(mask_count(voters)) -
-                      mask_has(voters, replica_settings_of(replica)->core.seat));
+        uint32_t others = paxos_quorum_promise(mask_count(voters)) -
+                          mask_has(voters, replica_settings_of(replica)->core.seat);
+        error_add(out, "%s has just started and must first contact %s", own,
+                  plural_of(others, "other node").text);
     }
     if (errors_add_unreachable(replica, &unreachable) > 0) {
         error_add(out, " (no response from %s)", unreachable.text);

@@ -1,5 +1,6 @@
 /* warnings.c - the warnings of /-/status. */
 #include "base/check.h"
+#include "base/plural.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/errors.h"
@@ -137,10 +138,11 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     uint32_t count = mask_count(replica_view(replica)->voters);
     if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
         WARN(list,
-             "a cluster of %u %s tolerates %u failures, the same as a cluster of %u: "
+             "a cluster of %u %s tolerates %s, the same as a cluster of %u: "
              "use an odd number of %s",
-             count, errors_voters_word(replica), count - paxos_quorum_accept(count),
-             count - 1, errors_voters_word(replica));
+             count, errors_voters_word(replica),
+             plural_of(count - paxos_quorum_accept(count), "failure").text, count - 1,
+             errors_voters_word(replica));
     }
 }
 

@@ -237,6 +237,6 @@ like '... as over HTTP' '^410 [1-9][0-9]*$' \
     "$(curl -sS -o "$work/out" -w '%{http_code} %header{consens-oldest-revision}' "$(url 0)/e?revision=$revision")"
 answers 'a bad line is 2' 2 '' import - <<<$'{"key":"many/x","value":"1"}\n{"key":1}'
 like '... and named, with what was done' $'line 2 of stdin: .*' "$err"
-like '... and how far it came' '1 keys were written' "$err"
+like '... and how far it came' '1 key was written' "$err"
 answers 'a closed pipe is no error worth a word' 0 dir/a ls dir/a
 is '... nor a sentence' '' "$({ "$consens" export many/ | head -n 1 >"$work/out"; } 2>&1)"

@@ -122,6 +122,8 @@ static void odd_indentation_is_refused_with_the_line(void **state)
     (void)state;
     assert_string_equal(read_text("a\n  b = 1\n"),
                         "a.cfg:2: indented by 2 spaces; indent by 4 per level");
+    assert_string_equal(read_text("a\n b\n"),
+                        "a.cfg:2: indented by 1 space; indent by 4 per level");
     assert_string_equal(
         read_text("a\n        b = 1\n"),
         "a.cfg:2: indented by 8 spaces, but no line above it is indented by 4");
