@@ -392,6 +392,9 @@ static void finish(struct log_thread *log)
     while (wal_has_old_files(log->wal)) {
         wal_remove_old_file(log->wal, WAL_WHOLE_FILE);
     }
+    if (!log->has_failed && wal_record_end(log->wal) != WAL_OK) {
+        report_failed(log, wal_error(log->wal));
+    }
     if (log->has_failed && !had_failed) {
         log_line(LOG_LEVEL_ERROR, "event=disk_failed text=\"%s\"", wal_error(log->wal));
     }

@@ -475,6 +475,15 @@ enum wal_status wal_seal(struct wal *wal)
     return status;
 }
 
+enum wal_status wal_record_end(struct wal *wal)
+{
+    if (wal->has_failed) {
+        return WAL_FAILED;
+    }
+    bool is_recorded = wal->superblock.floor_block >= wal->block;
+    return is_recorded ? WAL_OK : wal_write_superblock(wal);
+}
+
 void wal_close(struct wal **wal)
 {
     struct wal *self = *wal;
@@ -482,9 +491,8 @@ void wal_close(struct wal **wal)
         return;
     }
     *wal = NULL;
-    if (!self->has_failed && !self->is_inspected &&
-        self->superblock.floor_block < self->block) {
-        (void)wal_write_superblock(self);
+    if (!self->is_inspected) {
+        (void)wal_record_end(self);
     }
     (void)close_segment(self);
     segment_reader_fini(&self->reader);

@@ -151,8 +151,11 @@ const struct wal_fault *wal_faults(const struct wal *wal, size_t *out_count);
 
 /*
  * Syncs unsynced blocks and records the end of the log in the superblock, so that a later loss of
- * the end is detected. Errors are not reported: call wal_sync() first to see them.
+ * the end is detected. If only the superblock fails, no record is lost, but that detection is.
  */
+enum wal_status wal_record_end(struct wal *wal);
+
+/* Includes wal_record_end(), but reports no error: call that first to see it. */
 void wal_close(struct wal **wal);
 
 /*

@@ -5,6 +5,7 @@
  */
 #define _GNU_SOURCE 1 // pthread_getattr_default_np
 #include "base/clock.h"
+#include "unit/support/scratch.h"
 #include "unit/support/wal_rig.h"
 
 #include <errno.h>
@@ -309,6 +310,36 @@ static void a_last_sync_that_fails_is_told(void **state)
     assert_int_equal(wal_thread_stop(&rig->thread), WAL_FAILED);
 }
 
+static struct wal_thread *stopped_thread;
+
+static int stop_thread(int argc, char **argv)
+{
+    (void)argc;
+    (void)argv;
+    return (int)wal_thread_stop(&stopped_thread);
+}
+
+static void a_last_superblock_that_fails_is_logged_and_loses_no_record(void **state)
+{
+    static struct scratch_run run;
+    struct wal_rig *rig = *state;
+    struct log_fixture *log = rig->log;
+    log_fixture_open(log);
+    log_fixture_append(log, 1, 100);
+    log_fixture_append(log, 1, 100);
+    assert_int_equal(wal_seal(log->wal), WAL_OK); // the superblock is the only write left
+    stopped_thread = wal_thread_start(rig->zmq_context, &log->wal, &log->files,
+                                      &log->settings, WAL_RIG_INTERVAL_MS);
+    assert_non_null(stopped_thread);
+    shared_disk_fail_next(&rig->disk, SIM_DISK_WRITE, EIO);
+    scratch_run(stop_thread, (const char *const[]){"stop", NULL}, &run);
+    assert_int_equal(run.code, WAL_FAILED);
+    assert_non_null(
+        strstr(run.err, "event=disk_failed text=\"cannot write the superblock"));
+    log_fixture_crash(log);
+    log_fixture_assert_recovered(log);
+}
+
 // The shadow memory of the sanitizers knows no limit of the address space.
 #if !defined(__SANITIZE_ADDRESS__) && !defined(__SANITIZE_THREAD__)
 /* Of the address space. */
@@ -371,6 +402,7 @@ int main(void)
         TEST(a_failed_seal_ends_the_log),
         TEST(a_failed_sync_of_an_interval_ends_the_log),
         TEST(a_last_sync_that_fails_is_told),
+        TEST(a_last_superblock_that_fails_is_logged_and_loses_no_record),
     };
-    return cmocka_run_group_tests(tests, NULL, NULL);
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
 }
