@@ -269,6 +269,10 @@ void node_receive_hello(uint32_t host, const struct letter *letter)
     reply.seen = is_member ? disk->seen[seat] : (struct life){0};
     reply.seen_boot = letter->now.boot;
     reply.to_incarnation = letter->incarnation;
+    // An appointment that is only heard of counts. Unlike the core, the voucher remembers nothing.
+    if (letter->incarnation == world.nodes[host].known[seat].incarnation) {
+        reply.config[seat] = world.nodes[host].known[seat];
+    }
     world_post(&reply);
     if (letter->is_guest && letter->incarnation != disk->config[seat].incarnation) {
         peer->guest = letter->incarnation;
