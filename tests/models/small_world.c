@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "paxos/core.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -246,13 +247,16 @@ bool world_is_unnamed(const struct small_world *world, uint32_t at, uint32_t to)
     return config->incarnation[at].low != world->nodes[at].incarnation.low;
 }
 
-/* A guest passes it once a Config names it. */
-static void maybe_open_gate(struct small_world *world, uint32_t at)
+/* A learner passes the startup check once it has heard of its appointment. True: it did so now. */
+static bool maybe_open_gate(struct small_world *world, uint32_t at)
 {
-    if (view_of(&world->nodes[at]).role == PAXOS_GATED &&
-        !world_is_unnamed(world, at, at)) {
+    struct small_node *node = &world->nodes[at];
+    bool opens =
+        view_of(node).role == PAXOS_GATED && members_hears_its_name(world_core(node));
+    if (opens) {
         open_gate(world, at);
     }
+    return opens;
 }
 
 static struct paxos_digest chain_on_disk(const struct small_node *node, cs_slot slot)
@@ -308,7 +312,7 @@ static void start_node(struct small_world *world, uint32_t at)
     memset(node->memory, 0, sizeof node->memory);
     CHECK(paxos_init(node->memory, &settings, &recovered) == world_core(node));
     step(world, at, (struct paxos_event){.type = PAXOS_EVENT_TICK});
-    maybe_open_gate(world, at);
+    (void)maybe_open_gate(world, at);
 }
 
 /* M1: what it was is gone, or an earlier state of what it is now. */
@@ -489,7 +493,11 @@ static void deliver(struct small_world *world, uint32_t at, uint32_t place, bool
     }
     letter.message.entries = letter.entries;
     receive(world, at, &letter.message);
-    maybe_open_gate(world, at);
+    // A learner ignores the Prepare that appoints it until its check has passed (G2). The proposer
+    // repeats it.
+    if (maybe_open_gate(world, at)) {
+        receive(world, at, &letter.message);
+    }
 }
 
 static void read_once(struct small_world *world, uint32_t at)
