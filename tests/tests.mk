@@ -266,7 +266,7 @@ chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories ch
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
 	@tests/chaos/chaos.py --liars
 
-bench: deps-bench all $(LOADTEST) $(RAW) $(B)/loadtest-library-shared ## measure beside d24b885, etcd and Redis; ROWS=GROUP,...
+bench: deps-bench all $(LOADTEST) $(RAW) $(B)/loadtest-library-shared $(B)/checked-load ## measure beside d24b885, etcd and Redis; ROWS=GROUP,...
 	@loadtest/bench/main.py measure
 
 asan: ## unit tests, scenarios and 200 seeds under ASan and UBSan

@@ -15,9 +15,11 @@ from typing import Callable, Iterator
 
 from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetch, run, wait_for
 from load import BUILD, Outcome, Workload, find_engine, generate, preload
+from members import Changing, CheckedLoad, probe_disk
 
 OURS, BASE = "consens", "d24b885"
 SLICES = 4  # of a run
+WALKS = 3  # through all changes of members, per run
 
 BATCHED_PUT = Workload("zeromq", "put", 16, 64)
 BATCHED_GET = Workload("zeromq", "get", 16, 64)
@@ -189,6 +191,21 @@ def failover(bench: Bench) -> None:
                 cluster.await_leader()
 
 
+def members(bench: Bench) -> None:
+    for _ in range(WALKS * bench.runs):
+        with Changing(bench.builds[OURS]) as cluster, contextlib.ExitStack() as stack:
+            load = CheckedLoad(stack, cluster)
+            load.take_longest_ms()
+            must_stop = threading.Event()
+            probe = stack.enter_context(ThreadPoolExecutor()).submit(probe_disk, cluster.directory, must_stop)
+            stack.callback(must_stop.set)
+            for step in cluster.walk():
+                pause_ms = load.take_longest_ms()
+                bench.add("members", OURS, **{step: pause_ms, "any": pause_ms})
+        bench.add("members", OURS, sync_ms=probe.result())
+    bench.add("members", OURS, longest_ms=max(bench.samples.pop("members.any")[OURS]))
+
+
 def secure(bench: Bench) -> None:
     for system in bench.alternate("secure", "plain"):
         with (SecureConsens if system == "secure" else Consens)(bench.builds[OURS]) as cluster:
@@ -279,4 +296,4 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    puts, requests, library, watches, large, million, failover, secure, etcd, overload, stalls)}
+    puts, requests, library, watches, large, million, failover, members, secure, etcd, overload, stalls)}

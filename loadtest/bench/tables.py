@@ -64,6 +64,13 @@ TABLES = (
         Row("get, 1,024 x 1, µs", "single_get.engine_us", at_most=0.6),
         Row("HTTP PUT, 64 connections, µs", "http_put.engine_us", at_most=0.6),
         Row("HTTP GET, 64 connections, µs", "http_get.engine_us", at_most=0.6))),
+    Table("The longest write while members change", (OURS,), has_ratios=False, rows=(
+        Row("two nodes join, ms", "members.grow"),
+        Row("a follower is removed, ms", "members.remove"),
+        Row("a node is replaced, ms", "members.replace"),
+        Row("the leader is removed, ms", "members.remove_leader"),
+        Row("the longest of all, ms", "members.longest_ms", at_most=200),
+        Row("the disk's longest sync in each cluster's life, ms", "members.sync_ms"))),
     Table("A secure cluster", ("secure", "plain"), (
         Row("put, 16 x 64, /s", "secure_put.rate"),
         Row("HTTP GET, 64 connections, /s", "secure_http_get.rate"))),
