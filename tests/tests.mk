@@ -233,11 +233,11 @@ SYSTEM_TESTS := $(filter $(LONG_TESTS),$(SYSTEM_TESTS)) $(filter-out $(LONG_TEST
 # A script with `# needs: root` or `# needs: tools` in its first ten lines is for `make check-full`.
 NEEDS := ^\# needs:
 FULL_TESTS = $(shell awk 'FNR <= 10 && /$(NEEDS)/ { print FILENAME; nextfile }' $(SYSTEM_TESTS))
-system system-full: program $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST) released
+system system-full: program $(CHAOS) $(MONITOR) $(CLIENT_USER) $(LINCHECK) $(LOADTEST) released
 system: ## real processes: kill, pause, restart
 	@EACH_JOBS=$$((2 * $(JOBS))) tests/tools/each.sh $(filter-out $(FULL_TESTS),$(SYSTEM_TESTS))
 
-system-full: $(LIBCONSENS) $(CHAOS) ## the system tests that need root or other tools
+system-full: $(LIBCONSENS) ## the system tests that need root or other tools
 	@EACH_JOBS=$$(($(JOBS) + 1)) tests/tools/each.sh $(FULL_TESTS)
 
 ui: deps-ui program ## the web page in Chromium, on real nodes; ONLY=PATTERN chooses tests by name

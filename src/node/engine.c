@@ -425,6 +425,7 @@ static void halt(struct engine *engine)
     if (is_removed) {
         finish_responses(engine);
     }
+    routers_leave(engine);
     engine->exit_code = is_removed ? ENGINE_EXIT_REMOVED
                         : is_reseated || paxos_halt_is_stale(reason)
                             ? ENGINE_EXIT_AGAIN
@@ -482,7 +483,7 @@ int engine_run(struct engine *engine)
             halt(engine);
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop_at_ms)) {
-            routers_wake_workers(engine);
+            routers_leave(engine);
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
             turn(engine);
@@ -491,6 +492,6 @@ int engine_run(struct engine *engine)
                                   memory_order_relaxed);
         }
     }
-    routers_wake_workers(engine);
+    routers_leave(engine);
     return engine->exit_code;
 }

@@ -87,6 +87,13 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
     return is_open ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
 }
 
+void routers_leave(struct engine *engine)
+{
+    routers_wake_workers(engine);
+    router_close(&engine->routers[ENGINE_ROUTER_CLIENTS]);
+    router_close(&engine->routers[ENGINE_ROUTER_SECURE]);
+}
+
 void routers_close(struct engine *engine)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {

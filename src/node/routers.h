@@ -11,6 +11,11 @@
 
 enum engine_exit
 routers_open(struct engine *engine, void *zmq_context, struct error *out_error);
+/*
+ * After the last turn, and before any wait for the disk. A client fails over at once from a closed
+ * port, but waits for a silent one.
+ */
+void routers_leave(struct engine *engine);
 void routers_close(struct engine *engine);
 void routers_add_to_poll_set(struct engine *engine);
 

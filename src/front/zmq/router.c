@@ -12,6 +12,7 @@
 enum {
     HANDSHAKE_MS = 5 * 1000, // the time limit of the ZMTP handshake
     LISTEN_BACKLOG = 1024,
+    CLOSE_LINGER_MS = 50, // for the last responses to leave
 };
 
 _Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
@@ -104,6 +105,7 @@ void router_close(struct router **router_slot)
     }
     conn_monitor_close(&router->monitor);
     if (router->socket != NULL) {
+        socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
         // zmq_close() releases an inproc name asynchronously, but an engine that restarts in this
         // process needs it at once.
         (void)zmq_unbind(router->socket, router->settings.endpoint);
