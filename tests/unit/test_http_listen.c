@@ -84,6 +84,15 @@ static void connections_leave_files_for_streams_and_other_clients(void **state)
     assert_in_range(listen_share_files(&settings, UINT64_MAX).connections, 16384, 17000);
 }
 
+static void a_single_node_reserves_the_files_of_the_largest_cluster(void **state)
+{
+    (void)state;
+    struct settings settings = {.http_threads = 256, .node_count = SETTINGS_NODES_MAX};
+    uint64_t largest = settings_count_files(&settings);
+    settings.node_count = 1;
+    assert_int_equal(settings_count_files(&settings), largest);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -91,6 +100,7 @@ int main(void)
         cmocka_unit_test(a_foreign_address_is_named),
         cmocka_unit_test(a_bad_address_is_named),
         cmocka_unit_test(connections_leave_files_for_streams_and_other_clients),
+        cmocka_unit_test(a_single_node_reserves_the_files_of_the_largest_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
