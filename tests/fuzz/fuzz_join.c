@@ -1,0 +1,76 @@
+/*
+ * join: the response that --join=URL gets to GET /-/members.
+ *
+ *   - Only status 200 yields a listing. Every refusal has a reason of printable ASCII.
+ *   - The cards of a listing survive the file `members` unchanged.
+ *   - A node that takes a seat displaces no other name, and knows at least one peer.
+ *
+ *   input  the response, with its head
+ */
+#include "fuzz/input.h"
+
+#include "base/level.h"
+#include "node/join.h"
+
+static const struct card OWN = {.name = "n4", .peer = "tcp://10.0.0.4:4000"};
+
+static void check_reason(const struct error *error)
+{
+    CHECK(error->text[0] != '\0');
+    for (const char *at = error->text; *at != '\0'; at++) {
+        CHECK(*at >= ' ' && *at <= '~');
+    }
+}
+
+static void check_storable(const struct address_book *book)
+{
+    static struct cs_buffer packed;
+    static struct address_book stored;
+    address_book_pack(&packed, book);
+    CHECK(address_book_unpack(view_of_buffer(&packed), &stored));
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct card *card = &book->cards[seat];
+        CHECK(strcmp(stored.cards[seat].name, card->name) == 0);
+        CHECK(strcmp(stored.cards[seat].peer, card->peer) == 0);
+        CHECK(strcmp(stored.cards[seat].http, card->http) == 0);
+        CHECK(strcmp(stored.cards[seat].client, card->client) == 0);
+        CHECK(strcmp(stored.cards[seat].secure, card->secure) == 0);
+    }
+}
+
+static void check_seat(const struct address_book *listed, const struct address_book *book)
+{
+    uint32_t peer_count = 0;
+    CHECK(book->own_seat < PAXOS_MEMBERS_MAX);
+    const char *displaced = listed->cards[book->own_seat].name;
+    CHECK(displaced[0] == '\0' || strcmp(displaced, OWN.name) == 0);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct card *card = &book->cards[seat];
+        bool is_own = seat == book->own_seat;
+        CHECK(strcmp(card->name, is_own ? OWN.name : listed->cards[seat].name) == 0);
+        CHECK((strcmp(card->peer, OWN.peer) == 0) == is_own);
+        peer_count += !is_own && card->name[0] != '\0';
+    }
+    CHECK(peer_count > 0);
+}
+
+int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
+{
+    static struct join_listing listing;
+    static struct address_book listed;
+    struct error error = {0};
+    if (join_read_listing(view_of(data, bytes), &listing, &error) != FETCH_OK) {
+        check_reason(&error);
+        return 0;
+    }
+    CHECK(bytes > 12 && memcmp(data + strlen("HTTP/1.1 "), "200", 3) == 0);
+    check_storable(&listing.book);
+    listed = listing.book;
+    if (join_take_seat(&OWN, &listing, &error) != FETCH_OK) {
+        check_reason(&error);
+        return 0;
+    }
+    CHECK(listing.level >= LEVEL_MEMBERS);
+    check_seat(&listed, &listing.book);
+    return 0;
+}
