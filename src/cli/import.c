@@ -373,7 +373,7 @@ static void print_summary(const struct import *import)
         return;
     }
     if (import->error_code == NULL) {
-        (void)printf("%s\n", plural_of(keys, "key").text);
+        (void)printf("%llu keys\n", (unsigned long long)keys); // scripts read this
         return;
     }
     log_message("consens import: %s", import->reason.text);

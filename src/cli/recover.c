@@ -5,7 +5,6 @@
  */
 #include "base/json.h"
 #include "base/log.h"
-#include "base/plural.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/output.h"
@@ -243,15 +242,15 @@ static bool print_text(const struct recovery *recovery)
     FILE *stream = output_messages(&recovery->output);
     struct error ballot = {0};
     format_ballot(survivor->accepted, &ballot);
-    (void)fprintf(
-        stream,
-        "%s: revision %llu, %s, written to %s\n"
-        "accepted ballot: %s\nlength: %llu\ndecided: %llu\n\n%s\n\n%s\n\n",
-        settings->nodes[settings->node_index].name,
-        (unsigned long long)survivor->head.revision,
-        plural_of(kv_item_count(survivor->kv), "key").text, recovery->output.path,
-        ballot.text, (unsigned long long)survivor->head.slot,
-        (unsigned long long)survivor->decided, describe_loss(recovery).text, CHOICE);
+    (void)fprintf(stream,
+                  "%s: revision %llu, %llu keys, written to %s\n"
+                  "accepted ballot: %s\nlength: %llu\ndecided: %llu\n\n%s\n\n%s\n\n",
+                  settings->nodes[settings->node_index].name,
+                  (unsigned long long)survivor->head.revision,
+                  (unsigned long long)kv_item_count(survivor->kv), recovery->output.path,
+                  ballot.text, (unsigned long long)survivor->head.slot,
+                  (unsigned long long)survivor->decided, describe_loss(recovery).text,
+                  CHOICE);
     (void)fprintf(stream,
                   "Next, stop all nodes and move their data directories aside; do "
                   "not delete them. Restore the chosen file for each node, on its "
@@ -284,11 +283,11 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
         return json_print_line(&json);
     }
     (void)printf(
-        "%s: revision %llu, %s, now a new cluster of one in %s\n"
+        "%s: revision %llu, %llu keys, now a new cluster of one in %s\n"
         "Its old files are in %s; delete them once the cluster works.\n\n%s\n\n%s\n",
         settings->nodes[settings->node_index].name,
         (unsigned long long)recovery->survivor.head.revision,
-        plural_of(kv_item_count(recovery->survivor.kv), "key").text,
+        (unsigned long long)kv_item_count(recovery->survivor.kv),
         settings->data_directory, refound->kept, describe_loss(recovery).text, NEXT);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }

@@ -3,7 +3,6 @@
  */
 #include "base/json.h"
 #include "base/log.h"
-#include "base/plural.h"
 #include "base/state_record.h"
 #include "cli/commands.h"
 #include "cli/console.h"
@@ -210,10 +209,10 @@ restore_file(const struct settings_source *source, const char *path, const char 
         return code;
     }
     format_id(seed.origin, origin);
-    (void)printf("%s: revision %llu, %s, origin %s, data in %s\n",
+    (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
                  settings.nodes[settings.node_index].name,
-                 (unsigned long long)seed.revision, plural_of(seed.keys, "key").text,
-                 origin, settings.data_directory);
+                 (unsigned long long)seed.revision, (unsigned long long)seed.keys, origin,
+                 settings.data_directory);
     if (settings.node_count > 1) {
         (void)printf("Restore the same file for each of the %u nodes, then start them "
                      "all. They form a new cluster once all nodes with this origin have "
