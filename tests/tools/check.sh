@@ -8,6 +8,8 @@
 # test fail for nothing. STEP_TIMEOUT (900 s, in soak 4 hours) ends a step that hangs.
 set -u
 tools=$(dirname "$0")
+# shellcheck source=tests/tools/share.sh
+. "$tools/share.sh"
 tier=${1:-}
 only=" ${*:2} "
 logs=build/$tier
@@ -41,8 +43,10 @@ be_strict() {
 
 tier_check_full() {
     local idle=(chrt --idle 0)
-    # These take longest under ASan. `make check` runs them without it, and soak with it.
-    local slow='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
+    # ASan gets a third of the unit tests, and never the slowest. `make check` runs all without it, and soak with it.
+    local skipped='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
+    skipped+=$(printf '%s\n' tests/{unit,crash}/test_*.c | LC_ALL=C sort |
+        awk -v part="$(part_of 3)" 'NR % 3 != part { gsub(/.*\/test_|\.c$/, ""); printf " %s", $0 }')
     be_strict
     step fmt plain "${make[@]}" fmt
     step layers plain "${make[@]}" layers
@@ -54,7 +58,7 @@ tier_check_full() {
     # The four steps before `wait` mostly wait. Linters and compilers get the processor time that they leave.
     step lint plain "${idle[@]}" "${make[@]}" -j1 -k LINT_STATES=5000 lint &
     {
-        step build-sanitized plain "${idle[@]}" "${make[@]}" EXCEPT="$slow" sanitized
+        step build-sanitized plain "${idle[@]}" "${make[@]}" EXCEPT="$skipped" sanitized
         step build-arm64 counts "${idle[@]}" "$tools/cross.sh"
         step build-clang plain "${idle[@]}" "${make[@]}" CC=clang VARIANT=debug program
     } &
@@ -64,14 +68,17 @@ tier_check_full() {
     step liars counts "${make[@]}" chaos-liars
     wait
     step flood counts "${make[@]}" flood
-    step unit-asan counts "${make[@]}" VARIANT=asan EXCEPT="$slow" unit
-    step scenarios-asan counts "${make[@]}" VARIANT=asan scenarios
-    step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=50 sim
+    step mutants counts "${make[@]}" mutants-quick
+    {
+        step sim counts "${idle[@]}" "${make[@]}" FIRST_SEED=101 SEEDS=200 sim
+        step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=50 sim
+        step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
+        step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
+    } &
+    step unit-asan counts "${make[@]}" VARIANT=asan EXCEPT="$skipped" unit
     step system-asan counts "${make[@]}" asan-system
     step tsan counts "${make[@]}" tsan-system
-    step fuzz-corpus counts "${make[@]}" fuzz-corpus
-    step mutants counts "${make[@]}" mutants-quick
-    step sim counts "${make[@]}" SEEDS=300 sim
+    wait
 }
 
 tier_soak() {
