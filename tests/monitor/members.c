@@ -298,6 +298,7 @@ static void note_known(struct monitor *monitor)
 {
     const struct monitor_step *step = monitor->step;
     struct paxos_config *known = &monitor->members.known;
+    monitor->members.known_before = *known;
     if (step->view->is_switched) {
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
             known->incarnation[seat] =

@@ -88,6 +88,7 @@ struct model_identity {
 
 struct model_members {
     struct paxos_config known; // of each seat the latest member that anybody told of
+    struct paxos_config known_before;         // ... when this step began
     uint64_t heard_ms[PAXOS_MEMBERS_MAX];     // the member
     uint64_t reader_ms[PAXOS_MEMBERS_MAX];    // ... answering that it reads MEMBERS
     uint64_t guest_ms[PAXOS_MEMBERS_MAX];     // a guest at its address ...
