@@ -229,12 +229,13 @@ static void explain_called(const struct engine *engine, struct error *out)
     const char *own = own_name(engine);
     (void)error_set(
         out,
-        "%s runs as a cluster of one, but the voters of another cluster know it as their "
+        "%s runs as a cluster of one, but nodes of another cluster know it as their "
         "member: its data directory (%s) is an old copy, or was created after the disk "
         "was lost. Writes that %s has acknowledged since then exist only there; consens "
         "recover saves them as a backup. To return to the cluster, move the directory "
         "aside and start with --join=URL. To stay alone, first run consens member rm %s "
-        "in the other cluster",
+        "in the other cluster. If this was its only voter, put the original directory "
+        "back, or run consens recover --force on a learner or replica",
         own, engine->settings->data_directory, own, own);
 }
 

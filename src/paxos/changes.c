@@ -175,6 +175,8 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
         core->now_ms < applicant->since_ms + MEMBER_SILENT_MS) {
         return;
     }
+    // A --replica that was left in must not undo a promotion.
+    bool asks_replica = roster->is_replica != 0 && may_join;
     *applicant = (struct applicant){
         .incarnation = who,
         .name = roster->name,
@@ -182,7 +184,7 @@ void changes_note_applicant(struct paxos_core *core, const struct paxos_message 
         .until_ms = core->now_ms + ANSWER_FRESH_MS,
         .joins = roster->joins != 0,
         .may_join = may_join,
-        .is_replica = roster->is_replica != 0 || mask_has(core->config.replicas, seat),
+        .is_replica = asks_replica || mask_has(core->config.replicas, seat),
     };
     core->seat_count = seat < core->seat_count ? core->seat_count : seat + 1;
     members_ask(core, seat);

@@ -247,9 +247,11 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
     uint32_t seat = paxos_config_find(config, core->settings.names[core->settings.seat]);
     bool is_same_id = id_equal(own->cluster_id, config->cluster_id);
     bool is_alone = core->is_start_durable && contacts_peers(core) == 0;
-    bool is_called = seat == message->to && message->roster.is_reply == 0 &&
-                     (paxos_config_voters(config) & ~(1u << seat)) != 0;
-    if (is_alone && is_called && (is_same_id || !core->settings.is_restored)) {
+    bool is_called = seat == message->to && message->roster.is_reply == 0;
+    // A copy of the only voter has dropped its learners, and they may still call.
+    bool is_wrong = is_same_id ? (paxos_config_voters(config) & ~(1u << seat)) != 0
+                               : !core->settings.is_restored;
+    if (is_alone && is_called && is_wrong) {
         core_halt(core, PAXOS_HALT_CALLED, message->from);
     } else if (is_same_id && own->generation == 0 && own->member_count > 1 &&
                message->roster.is_settled != 0 && !core->roster.is_switched) {
@@ -298,6 +300,15 @@ static void hear_config(struct paxos_core *core, const struct paxos_message *mes
     }
 }
 
+/* The first change makes the names final (Z1), and this node's settings may misname a founder. */
+static void note_name(struct paxos_core *core, const struct paxos_message *message)
+{
+    if (core->config.generation == 0 && message->roster.name != 0 &&
+        config_lists(&core->config, message->from, message->from_incarnation)) {
+        core->settings.names[message->from] = message->roster.name;
+    }
+}
+
 void roster_receive(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_roster *roster = &message->roster;
@@ -324,6 +335,7 @@ void roster_receive(struct paxos_core *core, const struct paxos_message *message
     if (config->is_guest != 0) {
         changes_note_applicant(core, message);
     }
+    note_name(core, message);
     if (is_contact(core, message)) {
         core->peers[message->from].answering = roster->answering;
     }

@@ -160,6 +160,22 @@ static void the_first_change_keeps_the_members(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void a_founder_has_the_name_that_it_states(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make_leader(&rig);
+    struct paxos_message message = paxos_rig_message(PAXOS_ROSTER, 2, &rig);
+    message.roster.name = 1234;
+    message.from_incarnation = guest_id(2);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(config_complete(rig.core).name[2], paxos_rig_name(2));
+    message.from_incarnation = paxos_rig_incarnation(2);
+    paxos_rig_receive(&rig, &message);
+    assert_int_equal(config_complete(rig.core).name[2], 1234);
+    paxos_rig_fini(&rig);
+}
+
 static void an_applicant_is_admitted_once_it_is_reached(void **state)
 {
     (void)state;
@@ -211,6 +227,26 @@ static void an_applicant_replaces_only_a_silent_member_and_not_its_vote(void **s
     assert_true(config_lists(paxos_config_of(rig.core), 2, guest_id(2)));
     assert_int_equal(voters_of(&rig), 3);
     paxos_rig_fini(&rig);
+}
+
+static void only_an_empty_directory_can_ask_to_be_a_replica(void **state)
+{
+    (void)state;
+    for (int is_copy = 0; is_copy <= 1; is_copy++) {
+        struct paxos_rig rig;
+        lead(&rig, "vvv", ALL);
+        talk(&rig, SECOND, SILENT_MS);
+        struct paxos_message message = application(&rig, 2);
+        message.roster.is_replica = 1;
+        if (is_copy != 0) {
+            message.roster.config = *paxos_config_of(rig.core);
+            message.roster.config.is_guest = 1;
+        }
+        paxos_rig_receive(&rig, &message);
+        assert_true(id_equal(rig.core->peers[2].applicant.incarnation, guest_id(2)));
+        assert_int_equal(rig.core->peers[2].applicant.is_replica, is_copy == 0);
+        paxos_rig_fini(&rig);
+    }
 }
 
 static void a_learner_is_promoted_once_it_has_caught_up(void **state)
@@ -308,8 +344,10 @@ int main(void)
         cmocka_unit_test(only_a_settled_leader_changes_members),
         cmocka_unit_test(a_change_is_dropped_if_another_ballot_came_between),
         cmocka_unit_test(the_first_change_keeps_the_members),
+        cmocka_unit_test(a_founder_has_the_name_that_it_states),
         cmocka_unit_test(an_applicant_is_admitted_once_it_is_reached),
         cmocka_unit_test(an_applicant_replaces_only_a_silent_member_and_not_its_vote),
+        cmocka_unit_test(only_an_empty_directory_can_ask_to_be_a_replica),
         cmocka_unit_test(a_learner_is_promoted_once_it_has_caught_up),
         cmocka_unit_test(a_refused_or_delayed_request_never_acts),
         cmocka_unit_test(only_the_present_leader_gives_a_verdict),

@@ -198,6 +198,20 @@ static void a_cluster_of_one_halts_when_it_is_called_unless_restored(void **stat
     }
 }
 
+/* A copy keeps the cluster id, and has dropped its learners. A lost disk has neither. */
+static void a_learner_halts_an_emptied_only_voter_but_not_a_copy(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_init(&rig, 0, 1);
+    paxos_rig_start(&rig);
+    struct paxos_message call = settled(&rig, LATER, "Vl", NEXT);
+    assert_int_equal(hear(&rig, call), 0);
+    call.roster.config.cluster_id.low++;
+    assert_int_equal(hear(&rig, call), PAXOS_HALT_CALLED);
+    paxos_rig_fini(&rig);
+}
+
 /* Two copies of a single node may each have gone on alone, and decided different entries. */
 static void a_copy_of_a_single_founder_joins_only_that_founders_cluster(void **state)
 {
@@ -265,6 +279,7 @@ int main(void)
         cmocka_unit_test(a_stale_directory_cannot_undo_its_removal),
         cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),
+        cmocka_unit_test(a_learner_halts_an_emptied_only_voter_but_not_a_copy),
         cmocka_unit_test(a_copy_of_a_single_founder_joins_only_that_founders_cluster),
         cmocka_unit_test(an_only_voter_that_missed_a_change_was_rolled_back),
         cmocka_unit_test(a_stray_learner_does_not_make_a_dead_voter_look_heard),
