@@ -251,11 +251,19 @@ static bool print_text(const struct recovery *recovery)
                   ballot.text, (unsigned long long)survivor->head.slot,
                   (unsigned long long)survivor->decided, describe_loss(recovery).text,
                   CHOICE);
-    (void)fprintf(stream,
-                  "Next, stop all nodes and move their data directories aside; do "
-                  "not delete them. Restore the chosen file for each node, on its "
-                  "machine%s, then start all nodes:\n",
-                  settings->is_file_cluster ? "" : " and with its PORT and CLUSTER");
+    (void)fputs("Next, stop all nodes and move their data directories aside; do not "
+                "delete them. ",
+                stream);
+    if (settings->node_count == 1) {
+        (void)fputs("Restore the chosen file on one node only, start it, and join any "
+                    "others to it with empty directories:\n",
+                    stream);
+    } else {
+        (void)fprintf(stream,
+                      "Restore the chosen file for each node that the settings list, on "
+                      "its machine%s, then start them all:\n",
+                      settings->is_file_cluster ? "" : " and with its PORT and CLUSTER");
+    }
     for (uint32_t seat = 0; seat < (settings->is_file_cluster ? settings->node_count : 1);
          seat++) {
         (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);

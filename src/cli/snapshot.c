@@ -218,6 +218,9 @@ restore_file(const struct settings_source *source, const char *path, const char 
                      "all. They form a new cluster once all nodes with this origin have "
                      "connected\n",
                      settings.node_count);
+    } else {
+        (void)puts("The settings list only this node, so it begins a cluster of one. Do "
+                   "not restore on other nodes: join them to it with empty directories");
     }
     return CLI_OK;
 }

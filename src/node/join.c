@@ -81,6 +81,8 @@ read_body(struct cs_view body, struct join_listing *out, char *out_message)
             out->cluster_id = take_id(&reader);
         } else if (view_is_text(field, "level")) {
             out->level = reader_take_u64(&reader, UINT32_MAX);
+        } else if (view_is_text(field, "restored")) {
+            out->is_restored = reader_take_bool(&reader);
         } else if (view_is_text(field, "detail")) {
             take_text(&reader, ' ', out_message, MESSAGE_BYTES);
         } else if (view_is_text(field, "members")) {

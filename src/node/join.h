@@ -16,7 +16,8 @@ enum { JOIN_PATIENCE_MS = 10 * 1000 }; // a new node tries this long to pass eac
 struct join_listing {           // from /-/members
     struct paxos_id cluster_id; // none: it has not formed
     uint64_t level;             // 0: its release cannot change members
-    struct address_book book;   // only `cards`
+    bool is_restored;
+    struct address_book book; // only `cards`
 };
 
 /* Parses an HTTP response, which may hold any bytes. The error is a clause about the server. */

@@ -30,7 +30,7 @@ void membership_add_names(const struct address_book *book,
 
 /* ---- at a start ---- */
 
-/* A directory without a Config needs the URL, unless an interrupted join has stored a book. */
+/* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
 static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
                                         struct error *out_error)
 {
@@ -44,9 +44,6 @@ static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
         outcome = outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
         if (outcome == FETCH_OK) {
             sources->told = listing.book;
-            return ENGINE_EXIT_OK;
-        }
-        if (outcome == FETCH_DOWN && seating_has_joined(sources)) {
             return ENGINE_EXIT_OK;
         }
         if (outcome == FETCH_REFUSED || clock_now_ms() >= until_ms) {
@@ -81,6 +78,20 @@ static bool is_in_touch(const struct seating_sources *sources,
     return is_known;
 }
 
+/* True if a fellow member has lost its disk and serves alone. It halts once it is called (Z8). */
+static bool is_wiped_member(const struct paxos_config *config,
+                            const struct join_listing *listing)
+{
+    const struct card *cards = listing->book.cards;
+    for (uint32_t seat = 1; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (cards[seat].name[0] != '\0') {
+            return false;
+        }
+    }
+    return !listing->is_restored &&
+           paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
+}
+
 /*
  * A member starts even if the URL is dead, but not if it leads to another cluster. That may be the
  * recovery of this one (Z10), and a majority of old directories would serve beside it.
@@ -98,11 +109,14 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
     }
     if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=
         0) {
+        if (is_wiped_member(config, &listing)) {
+            return ENGINE_EXIT_OK;
+        }
         (void)error_set(
             out_error,
-            "the data directory %s belongs to another cluster than %s. Only an "
-            "empty directory can join: move it aside, or choose another with "
-            "--data. To keep this node in its cluster, omit --join",
+            "the data directory %s belongs to another cluster than %s. To keep this "
+            "node in its cluster, omit --join. To join the other one, choose an empty "
+            "directory with --data, or move this one aside",
             settings->data_directory, settings->join_url);
         return ENGINE_EXIT_DAMAGED;
     }
@@ -160,12 +174,14 @@ enum engine_exit membership_find_seat(struct engine *engine, struct error *out_e
         (void)error_set(
             out_error,
             "the data directory %s holds a restored backup, which begins a new "
-            "cluster. Omit --join, or join with an empty directory",
+            "cluster. If that cluster already runs, join it with an empty directory. "
+            "Otherwise omit --join",
             settings->data_directory);
         code = ENGINE_EXIT_DAMAGED;
-    } else if (settings->join_url[0] != '\0' && !sources->is_reseated) {
-        code = is_empty ? ask_as_newcomer(sources, out_error)
-                        : ask_as_member(sources, out_error);
+    } else if (settings->join_url[0] != '\0' && is_empty && !sources->is_reseated) {
+        code = ask_as_newcomer(sources, out_error);
+    } else if (settings->join_url[0] != '\0' && !settings->is_restart) {
+        code = ask_as_member(sources, out_error);
     }
     if (code != ENGINE_EXIT_OK) {
         return code;

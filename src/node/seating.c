@@ -85,7 +85,8 @@ static bool copy_entry(const struct address_book *from,
     return found != NONE;
 }
 
-bool seating_has_joined(const struct seating_sources *sources)
+/* True if the stored book is that of a node that began to join by URL under this name. */
+static bool has_joined(const struct seating_sources *sources)
 {
     const struct address_book *stored = &sources->stored;
     return is_own(sources->settings, stored) &&
@@ -161,7 +162,7 @@ static void name_without_config(const struct seating_sources *sources,
 {
     if (is_own(sources->settings, &sources->told)) {
         name_from_book(&sources->told, PAXOS_MEMBERS_MAX, out);
-    } else if (seating_has_joined(sources)) {
+    } else if (has_joined(sources)) {
         // The leader may have admitted it, so it must not form a cluster of its own.
         name_from_book(&sources->stored, PAXOS_MEMBERS_MAX, out);
         out->joins = true;
@@ -230,7 +231,7 @@ static void fill_own(const struct seating_sources *sources, struct seating *out)
     bool is_new = sources->config.member_count == 0;
     *card = seating_own_card(sources->settings);
     card->has_joined =
-        seating_has_joined(sources) || (is_new && sources->settings->join_url[0] != '\0');
+        has_joined(sources) || (is_new && sources->settings->join_url[0] != '\0');
     set_address(book->dialed[book->own_seat], card->peer);
     set_address(book->listed[book->own_seat], card->peer);
     out->names[book->own_seat] = card_name_digest(card->name);

@@ -33,9 +33,6 @@ struct seating {
 /* The card of this node, from its settings. */
 struct card seating_own_card(const struct settings *settings);
 
-/* True if the stored book is that of a node that began to join by URL under this name. */
-bool seating_has_joined(const struct seating_sources *sources);
-
 /*
  * The number of founders and this node's seat among them. They count only until the first change of
  * members, and need no Config: the log cannot be opened without them.

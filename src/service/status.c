@@ -273,6 +273,7 @@ static enum cs_status respond_members(const struct status_facts *facts,
     write_cluster_id(replica, &json);
     json_put_u64(&json, "level", kv_level(replica_state(replica)));
     json_put_u64(&json, "generation", generation_of(replica));
+    json_put_bool(&json, "restored", replica_settings_of(replica)->core.is_restored);
     json_close_object(&json);
     return CS_OK;
 }

@@ -65,6 +65,15 @@ try --node n3 --http "127.0.0.1:${ports[3]}" --join="$(url 5)"
 like "a URL of another cluster is refused" "^65 .*another cluster" "$rc $(tr '\n' ' ' <<<"$out")"
 kill_nine 5
 
+# A fellow member that has lost its disk is no other cluster: its caller starts, and stops it.
+kill_nine 1
+kill_nine 2
+PORT=${ports[1]} serve 1 --data emptied
+until_true 20 is_ready 1
+serve 2 --node n2 --http "127.0.0.1:${ports[0]}" --join="$(url 1)"
+until_true 20 grep -q 'event=halt reason=called' node-1.log
+is "a member whose URL leads to a lost disk starts, and that node halts" 0 $?
+
 # ---- secure ----
 (umask 077 && printf '%064d\n' 1 >secret && printf '%064d\n' 2 >other)
 named 4 --secret secret
