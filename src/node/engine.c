@@ -10,6 +10,7 @@
 #include "service/health.h"
 #include "wal/halted.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
 #include <unistd.h>
@@ -19,7 +20,9 @@ enum {
     DRAIN_BYTES_MAX = 1024 * 1024, // approximate bytes of peer frames per turn
     POLL_MAX_MS = 1000,            // longest poll of a turn
     STOP_MAX_MS = 2000,            // time to finish requests and transfer leadership
-    LEAVE_MAX_MS = 50,             // time for a removed node to send its last responses
+    // The node then refuses requests for this long, so that clients can read its last responses:
+    // their libzmq drops a response that it sees together with the end of the connection.
+    LEAVE_MS = 100,
 };
 
 static enum engine_exit open_step_trace(struct engine *engine, struct error *out_error)
@@ -399,7 +402,7 @@ static bool is_drained(const struct engine *engine)
 /* One of the last responses may be that to the removal itself. */
 static void finish_responses(struct engine *engine)
 {
-    uint64_t until_ms = clock_now_ms() + LEAVE_MAX_MS;
+    uint64_t until_ms = clock_now_ms() + LEAVE_MS;
     service_stop(engine->service, clock_now_ms());
     do {
         uint64_t now_ms = clock_now_ms();
@@ -408,8 +411,9 @@ static void finish_responses(struct engine *engine)
         service_flush(engine->service, now_ms);
         routers_tick(engine, now_ms);
         routers_wake_workers(engine);
-        poll_set_wait(&engine->input.set, 1);
-    } while (!is_drained(engine) && clock_now_ms() < until_ms);
+        (void)poll(NULL, 0, 1); // unread frames would end a wait on the poll set at once
+        poll_set_wait(&engine->input.set, 0);
+    } while (clock_now_ms() < until_ms);
 }
 
 static void halt(struct engine *engine)
@@ -442,7 +446,7 @@ static void halt(struct engine *engine)
 
 /*
  * Called repeatedly before a stop, or before a restart with a peer's snapshot. The first call
- * transfers leadership. Returns true once no request is pending or STOP_MAX_MS have passed.
+ * transfers leadership. Returns true LEAVE_MS after the last pending request, or after STOP_MAX_MS.
  */
 static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
 {
@@ -454,7 +458,10 @@ static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
         *stop_at_ms = now_ms + STOP_MAX_MS;
         service_stop(engine->service, now_ms);
     }
-    return is_drained(engine) || now_ms >= *stop_at_ms;
+    if (is_drained(engine) && now_ms + LEAVE_MS < *stop_at_ms) {
+        *stop_at_ms = now_ms + LEAVE_MS;
+    }
+    return now_ms >= *stop_at_ms;
 }
 
 static void fill_poll_set(struct engine *engine)

@@ -107,8 +107,10 @@ void router_close(struct router **router_slot)
     if (router->socket != NULL) {
         socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
         // zmq_close() releases an inproc name asynchronously, but an engine that restarts in this
-        // process needs it at once.
-        (void)zmq_unbind(router->socket, router->settings.endpoint);
+        // process needs it at once. On TCP, zmq_unbind() would drop the queued responses.
+        if (router->settings.is_inner) {
+            (void)zmq_unbind(router->socket, router->settings.endpoint);
+        }
         (void)zmq_close(router->socket);
     }
     secure_close(router);
