@@ -2,6 +2,7 @@
  * Writes between nodes: taken at most once whatever the network does to a frame, and a
  * refusal only of what was certainly not proposed (I15).
  */
+#include "replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>
@@ -484,6 +485,30 @@ static void write_that_outlived_its_leader_is_applied_once(void **state)
     tear_down(&world);
 }
 
+/* The next leader's slot is decided while earlier ones wait for their turn (Q1). */
+static void write_that_waits_to_be_applied_is_not_settled(void **state)
+{
+    (void)state;
+    enum { WRITES = 60 };
+    struct world world;
+    uint64_t put = 0;
+    set_up(&world);
+    hold_disks(&world, true);
+    for (int i = 0; i < WRITES; i++) {
+        put = nodes_put(world.nodes, world.follower, "k", "v");
+    }
+    nodes_flush(world.nodes, world.follower);
+    nodes_run(world.nodes, 2);
+    nodes_kill(world.nodes, world.leader);
+    replica_at(&world, world.follower)->settings.turn_work = 1;
+    hold_disks(&world, false);
+    assert_int_equal(nodes_await(world.nodes, put, 1500)->reply.result.status,
+                     CS_UPDATED);
+    nodes_run(world.nodes, 6000);
+    assert_int_equal(revision_at(&world, world.follower), WRITES);
+    tear_down(&world);
+}
+
 static void write_of_a_deposed_leader_is_settled_and_applied_once(void **state)
 {
     (void)state;
@@ -519,6 +544,7 @@ int main(void)
         cmocka_unit_test(leader_bounds_what_it_holds_for_others),
         cmocka_unit_test(write_lost_with_its_leader_is_settled_and_applied_once),
         cmocka_unit_test(write_that_outlived_its_leader_is_applied_once),
+        cmocka_unit_test(write_that_waits_to_be_applied_is_not_settled),
         cmocka_unit_test(write_of_a_deposed_leader_is_settled_and_applied_once),
         cmocka_unit_test(
             commands_queued_when_a_leadership_ends_are_refused_and_applied_once),

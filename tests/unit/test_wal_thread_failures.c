@@ -168,8 +168,8 @@ static void a_quota_is_not_written_up_to_each_second(void **state)
     wal_rig_start(rig);
     shared_disk_set_capacity(&rig->disk, 0);
     (void)append_until_no_room(rig);
-    uint64_t writes = writes_after(rig, 1); // by then the ready segments are full
-    assert_int_equal(writes_after(rig, 2), writes);
+    uint64_t writes = writes_after(rig, 1);         // by then the ready segments are full
+    assert_int_equal(writes_after(rig, 3), writes); // an attempt asks before and after
     shared_disk_set_capacity(&rig->disk, LOG_FIXTURE_DISK_BYTES);
     atomic_store(&said_bytes, 2 * LOG_FIXTURE_DISK_BYTES);
     assert_resumes(rig);
