@@ -68,10 +68,10 @@ row() {
 }
 
 try_by_simulator() {
-    local number=$1 name=$2 kind=$3 rule=$4 log=$6 max flag code seed found
-    IFS=: read -r _ max flag <<<"$5"
+    local number=$1 name=$2 kind=$3 rule=$4 log=$6 max flag world code seed found
+    IFS=: read -r _ max flag world <<<"$5"
     timeout "$limit_s" "build/release/mutant/$number/sim" --until-failure --seeds "$max" \
-        ${flag:+"$flag"} >"$log" 2>&1
+        ${flag:+"$flag"} ${world:+"$world"} >"$log" 2>&1
     code=$?
     seed=$(grep -ao 'seed=[0-9]*' "$log" | tail -n 1 | cut -d= -f2)
     found=$(grep -ao 'found=[^ ]*' "$log" | tail -n 1 | cut -d= -f2)
@@ -85,7 +85,7 @@ try_by_simulator() {
     0) row FAIL "$number" "$name" "$kind" "$rule" "survives $max seeds" '' ;;
     124) row FAIL "$number" "$name" "$kind" "$rule" "alive after $limit_s s" '' ;;
     1 | 134)
-        if passes_without sim --seed "${seed:-0}" ${flag:+"$flag"}; then
+        if passes_without sim --seed "${seed:-0}" ${flag:+"$flag"} ${world:+"$world"}; then
             row ok "$number" "$name" "$kind" "$rule" "sim ${found:-crash}" "$seed"
         else
             row FAIL "$number" "$name" "$kind" "$rule" "the seed fails without it" "$seed"
@@ -163,9 +163,9 @@ choose_killer() {
     local word
     for word in "$@"; do
         case $mode:$word in
-        monitor:monitor) killer=sim:$monitor_max:--monitor-alone ;;
+        monitor:monitor*) killer=sim:$monitor_max:--monitor-alone${word#monitor} ;;
         fuzz:fuzz:*) killer=$word ;;
-        monitor:* | fuzz:* | *:monitor | *:fuzz:*) continue ;;
+        monitor:* | fuzz:* | *:monitor* | *:fuzz:*) continue ;;
         *) killer=$word ;;
         esac
         return 0
