@@ -54,6 +54,17 @@ static bool lists_old_leader(const struct machine *machine, const struct machine
            strcmp(book->listed[leader->seat], book->dialed[leader->seat]) == 0;
 }
 
+/* The same for a namesake of a founder whose own card the leader has never had. */
+static bool lists_old_founder(const struct machine *leader,
+                              const struct machine *machine,
+                              uint32_t seat)
+{
+    const struct address_book *book = replica_book(leader->replica);
+    const struct address_book *own = replica_book(machine->replica);
+    return leader->routes[seat] != machine->address && book->cards[seat].boot == 0 &&
+           book->listed[seat][0] != '\0' && !own->cards[own->own_seat].has_joined;
+}
+
 /* What a running machine that is no member has yet to do; or NULL. */
 static const char *find_lack_outside(struct fleet *fleet,
                                      const struct machine *machine,
@@ -76,7 +87,8 @@ static const char *find_lack_outside(struct fleet *fleet,
     }
     bool is_called = machine->joins || leader->routes[seat] == machine->address;
     return is_called && fleet_member(fleet, config, seat) == NULL &&
-                   !lists_old_leader(machine, leader)
+                   !lists_old_leader(machine, leader) &&
+                   !lists_old_founder(leader, machine, seat)
                ? "is not admitted in place of a lost directory"
                : NULL;
 }
@@ -305,14 +317,18 @@ static void end_faults(struct fleet *fleet)
     }
 }
 
-/* Only the members stay, so that nothing changes but what the operator asks for. */
+/*
+ * Only the members stay, so that nothing changes but what the operator asks for. A node that has
+ * left may be listed again, without a vote, if its application was still under way.
+ */
 static void switch_others_off(struct fleet *fleet)
 {
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &fleet->machines.at[i];
         machine->frame_count = 0;
         if (fleet->hosts[i].is_used &&
-            configs_seats_of(settled_of(fleet), machine->incarnation) == 0) {
+            (fleet->hosts[i].has_left ||
+             configs_seats_of(settled_of(fleet), machine->incarnation) == 0)) {
             fleet_discard(fleet, machine);
         }
     }

@@ -140,6 +140,19 @@ static void judge_verdict(struct fleet *fleet, const struct paxos_change *answer
     }
 }
 
+/* True if the node was sent to join a copy that has gone its own way (Z8). */
+static bool has_stray_voter(const struct fleet *fleet, const struct paxos_config *config)
+{
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        if (fleet->hosts[i].is_stray &&
+            (configs_seats_of(config, fleet->machines.at[i].incarnation) &
+             paxos_config_voters(config)) != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 static void judge_step(void *context,
                        struct machine *machine,
                        const struct paxos_core *core,
@@ -151,9 +164,10 @@ static void judge_step(void *context,
     struct host *host = fleet_host(fleet, machine);
     const struct paxos_config *config = paxos_config_of(core);
     fleet->world->stats->events++;
-    host->is_stray =
-        host->is_stray || (config->member_count > 0 && judge->settled.member_count > 0 &&
-                           !atlas_same_id(config->cluster_id, judge->settled.cluster_id));
+    host->is_stray = host->is_stray ||
+                     (!host->is_member && has_stray_voter(fleet, config)) ||
+                     (config->member_count > 0 && judge->settled.member_count > 0 &&
+                      !atlas_same_id(config->cluster_id, judge->settled.cluster_id));
     for (uint32_t i = 0; i < effects->trace_count && !host->is_stray; i++) {
         uint32_t kind = effects->traces[i].kind;
         fleet->has_appointed = fleet->has_appointed || kind == PAXOS_TRACE_NAMED;
