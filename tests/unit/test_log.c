@@ -231,6 +231,7 @@ static void nobody_waits_for_a_reader_that_stands_still(void **state)
 static void a_failed_check_ends_a_process_whose_stderr_nobody_reads(void **state)
 {
     (void)state;
+    log_flush(); // or the child could inherit a lock that the writer holds
     pid_t child = fork();
     if (child == 0) {
         (void)alarm(20);
