@@ -18,6 +18,8 @@ limit_s=${STEP_TIMEOUT:-900}
 make=(make --no-print-directory -j"${JOBS:-$(nproc)}")
 # The seed of soak. The other tiers run the same seeds every time.
 seed=${SEED:-$((RANDOM * 32768 + RANDOM))}
+# The unit tests that take longest under a sanitizer.
+slow='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
 unset MAKEFLAGS MAKELEVEL CONSENS EXCEPT MUTANT SEED SEEDS FIRST_SEED
 [ "$tier" = test ] || unset CC VARIANT # system tests run build/consens
 
@@ -44,7 +46,7 @@ be_strict() {
 tier_check_full() {
     local idle=(chrt --idle 0)
     # ASan gets a third of the unit tests, and never the slowest. `make check` runs all without it, and soak with it.
-    local skipped='paxos_catch_up wal_crash wal_damage wal_reads client_simulation lincheck lincheck_twin'
+    local skipped=$slow
     skipped+=$(printf '%s\n' tests/{unit,crash}/test_*.c | LC_ALL=C sort |
         awk -v part="$(part_of 3)" 'NR % 3 != part { gsub(/.*\/test_|\.c$/, ""); printf " %s", $0 }')
     be_strict
@@ -111,7 +113,9 @@ tier_soak() {
     step hashes counts "$tools/hashes.sh" 40
     step unit-asan counts "${make[@]}" VARIANT=asan unit
     step sim-asan counts "${make[@]}" VARIANT=asan SEEDS=200 sim
-    step tsan counts "${make[@]}" VARIANT=tsan unit
+    # http_serve edits the settings of a running server between requests. The others have one thread, and take minutes.
+    step tsan counts "${make[@]}" VARIANT=tsan unit \
+        EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"
     step fuzz-mutants counts "${make[@]}" fuzz-mutants
     step fuzz counts "${make[@]}" fuzz
     step lint plain "${make[@]}" -j1 -k lint

@@ -180,6 +180,7 @@ static void a_txn_names_what_has_failed(void **state)
            200,
            "{\"revision\":9,\"results\":[{\"status\":\"created\",\"revision\":9,"
            "\"created\":9,\"version\":1,\"value\":{\"base64\":\"/w==\"}}]}\n");
+    rig_set_reply(&rig, &(struct response){0}); // the engine lets go of `results`
     results.bytes = 0;
     const struct key_result failed = {.status = CS_PRECONDITION,
                                       .item_revision = 44,
