@@ -60,7 +60,7 @@ released: ## build the earlier releases that system tests run beside this one
 MSGPACK   = $(if $(filter /%,$(shell $(CC) -print-file-name=libmsgpack-c.so)),msgpack-c,msgpackc)
 TEST_LIBS = -lcmocka -l$(MSGPACK) $(LIBS) $(FAST_LINKER)
 # There are hundreds of test programs, and gold links one in about half the time.
-FAST_LINKER := $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold))
+FAST_LINKER = $(if $(IS_CLANG),,$(shell $(CC) -fuse-ld=gold -Wl,--version >/dev/null 2>&1 && echo -fuse-ld=gold))
 
 TEST_OBJECTS := $(call objects,tests/*/*.c tests/*/*/*.c loadtest/*.c loadtest/raw/*.c)
 $(TEST_OBJECTS): $(B)/%.o: %.c $(B)/flags | $(B)/has-headers
