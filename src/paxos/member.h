@@ -14,14 +14,7 @@ static inline bool mask_has(uint32_t mask, uint32_t seat)
     return (mask >> seat & 1u) != 0;
 }
 
-static inline uint32_t mask_count(uint32_t mask)
-{
-    uint32_t count = 0;
-    for (; mask != 0; mask &= mask - 1) {
-        count++;
-    }
-    return count;
-}
+uint32_t mask_count(uint32_t mask);
 
 static inline bool id_is_none(struct paxos_id id)
 {

@@ -27,6 +27,15 @@ bool ballot_equal(struct paxos_ballot left, struct paxos_ballot right)
     return paxos_ballot_compare(left, right) == 0;
 }
 
+uint32_t mask_count(uint32_t mask)
+{
+    uint32_t count = 0;
+    for (; mask != 0; mask &= mask - 1) {
+        count++;
+    }
+    return count;
+}
+
 bool id_equal(struct paxos_id left, struct paxos_id right)
 {
     return left.high == right.high && left.low == right.low;
