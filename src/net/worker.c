@@ -397,6 +397,12 @@ void worker_serve(struct http_worker *worker, struct mg_connection *conn)
 
 /* ---- requests that civetweb rejects or drops ----------------------------------------- */
 
+// civetweb sets the target before it has found the end of it, and the version only afterwards.
+static bool has_request_line(const struct mg_request_info *info)
+{
+    return info->http_version != NULL;
+}
+
 // Serves a request whose target civetweb does not understand.
 static void serve_unrouted(struct http_worker *worker, struct mg_connection *conn)
 {
@@ -409,7 +415,7 @@ static void serve_unrouted(struct http_worker *worker, struct mg_connection *con
 void worker_end_connection(struct http_worker *worker, struct mg_connection *conn)
 {
     const struct mg_request_info *info = mg_get_request_info(conn);
-    bool is_unrouted = info->request_uri != NULL && info->local_uri_raw == NULL;
+    bool is_unrouted = has_request_line(info) && info->local_uri_raw == NULL;
     if (is_unrouted && worker->feed.serving != NULL) {
         serve_unrouted(worker, conn);
     }
@@ -418,7 +424,7 @@ void worker_end_connection(struct http_worker *worker, struct mg_connection *con
 
 static bool has_unknown_method(const struct mg_request_info *info)
 {
-    if (info->request_method == NULL || info->http_version == NULL) {
+    if (!has_request_line(info)) {
         return false; // civetweb failed before it checked the method
     }
     for (size_t i = 0; i < sizeof known_methods / sizeof *known_methods; i++) {
@@ -442,7 +448,8 @@ void worker_serve_error(struct http_worker *worker,
     if (status == 400 && has_unknown_method(info)) {
         call.request.method = view_of_text(info->request_method);
         call.refusal.status = CS_METHOD; // the front knows which methods it allows
-    } else if (status == 400 && parse_is_absolute(info->request_uri)) {
+    } else if (status == 400 && has_request_line(info) &&
+               parse_is_absolute(info->request_uri)) {
         // civetweb rejects those without a path, with an IPv6 address or with a colon in the path.
         serve_unrouted(worker, conn);
         return;

@@ -439,6 +439,36 @@ static void an_absolute_target_is_served(void **state)
         "evil.test"));
 }
 
+static void expect_any_response(const char *line, size_t at, const char *rest)
+{
+    char text[256];
+    (void)snprintf(text, sizeof(text), "%.*s%s\r\nHost: x\r\n\r\n", (int)at, line, rest);
+    int connection = rig_connect(&rig);
+    rig_send_text(connection, text);
+    rig_receive(connection, &response, true);
+    assert_in_range(response.status, 200, 505);
+    (void)close(connection);
+}
+
+static void a_request_line_that_breaks_at_any_byte_gets_a_response(void **state)
+{
+    (void)state;
+    static const char *const lines[] = {"GET /a?b HTTP/1.1", "GET http://h/a?b HTTP/1.1",
+                                        "GET https://[::1] HTTP/1.1",
+                                        "OPTIONS * HTTP/1.1"};
+    for (size_t i = 0; i < ROWS(lines); i++) {
+        for (size_t at = 1; at < strlen(lines[i]); at++) {
+            expect_any_response(lines[i], at, "");
+            for (const char *byte = " \t\x7f\xe9"; *byte != '\0'; byte++) {
+                char rest[64];
+                (void)snprintf(rest, sizeof(rest), "%c%s", *byte, lines[i] + at);
+                expect_any_response(lines[i], at, rest);
+            }
+        }
+    }
+    expect_closed(send_refused("GET http://h/a\r\nHost: x\r\n\r\n", 400, "malformed"));
+}
+
 static void server_errors_are_json_whatever_is_accepted(void **state)
 {
     (void)state;
@@ -481,6 +511,7 @@ int main(void)
         cmocka_unit_test(pipelined_requests_are_answered_in_turn),
         cmocka_unit_test(a_connection_ends_as_its_reply_says),
         cmocka_unit_test(an_absolute_target_is_served),
+        cmocka_unit_test(a_request_line_that_breaks_at_any_byte_gets_a_response),
         cmocka_unit_test(server_errors_are_json_whatever_is_accepted),
         cmocka_unit_test(a_refusal_to_a_head_has_no_body),
     };
