@@ -43,6 +43,11 @@ bool token_is_utf16(struct cs_view text)
     return text.bytes >= at + 2 && (text.data[at] == 0) != (text.data[at + 1] == 0);
 }
 
+bool token_has_prefix(struct cs_view text)
+{
+    return view_begins_with(trim(text), view_of_text(TOKEN_PREFIX));
+}
+
 bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error)
 {
     if (token_is_utf16(text)) {

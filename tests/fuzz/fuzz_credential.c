@@ -20,7 +20,8 @@
 #include <strings.h>
 
 #define SPACE "[ \t\r]*"
-#define TOKEN SPACE "cs1_([0-9a-fA-F]{64})_[0-9a-fA-F]{64}" SPACE "$"
+#define MARK  "(\xef\xbb\xbf)?" // the byte order mark
+#define TOKEN MARK SPACE "cs1_([0-9a-fA-F]{64})_[0-9a-fA-F]{64}" SPACE "$"
 
 enum {
     FIELDS_MAX = 3,
@@ -33,13 +34,13 @@ enum {
 // `text` is NUL-terminated.
 static bool match(const regex_t *pattern, const char *text, uint8_t *out_hash)
 {
-    regmatch_t found[2];
+    regmatch_t found[3];
     uint8_t secret[CREDENTIAL_BYTES];
-    if (regexec(pattern, text, 2, found, 0) != 0) {
+    if (regexec(pattern, text, 3, found, 0) != 0) {
         return false;
     }
     for (size_t i = 0; i < sizeof secret; i++) {
-        const char *at = text + found[1].rm_so + 2 * i;
+        const char *at = text + found[2].rm_so + 2 * i;
         const char digits[] = {at[0], at[1], '\0'};
         secret[i] = (uint8_t)strtoul(digits, NULL, 16);
     }
@@ -63,7 +64,8 @@ static bool find_hash(struct cs_view field, uint8_t *out_hash)
     static regex_t basic;
     static bool is_compiled;
     if (!is_compiled) {
-        CHECK(regcomp(&bearer, "^[bB][eE][aA][rR][eE][rR] " TOKEN, REG_EXTENDED) == 0);
+        CHECK(regcomp(&bearer, "^[bB][eE][aA][rR][eE][rR] [ \t]*" TOKEN, REG_EXTENDED) ==
+              0);
         CHECK(regcomp(&basic, "^[^:]*:" TOKEN, REG_EXTENDED) == 0);
         is_compiled = true;
     }

@@ -124,6 +124,8 @@ static void other_nodes_ignore_the_credentials_that_they_do_not_need(void **stat
     ASK("/kv/put", "'key':<b>", BAD_TOKEN);
     etcd_rig.caller.token = view_of_text(ANN);
     ASK("/kv/put", "'key':<b>", DENIED);
+    etcd_rig.caller.token = view_of_text("\xef\xbb\xbf " ANN);
+    ASK("/kv/put", "'key':<b>", DENIED);
     etcd_rig.caller.token = view_of_text("of.etcd");
     ASK("/kv/put", "'key':<b>", "r3");
     ASK("/auth/authenticate", "'name':'ann','password':'secret'", NO_AUTH);

@@ -83,6 +83,10 @@ static void a_mixed_node_checks_only_its_own_tokens(void **state)
     expect_served_as(CREDENTIAL_NONE);
     authorize("Bearer " WRONG);
     expect_401("GET", "/-/version", "unknown");
+    authorize("Bearer \xef\xbb\xbf" WRONG);
+    expect_401("GET", "/-/version", "unknown");
+    authorize_basic(": " WRONG);
+    expect_401("GET", "/-/version", "unknown");
     next.is_tls = false;
     authorize_basic("proxy:password");
     add_field("Authorization", "Bearer of.a.cs1_proxy");

@@ -43,8 +43,7 @@ static struct failure read_password(struct etcd_call *call, struct cs_view passw
     struct token token;
     struct error ignored = {0};
     if (security == SETTINGS_OPEN ||
-        (security == SETTINGS_MIXED &&
-         !view_begins_with(password, view_of_text(TOKEN_PREFIX)))) {
+        (security == SETTINGS_MIXED && !token_has_prefix(password))) {
         return FAILURE_NO_AUTH;
     }
     if (!call->is_tls) {

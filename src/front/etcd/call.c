@@ -270,8 +270,7 @@ static struct failure read_credential(struct etcd_call *call,
     bool is_secure = call->etcd->security == SETTINGS_SECURE;
     struct cs_view token = without_scheme(caller->token);
     struct error ignored = {0};
-    if (is_secure ? token.bytes > 0
-                  : view_begins_with(token, view_of_text(TOKEN_PREFIX))) {
+    if (is_secure ? token.bytes > 0 : token_has_prefix(token)) {
         if (!caller->is_tls) {
             return FAILURE_PLAIN_TOKEN;
         }

@@ -10,27 +10,22 @@ struct authorization { // one header field
     const char *problem; // why `token` could not be found; or NULL
 };
 
-static bool begins_like_token(struct cs_view text)
-{
-    return view_begins_with(text, view_of_text(TOKEN_PREFIX));
-}
-
 // The token points into `decoded`.
 static struct authorization split_basic(struct cs_view digits, struct cs_buffer *decoded)
 {
     struct cs_view user = {0};
     if (!json_decode_base64(digits, decoded)) {
-        return (struct authorization){.is_ours = begins_like_token(digits),
+        return (struct authorization){.is_ours = token_has_prefix(digits),
                                       .problem = "the Basic credentials are not base64"};
     }
     struct cs_view password = view_of_buffer(decoded);
     (void)text_take_part(&password, ':', &user);
-    if (begins_like_token(user) && !begins_like_token(password)) {
+    if (token_has_prefix(user) && !token_has_prefix(password)) {
         return (struct authorization){
             .is_ours = true,
             .problem = "with Basic, the token must be the password, not the user name"};
     }
-    return (struct authorization){.is_ours = begins_like_token(password),
+    return (struct authorization){.is_ours = token_has_prefix(password),
                                   .token = password};
 }
 
@@ -40,13 +35,13 @@ static struct authorization split(struct cs_view field, struct cs_buffer *decode
     (void)text_take_part(&field, ' ', &scheme);
     struct cs_view rest = text_trim(field);
     if (text_equals_any_case(scheme, "Bearer")) {
-        return (struct authorization){.is_ours = begins_like_token(rest), .token = rest};
+        return (struct authorization){.is_ours = token_has_prefix(rest), .token = rest};
     }
     if (text_equals_any_case(scheme, "Basic")) {
         return split_basic(rest, decoded);
     }
     return (struct authorization){
-        .is_ours = begins_like_token(scheme) || begins_like_token(rest),
+        .is_ours = token_has_prefix(scheme) || token_has_prefix(rest),
         .problem = "the header Authorization does not begin with Bearer or Basic"};
 }
 
@@ -118,8 +113,8 @@ bool credential_check_query(struct cs_view query, struct refusal *refusal)
     struct cs_view name = {0};
     while (text_take_part(&query, '&', &value)) {
         (void)text_take_part(&value, '=', &name);
-        if (begins_like_token(name) ||
-            (begins_like_token(value) && value.bytes == TOKEN_TEXT_BYTES - 1)) {
+        if (token_has_prefix(name) ||
+            (token_has_prefix(value) && value.bytes == TOKEN_TEXT_BYTES - 1)) {
             return refuse(refusal, CS_UNAUTHORIZED,
                           "a token in the query string is not accepted, because proxies "
                           "and browsers record URLs");
