@@ -26,6 +26,14 @@ bool health_is_stalled(const struct replica *replica)
                                           replica_settings_of(replica)->core.stall_ms;
 }
 
+/* A second node gets its vote only together with a third (Z6), so it does not wait for it. */
+bool health_awaits_vote(const struct replica *replica)
+{
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    return seats_membership(replica, own) == MEMBERSHIP_LEARNER &&
+           mask_count(replica_view(replica)->voters) > 1;
+}
+
 static enum cs_status find_state(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
@@ -69,6 +77,13 @@ static enum cs_status add_delay(const struct replica *replica, struct error *out
                   (unsigned long long)replica_applied(replica));
         return CS_STARTING;
     }
+    if (health_awaits_vote(replica)) {
+        error_add(out,
+                  "%s serves requests, but has no vote yet. If this persists, start or "
+                  "remove the voters that are down, and check its links to the others",
+                  replica_own_name(replica));
+        return CS_STARTING;
+    }
     return CS_OK;
 }
 
@@ -86,7 +101,7 @@ enum cs_status health_find_readiness(const struct replica *replica, struct error
 bool health_is_ready(const struct replica *replica)
 {
     return find_state(replica) == CS_OK && !health_is_stalled(replica) &&
-           !is_catching_up(replica);
+           !is_catching_up(replica) && !health_awaits_vote(replica);
 }
 
 uint32_t health_count_tolerated(const struct replica *replica)

@@ -65,8 +65,11 @@ static const char *find_obstacle(const struct replica *replica)
     if (view->leader_seat == NO_SEAT || !view->happy) {
         return "has no leader and cannot serve until one is elected";
     }
-    return health_is_stalled(replica) ? "cannot get its writes stored by a quorum in time"
-                                      : "is catching up and cannot serve yet";
+    if (health_is_stalled(replica)) {
+        return "cannot get its writes stored by a quorum in time";
+    }
+    return health_awaits_vote(replica) ? "is a learner and waits for its vote"
+                                       : "is catching up and cannot serve yet";
 }
 
 static void

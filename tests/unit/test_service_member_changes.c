@@ -145,6 +145,23 @@ static void a_working_voter_stays_while_another_is_down(void **state)
     expect_page(0, OP_STATUS, "The only node is healthy");
 }
 
+static void a_new_node_is_not_ready_before_it_votes(void **state)
+{
+    (void)state;
+    nodes_kill(nodes, 2);
+    nodes_run(nodes, 1500);
+    nodes_join(nodes, 3, 1);
+    nodes_run(nodes, 5000);
+    expect(nodes_put(nodes, 3, "k", "v"), CS_CREATED, "");
+    expect(nodes_ask(nodes, 3, OP_READY), CS_STARTING,
+           "n4 serves requests, but has no vote");
+    expect_page(3, OP_STATUS, "n4 is a learner and waits for its vote");
+    expect(order(3, OP_MEMBER_REMOVE, "n3"), CS_OK, "n3 is no longer a member");
+    nodes_run(nodes, 1000);
+    expect_page(3, OP_READY, "");
+    expect_page(3, OP_STATUS, "All 3 nodes are healthy");
+}
+
 static void only_a_request_that_was_never_sent_gets_503(void **state)
 {
     (void)state;
@@ -196,6 +213,7 @@ int main(void)
         TEST(a_replica_serves_and_counts_in_no_quorum),
         TEST(a_removed_leader_responds_and_leaves_a_gap),
         TEST(a_working_voter_stays_while_another_is_down),
+        TEST(a_new_node_is_not_ready_before_it_votes),
         TEST(only_a_request_that_was_never_sent_gets_503),
         TEST(the_loss_of_the_quorum_ends_all_requests),
         cmocka_unit_test_teardown(a_member_that_delays_the_switch_is_named, stop),
