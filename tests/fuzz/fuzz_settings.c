@@ -320,17 +320,16 @@ static void take_options(int count, char **words)
     free(told.out);
 }
 
-/* Whole, if it starts no node and asks none. */
+/* Only commands that write no file, start no node and ask none are run whole. */
 static bool is_harmless(const char *command)
 {
-    static const char *const others[] = {"server", "dev",  "get", "put",  "del",
-                                         "status", "init", "ca",  "token"};
-    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
-        if (strcmp(command, others[i]) == 0) {
-            return false;
+    static const char *const harmless[] = {"config", "version", "completion", "help"};
+    for (size_t i = 0; i < sizeof harmless / sizeof harmless[0]; i++) {
+        if (strcmp(command, harmless[i]) == 0) {
+            return true;
         }
     }
-    return true;
+    return cli_find_command(command) == NULL;
 }
 
 static void take_command(int count, char **words)
