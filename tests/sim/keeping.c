@@ -130,7 +130,7 @@ trace(const struct world *world, const struct node *node, const struct keeping_i
         [ORDER_BEGIN] = "begun",    [ORDER_RECORDS] = "written",
         [ORDER_FINISH] = "durable", [ORDER_COPY] = "copied",
         [ORDER_CHECK] = "checked",  [ORDER_ABANDON] = "abandoned",
-        [ORDER_READ] = "read",
+        [ORDER_READ] = "read",      [ORDER_MEASURE] = "measured",
     };
     bool is_given_up = item->notice.kind == NOTICE_ABORTED;
     TRACE(world, node, "snapshot of slot %llu: %s %llu",
