@@ -5,10 +5,17 @@
  * The sender calls TSAN_HAND_OVER() after its last write, the receiver TSAN_TAKE_OVER()
  * before its first read. In other builds both do nothing.
  *
+ * TSan also misses that libzmq closes a descriptor, and that openat() reuses its number. So a thread
+ * hands over TSAN_DESCRIPTORS after its last use of a ZMQ_FD, and the caller of openat() takes it.
+ *
  * Thread: any.
  */
 #ifndef CONSENS_BASE_TSAN_H
 #define CONSENS_BASE_TSAN_H
+
+#include <stdio.h>
+
+#define TSAN_DESCRIPTORS stdin // any address that all files know
 
 #ifdef __SANITIZE_THREAD__
 void __tsan_release(void *address); // NOLINT: names of the runtime

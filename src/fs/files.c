@@ -11,6 +11,7 @@
 #include "fs/owner.h"
 
 #include "base/check.h"
+#include "base/tsan.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -89,6 +90,7 @@ static int open_file(void *context, const char *name, bool is_new)
     do {
         handle = openat(disk->directory, name, flags, FILE_MODE);
     } while (handle < 0 && errno == EINTR);
+    TSAN_TAKE_OVER(TSAN_DESCRIPTORS);
     if (handle >= 0 && is_new) {
         owner_pass_on(disk->directory, handle);
     }
@@ -284,6 +286,7 @@ static int list(void *context, const struct files_listing *listing)
     if (handle < 0) {
         return -errno;
     }
+    TSAN_TAKE_OVER(TSAN_DESCRIPTORS);
     DIR *stream = fdopendir(handle);
     if (stream == NULL) {
         int error = errno;

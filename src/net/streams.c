@@ -4,6 +4,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "base/tsan.h"
 #include "net/refusal.h"
 #include "net/render.h"
 
@@ -316,6 +317,7 @@ static void destroy_ended(struct streams *all)
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
         if (stream->is_source_polled) { // libzmq closes its descriptor later
             (void)poll_for(stream, EPOLL_CTL_DEL, stream->source->descriptor, 0);
+            TSAN_HAND_OVER(TSAN_DESCRIPTORS);
         }
         stream->source->destroy(stream->source);
         tls_destroy(stream->tls);

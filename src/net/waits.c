@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/tsan.h"
 
 #include <stdlib.h>
 #include <sys/epoll.h>
@@ -40,6 +41,7 @@ static void check(struct waits *all, struct connection *connection, bool has_cli
     if (connection->state == WAITING && wait->is_over(wait, has_client_gone)) {
         poll_for(all, EPOLL_CTL_DEL, connection->descriptor, 0, NULL);
         poll_for(all, EPOLL_CTL_DEL, wait->descriptor, 0, NULL);
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
         connection->state = OVER;
         TAILQ_REMOVE(&all->waiting, connection, links);
         TAILQ_INSERT_TAIL(&all->over, connection, links);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/log.h"
+#include "base/tsan.h"
 #include "peers/peer.h"
 #include "peers/peer_port.h"
 
@@ -91,6 +92,7 @@ static void close_other(struct peers *peers, uint32_t seat)
     if (peers->others[seat] != NULL) {
         // zmq_close() closes the descriptors later, and signals them meanwhile.
         (void)watch(peers, peers->others[seat], EPOLL_CTL_DEL);
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
         peer_close(&peers->others[seat]);
     }
 }

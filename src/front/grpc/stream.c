@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/tsan.h"
 #include "front/grpc/response.h"
 
 #include <stdlib.h>
@@ -136,6 +137,7 @@ static void close_call(struct stream *stream)
     if (stream->link != NULL) { // libzmq closes its descriptor later
         (void)epoll_ctl(hub->poll, EPOLL_CTL_DEL, etcd_link_descriptor(stream->link),
                         NULL);
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
         etcd_link_close(&stream->link);
         hub->lasting_calls--;
     }
