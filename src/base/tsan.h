@@ -5,7 +5,7 @@
  * The sender calls TSAN_HAND_OVER() after its last write, the receiver TSAN_TAKE_OVER()
  * before its first read. In other builds both do nothing.
  *
- * TSan also misses that libzmq closes a descriptor, and that openat() reuses its number. So a thread
+ * TSan also misses that libzmq closes a descriptor and openat() reuses its number. So a thread
  * hands over TSAN_DESCRIPTORS after its last use of a ZMQ_FD, and the caller of openat() takes it.
  *
  * Thread: any.
