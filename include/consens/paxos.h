@@ -236,6 +236,7 @@ struct paxos_settings {
     uint64_t now_ms;
     uint32_t heartbeat_ms;      // length of an election round; 50
     uint32_t idle_heartbeat_ms; // in an idle group; 0: same as heartbeat_ms
+    uint32_t patience_min_ms;   // a round's wait for a silent, connected peer (E9); 150
     uint32_t resend_ms;         // until an unanswered message is resent; 100
     uint32_t stall_ms;          // timeout for lack of progress; 1,000
     uint32_t read_retry_ms;     // until a read request is resent (R3); 150

@@ -25,6 +25,7 @@ enum {
     EAGER_SLOTS = 1,    // the log syncs one block at a time anyway (A7)
     // The core's intervals, in heartbeats (50 ms by default).
     IDLE_BEATS = 4,
+    PATIENCE_BEATS = 3,
     RESEND_BEATS = 2,
     STALL_BEATS = 20,
     READ_RETRY_BEATS = 3,
@@ -279,6 +280,7 @@ static void fill_core_settings(const struct engine *engine,
         .heartbeat_ms = settings->heartbeat_ms,
         .tell_ms = DECIDE_DELAY_MS,
         .idle_heartbeat_ms = IDLE_BEATS * settings->heartbeat_ms,
+        .patience_min_ms = PATIENCE_BEATS * settings->heartbeat_ms,
         .resend_ms = RESEND_BEATS * settings->heartbeat_ms,
         .stall_ms = STALL_BEATS * settings->heartbeat_ms,
         .read_retry_ms = READ_RETRY_BEATS * settings->heartbeat_ms,

@@ -236,8 +236,12 @@ static uint64_t find_patience_ms(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         missing &= ~((uint32_t)core->peers[seat].has_replied << seat);
     }
-    return core->election.round_began_ms +
-           links_patience_ms(links_longest_ms(core, missing));
+    uint32_t wait_ms = links_patience_ms(links_longest_ms(core, missing));
+    bool is_connected = (missing & contacts_answering(core)) != 0;
+    if (is_connected && wait_ms < core->settings.patience_min_ms) {
+        wait_ms = core->settings.patience_min_ms;
+    }
+    return core->election.round_began_ms + wait_ms;
 }
 
 void election_tick(struct paxos_core *core)

@@ -191,6 +191,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                  .now_ms = now_ms(machine),
                  .heartbeat_ms = 50,
                  .idle_heartbeat_ms = machines->idle_heartbeat_ms,
+                 .patience_min_ms = machines->patience_min_ms,
                  .resend_ms = 100,
                  .stall_ms = 1000,
                  .read_retry_ms = 150,

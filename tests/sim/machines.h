@@ -93,6 +93,7 @@ struct machines {
     bool is_calm;   // no frame is lost or late
     bool is_quick;  // each frame and each commit takes one turn
     uint32_t idle_heartbeat_ms;
+    uint32_t patience_min_ms;
     uint64_t snapshot_slots;
     struct machine at[MACHINES_MAX];
     struct machine_hooks hooks;

@@ -337,6 +337,8 @@ static void begin(struct fleet *fleet, struct world *world)
     machines->hooks = fleet_hooks(fleet);
     machines->snapshot_slots = random_permille(random, 300) ? 25 : 0;
     machines->idle_heartbeat_ms = random_permille(random, 800) ? 200 : 0;
+    machines->patience_min_ms =
+        machines->idle_heartbeat_ms > 0 && world->seed % 2 == 0 ? 150 : 0;
     fleet->level_max = random_permille(random, 200) && count > 2 ? LEVEL_MEMBERS - 1 : 0;
     fleet->trap_permille = (uint32_t)random_skewed(random, 20, 500);
     fleet->call_permille = CALL_PERMILLE;

@@ -1,4 +1,5 @@
 /* Rounds follow the round trip (E9), and requests wait for answers that are on their way (A11). */
+#include "paxos/core.h"
 #include "paxos/member.h"
 #include "unit/support/paxos_rig.h"
 
@@ -150,6 +151,40 @@ static void a_far_leader_whose_connection_closed_is_not_waited_for(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+static void begin_patient(struct world *world)
+{
+    begin(world, 1);
+    world->rig.core->settings.patience_min_ms = 150;
+}
+
+static void a_near_leader_may_pause_for_three_heartbeats(void **state)
+{
+    (void)state;
+    struct world world;
+    begin_patient(&world);
+    world.trip_ms = 140;
+    assert_int_equal(run_until_leaderless(&world), 10000);
+    paxos_rig_fini(&world.rig);
+
+    begin_patient(&world);
+    world.is_silent = true;
+    assert_in_range(run_until_leaderless(&world), 150, 150 + 55);
+    paxos_rig_fini(&world.rig);
+}
+
+static void a_near_leader_whose_connection_closed_is_not_waited_for(void **state)
+{
+    (void)state;
+    struct world world;
+    begin_patient(&world);
+    world.is_silent = true;
+    world.first = world.end;
+    const struct paxos_event lost = {.type = PAXOS_EVENT_PEER_LOST, .peer = LEADER};
+    paxos_rig_step(&world.rig, &lost);
+    assert_in_range(run_until_leaderless(&world), 1, 15);
+    paxos_rig_fini(&world.rig);
+}
+
 static void a_happy_node_that_follows_another_one_is_no_leader(void **state)
 {
     (void)state;
@@ -274,6 +309,8 @@ int main(void)
         cmocka_unit_test(a_silent_leader_is_missed_after_four_round_trips_or_one_round),
         cmocka_unit_test(a_leader_that_stalls_and_then_dies_is_waited_for_once),
         cmocka_unit_test(a_far_leader_whose_connection_closed_is_not_waited_for),
+        cmocka_unit_test(a_near_leader_may_pause_for_three_heartbeats),
+        cmocka_unit_test(a_near_leader_whose_connection_closed_is_not_waited_for),
         cmocka_unit_test(a_happy_node_that_follows_another_one_is_no_leader),
         cmocka_unit_test(entries_on_their_way_from_the_leader_are_not_fetched),
         cmocka_unit_test(a_fetch_is_repeated_only_when_a_later_marker_has_come_back),
