@@ -314,11 +314,12 @@ void roster_receive(struct paxos_core *core, const struct paxos_message *message
     const struct paxos_roster *roster = &message->roster;
     const struct paxos_config *config = &roster->config;
     bool has_config = !id_is_none(config->cluster_id);
-    if (has_config ? !paxos_config_is_valid(config) : message->ballot.round != 0) {
+    // A learner's Config may be old, and lack former members' names. Only its cluster id counts.
+    bool is_learner = config->is_guest != 0 || message->ballot.round == 0;
+    if (has_config ? !is_learner && !paxos_config_is_valid(config)
+                   : message->ballot.round != 0) {
         return;
     }
-    // A learner's Config may be old, so only its cluster id counts.
-    bool is_learner = config->is_guest != 0 || message->ballot.round == 0;
     if (has_config && is_learner &&
         !id_equal(config->cluster_id, core->config.cluster_id)) {
         return;

@@ -229,6 +229,21 @@ static void an_applicant_replaces_only_a_silent_member_and_not_its_vote(void **s
     paxos_rig_fini(&rig);
 }
 
+static void a_stale_directory_may_have_forgotten_a_former_founder(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead(&rig, "vvv", ALL);
+    talk(&rig, SECOND, SILENT_MS);
+    struct paxos_message message = application(&rig, 2);
+    message.roster.config = changed_config("vvvv", 0);
+    message.roster.config.is_guest = 1;
+    message.roster.config.name[3] = 0;
+    paxos_rig_receive(&rig, &message);
+    assert_true(id_equal(paxos_route_of(rig.core, 2).incarnation, guest_id(2)));
+    paxos_rig_fini(&rig);
+}
+
 static void only_an_empty_directory_can_ask_to_be_a_replica(void **state)
 {
     (void)state;
@@ -347,6 +362,7 @@ int main(void)
         cmocka_unit_test(a_founder_has_the_name_that_it_states),
         cmocka_unit_test(an_applicant_is_admitted_once_it_is_reached),
         cmocka_unit_test(an_applicant_replaces_only_a_silent_member_and_not_its_vote),
+        cmocka_unit_test(a_stale_directory_may_have_forgotten_a_former_founder),
         cmocka_unit_test(only_an_empty_directory_can_ask_to_be_a_replica),
         cmocka_unit_test(a_learner_is_promoted_once_it_has_caught_up),
         cmocka_unit_test(a_refused_or_delayed_request_never_acts),
