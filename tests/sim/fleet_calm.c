@@ -11,6 +11,8 @@ enum { CHANGES = 3, BUSY_PERMILLE = 150 };
     (15 * SECOND) // a seat must fall silent, and a hearsay Config be forgotten
 #define CHANGE_US (5 * SECOND) // a snapshot may be replaced while a learner fetches it
 #define NOTICE_US (1500 * MS)  // the leader has noticed a dead member by then
+#define ROUND_US                                                                         \
+    (2100 * MS) // a round whose heartbeats were dropped has ended by then (E9)
 
 static const struct paxos_config *settled_of(const struct fleet *fleet)
 {
@@ -341,7 +343,7 @@ void fleet_calm(struct fleet *fleet)
         return;
     }
     switch_others_off(fleet);
-    pass(fleet, NOTICE_US);
+    pass(fleet, ROUND_US);
     if (!settle(fleet, RECOVER_US, "after the other machines were switched off")) {
         return;
     }
