@@ -49,6 +49,10 @@ static bool read_in_time(const struct body *body,
     if (is_chunked ? is_read : out->bytes == wanted) {
         return true;
     }
+    if (atomic_load(body->feed->is_ending)) {
+        return refuse_and_close(refusal, CS_STOPPING,
+                                "this node is shutting down; use another node");
+    }
     if (clock_now_ms() >= body->feed->body_until_ms) {
         return refuse_and_close(refusal, CS_MALFORMED,
                                 "the body did not arrive within %llu ms",

@@ -134,6 +134,27 @@ static void stopping_answers_a_request_that_waits(void **state)
     rig_stop(&rig);
 }
 
+static void stopping_refuses_a_body_in_transit_with_503(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct rig_response response = {0};
+    rig_start(&rig);
+    int sending = rig_connect(&rig);
+    rig_send_text(sending, "PUT /k HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n"
+                           "Expect: 100-continue\r\n\r\n");
+    rig_receive(sending, &response, false);
+    assert_int_equal(response.status, 100);
+    http_stop(&rig.http);
+    rig_receive(sending, &response, true);
+    assert_int_equal(response.status, 503);
+    assert_non_null(strstr(response_text(&response), "shutting down"));
+    assert_int_equal(rig_seen_count(&rig), 0);
+    response_fini(&response);
+    (void)close(sending);
+    rig_stop(&rig);
+}
+
 static void stopping_does_not_wait_for_idle_clients(void **state)
 {
     (void)state;
@@ -280,6 +301,7 @@ int main(void)
         cmocka_unit_test(more_threads_than_sockets_are_refused),
         cmocka_unit_test(white_space_before_the_first_request_is_refused),
         cmocka_unit_test(stopping_answers_a_request_that_waits),
+        cmocka_unit_test(stopping_refuses_a_body_in_transit_with_503),
         cmocka_unit_test(stopping_does_not_wait_for_idle_clients),
         cmocka_unit_test(many_clients_share_few_workers),
         cmocka_unit_test(keys_that_wait_leave_a_worker_for_the_rest),
