@@ -56,7 +56,7 @@ struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat);
 
 enum paxos_obstacle { // to the admission of a learner that is no member yet (Z6)
     PAXOS_OBSTACLE_NONE = 0,
-    PAXOS_OBSTACLE_NO_LEADER, // members reply, but none that has a leader
+    PAXOS_OBSTACLE_NO_LEADER, // members have replied, but lately none that has a leader
     PAXOS_OBSTACLE_FULL,      // no member index is vacant
     PAXOS_OBSTACLE_NAME,      // a running member has its name
     PAXOS_OBSTACLE_UNREACHED, // no member has reached it at its address

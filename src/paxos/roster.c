@@ -98,11 +98,23 @@ static void maybe_go_alone(struct paxos_core *core)
     core_trace(core, PAXOS_TRACE_ALONE, own, core->accepted, core->log.length);
 }
 
+static void note_obstacle(struct paxos_core *core, uint32_t obstacle)
+{
+    struct paxos_standing *standing = &core->roster.standing;
+    if (standing->obstacle != obstacle) {
+        standing->obstacle = obstacle;
+        standing->since_ms = core->now_ms;
+    }
+}
+
 void roster_tick(struct paxos_core *core)
 {
     core->roster.next_ms = core->now_ms + core->settings.resend_ms;
     contacts_expire(core);
     maybe_go_alone(core);
+    if (core->roster.led_until_ms != 0 && core->now_ms >= core->roster.led_until_ms) {
+        note_obstacle(core, PAXOS_OBSTACLE_NO_LEADER); // the last reason is out of date
+    }
     if (!core->roster.is_switched) {
         return; // earlier releases cannot read a ROSTER
     }
@@ -125,15 +137,6 @@ void roster_tick(struct paxos_core *core)
 struct paxos_standing paxos_standing_of(const struct paxos_core *core)
 {
     return members_is_unnamed(core) ? core->roster.standing : (struct paxos_standing){0};
-}
-
-static void note_obstacle(struct paxos_core *core, uint32_t obstacle)
-{
-    struct paxos_standing *standing = &core->roster.standing;
-    if (standing->obstacle != obstacle) {
-        standing->obstacle = obstacle;
-        standing->since_ms = core->now_ms;
-    }
 }
 
 /* The index that has this node's name, else its own if vacant, else the lowest vacant one. */
@@ -291,6 +294,7 @@ static void hear_config(struct paxos_core *core, const struct paxos_message *mes
         }
         return;
     }
+    own->led_until_ms = core->now_ms + MEMBER_SILENT_MS;
     bool is_newest = !ballot_less(message->ballot, own->settled);
     own->settled = is_newest ? message->ballot : own->settled;
     if (core->config.is_guest == 0) {

@@ -335,6 +335,7 @@ struct roster {
     bool is_unapplied; // a slot decided before this step may not be applied yet
     struct hearsay hearsay;
     struct paxos_ballot settled; // the largest ballot known to be settled
+    uint64_t led_until_ms;       // a member has reported a settled ballot lately
     uint64_t next_ms;            // of roster_tick()
     uint32_t answering;          // mask: the peers that answered at the last one
     uint64_t change_again_ms;    // after a change that was dropped

@@ -110,6 +110,11 @@ static void a_joining_node_learns_why_it_is_not_admitted(void **state)
     assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_UNREACHED);
     message.roster.answering = 1;
     assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_NAME);
+    message.roster.is_settled = 0; // a member lags, and later the quorum is lost
+    assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_NAME);
+    paxos_rig_wait(&rig, SILENT_MS + 200);
+    assert_int_equal(paxos_standing_of(rig.core).obstacle, PAXOS_OBSTACLE_NO_LEADER);
+    message.roster.is_settled = 1;
     message.roster.config.name[0] = paxos_rig_name(9);
     assert_int_equal(find_obstacle(&rig, message), PAXOS_OBSTACLE_FULL);
     message = settled(&rig, LATER + 1, "Vvv-vvv", NEXT + 1);
