@@ -25,6 +25,7 @@ enum {
     PULL_US = 1000 * 1000, // for a peer's snapshot, and the start with it
     THIN_PERMILLE = 250,
     ADMITTED_PERMILLE = 700,
+    JOIN_RING_ENTRIES_MIN = 16,
     BURDEN_PERMILLE = 300,
     BURDEN_SLOWNESS = 100
 };
@@ -167,7 +168,8 @@ static void admit_lost(struct world *world, enum liveness_shape shape)
         node->halt_count = 0;
         bool is_admitted = atlas_has_forgotten(node) && shape != LIVENESS_REST_DOWN &&
                            random_permille(&world->fault_random, ADMITTED_PERMILLE);
-        if (is_admitted) {
+        // In a tiny ring, fetched entries often find no room, and catching up outlasts the run.
+        if (is_admitted && world->swarm.core.ring_entries >= JOIN_RING_ENTRIES_MIN) {
             shapes_join(world, i);
             world->liveness.must_join[i] = true;
             world->liveness.core_mask |= 1u << i; // it must serve, too

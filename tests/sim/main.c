@@ -266,6 +266,8 @@ static bool run_worlds(struct world *world,
         world->options.has_etcd = true;
         is_good = world_run(world, seed, is_tracing);
         world->options.has_etcd = false;
+        world->swarm.has_etcd =
+            !is_good;          // the replay of a later world must not say --etcd
         world->stats->seeds--; // it is the same one
         report_hash(world, hash);
     }
