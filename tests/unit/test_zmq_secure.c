@@ -1,12 +1,15 @@
 /*
  * A CURVE router keeps its users apart, closes revoked connections and changes its key.
  */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT
 #include "unit/support/curve_rig.h"
 
 #include "base/socket.h"
 #include "front/zmq/clients.h"
 #include "wire/caller.h"
 
+#include <dlfcn.h>
+#include <errno.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
@@ -211,6 +214,22 @@ static void a_revoked_key_gets_its_last_response_and_loses_its_connections(void 
     assert_int_equal(router_next_tick_ms(rig->router), UINT64_MAX);
 }
 
+static int failing_binds;
+
+/* libzmq closes a port in the background, so the next bind fails only now and then. */
+int zmq_bind(void *socket, const char *endpoint)
+{
+    int (*next)(void *, const char *) = NULL;
+    void *found = dlsym(RTLD_NEXT, "zmq_bind");
+    memcpy(&next, &found, sizeof next);
+    if (failing_binds == 0) {
+        return next(socket, endpoint);
+    }
+    failing_binds--;
+    errno = EADDRINUSE;
+    return -1;
+}
+
 static void a_new_key_ends_watches_and_opens_the_port_again(void **state)
 {
     struct curve_rig *rig = *state;
@@ -227,6 +246,7 @@ static void a_new_key_ends_watches_and_opens_the_port_again(void **state)
     curve_rig_expect(rig, old, 1, CS_STOPPING);
     curve_rig_send(old, 2, "get");
     curve_rig_expect(rig, old, 2, CS_STOPPING);
+    failing_binds = 1;
     rig->skipped_ms = CURVE_RIG_PATIENCE_MS + LATER_MS;
     CURVE_RIG_UNTIL(rig, curve_rig_refusals(rig, REFUSED_SERVER_KEY) > 0)
     assert_int_equal(curve_rig_ask(rig, curve_rig_connect(rig, 1), 1, "get")->user, 1);
