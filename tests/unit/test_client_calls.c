@@ -9,12 +9,15 @@
 #include "unit/support/client_hand.h"
 #include "unit/support/client_world.h"
 
+#include <netinet/in.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <time.h>
+#include <unistd.h>
 #include <zmq.h>
 
 #include <cmocka.h>
@@ -329,22 +332,42 @@ static void a_hung_process_and_a_closed_port_are_passed_over(void **state)
     (void)zmq_ctx_term(context);
 }
 
+/* The socket refuses connections, and keeps other tests from taking its port. */
+static int hold_closed_port(char *out_endpoint, size_t bytes)
+{
+    struct sockaddr_in address = {.sin_family = AF_INET,
+                                  .sin_addr.s_addr = htonl(INADDR_LOOPBACK)};
+    socklen_t length = sizeof address;
+    int held = socket(AF_INET, SOCK_STREAM, 0);
+    assert_int_equal(bind(held, (struct sockaddr *)&address, length), 0);
+    assert_int_equal(getsockname(held, (struct sockaddr *)&address, &length), 0);
+    (void)snprintf(out_endpoint, bytes, "tcp://127.0.0.1:%u", ntohs(address.sin_port));
+    return held;
+}
+
 static void with_no_node_at_all_the_sentence_names_them(void **state)
 {
     struct client_world *world = *state;
-    for (int i = 0; i < CLIENT_WORLD_NODES; i++) {
-        fake_node_close(&world->nodes[i]);
-    }
+    char endpoints[2][32];
+    char both[2 * 32 + 1];
+    int first = hold_closed_port(endpoints[0], sizeof endpoints[0]);
+    int second = hold_closed_port(endpoints[1], sizeof endpoints[1]);
+    (void)snprintf(both, sizeof both, "%s,%s", endpoints[0], endpoints[1]);
+    consens_client_destroy(&world->client);
+    world->client = consens_client_new(both, NULL, 0);
     consens_future_t *get =
         client_world_send(world, consens_request_get("k", 1), CLIENT_WORLD_AMPLE_MS);
     consens_future_t *put = client_world_send(world, consens_request_put("k", 1, "v", 1),
                                               CLIENT_WORLD_AMPLE_MS);
     const struct consens_answer *answer = consens_future_get(get);
-    assert_non_null(strstr(answer->detail, world->nodes[0].endpoint));
+    assert_non_null(strstr(answer->detail, endpoints[0]));
+    assert_non_null(strstr(answer->detail, endpoints[1]));
     assert_non_null(strstr(answer->detail, "refused"));
     assert_true(answer->is_retryable);
     client_world_assert_end(get, CONSENS_UNREACHABLE, CONSENS_APPLIED_NO);
     client_world_assert_end(put, CONSENS_UNREACHABLE, CONSENS_APPLIED_NO);
+    (void)close(first);
+    (void)close(second);
 }
 
 static void a_node_that_comes_back_is_used_again(void **state)

@@ -130,11 +130,19 @@ static bool tells_only_slowness(const struct wal_rig *rig)
            (rig->completion.kind == WAL_COMPLETION_DURABLE && rig->is_repeated);
 }
 
+/* The rig sets a base without writing its snapshot, which the log misses after a second. */
+static bool misses_snapshot(const struct wal_rig *rig)
+{
+    return rig->completion.kind == WAL_COMPLETION_VANISHED &&
+           strncmp(rig->completion.message, "snapshot-", strlen("snapshot-")) == 0;
+}
+
 const struct wal_completion *wal_rig_receive_kind(struct wal_rig *rig,
                                                   enum wal_completion_kind kind)
 {
     const struct wal_completion *completion = wal_rig_receive(rig);
-    while (completion->kind != kind && tells_only_slowness(rig)) {
+    while (completion->kind != kind &&
+           (tells_only_slowness(rig) || misses_snapshot(rig))) {
         completion = wal_rig_receive(rig);
     }
     assert_int_equal(completion->kind, kind);
