@@ -138,15 +138,20 @@ static void a_leader_that_stalls_and_then_dies_is_waited_for_once(void **state)
     paxos_rig_fini(&world.rig);
 }
 
+static void crash_leader(struct world *world)
+{
+    world->is_silent = true;
+    world->first = world->end;
+    const struct paxos_event lost = {.type = PAXOS_EVENT_PEER_LOST, .peer = LEADER};
+    paxos_rig_step(&world->rig, &lost);
+}
+
 static void a_far_leader_whose_connection_closed_is_not_waited_for(void **state)
 {
     (void)state;
     struct world world;
     begin(&world, TRIP_MS);
-    world.is_silent = true;
-    world.first = world.end;
-    const struct paxos_event lost = {.type = PAXOS_EVENT_PEER_LOST, .peer = LEADER};
-    paxos_rig_step(&world.rig, &lost);
+    crash_leader(&world);
     assert_in_range(run_until_leaderless(&world), 1, 15);
     paxos_rig_fini(&world.rig);
 }
@@ -177,10 +182,7 @@ static void a_near_leader_whose_connection_closed_is_not_waited_for(void **state
     (void)state;
     struct world world;
     begin_patient(&world);
-    world.is_silent = true;
-    world.first = world.end;
-    const struct paxos_event lost = {.type = PAXOS_EVENT_PEER_LOST, .peer = LEADER};
-    paxos_rig_step(&world.rig, &lost);
+    crash_leader(&world);
     assert_in_range(run_until_leaderless(&world), 1, 15);
     paxos_rig_fini(&world.rig);
 }
