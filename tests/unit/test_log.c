@@ -156,11 +156,15 @@ static void read_all_until(const char *last)
     log_flush();
 }
 
-static uint32_t log_writes_until_behind(const char *text)
+/* With `is_read`, stderr falls behind but does not stall, however long the loop takes. */
+static uint32_t log_writes_until_behind(const char *text, bool is_read)
 {
     uint32_t count = 0;
-    for (; !log_is_behind() && count < WRITES_MAX; count++) {
+    while (!log_is_behind() && count < WRITES_MAX) {
         log_audit(LOG_SHARE_WRITES, text);
+        if (++count % 64 == 0 && is_read) {
+            assert_true(read_more());
+        }
     }
     return count;
 }
@@ -170,7 +174,7 @@ static void writes_displace_no_line_while_stderr_is_read(void **state)
     (void)state;
     char text[1024] = "event=write";
     memset(text + strlen(text), 'x', 1000);
-    uint32_t count = log_writes_until_behind(text);
+    uint32_t count = log_writes_until_behind(text, true);
     assert_true(count < WRITES_MAX);
     log_audit(LOG_SHARE_WRITES, text); // it was admitted earlier
     log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
@@ -187,7 +191,7 @@ static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
     char text[1024] = "event=write";
     memset(text + strlen(text), 'x', 1000);
     // The log also stops being behind when the writer takes its first lines, before the stall.
-    while (log_writes_until_behind(text) < WRITES_MAX) {
+    while (log_writes_until_behind(text, false) < WRITES_MAX) {
         (void)poll(NULL, 0, 10);
     }
     log_audit(LOG_SHARE_ADMINISTRATION, "event=token_rm");
