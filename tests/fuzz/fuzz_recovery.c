@@ -124,8 +124,8 @@ static void check_end(const struct wal_recovery *recovery,
         return;
     }
     const struct image_block *last = image_block_of(&before, fresh->previous);
-    if (last == NULL && is_forged) {
-        return; // it rests on a header that is no block's
+    if (is_forged && (last == NULL || recovery->damaged_places > 0)) {
+        return; // it may rest on a forged header, which says anything about its predecessor
     }
     if (last == NULL) {
         check_rests_on_superblock(recovery, fresh);

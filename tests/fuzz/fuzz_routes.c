@@ -467,7 +467,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         CHECK((written_bytes == conn.written.bytes) == (head != FAKE_HEAD_UNROUTED));
         struct answered answered = take_answer(view_of_buffer(&conn.written));
         bool is_served = head != FAKE_HEAD_BAD ||
-                         (http_status == 400 && conn.info.request_uri != NULL &&
+                         (http_status == 400 && conn.info.http_version != NULL &&
                           parse_is_absolute(conn.info.request_uri));
         const char *method = is_served ? conn.info.request_method : NULL;
         check_size(&answered, view_of_buffer(&conn.written), method);
