@@ -459,7 +459,6 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
             worker_serve(worker, &conn);
         } else if (head == FAKE_HEAD_BAD) {
             worker_serve_error(worker, &conn, http_status);
-            CHECK(conn.is_closing);
         }
         size_t written_bytes = conn.written.bytes;
         worker_end_connection(worker, &conn);
@@ -469,6 +468,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
         bool is_served = head != FAKE_HEAD_BAD ||
                          (http_status == 400 && conn.info.http_version != NULL &&
                           parse_is_absolute(conn.info.request_uri));
+        CHECK(is_served || conn.is_closing);
         const char *method = is_served ? conn.info.request_method : NULL;
         check_size(&answered, view_of_buffer(&conn.written), method);
         check_outcome(&answered);

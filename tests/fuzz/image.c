@@ -6,7 +6,7 @@
 
 enum {
     BLOCKS_PAST_FLOOR = 3,
-    NAMES = 1 + IMAGE_SEGMENTS_MAX, // superblock, log-1, ...
+    NAMES = 1 + IMAGE_SEGMENTS_EDITED, // superblock, log-1, ...
     PAGES_MAX = IMAGE_SEGMENT_BYTES / IMAGE_PAGE_BYTES,
     SMALL_EDIT_BYTES = 32,
     BLOCK_BODY_AT = 208,

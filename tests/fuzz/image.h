@@ -22,7 +22,8 @@ enum {
     IMAGE_PAGE_BYTES = 4096,
     IMAGE_SEGMENT_BYTES = 64 * 1024,
     IMAGE_DISK_BYTES = 4 * 1024 * 1024,
-    IMAGE_SEGMENTS_MAX = 6, // log-1 .. log-6 are looked at
+    IMAGE_SEGMENTS_EDITED = 6,                      // log-1 .. log-6
+    IMAGE_SEGMENTS_MAX = IMAGE_SEGMENTS_EDITED + 1, // a start may continue in the next
     IMAGE_BLOCKS_MAX = IMAGE_SEGMENTS_MAX * IMAGE_SEGMENT_BYTES / IMAGE_PAGE_BYTES,
 };
 
