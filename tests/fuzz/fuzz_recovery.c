@@ -125,7 +125,7 @@ static void check_end(const struct wal_recovery *recovery,
     }
     const struct image_block *last = image_block_of(&before, fresh->previous);
     if (is_forged && (last == NULL || recovery->damaged_places > 0)) {
-        return; // it may rest on a forged header, which says anything about its predecessor
+        return; // it may rest on a forged header, which can say anything
     }
     if (last == NULL) {
         check_rests_on_superblock(recovery, fresh);
