@@ -71,6 +71,8 @@ start_patroni 1
 helpers+=($!)
 sql 0 'create table orders as select 1 as id'
 soon 'pg1 replicates' 1 sql 1 'select count(*) from orders'
+# Patroni does not apply a setting that arrives while it thinks that its server is starting.
+soon 'pg1 is a healthy standby' 200 has_role 1 replica
 
 api 0 /config -XPATCH -d '{"postgresql": {"parameters": {"work_mem": "5MB"}}}' >/dev/null
 soon 'a setting reaches pg1 through its watch' 5MB sql 1 'show work_mem'
