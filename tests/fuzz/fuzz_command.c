@@ -34,12 +34,10 @@ static void check_branches(struct cs_view bytes)
 static void check_command(const struct command *command, bool is_strict)
 {
     static struct cs_buffer packed;
-    CHECK(command->op.key.bytes >= 1 || command->op.number == OP_SESSION ||
-          command->op.number == OP_TXN);
+    CHECK(command->op.key.bytes >= 1 || !op_takes(command->op.number, TAKES_KEY));
     CHECK(command->op.key.bytes <= LIMIT_KEY_BYTES);
     CHECK(command->op.value.bytes <= LIMIT_VALUE_BYTES);
-    CHECK(command->op.number == OP_PUT || command->op.number == OP_TOKEN_ADD ||
-          command->op.value.bytes == 0);
+    CHECK(op_takes(command->op.number, TAKES_VALUE) || command->op.value.bytes == 0);
     packed.bytes = 0;
     command_pack(&packed, command);
     struct command again = {0};
