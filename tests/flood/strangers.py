@@ -1,5 +1,6 @@
 """What strangers send to the ports of one secure node on loopback, for clients.py."""
 import collections
+import contextlib
 import itertools
 import os
 import random
@@ -153,7 +154,9 @@ class Flood:
     def add_unknown_keys(self, name, context, port, server_key):
         def open_one(key):
             dealer = open_curve(context, port, os.urandom(32), key)
-            dealer.send(msgpack.packb([1, "put", b"web/stranger", b"v"]))
+            # A socket that is refused already has no queue, and would wait for one forever.
+            with contextlib.suppress(zmq.Again):
+                dealer.send(msgpack.packb([1, "put", b"web/stranger", b"v"]), zmq.DONTWAIT)
             return dealer
 
         self.add(name, 5, 5, open_one, [server_key, os.urandom(32)])
