@@ -89,6 +89,9 @@ tier_soak() {
     limit_s=${STEP_TIMEOUT:-14400}
     echo "the same seeds again: make soak SEED=$seed"
     step build plain "${make[@]}" programs explorers released
+    # Fuzzing has no seed and may find something in any run, so it reports first.
+    step fuzz counts "${make[@]}" fuzz
+    step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     # The searches have no deadlines, so they get the processor time that the steps before `wait` leave.
     {
         step sim counts "${idle[@]}" "${make[@]}" FIRST_SEED="$seed" SEEDS=20000 sim
@@ -105,7 +108,6 @@ tier_soak() {
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step chaos counts "${make[@]}" MINUTES=10 SEED="$seed" chaos
     wait
-    step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
     step mutants counts "${make[@]}" mutants
     step monitor-mutants counts "${make[@]}" monitor-mutants
     step models counts "${make[@]}" models
@@ -117,7 +119,6 @@ tier_soak() {
     step tsan counts "${make[@]}" VARIANT=tsan unit \
         EXCEPT="http_serve $slow wal_base snapshot_reader snapshot_crash stale_crash"
     step fuzz-mutants counts "${make[@]}" fuzz-mutants
-    step fuzz counts "${make[@]}" fuzz
     step lint plain "${make[@]}" -j1 -k lint
 }
 
