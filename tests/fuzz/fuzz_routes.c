@@ -104,6 +104,12 @@ bool engine_client_call(struct engine_client *client,
     reply.is_list = request->command.op.number == OP_LIST;
     reply.result.value.bytes = reply.is_list ? 0 : reply.result.value.bytes;
     reply.detail = reply.result.value;
+    if (request->command.op.number == OP_SNAPSHOT) {
+        // It has one part, and is written by the time of a second request.
+        reply.result.status = engine.call_count > 0 ? CS_OK : reply.result.status;
+        reply.snapshot_slot = 1;
+        reply.snapshot_bytes = reply.result.value.bytes;
+    }
     reply.result.has_value =
         reply.result.status == CS_OK && op_row_of(request->command.op.number)->has_value;
     reply.sends_lag = request->consistency == REQUEST_LOCAL;
@@ -314,7 +320,8 @@ check_size(const struct answered *answered, struct cs_view written, const char *
 static bool decode_key(const char *path, struct cs_buffer *out)
 {
     out->bytes = 0;
-    path += strncmp(path, "/-/kv/", 6) == 0 ? 6 : 1;
+    // "http://host" has an empty path.
+    path += strncmp(path, "/-/kv/", 6) == 0 ? 6 : path[0] == '/';
     for (size_t i = 0; path[i] != '\0' && path[i] != '?'; i++) {
         unsigned byte = (uint8_t)path[i];
         if (byte == '%') {
@@ -344,13 +351,15 @@ static const char *path_of(const struct mg_request_info *info)
 static void check_call(const struct mg_connection *conn)
 {
     static struct cs_buffer key;
-    if (!op_takes(engine.operation, TAKES_KEY) || op_changes_users(engine.operation)) {
-        return;
+    const char *path = path_of(&conn->info);
+    if (strncmp(path, "/-/", 3) == 0 && strncmp(path, "/-/kv/", 6) != 0) {
+        return; // it names a user or a member, if anything
     }
-    CHECK(decode_key(path_of(&conn->info), &key));
+    CHECK(op_takes(engine.operation, TAKES_KEY));
+    CHECK(decode_key(path, &key));
     // ?prefix= goes on behind a folder.
     CHECK(key.bytes == engine.key.bytes ||
-          (engine.operation == OP_LIST && key.bytes < engine.key.bytes));
+          (op_takes(engine.operation, TAKES_PREFIX) && key.bytes < engine.key.bytes));
     CHECK(key.bytes == 0 || memcmp(key.data, engine.key.data, key.bytes) == 0);
     CHECK(engine.value.bytes <= LIMIT_VALUE);
     CHECK((engine.operation == OP_PUT) ==
