@@ -144,6 +144,7 @@ static void check_printed(const struct settings *first,
     expected.is_file_blank = false;
     // As the file spells this node: the printed one has resolved and completed addresses.
     expected.own_written = again.own_written;
+    memcpy(expected.own_hosts, again.own_hosts, sizeof again.own_hosts);
     for (uint32_t i = 0; i < expected.node_count; i++) {
         expected.nodes[i].line = again.nodes[i].line;
     }
