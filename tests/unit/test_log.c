@@ -200,19 +200,27 @@ static void a_stalled_stderr_loses_writes_but_not_administration(void **state)
     assert_int_equal(count_of("event=token_rm"), 1);
 }
 
+static void log_numbers(int first, int end)
+{
+    for (int i = first; i < end; i++) {
+        log_line(LOG_LEVEL_INFO, "event=many number=%d.", i);
+    }
+}
+
 static void nobody_waits_for_a_reader_that_stands_still(void **state)
 {
     (void)state;
     assert_int_equal(log_start_writer(), 0);
-    for (int i = 0; i < LINES; i++) {
-        log_line(LOG_LEVEL_INFO, "event=many number=%d.", i);
-    }
-    log_line(LOG_LEVEL_ERROR, "event=disk_failed");
-    log_message("a fatal sentence");
+    log_numbers(0, LINES / 2);
     uint64_t started_ms = clock_now_ms();
     log_flush();
     uint64_t took_ms = clock_now_ms() - started_ms;
     assert_true(took_ms >= LOG_FLUSH_MS && took_ms < 10 * LOG_FLUSH_MS);
+
+    // The writer is blocked by now, so these fill the queue and it stays full for the errors.
+    log_numbers(LINES / 2, LINES);
+    log_line(LOG_LEVEL_ERROR, "event=disk_failed");
+    log_message("a fatal sentence");
 
     // It reads again: the oldest lines are there, the errors, and how many are not. Lines may
     // have been dropped before the writer took its first ones: then there are two notes.
@@ -239,9 +247,7 @@ static void a_failed_check_ends_a_process_whose_stderr_nobody_reads(void **state
     pid_t child = fork();
     if (child == 0) {
         (void)alarm(20);
-        for (int i = 0; i < LINES; i++) {
-            log_line(LOG_LEVEL_INFO, "event=many number=%d.", i);
-        }
+        log_numbers(0, LINES);
         CHECK(LINES == 0);
     }
     int status = 0;
