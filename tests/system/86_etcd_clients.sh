@@ -188,7 +188,7 @@ etcdctl --endpoints "$all" --cert web.pem --key web.key watch web/a --rev 1 >wat
 helpers+=($!)
 until_true 10 has_lines watched 3
 "${new[@]}" -subj /CN=others -keyout clients.key -out clients.pem 2>/dev/null
-until_true 10 has_lines watched 4
+until_true 10 grep -q 'no longer valid' watched
 like 'a watch ends when its CA is removed' 'certificate is no longer valid' "$(cat watched)"
 "$consens" token rm web --config ../consens.cfg >/dev/null 2>&1
 like 'a removed user is shut out' 'authentication failed' "$(ctl --user "web:$token" get web/a)"

@@ -179,26 +179,27 @@ CONSENS_FENCE=lock=1 run put late lost
 is '... and what it writes is refused' '3 v' "$code $("$consens" get late)"
 
 # ---- watch
-lines_of() { [ "$(wc -l <"$work/$1")" -ge "$2" ]; }
+has_printed() { grep -qs "$2" "$work/$1"; } # file, pattern
 "$consens" watch w/ >"$work/lines" &
 helpers+=($!)
 "$consens" watch w/a --exact --json --since 0 >"$work/objects" &
 helpers+=($!)
 "$consens" watch w/ -- sh -c 'echo "$CONSENS_REASON $CONSENS_KEY $(cat)"' >"$work/commands" &
 helpers+=($!)
-put_until() { "$consens" put w/a 1 --quiet; lines_of "$1" "$2"; }
-for file in lines objects commands; do until_true 10 put_until $file 1; done
+is_watching() { "$consens" put w/a 1 --quiet; has_printed "$1" w/a; }
+for file in lines objects commands; do until_true 10 is_watching $file; done
 "$consens" put w/b 'x
 y' --owner w/a --quiet
-until_true 10 grep -q '^put w/b' "$work/commands" # else only its end may be told
+# A watch may coalesce a put that it has not printed yet with the delete.
+for file in lines commands; do until_true 10 has_printed $file 'put w/b'; done
 "$consens" del w/a --quiet
-until_true 10 lines_of lines 4 && until_true 10 lines_of commands 5
+for file in lines commands; do until_true 10 has_printed $file 'owner w/b'; done
 like 'watch prints a line for each change' \
     $'^[0-9]+ put w/a 1,([0-9]+ put w/a 1,)*[0-9]+ put w/b x\\\\ny,([0-9]+) deleted w/a,\\2 owner w/b,$' \
     "$(tr '\n' , <"$work/lines")"
 is '... or runs a command for it' $'put w/b x\ny\ndeleted w/a\nowner w/b' \
     "$(tail -n 4 "$work/commands" | sed 's/ $//')"
-until_true 10 grep -q deleted "$work/objects"
+until_true 10 has_printed objects deleted
 like '... or prints what HTTP tells' \
     '^\{"reset":true\}.*"changes":\[\{"key":"w/a","value":"1",.*\[\{"key":"w/a","reason":"deleted"\}\]' \
     "$(tr -d '\n' <"$work/objects")"
