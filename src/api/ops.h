@@ -322,4 +322,10 @@ static inline size_t op_suffix_bytes(uint32_t number)
 /* Whether the operation accepts a key of that length. */
 bool op_accepts_key(uint32_t number, size_t key_bytes);
 
+/* True if the operation changes the state, the members or the leader. */
+static inline bool op_has_effect(uint32_t number)
+{
+    return op_is_write(number) || op_changes_members(number) || number == OP_LEADER;
+}
+
 #endif

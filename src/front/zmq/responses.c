@@ -12,7 +12,8 @@
 enum { KEPT_BYTES_MAX = 64 * 1024 };
 
 const char RESPONSES_UNREAD[] =
-    "this client has too many unread responses: read them before sending more requests";
+    "this client has too many unread responses: read them, or request fewer large "
+    "values at once";
 
 /* Sends the routing id and the envelope. False: the client has disconnected. */
 static bool
@@ -209,6 +210,19 @@ withhold(struct response *response, enum cs_status status, const char *message)
     response->sends_lag = false;
 }
 
+/* Like a stored response, this keeps small values, such as the key of an add (J3). */
+static void maybe_drop_value(const struct router *router,
+                             const struct call *call,
+                             struct response *sent)
+{
+    if (sent->result.value.bytes > LIMIT_ONCE_VALUE_BYTES &&
+        (exceeds_batch(call, sent) || exceeds_share(router, call, sent))) {
+        sent->result.has_value = false;
+        key_result_drop_reads(&sent->result);
+        sent->result.has_more_items = true;
+    }
+}
+
 /*
  * A write that has read too much cannot be refused any more, so its response loses the reads (J3).
  * A client may not control its batches, so reads are dropped only from one that is full already.
@@ -274,6 +288,8 @@ void router_respond(struct router *router, uint64_t client, struct response *res
                part->unless_revision == response->result.item_revision) {
         response->result.status = CS_NOT_MODIFIED;
         response->result.has_value = false;
+    } else if (response->result.has_value && op_has_effect(part->operation)) {
+        maybe_drop_value(router, call, response);
     } else if (response->result.has_value && exceeds_batch(call, response)) {
         static const char error[] =
             "the values of this batch are too large for one response: "
