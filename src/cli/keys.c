@@ -10,6 +10,7 @@
 #include "cli/input.h"
 #include "cli/items.h"
 #include "cli/remote.h"
+#include "client/outcome.h"
 #include "client/request.h"
 #include "fs/files.h"
 
@@ -52,6 +53,11 @@ static void print(const struct remote *remote, const struct consens_answer *answ
     const void *bytes = has_value ? answer->value : answer->word;
     size_t count = has_value ? answer->value_bytes : strlen(answer->word);
     struct cs_buffer shown = {0};
+    if (remote->flags[OPTION_PREV] && outcome_lacks_previous(answer)) {
+        log_message("consens %s: warning: the write was applied, but its previous value "
+                    "is not shown: the node may drop one that is larger than 1 KiB",
+                    remote->command);
+    }
     if (isatty(STDOUT_FILENO) != 0) {
         escape_append_lines(&shown, view_of(bytes, count));
         bytes = shown.data;

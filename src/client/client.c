@@ -375,18 +375,28 @@ void consens_client_destroy(consens_client_t **client_slot)
 
 /* ---- sending ----------------------------------------------------------------------- */
 
-/* Requires the lock. Returns the error message if an in-flight limit is reached, otherwise NULL. */
-static const char *find_overload(const struct consens_client *client, size_t bytes)
+struct overload {
+    const char *message; // NULL: no in-flight limit is exceeded
+    uint64_t limit;
+    uint64_t actual;
+};
+
+/* Requires the lock. */
+static struct overload find_overload(const struct consens_client *client, size_t bytes)
 {
     if (client->in_flight_count >= CONSENS_IN_FLIGHT_MAX) {
-        return "this client has reached its limit of 1024 requests in flight; "
-               "wait for some to complete";
+        return (struct overload){
+            "this client has reached its limit of 1024 requests in flight; "
+            "wait for some to complete",
+            CONSENS_IN_FLIGHT_MAX, client->in_flight_count + 1};
     }
     if (client->in_flight_bytes + bytes > CONSENS_IN_FLIGHT_BYTES_MAX) {
-        return "this client has reached its limit of 16 MiB of requests in flight; "
-               "wait for some to complete";
+        return (struct overload){
+            "this client has reached its limit of 16 MiB of requests in flight; "
+            "wait for some to complete",
+            CONSENS_IN_FLIGHT_BYTES_MAX, client->in_flight_bytes + bytes};
     }
-    return NULL;
+    return (struct overload){0};
 }
 
 static void submit(struct consens_client *client, struct consens_future *future)
@@ -394,9 +404,9 @@ static void submit(struct consens_client *client, struct consens_future *future)
     size_t bytes = request_payload_bytes(future->request);
     bool must_signal = false;
     client_lock(client);
-    const char *overload = find_overload(client, bytes);
+    struct overload overload = find_overload(client, bytes);
     bool is_closing = client->is_closing;
-    if (overload == NULL && !is_closing) {
+    if (overload.message == NULL && !is_closing) {
         client->in_flight_count++;
         client->in_flight_bytes += bytes;
         future->is_counted = true;
@@ -408,11 +418,16 @@ static void submit(struct consens_client *client, struct consens_future *future)
     if (must_signal) {
         client_signal(client); // without the lock, which the I/O thread needs first
     }
-    if (is_closing || overload != NULL) {
-        struct outcome outcome = outcome_of(
-            is_closing ? CONSENS_CLOSED : CONSENS_OVERLOADED, CONSENS_APPLIED_NO,
-            is_closing ? "the client is closing; the request was not sent" : overload,
-            NULL);
+    if (is_closing) {
+        struct outcome outcome =
+            outcome_of(CONSENS_CLOSED, CONSENS_APPLIED_NO,
+                       "the client is closing; the request was not sent", NULL);
+        future_finish(future, &outcome);
+    } else if (overload.message != NULL) {
+        struct outcome outcome =
+            outcome_of(CONSENS_OVERLOADED, CONSENS_APPLIED_NO, overload.message, NULL);
+        outcome.answer.limit = overload.limit;
+        outcome.answer.actual = overload.actual;
         future_finish(future, &outcome);
     }
 }

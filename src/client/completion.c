@@ -27,6 +27,11 @@ static void amend(struct consens_answer *answer, const struct consens_future *fu
     if (future->request->base.consistency != CONSENS_LOCAL) {
         answer->lag_ms = 0; // only a local read can be stale
     }
+    // A stored response omits a large previous value without saying so.
+    if ((future->request->base.command.op.flags & OPERATION_PREV) != 0 &&
+        outcome_lacks_previous(answer)) {
+        answer->is_dropped = true;
+    }
 }
 
 void complete_with_result(struct calls *calls,
@@ -156,6 +161,11 @@ static void complete_unsent(struct calls *calls, struct consens_future *future)
     } else if (call_needs_number(future) && outcome_is_set(refusal)) {
         struct outcome outcome = outcome_without_session(&refusal->answer, what);
         complete(calls, future, &outcome);
+    } else if (call_needs_number(future) && calls->tries.session_count > 0) {
+        (void)error_set(&detail, "the write timed out in this client's queue, unsent "
+                                 "(send fewer at once, or increase the timeout)");
+        links_add_errors(&calls->links, &detail);
+        complete_unreachable(calls, future, detail.text, NULL);
     } else if (call_needs_number(future) && opener != NULL &&
                opener->call.try_count > 0) {
         const char *name = calls_endpoint_of(calls, &opener->call);

@@ -39,6 +39,10 @@ answers 'incr begins at 0' 0 1 incr visits
 answers 'incr by a negative number' 0 -4 incr visits -5
 answers 'a word is done once' 0 -3 incr visits --once w
 answers '... and repeated' 0 -3 incr visits --once w
+"$consens" put swap "$(printf %2000s x)" --quiet
+answers 'del prints a large previous value' 0 "$(printf %2000s x)" del swap --prev --once swap
+run del swap --prev --once swap
+like '... and warns if a repeat lacks it' '^0 .*previous value is not shown' "$code $err"
 answers 'incr of a text is 3' 3 '' incr late
 
 answers 'touch starts a life time again' 0 ok touch go --ttl 1h

@@ -439,11 +439,34 @@ static void results_have_their_items_or_say_that_they_are_dropped(void **state)
     buffer_fini(&results);
 }
 
+static void a_replay_without_its_previous_value_says_so(void **state)
+{
+    struct client_hand *hand = *state;
+    const struct {
+        struct key_result result;
+        bool is_dropped;
+    } cases[] = {{{.status = CS_UPDATED}, true},
+                 {{.status = CS_UPDATED, .has_value = true}, false},
+                 {{.status = CS_CREATED}, false}};
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        consens_request_t *put = consens_request_put("k", 1, "v", 1);
+        consens_request_set_prev(put);
+        consens_future_t *future = client_hand_send(hand, put);
+        client_hand_answer(hand, 0,
+                           &(struct response){.id = client_hand_take(hand, 0).ticket,
+                                              .is_replay = true,
+                                              .result = cases[i].result});
+        assert_int_equal(consens_future_get(future)->is_dropped, cases[i].is_dropped);
+        consens_future_destroy(&future);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_WORLD_TEST(answers_may_come_in_any_order),
         CLIENT_HAND_TEST(results_have_their_items_or_say_that_they_are_dropped),
+        CLIENT_HAND_TEST(a_replay_without_its_previous_value_says_so),
         CLIENT_HAND_TEST(a_page_prefers_its_revision_unless_the_node_rejects_that),
         CLIENT_WORLD_TEST(an_answer_finds_its_call_however_many_went_before),
         CLIENT_WORLD_TEST(a_silent_node_is_left_and_its_late_result_counts),

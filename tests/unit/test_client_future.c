@@ -260,6 +260,8 @@ static void more_than_the_limit_is_refused_at_once(void **state)
     consens_future_t *future = send_get(world);
     assert_true(consens_future_is_done(future));
     assert_int_equal(consens_future_get(future)->code, CONSENS_OVERLOADED);
+    assert_int_equal(consens_future_get(future)->limit, 1024);
+    assert_int_equal(consens_future_get(future)->actual, 1025);
     assert_int_equal(consens_future_get(future)->applied, CONSENS_APPLIED_NO);
     consens_future_destroy(&future);
     for (int i = 0; i < CONSENS_IN_FLIGHT_MAX; i++) {
@@ -279,6 +281,7 @@ static void more_than_the_limit_is_refused_at_once(void **state)
     }
     assert_false(consens_future_is_done(futures[14]));
     assert_int_equal(consens_future_get(futures[15])->code, CONSENS_OVERLOADED);
+    assert_int_equal(consens_future_get(futures[15])->limit, CONSENS_IN_FLIGHT_BYTES_MAX);
     for (int i = 0; i < 16; i++) {
         consens_future_destroy(&futures[i]);
     }

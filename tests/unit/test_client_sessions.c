@@ -193,6 +193,24 @@ static void a_node_that_opens_no_session_is_named(void **state)
     client_world_assert_end(future, CONSENS_UNREACHABLE, CONSENS_APPLIED_NO);
 }
 
+static void a_write_that_times_out_in_the_queue_does_not_blame_the_node(void **state)
+{
+    struct client_world *world = *state;
+    consens_future_t *earlier[CONSENS_SESSION_WRITES_MAX];
+    for (int i = 0; i < CONSENS_SESSION_WRITES_MAX; i++) {
+        earlier[i] = client_world_put(world, CONSENS_EXACTLY_ONCE);
+    }
+    fake_node_open_session(&world->nodes[0], 1);
+    (void)fake_node_ignore(&world->nodes[0]);
+    consens_future_t *future =
+        client_world_send(world, consens_request_put("k", 1, "v", 1), 20);
+    assert_non_null(strstr(consens_future_get(future)->detail, "this client's queue"));
+    client_world_assert_end(future, CONSENS_UNREACHABLE, CONSENS_APPLIED_NO);
+    for (int i = 0; i < CONSENS_SESSION_WRITES_MAX; i++) {
+        consens_future_destroy(&earlier[i]);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -207,6 +225,7 @@ int main(void)
         CLIENT_WORLD_TEST(a_session_that_cannot_be_opened_says_why),
         CLIENT_WORLD_TEST(a_session_whose_opening_is_unknown_says_no_of_the_write),
         CLIENT_WORLD_TEST(a_node_that_opens_no_session_is_named),
+        CLIENT_WORLD_TEST(a_write_that_times_out_in_the_queue_does_not_blame_the_node),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
