@@ -21,7 +21,8 @@ struct progress {
     // ... then its slots are replayed.
     _Atomic uint64_t slot; // the last one applied
     _Atomic uint64_t slots;
-    atomic_bool is_over; // the engine serves requests
+    atomic_bool is_over;   // the engine serves requests
+    atomic_bool is_ending; // the engine may end before it reads a new request
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
     _Atomic uint32_t level;     // base/level.h

@@ -58,12 +58,14 @@ static bool read_in_time(const struct body *body,
                                 "the body did not arrive within %llu ms",
                                 (unsigned long long)deadline_ms);
     }
-    return is_chunked ? refuse_and_close(
-                            refusal, CS_MALFORMED,
-                            "the chunked body is malformed, or stopped before its end")
-                      : refuse_and_close(refusal, CS_MALFORMED,
-                                         "the body stopped after %zu of %zu bytes",
-                                         out->bytes, wanted);
+    return is_chunked
+               ? refuse_and_close(
+                     refusal, CS_MALFORMED,
+                     "the chunked body is malformed, or stopped before its end")
+               : refuse_and_close(refusal, CS_MALFORMED,
+                                  "the body stopped after %zu of %zu bytes: it ended, "
+                                  "or paused for %d ms",
+                                  out->bytes, wanted, CONNECTION_READ_PAUSE_MS);
 }
 
 bool body_read(struct body *body,

@@ -181,6 +181,10 @@ static bool admit(struct call *call, enum http_pool wanted)
         call->full_pool = pool;
         return false;
     }
+    if (atomic_load(&http->is_stopping)) {
+        return refuse_and_close(&call->refusal, CS_STOPPING,
+                                "this node is shutting down; use another node");
+    }
     (void)refuse(&call->refusal, CS_OVERLOADED,
                  "this node is already serving %s: try again, use "
                  "another node, or raise server/http/threads",
@@ -461,8 +465,8 @@ void worker_serve_error(struct http_worker *worker,
     } else {
         (void)refuse(
             &call.refusal, CS_MALFORMED,
-            "the request head is malformed, incomplete or larger than %d bytes (in a "
-            "path, write spaces and bytes outside ASCII as %%XX)",
+            "the request head is malformed, incomplete, too slow or larger than %d bytes "
+            "(in a path, write spaces and bytes outside ASCII as %%XX)",
             HTTP_HEAD_BYTES_MAX);
     }
     call.request.refusal = &call.refusal;

@@ -23,6 +23,7 @@ enum {
     // The node then refuses requests for this long, so that clients can read its last responses:
     // their libzmq drops a response that it sees together with the end of the connection.
     LEAVE_MS = 100,
+    LAST_REQUESTS_MS = 20, // to refuse the writes that HTTP workers have already sent
 };
 
 static enum engine_exit open_step_trace(struct engine *engine, struct error *out_error)
@@ -399,6 +400,16 @@ static bool is_drained(const struct engine *engine)
     return service_is_drained(engine->service) && !routers_have_remainders(engine);
 }
 
+/* At *end_ms, the HTTP workers stop sending writes. Returns true LAST_REQUESTS_MS later. */
+static bool advance_end(struct engine *engine, uint64_t *end_ms)
+{
+    uint64_t now_ms = clock_now_ms();
+    if (now_ms >= *end_ms && !atomic_exchange(&engine->progress->is_ending, true)) {
+        *end_ms = now_ms + LAST_REQUESTS_MS;
+    }
+    return now_ms >= *end_ms;
+}
+
 /* One of the last responses may be that to the removal itself. */
 static void finish_responses(struct engine *engine)
 {
@@ -413,7 +424,7 @@ static void finish_responses(struct engine *engine)
         routers_wake_workers(engine);
         (void)poll(NULL, 0, 1); // unread frames would end a wait on the poll set at once
         poll_set_wait(&engine->input.set, 0);
-    } while (clock_now_ms() < until_ms);
+    } while (!advance_end(engine, &until_ms));
 }
 
 static void halt(struct engine *engine)
@@ -446,7 +457,7 @@ static void halt(struct engine *engine)
 
 /*
  * Called repeatedly before a stop, or before a restart with a peer's snapshot. The first call
- * transfers leadership. Returns true LEAVE_MS after the last pending request, or after STOP_MAX_MS.
+ * transfers leadership. The end begins LEAVE_MS after the last request, or after STOP_MAX_MS.
  */
 static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
 {
@@ -461,7 +472,7 @@ static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
     if (is_drained(engine) && now_ms + LEAVE_MS < *stop_at_ms) {
         *stop_at_ms = now_ms + LEAVE_MS;
     }
-    return now_ms >= *stop_at_ms;
+    return advance_end(engine, stop_at_ms);
 }
 
 static void fill_poll_set(struct engine *engine)

@@ -182,7 +182,7 @@ static void add_timed_out(const struct replica *replica,
     } else if (state == WAITER_READY) {
         error_add(out,
                   "%s was busy with other large reads until the timeout. Request fewer "
-                  "pages at once, increase the timeout, or use another node",
+                  "at once, increase the timeout, or use another node",
                   own);
     } else if (state == WAITER_BACKUP) {
         error_add(out,
@@ -228,8 +228,8 @@ add_unknown(const struct replica *replica, const struct waiter *waiter, struct e
     error_add(out,
               "the write was submitted, but %s did not see it committed in time: it "
               "may or may not be applied. A read cannot settle this, because the write "
-              "may still be applied later. Retry with the same idempotency key or "
-              "condition",
+              "may still be applied later. A retry can apply it twice, unless both "
+              "have the same idempotency key or condition",
               replica_own_name(replica));
 }
 

@@ -155,6 +155,41 @@ static void stopping_refuses_a_body_in_transit_with_503(void **state)
     rig_stop(&rig);
 }
 
+static void stopping_refuses_a_queued_request_with_503(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct rig_response response = {0};
+    rig_start_with(&rig, 1);
+    int queued = rig_connect(&rig);
+    int sending = rig_connect(&rig);
+    rig_send_text(sending, "PUT /k HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n"
+                           "Expect: 100-continue\r\n\r\n");
+    rig_receive(sending, &response, false); // it has filled the pool
+    rig_send_text(queued, "PUT /k HTTP/1.1\r\nHost: x\r\n\r\n");
+    http_stop(&rig.http);
+    rig_receive(queued, &response, true);
+    assert_int_equal(response.status, 503);
+    response_fini(&response);
+    (void)close(queued);
+    (void)close(sending);
+    rig_stop(&rig);
+}
+
+static void an_ending_engine_gets_no_new_write(void **state)
+{
+    (void)state;
+    struct rig rig;
+    struct rig_response response = {0};
+    rig_start(&rig);
+    atomic_store(&rig.progress.is_ending, true);
+    rig_ask(&rig, "PUT /k HTTP/1.1\r\nHost: x\r\n\r\n", &response);
+    assert_int_equal(response.status, 503);
+    assert_int_equal(rig_seen_count(&rig), 0);
+    response_fini(&response);
+    rig_stop(&rig);
+}
+
 static void stopping_does_not_wait_for_idle_clients(void **state)
 {
     (void)state;
@@ -302,6 +337,8 @@ int main(void)
         cmocka_unit_test(white_space_before_the_first_request_is_refused),
         cmocka_unit_test(stopping_answers_a_request_that_waits),
         cmocka_unit_test(stopping_refuses_a_body_in_transit_with_503),
+        cmocka_unit_test(stopping_refuses_a_queued_request_with_503),
+        cmocka_unit_test(an_ending_engine_gets_no_new_write),
         cmocka_unit_test(stopping_does_not_wait_for_idle_clients),
         cmocka_unit_test(many_clients_share_few_workers),
         cmocka_unit_test(keys_that_wait_leave_a_worker_for_the_rest),

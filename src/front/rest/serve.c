@@ -62,6 +62,12 @@ static bool refuse_sockets(struct exchange *exchange)
                   "this node has run out of sockets: try again, or use another node");
 }
 
+static bool refuse_stopping(struct exchange *exchange)
+{
+    return refuse(&exchange->refusal, CS_STOPPING,
+                  "%s is shutting down; use another node", exchange->labels.node);
+}
+
 static bool open_client(const struct exchange *exchange)
 {
     struct worker *worker = exchange->worker;
@@ -107,8 +113,7 @@ static bool refuse_timeout(struct exchange *exchange, uint32_t operation)
                       SERVE_TIMED_OUT ": the write may or may not have been applied");
     }
     if (atomic_load(exchange->request->is_stopping)) {
-        return refuse(refusal, CS_STOPPING, "%s is shutting down; use another node",
-                      exchange->labels.node);
+        return refuse_stopping(exchange);
     }
     return refuse(refusal, CS_TIMED_OUT, SERVE_TIMED_OUT);
 }
@@ -161,6 +166,11 @@ call(struct exchange *exchange, struct request *request, struct response *out_re
     }
     if (!serve_check_start(exchange)) {
         return false;
+    }
+    // The engine may end before it has refused the write, whose outcome would then be unknown.
+    if (op_has_effect(request->command.op.number) &&
+        atomic_load(&worker->shared->progress->is_ending)) {
+        return refuse_stopping(exchange);
     }
     request->timeout_ms = exchange->options.request.timeout_ms;
     request->wants_leader = true;
