@@ -237,8 +237,10 @@ void read_path_add(struct read_path *reads,
     }
     waiter->read = read;
     read_keep(&waiter->read, &waiter->key);
-    if (is_ready) {
+    if (is_local) {
         waiter->wait_until_ms = 0; // a local read does not wait for its key
+    }
+    if (is_ready) {
         read_path_serve(reads, waiter);
     } else if (is_local) {
         waiters_await_revision(&reads->responder->waiters, waiter);
@@ -263,7 +265,6 @@ void read_path_serve_reached(struct read_path *reads)
     uint64_t revision = kv_revision(replica_state(reads->replica));
     while ((waiter = waiters_take_reached(&reads->responder->waiters, revision)) !=
            NULL) {
-        waiter->wait_until_ms = 0; // it has waited for its revision instead
         read_path_serve(reads, waiter);
     }
 }

@@ -263,6 +263,25 @@ static void a_reading_txn_stays_out_of_the_log_and_has_the_same_response(void **
     assert_true(replica_applied(replica) > before);
 }
 
+static void a_long_poll_waits_for_its_key_after_its_min_revision(void **state)
+{
+    (void)state;
+    uint64_t next = put("other", "1") + 1;
+    uint64_t get = READ(GET, "k", .min_revision = next, .wait_ms = 3000);
+    uint64_t list = READ(LIST, "k", .min_revision = next, .wait_ms = 3000);
+    uint64_t in_vain = READ(GET, "none", .min_revision = next, .wait_ms = 3000);
+    uint64_t local = READ(GET, "k", .min_revision = next, .wait_ms = 3000, LOCAL);
+    nodes_run(nodes, 100);
+    (void)put("other", "2");
+    nodes_run(nodes, 100);
+    (void)put("k", "v");
+    assert_int_equal(await(local).result.status, CS_NOT_FOUND);
+    assert_int_equal(await(get).result.status, CS_OK);
+    assert_int_equal(await(list).list_count, 1);
+    assert_null(nodes_answer_to(nodes, in_vain));
+    assert_int_equal(await(in_vain).result.status, CS_NOT_FOUND);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -273,6 +292,7 @@ int main(void)
         TEST(a_get_reports_the_ttl_that_is_left),
         TEST(counts_are_exact_while_every_turn_overwrites_the_history),
         TEST(a_list_waits_for_its_first_key),
+        TEST(a_long_poll_waits_for_its_key_after_its_min_revision),
         TEST(a_waiting_list_sees_a_key_that_was_created_during_its_scan),
         TEST(a_reading_txn_stays_out_of_the_log_and_has_the_same_response),
     };
