@@ -173,19 +173,18 @@ static void pump_follower(struct paxos_core *core)
         leader == core->settings.seat) {
         return;
     }
-    // A new request invalidates the reply to this one, for which the leader may need two rounds.
+    // The leader may need two rounds for its reply.
     uint64_t due_ms = reads->asked_ms + core->settings.read_retry_ms +
                       2 * (uint64_t)links_longest_ms(core, election_heard(core));
-    bool is_stale =
-        reads->is_asking && (!ballot_equal(reads->asked_ballot, core->election.leader) ||
-                             links_is_overdue(core, leader, due_ms));
-    if (reads->is_asking && !is_stale) {
+    if (!reads->is_asking || !ballot_equal(reads->asked_ballot, core->election.leader)) {
+        reads->is_asking = true;
+        reads->counter++;
+        reads->asked_id = reads->last_id;
+        reads->asked_ballot = core->election.leader;
+    } else if (!links_is_overdue(core, leader, due_ms)) {
         return;
     }
-    reads->is_asking = true;
-    reads->counter++;
-    reads->asked_id = reads->last_id;
-    reads->asked_ballot = core->election.leader;
+    // An overdue request is repeated unchanged, so that a slow reply still counts (R3).
     reads->asked_ms = core->now_ms;
     struct paxos_message *message = core_send_now(core, PAXOS_READ, leader);
     message->ballot = core->election.leader;

@@ -162,11 +162,13 @@ static void judge_read(struct monitor *monitor, const struct sent *sent)
     struct model_reads *reads = &monitor->reads;
     const struct paxos_read *read = &sent->message->read;
     EXPECT(monitor, RULE_R3,
-           read->boot == monitor->settings.boot && read->counter > reads->counter,
+           read->boot == monitor->settings.boot && read->counter >= reads->counter,
            "ReadReq %llu.%llu after %llu.%llu", ull(read->boot), ull(read->counter),
            ull(monitor->settings.boot), ull(reads->counter));
-    reads->counter = read->counter;
-    reads->counter_id = reads->last_id;
+    if (read->counter > reads->counter) { // a repeated request covers no further reads
+        reads->counter = read->counter;
+        reads->counter_id = reads->last_id;
+    }
 }
 
 /*

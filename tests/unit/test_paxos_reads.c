@@ -191,13 +191,14 @@ static void answer_of_another_life_or_ballot_is_dropped(void **state)
     paxos_rig_fini(&rig);
 }
 
-static void question_without_an_answer_is_asked_again_under_a_new_number(void **state)
+static void a_late_reply_counts_for_the_reads_before_the_first_request(void **state)
 {
     (void)state;
     struct paxos_rig rig;
     paxos_rig_make_follower(&rig, 2);
     (void)read_here(&rig);
     uint64_t counter = paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.counter;
+    (void)read_here(&rig);
     const struct paxos_message *again = NULL;
     uint64_t waited_ms = 0;
     for (; waited_ms < 1000 && again == NULL; waited_ms += 10) {
@@ -205,8 +206,14 @@ static void question_without_an_answer_is_asked_again_under_a_new_number(void **
         again = paxos_rig_sent_now(&rig, PAXOS_READ, 1);
     }
     assert_non_null(again);
-    assert_int_equal(again->read.counter, counter + 1);
+    assert_int_equal(again->read.counter, counter);
     assert_true(waited_ms >= rig.settings.read_retry_ms);
+    struct paxos_message late = paxos_rig_message(PAXOS_READ_REPLY, 1, &rig);
+    late.ballot = again->ballot;
+    late.read = again->read;
+    paxos_rig_receive(&rig, &late);
+    assert_int_equal(rig.effects.read_ready_id, 1);
+    assert_int_equal(paxos_rig_sent_now(&rig, PAXOS_READ, 1)->read.counter, counter + 1);
     paxos_rig_fini(&rig);
 }
 
@@ -258,7 +265,7 @@ int main(void)
         cmocka_unit_test(deposed_leader_asks_the_next_one),
         cmocka_unit_test(follower_asks_one_question_for_all_reads_before_it),
         cmocka_unit_test(answer_of_another_life_or_ballot_is_dropped),
-        cmocka_unit_test(question_without_an_answer_is_asked_again_under_a_new_number),
+        cmocka_unit_test(a_late_reply_counts_for_the_reads_before_the_first_request),
         cmocka_unit_test(leader_answers_a_followers_question_once_confirmed),
         cmocka_unit_test(one_node_alone_answers_at_once),
     };
