@@ -499,6 +499,9 @@ struct lincheck *lincheck_new(void)
 
 void lincheck_destroy(struct lincheck **lincheck)
 {
+    if (*lincheck == NULL) {
+        return;
+    }
     prepare_fini(*lincheck);
     memory_fini(&(*lincheck)->memory);
     free((*lincheck)->operations);

@@ -47,13 +47,13 @@ static bool reaches_member(struct fleet *fleet, const struct machine *machine)
     return reaches;
 }
 
-/* True if the machine's settings have an old address of the leader: they need an edit (Z9). */
-static bool lists_old_leader(const struct machine *machine, const struct machine *leader)
+/* True if the machine's settings have an old address of the peer: they need an edit (Z9). */
+static bool lists_old_address(const struct machine *machine, const struct machine *peer)
 {
     const struct address_book *book = replica_book(machine->replica);
-    return machine->routes[leader->seat] != leader->address &&
-           book->listed[leader->seat][0] != '\0' &&
-           strcmp(book->listed[leader->seat], book->dialed[leader->seat]) == 0;
+    return machine->routes[peer->seat] != peer->address &&
+           book->listed[peer->seat][0] != '\0' &&
+           strcmp(book->listed[peer->seat], book->dialed[peer->seat]) == 0;
 }
 
 /* The same for a namesake of a founder whose own card the leader has never had. */
@@ -89,7 +89,7 @@ static const char *find_lack_outside(struct fleet *fleet,
     }
     bool is_called = machine->joins || leader->routes[seat] == machine->address;
     return is_called && fleet_member(fleet, config, seat) == NULL &&
-                   !lists_old_leader(machine, leader) &&
+                   !lists_old_address(machine, leader) &&
                    !lists_old_founder(leader, machine, seat)
                ? "is not admitted in place of a lost directory"
                : NULL;
@@ -125,6 +125,29 @@ static const char *find_lack(struct fleet *fleet,
     return (config->learners & seats) != 0 && has_reserve ? "is not promoted" : NULL;
 }
 
+/* A learner keeps the listed address of a founder that it never heard: its operator edits it. */
+static void edit_learners(struct fleet *fleet)
+{
+    const struct paxos_config *config = settled_of(fleet);
+    for (uint32_t from = 0; from < PAXOS_MEMBERS_MAX; from++) {
+        for (uint32_t to = 0; to < PAXOS_MEMBERS_MAX; to++) {
+            struct machine *learner = fleet_member(fleet, config, from);
+            const struct machine *peer = fleet_member(fleet, config, to);
+            if (from == to || (config->learners >> from & 1) == 0 || learner == NULL ||
+                learner->replica == NULL || peer == NULL ||
+                !lists_old_address(learner, peer)) {
+                continue;
+            }
+            const struct address_book *book = replica_book(learner->replica);
+            if (!book->cards[to].has_joined &&
+                strcmp(book->cards[to].peer, book->dialed[to]) != 0) {
+                machine_crash(learner, 100 * MS);
+                wiring_edit_settings(learner, peer);
+            }
+        }
+    }
+}
+
 /* Lets time pass until nothing is left to happen. False: the seed ends. */
 static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
 {
@@ -133,6 +156,7 @@ static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
     const char *lack = "has no leader";
     while (lack != NULL && fleet->world->now_us < end_us && !has_failed(fleet)) {
         pass(fleet, 100 * MS);
+        edit_learners(fleet);
         const struct machine *leader = fleet_leader(fleet);
         label = "the cluster";
         lack = leader == NULL                                ? "has no leader"

@@ -80,13 +80,15 @@ void wiring_list_members(struct machine *machine, const struct machine *known)
     machine->joins = true;
 }
 
-/* An address that was edited in the settings replaces the stored one of an unheard founder (Z9). */
+/* An edited address replaces the stored one if the founder is unheard, or its card agrees (Z9). */
 static void take_edits(const struct address_book *settings, struct address_book *book)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const char *listed = settings->listed[seat];
         if (listed[0] != '\0' && book->listed[seat][0] != '\0' &&
-            book->cards[seat].boot == 0 && strcmp(listed, book->listed[seat]) != 0) {
+            (book->cards[seat].boot == 0 ||
+             strcmp(listed, book->cards[seat].peer) == 0) &&
+            strcmp(listed, book->listed[seat]) != 0) {
             memcpy(book->listed[seat], listed, CARD_ADDRESS_BYTES);
             memcpy(book->dialed[seat], listed, CARD_ADDRESS_BYTES);
         }
