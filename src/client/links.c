@@ -365,7 +365,8 @@ reserved_until_ms(const struct links *links, uint32_t index, uint64_t failover_m
         uint64_t since_ms = links->names[endpoint_index_of(links, index)].awaited_ms;
         return since_ms != 0 ? since_ms + earlier(failover_ms, URL_HEAD_START_MS) : 0;
     }
-    if (link->state == LINK_CLOSED) {
+    // A reconnection has none, or two silent nodes would take turns and block the others.
+    if (link->state == LINK_CLOSED || link->failure_count > 0) {
         return 0;
     }
     bool has_learned = links->count > links->given_count;

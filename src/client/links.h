@@ -70,7 +70,7 @@ void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);
 bool links_send_operation(struct link *link, uint32_t operation, uint64_t id);
 
 /* Finds the first ready link, starting at the preferred one, and makes it the preferred link. Waits
- * up to failover_ms for a link that is connecting, and skips one that failed recently. Once
+ * up to failover_ms for a link that is connecting, unless its last connection failed. Once
  * addresses have been learned, the links connect in parallel and the wait is short: a learned one
  * may be unreachable, and a given one a former member's. Returns false if no link is ready; call
  * again at *out_again_ms, or after a connection event. */

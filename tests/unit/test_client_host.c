@@ -125,6 +125,32 @@ static void a_slow_name_server_holds_up_no_caller(void **state)
     assert_served(world, &world->nodes[0]);
 }
 
+/* The preference rests on a link without an address, so the hung nodes keep their places. */
+static void reconnections_to_hung_nodes_do_not_block_a_healthy_one(void **state)
+{
+    enum { HUNG_NODES = 3 };
+    struct client_world *world = *state;
+    char hung[HUNG_NODES][32];
+    char rest[192];
+    void *context = zmq_ctx_new();
+    void *mute = zmq_socket(context, ZMQ_STREAM);
+    for (int i = 0; i < HUNG_NODES; i++) {
+        size_t bytes = sizeof hung[i];
+        assert_int_equal(zmq_bind(mute, "tcp://127.0.0.1:*"), 0);
+        assert_int_equal(zmq_getsockopt(mute, ZMQ_LAST_ENDPOINT, hung[i], &bytes), 0);
+    }
+    (void)snprintf(rest, sizeof rest, "%s,%s,%s,%s", hung[0], hung[1], hung[2],
+                   world->nodes[0].endpoint);
+    atomic_store(&moving_host_ip, NULL);
+    assert_true(renew_client(world, "1", rest));
+    consens_future_t *future =
+        client_world_send(world, consens_request_get("k", 1), FAKE_PATIENCE_MS);
+    fake_node_serve(&world->nodes[0], CS_NOT_FOUND);
+    client_world_assert_end(future, CONSENS_NOT_FOUND, CONSENS_APPLIED_NO);
+    (void)zmq_close(mute);
+    (void)zmq_ctx_term(context);
+}
+
 #define HOST_TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -135,6 +161,7 @@ int main(void)
         HOST_TEST(a_name_is_looked_up_again_when_its_node_has_moved),
         HOST_TEST(a_name_that_nobody_knows_yet_is_looked_up_again),
         HOST_TEST(a_slow_name_server_holds_up_no_caller),
+        HOST_TEST(reconnections_to_hung_nodes_do_not_block_a_healthy_one),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

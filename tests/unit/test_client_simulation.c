@@ -133,6 +133,7 @@ void link_close(struct link *link)
 void link_fail(struct link *link, const char *error, uint64_t now_ms)
 {
     link_close(link);
+    link->failure_count++;
     link->error = error;
     link->due_ms = now_ms + RECONNECT_MS;
 }
@@ -163,6 +164,7 @@ bool link_poll(struct link *link, uint64_t now_ms)
     enum net_state state = sim.net->node[seat_of(link)].state;
     if (state == NET_OPEN) {
         link->state = LINK_READY;
+        link->failure_count = 0;
     }
     return state == NET_OPEN || (state == NET_CONNECTING && now_ms < link->due_ms);
 }
