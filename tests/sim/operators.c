@@ -180,6 +180,7 @@ bool operators_remove_log(struct world *world, struct node *node)
         return false;
     }
     node_crash(world, node, true);
+    sim_disk_restart(node->disk); // it is still off after a crash during a start
     uint64_t newest = damage_find_newest(node);
     if (newest == 0) {
         return false;
