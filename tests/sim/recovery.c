@@ -370,6 +370,17 @@ static void look(struct node *node, uint64_t own_ms)
     node->shown_ms = own_ms;
 }
 
+/* A member's watermark leaves with it, and does not return if that change is undone (G3). */
+static void forget_replaced(struct node *node)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(node->replica));
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (!atlas_same_id(config->incarnation[seat], node->shown.member[seat])) {
+            node->shown.seen[seat] = (struct paxos_watermark){0};
+        }
+    }
+}
+
 void judge_notes(struct world *world, struct node *node)
 {
     uint64_t own_ms = clock_own_ms(world, node);
@@ -378,6 +389,7 @@ void judge_notes(struct world *world, struct node *node)
         node->shown_ms += own_ms - node->judged_ms; // its clock jumped, or it stood still
     }
     node->judged_ms = own_ms;
+    forget_replaced(node);
     if (view.role < PAXOS_FOLLOWER) {
         look(node, own_ms); // behind the gate nothing is noted (G2)
     }
