@@ -16,6 +16,7 @@ set -u
 . "$(dirname "$0")/share.sh"
 unset MAKEFLAGS MAKELEVEL VARIANT
 export MUTANT_TABLE=${MUTANT_TABLE:-$(echo tests/mutants/*.txt)}
+export CMOCKA_TEST_ABORT=1 # a failed test leaves its threads running, and later tests may hang
 jobs=${JOBS:-$(nproc)}
 limit_s=${MUTANT_TIMEOUT:-900}
 median_max=500
@@ -57,6 +58,7 @@ passes_without() {
 name_failed() {
     local log=$1 code=$2 name
     name=$(grep -aoE '\[  FAILED  \] [a-z_0-9]{8,}' "$log" | head -n 1 | cut -c14-)
+    name=${name:-$(grep -aoE '\[ RUN      \] [a-z_0-9]{8,}' "$log" | tail -n 1 | cut -c14-)}
     name=${name:-$(grep -aoE '[a-z_0-9-]+\.txt' "$log" | head -n 1)}
     name=${name:-$(grep -aoE 'condition="[^"]*"' "$log" | head -n 1)}
     echo "${name:-exit code $code}"
