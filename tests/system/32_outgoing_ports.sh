@@ -24,6 +24,7 @@ meet() { # ADDRESS: two nodes there; the second is late
         echo 'server'
         echo "    data = \"$work/data-$ip\""
     } >"$work/$ip.cfg"
+    limit_time_wait 64 # a brief connection to itself must leave a trace
     run "$ip" 0
     # What would be a connection to itself is one within 3 s (some 15 attempts from 4 ports).
     until_true 3 is_self_connected "$ip:33332"
@@ -31,6 +32,7 @@ meet() { # ADDRESS: two nodes there; the second is late
     run "$ip" 1
     until_true 10 grep -q "HTTP on http://$ip:3001" "$work/node-1.log"
     is "$ip: the peer gets its port" 0 $? # before curl calls from one of these
+    limit_time_wait 0 # or closed connections would use up the few ports
     until_true 20 serves "$ip"
     is "$ip: both serve" 0 $?
     like "$ip: the log names the port" 'event=port_not_reserved .*port 33330 \(peer\)' \
@@ -51,6 +53,7 @@ is_self_connected() {
     ss -Htan | awk -v port="$1" '$4 == port && $5 == port { found = 1 } END { exit !found }'
 }
 serves() { [ "$(curl -sS -m 5 -XPUT "http://$1:3000/k" -d one 2>&1)" = created ]; }
+limit_time_wait() { echo "$1" >/proc/sys/net/ipv4/tcp_max_tw_buckets; }
 
 meet 127.0.0.1
 meet 10.77.0.1
