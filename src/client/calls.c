@@ -27,12 +27,7 @@
 #include <stdlib.h>
 
 enum {
-    // The failover time is how long a call waits for one node before it tries the next. It is a
-    // fraction of the timeout, so that a hung node leaves time for the others.
-    FAILOVER_SHARE = 4,
-    FAILOVER_MIN_MS = 20,
-    FAILOVER_MAX_MS = 1000, // an election takes much less
-    MARGIN_SHARE = 8,       // the node's timeout ends this much before ours
+    MARGIN_SHARE = 8, // the node's timeout ends this much before ours
     MARGIN_MAX_MS = 200,
     BACKOFF_MS = 20, // pause after all nodes have refused, doubled each time
     BACKOFF_DOUBLINGS_MAX = 4,
@@ -108,14 +103,7 @@ static uint64_t failover_ms_of(const struct calls *calls,
     if (future == calls->opener && calls->opener_failover_ms != 0) {
         return calls->opener_failover_ms;
     }
-    // Only this node has the snapshot, and each retry would transfer a part again.
-    if (request_op(future->request) == OP_SNAPSHOT) {
-        return future->request->base.timeout_ms;
-    }
-    uint64_t share_ms = future->request->base.timeout_ms / FAILOVER_SHARE;
-    return share_ms < FAILOVER_MIN_MS   ? FAILOVER_MIN_MS
-           : share_ms > FAILOVER_MAX_MS ? FAILOVER_MAX_MS
-                                        : share_ms;
+    return request_failover_ms(future->request);
 }
 
 static void schedule_retry(struct calls *calls, struct call *call, uint64_t now_ms)
@@ -307,6 +295,20 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
 
 /* ---- scanning ---------------------------------------------------------------------- */
 
+/* A write that cannot be retried stays on a silent node, but later calls must not follow it. */
+static void
+avoid_if_silent(struct calls *calls, const struct consens_future *future, uint64_t now_ms)
+{
+    const struct call *call = &future->call;
+    uint64_t since_ms = call->is_held ? call->hold_until_ms : call->sent_ms;
+    uint64_t silent_at_ms = since_ms + failover_ms_of(calls, future);
+    if (now_ms >= silent_at_ms) {
+        links_avoid(&calls->links, call->link);
+    } else {
+        scan_by(calls, silent_at_ms);
+    }
+}
+
 static void scan_call(struct calls *calls, struct consens_future *future, uint64_t now_ms)
 {
     struct call *call = &future->call;
@@ -331,6 +333,9 @@ static void scan_call(struct calls *calls, struct consens_future *future, uint64
     }
     if (call->state == CALL_WAITING && now_ms >= call->due_ms) {
         try_send(calls, future, now_ms);
+    }
+    if (call->state == CALL_SENT && !request_is_repeatable(future->request)) {
+        avoid_if_silent(calls, future, now_ms);
     }
     scan_by(calls, holds_probe(calls_link_of(calls, call), future, now_ms));
     if (call->due_ms > now_ms) { // otherwise it waits for an event

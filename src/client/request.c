@@ -15,6 +15,12 @@ _Static_assert((int)CONSENS_TIMEOUT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "proto
 _Static_assert((int)CONSENS_IF_REVISION == (int)COMMAND_IF_REVISION, "same numbers");
 _Static_assert((int)CONSENS_LOCAL == (int)REQUEST_LOCAL, "same numbers");
 
+enum {
+    FAILOVER_SHARE = 4,
+    FAILOVER_MIN_MS = 20,
+    FAILOVER_MAX_MS = 1000, // an election takes much less
+};
+
 void request_refuse(struct consens_request *request,
                     enum consens_code code,
                     const char *reason)
@@ -218,6 +224,18 @@ bool request_is_repeatable(const struct consens_request *request)
     return !request_is_write(request) || is_once || request_is_in_session(request) ||
            request->base.command.once.bytes > 0 ||
            op_changes_members(request_op(request));
+}
+
+uint64_t request_failover_ms(const struct consens_request *request)
+{
+    // Only this node has the snapshot, and each retry would transfer a part again.
+    if (request_op(request) == OP_SNAPSHOT) {
+        return request->base.timeout_ms;
+    }
+    uint64_t share_ms = request->base.timeout_ms / FAILOVER_SHARE;
+    return share_ms < FAILOVER_MIN_MS   ? FAILOVER_MIN_MS
+           : share_ms > FAILOVER_MAX_MS ? FAILOVER_MAX_MS
+                                        : share_ms;
 }
 
 /* ---- inspecting -------------------------------------------------------------------- */

@@ -89,5 +89,8 @@ bool request_is_in_session(const struct consens_request *request);
 bool request_needs_once(const struct consens_request *request);
 /* Whether it can be retried even if an earlier attempt may have been applied. */
 bool request_is_repeatable(const struct consens_request *request);
+/* How long it waits for one node before it tries the next. This is a fraction of the timeout, so
+ * that a hung node leaves time for the others. */
+uint64_t request_failover_ms(const struct consens_request *request);
 
 #endif

@@ -2,6 +2,7 @@
  * Which node a call is sent to: one that hangs gets a share of the time-out, and leaves time for
  * the others.
  */
+#include "unit/support/client_hand.h"
 #include "unit/support/client_world.h"
 
 #include <setjmp.h>
@@ -57,6 +58,47 @@ static void a_write_without_a_session_waits_to_its_end(void **state)
     assert_int_equal(consens_future_get(put)->try_count, 1);
     client_world_assert_end(put, CONSENS_OUTCOME_UNKNOWN, CONSENS_APPLIED_UNKNOWN);
     client_world_assert_idle(world, &world->nodes[1], NULL);
+}
+
+static consens_future_t *send_at_most_once(struct client_hand *hand, uint32_t wait_ms)
+{
+    consens_request_t *request = consens_request_put("k", 1, "v", 1);
+    consens_request_set_delivery(request, CONSENS_AT_MOST_ONCE);
+    consens_request_set_condition(request, CONSENS_IF_ABSENT, 0);
+    consens_request_set_wait(request, wait_ms);
+    consens_request_set_timeout(request, CLIENT_WORLD_AMPLE_MS);
+    return client_hand_send(hand, request);
+}
+
+/* The node is silent for silent_ms, and responds after the next write has gone to next_node. */
+static void assert_next_node(struct client_hand *hand,
+                             uint32_t wait_ms,
+                             uint32_t silent_ms,
+                             uint32_t next_node)
+{
+    consens_future_t *first = send_at_most_once(hand, wait_ms);
+    const struct request late = client_hand_take(hand, 0);
+    client_hand_pass(hand, silent_ms);
+    assert_true(client_hand_is_quiet(hand, 1));
+    consens_future_t *second = send_at_most_once(hand, 0);
+    const struct request next = client_hand_take(hand, next_node);
+    client_hand_say(hand, next_node, &next, CS_CREATED);
+    client_hand_say(hand, 0, &late, CS_CREATED);
+    client_world_assert_end(first, CONSENS_CREATED, CONSENS_APPLIED_YES);
+    client_world_assert_end(second, CONSENS_CREATED, CONSENS_APPLIED_YES);
+}
+
+static void new_calls_leave_the_silent_node_of_a_write_that_stays(void **state)
+{
+    assert_next_node(*state, 0, CLIENT_WORLD_AMPLE_MS / SHARE - 1, 0);
+    assert_next_node(*state, 0, CLIENT_WORLD_AMPLE_MS / SHARE, 1);
+}
+
+static void the_wait_of_a_write_that_stays_is_no_silence(void **state)
+{
+    enum { WAIT_MS = 60 * 1000 };
+    assert_next_node(*state, WAIT_MS, WAIT_MS, 0);
+    assert_next_node(*state, WAIT_MS, WAIT_MS + CLIENT_WORLD_AMPLE_MS / SHARE, 1);
 }
 
 /* Serves the second node until the future is done. True: with this answer. */
@@ -135,6 +177,8 @@ int main(void)
         CLIENT_WORLD_TEST(a_silent_node_has_a_share_of_the_time_out),
         CLIENT_WORLD_TEST(opening_a_session_is_as_impatient_as_its_write),
         CLIENT_WORLD_TEST(a_write_without_a_session_waits_to_its_end),
+        CLIENT_HAND_TEST(new_calls_leave_the_silent_node_of_a_write_that_stays),
+        CLIENT_HAND_TEST(the_wait_of_a_write_that_stays_is_no_silence),
         CLIENT_WORLD_TEST(an_impatient_write_does_not_wait_with_a_patient_one),
         CLIENT_WORLD_TEST(a_short_time_out_passes_over_a_hung_connection),
     };
