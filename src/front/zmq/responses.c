@@ -9,7 +9,7 @@
 #include "front/zmq/senders.h"
 #include "wire/client_response.h"
 
-enum { KEPT_BYTES_MAX = 64 * 1024 };
+enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20 };
 
 const char RESPONSES_UNREAD[] =
     "this client has too many unread responses: read them, or request fewer large "
@@ -210,6 +210,14 @@ withhold(struct response *response, enum cs_status status, const char *message)
     response->sends_lag = false;
 }
 
+static void drop_value(struct key_result *result)
+{
+    key_result_drop_reads(result);
+    result->has_value = false;
+    result->value = view_of(NULL, 0);
+    result->has_more_items = true;
+}
+
 /* Like a stored response, this keeps small values, such as the key of an add (J3). */
 static void maybe_drop_value(const struct router *router,
                              const struct call *call,
@@ -217,10 +225,20 @@ static void maybe_drop_value(const struct router *router,
 {
     if (sent->result.value.bytes > LIMIT_ONCE_VALUE_BYTES &&
         (exceeds_batch(call, sent) || exceeds_share(router, call, sent))) {
-        sent->result.has_value = false;
-        key_result_drop_reads(&sent->result);
-        sent->result.has_more_items = true;
+        drop_value(&sent->result);
     }
+}
+
+/* A transaction keeps its added keys and counters, and the other values that still fit. */
+static void fit_value(struct key_result *result, size_t *room_bytes)
+{
+    if (result->status == CS_CREATED || result->value.bytes <= COUNTER_BYTES_MAX) {
+        return;
+    }
+    if (result->value.bytes > *room_bytes) {
+        drop_value(result);
+    }
+    *room_bytes -= result->value.bytes;
 }
 
 /*
@@ -231,15 +249,17 @@ static void
 maybe_drop_reads(struct router *router, const struct call *call, struct response *sent)
 {
     size_t bytes = sent->results.bytes + sent->result.items.bytes;
-    if (bytes <= CLIENT_SMALL_RESPONSE_BYTES || sent->result.status == CS_PRECONDITION ||
+    if (bytes <= CLIENT_SMALL_RESPONSE_BYTES ||
         (call->bytes.bytes <= LIMIT_CLIENT_ANSWER_BYTES &&
          clients_may_send_value(&router->clients, call->client, bytes))) {
         return;
     }
     struct key_result result;
+    size_t room_bytes = LIMIT_ONCE_VALUE_BYTES;
     router->results.bytes = 0;
     while (key_result_take(&sent->results, &result)) {
         key_result_drop_reads(&result);
+        fit_value(&result, &room_bytes);
         key_result_pack(&router->results, &result);
     }
     sent->results = view_of_buffer(&router->results);
