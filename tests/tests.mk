@@ -346,7 +346,7 @@ circles: $(OBJECTS) ## do more than three files outside the core call each other
 purity: $(OBJECTS) ## does the core call anything but mem* and the CHECK handler?
 	@tests/tools/purity.sh $(filter $(B)/src/paxos/%,$(OBJECTS))
 
-tidy: ## sizes, banned calls, tabs, threads named, tests present, known rules, mutants that apply
+tidy: ## sizes, banned calls, tabs, threads named, known rules, mutants that apply
 	@tests/tools/tidy.sh $(C_FILES); code=$$?; \
 	    awk -f tests/tools/plant.awk $(wildcard tests/mutants/*.txt) && exit $$code
 

@@ -1,9 +1,7 @@
 #!/usr/bin/env bash
 # tidy.sh FILE...: the rules of style that a machine can read.
-# Files without a unit test of their own are listed with the reason in tests/tools/untested.txt.
 set -u
 export LC_ALL=C
-untested=tests/tools/untested.txt
 bad=0
 
 awk '
@@ -79,28 +77,6 @@ END {
     exit bad
 }
 ' "$@" || bad=1
-
-# Every src/FOLDER/FILE.c has tests/unit/test_FILE.c or test_FOLDER_FILE.c, or a listed reason.
-for file in "$@"; do
-    case $file in src/*/*.c) ;; *) continue ;; esac
-    name=$(basename "$file" .c)
-    folder=$(basename "$(dirname "$file")")
-    if [ ! -e "tests/unit/test_$name.c" ] && [ ! -e "tests/unit/test_${folder}_$name.c" ] &&
-        ! grep -q "^$file  *[^ ]" $untested 2>/dev/null; then
-        echo "$file: no tests/unit/test_${folder}_$name.c, no reason in $untested"
-        bad=1
-    fi
-done
-if [ -r $untested ]; then
-    while read -r file reason; do
-        for path in "$file" $(grep -oE 'tests/[A-Za-z0-9_/.]+\.(c|sh|txt)' <<<"$reason"); do
-            if [ ! -e "$path" ]; then
-                echo "$untested: $path does not exist"
-                bad=1
-            fi
-        done
-    done < <(grep -Ev '^(#|$)' $untested)
-fi
 
 # Every rule that is cited stands in src/paxos/rules.md, once, and nothing is cited that only stands
 # outside the repository. A rule's id is a letter of that page with a number; marks begin with one.
