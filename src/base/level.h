@@ -1,22 +1,23 @@
 /*
  * level.h - the cluster level: which commands the log may hold, and what they mean (K3).
  *
- * Release 0.N.0 supports the levels up to N. Every change to the effect of a logged command gets a
- * constant here, which the state machine compares with kv_level(). Old entries therefore replay
- * unchanged.
+ * Every change to the effect of a logged command gets a constant here, which the state machine
+ * compares with kv_level(). Old entries therefore replay unchanged. A release adds at most one
+ * level, and its version says nothing about it: level.c has the first release of each level.
  *
  * Thread: any.
  */
 #ifndef CONSENS_BASE_LEVEL_H
 #define CONSENS_BASE_LEVEL_H
 
-/* The minor number equals LEVEL_OWN. */
-#define RELEASE_VERSION "0.5.0"
+#include <stdint.h>
+
+#define RELEASE_VERSION "0.6.0"
 
 enum {
     LEVEL_PLAIN = 0, // put, delete and sessions: everything that release ab99a58 reads
     LEVEL_FIRST = 1, // commands encoded as transaction branches: release d24b885
-    LEVEL_OWN = 5,   // the highest level that this release supports
+    LEVEL_OWN = 6,   // the highest level that this release supports
 };
 
 enum {
@@ -41,7 +42,10 @@ enum {
     LEVEL_MEMBERS = 5,
 };
 
-/* The first release that supports a level of 2 or higher; %u is the level. */
-#define LEVEL_RELEASE_FORMAT "0.%u.0"
+/*
+ * The version of the first release that supports the level. NULL up to LEVEL_FIRST, whose releases
+ * share one version, and above LEVEL_OWN, whose releases this one cannot know.
+ */
+const char *level_first_release(uint32_t level);
 
 #endif

@@ -196,10 +196,10 @@ enum fetch_outcome join_take_seat(const struct card *own,
         (void)error_set(
             out_error,
             "its cluster cannot change members yet. That needs cluster level %d: all "
-            "members must run release 0.%d.0 or later at the same time. To replace a "
+            "members must run release %s or later at the same time. To replace a "
             "lost member first, list the same nodes as the others, and use --join "
             "without a URL",
-            LEVEL_MEMBERS, LEVEL_MEMBERS);
+            LEVEL_MEMBERS, level_first_release(LEVEL_MEMBERS));
         return FETCH_DOWN; // a new cluster gets there in a moment
     }
     if (seat == PAXOS_MEMBERS_MAX) {

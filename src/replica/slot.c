@@ -90,8 +90,8 @@ void slot_explain(cs_slot slot, uint32_t needed_level, struct error *out)
     if (needed_level != 0) {
         error_add(out,
                   "the cluster is at level %u, and this release supports levels up to "
-                  "%u. Use release " LEVEL_RELEASE_FORMAT " or later",
-                  needed_level, LEVEL_OWN, needed_level);
+                  "%u. Use a later release than " RELEASE_VERSION,
+                  needed_level, LEVEL_OWN);
         return;
     }
     error_add(out,

@@ -129,8 +129,8 @@ static bool add_old_level(const struct replica *replica, struct error *out)
     }
     error_add(out,
               "changing members needs cluster level %d, which begins once all nodes run "
-              "release " LEVEL_RELEASE_FORMAT " or later at the same time",
-              LEVEL_MEMBERS, (unsigned)LEVEL_MEMBERS);
+              "release %s or later at the same time",
+              LEVEL_MEMBERS, level_first_release(LEVEL_MEMBERS));
     advice_add_seats(replica, ". Upgrade ", old, "", out);
     advice_add_seats(replica, ". Start ", down,
                      ", or start a replacement of the same name with --join", out);

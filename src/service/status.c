@@ -203,19 +203,15 @@ static const char *member_role(const struct replica *replica,
     return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
 }
 
-/* A peer reports only its level, which is the minor number of its release. */
+/* A peer reports only its level, so its version is that of the first release with this level. */
 static void write_version(const struct status_facts *facts,
                           uint32_t seat,
                           uint32_t level,
                           struct json *json)
 {
-    char text[32];
-    (void)snprintf(text, sizeof text, LEVEL_RELEASE_FORMAT, level);
     bool is_own = seat == replica_settings_of(facts->replica)->core.seat;
     json_put_text(json, "version",
-                  is_own                ? facts->settings->version
-                  : level > LEVEL_FIRST ? text
-                                        : NULL);
+                  is_own ? facts->settings->version : level_first_release(level));
 }
 
 static void write_address(struct json *json, const char *field, const char *address)

@@ -77,9 +77,8 @@ check_head(struct snapshot_reader *reader, cs_slot slot, uint64_t file_bytes)
     const struct snapshot_head *head = &reader->head;
     if (head->level > LEVEL_OWN) {
         return refuse(reader, WAL_VERSION,
-                      "is at cluster level %u and needs release " LEVEL_RELEASE_FORMAT
-                      " or later",
-                      head->level, head->level);
+                      "is at cluster level %u and needs a later release than %s",
+                      head->level, RELEASE_VERSION);
     }
     if (head->newest_type > reader->newest_type) {
         return refuse(reader, WAL_VERSION,

@@ -92,7 +92,7 @@ static void members_show_what_this_node_knows(void **state)
     expect(nodes, nodes_ask(nodes, 0, OP_MEMBERS), CS_OK,
            "{\"node\":\"n1\",\"leader\":null,\"members\":[{\"name\":\"n1\",\"seat\":0,"
            "\"role\":\"forming\",\"address\":\"n1\",\"durable\":0,\"decided\":0,"
-           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":5,"
+           "\"behind\":null,\"unheard_ms\":null,\"round_trip_ms\":null,\"level\":6,"
            "\"version\":\"0.0-test\",\"url\":null,\"client\":null,"
            "\"client_secure\":null,\"peer\":\"n1\",\"membership\":\"voter\"},"
            "{\"name\":\"n2\",\"seat\":1,"
@@ -107,10 +107,10 @@ static void members_show_what_this_node_knows(void **state)
         (void)snprintf(text, sizeof text,
                        "\"name\":\"n%u\",\"seat\":%u,\"role\":\"leader\","
                        "\"address\":\"n%u\",\"durable\":1,\"decided\":1,\"behind\":0,"
-                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":5,"
+                       "\"unheard_ms\":null,\"round_trip_ms\":%s,\"level\":6,"
                        "\"version\":\"%s\",",
                        leader + 1, leader, leader + 1, seat == leader ? "null" : "1",
-                       seat == leader ? "0.0-test" : "0.5.0");
+                       seat == leader ? "0.0-test" : "0.6.0");
         expect(nodes, nodes_ask(nodes, seat, OP_MEMBERS), CS_OK, text);
     }
     nodes_kill(nodes, (leader + 1) % 3);

@@ -9,7 +9,7 @@
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <stdio.h>
+#include <stdlib.h>
 
 #include <cmocka.h>
 
@@ -42,12 +42,31 @@ static int stop(void **state)
     return 0;
 }
 
-static void the_release_is_named_after_its_level(void **state)
+/* A number that orders versions of the form MAJOR.MINOR.PATCH. */
+static uint64_t rank_of(const char *version)
+{
+    uint64_t rank = 0;
+    for (uint32_t part = 0; part < 3; part++) {
+        char *end = NULL;
+        rank = rank * 1000 + strtoull(version, &end, 10);
+        assert_int_equal(*end, part < 2 ? '.' : '\0');
+        version = end + 1;
+    }
+    return rank;
+}
+
+static void each_known_level_names_its_first_release(void **state)
 {
     (void)state;
-    char name[16];
-    (void)snprintf(name, sizeof name, "0.%u.", (unsigned)LEVEL_OWN);
-    assert_memory_equal(RELEASE_VERSION, name, strlen(name));
+    assert_null(level_first_release(LEVEL_PLAIN));
+    assert_null(level_first_release(LEVEL_FIRST));
+    assert_string_equal(level_first_release(LEVEL_MEMBERS), "0.5.0");
+    for (uint32_t level = LEVEL_FIRST + 1; level < LEVEL_OWN; level++) {
+        assert_true(rank_of(level_first_release(level)) <
+                    rank_of(level_first_release(level + 1)));
+    }
+    assert_true(rank_of(level_first_release(LEVEL_OWN)) <= rank_of(RELEASE_VERSION));
+    assert_null(level_first_release(LATER_LEVEL));
 }
 
 static void one_slot_raises_the_level_after_the_last_upgrade(void **state)
@@ -76,7 +95,7 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_true(kv_level(nodes->node[0].replica->kv) < LEVEL_OWN);
     const char *status =
         (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
-    assert_non_null(strstr(status, "\"level\":5,\"cluster_level\":1"));
+    assert_non_null(strstr(status, "\"level\":6,\"cluster_level\":1"));
 }
 
 static void a_marker_tells_no_level(void **state)
@@ -117,7 +136,7 @@ static void a_snapshot_keeps_the_level(void **state)
     file.head.level = LATER_LEVEL;
     assert_true(state_file_write(files, kv, &file.head, &error));
     assert_null(state_file_load(files, &later, &file));
-    assert_non_null(strstr(file.why.text, "needs release 0.6.0"));
+    assert_non_null(strstr(file.why.text, "needs a later release than " RELEASE_VERSION));
     kv_destroy(&kv);
 }
 
@@ -133,7 +152,7 @@ static void a_node_halts_at_a_later_level_and_names_the_release(void **state)
     assert_int_equal(replica_halt(replica), PAXOS_HALT_UNREADABLE);
     struct error why = {0};
     slot_explain(replica->applied + 1, replica_needed_level(replica), &why);
-    assert_non_null(strstr(why.text, "Use release 0.6.0 or later"));
+    assert_non_null(strstr(why.text, "Use a later release than " RELEASE_VERSION));
 }
 
 static void a_node_halts_at_a_peers_snapshot_of_a_later_level(void **state)
@@ -225,7 +244,7 @@ static void a_slot_is_applied_exactly_up_to_a_bad_command(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(the_release_is_named_after_its_level),
+        cmocka_unit_test(each_known_level_names_its_first_release),
         TEST(one_slot_raises_the_level_after_the_last_upgrade),
         TEST(a_member_that_is_down_holds_the_level),
         TEST(a_marker_tells_no_level),
