@@ -16,11 +16,13 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <limits.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -68,6 +70,36 @@ static char **environment_with(const char *const *variables)
     return all;
 }
 
+/* True if this user can see a file of that name in a directory of `path`, executable or not. */
+static bool is_in_path(const char *name, const char *path)
+{
+    for (;;) {
+        char file[PATH_MAX];
+        struct stat status;
+        int bytes = (int)strcspn(path, ":"); // an empty entry is the current directory
+        if (snprintf(file, sizeof file, "%.*s%s%s", bytes, path, bytes > 0 ? "/" : "",
+                     name) < (int)sizeof file &&
+            stat(file, &status) == 0 && !S_ISDIR(status.st_mode)) {
+            return true;
+        }
+        if (path[bytes] == '\0') {
+            return false;
+        }
+        path += bytes + 1;
+    }
+}
+
+/* Returns the reason for the failure. execvp() also fails with EACCES or ENOTDIR for a missing
+ * command if it cannot search an entry of PATH. As in bash, that command is not found. */
+static int exec_command(char *const *argv)
+{
+    (void)execvp(argv[0], argv);
+    int error = errno;
+    const char *path = getenv("PATH"); // NOLINT(concurrency-mt-unsafe): one thread
+    bool is_searched = path != NULL && strchr(argv[0], '/') == NULL;
+    return is_searched && !is_in_path(argv[0], path) ? ENOENT : error;
+}
+
 /* Another thread may have held a lock at the fork, so only lock-free calls are allowed here. */
 static _Noreturn void
 exec_child(const struct child *child, char **environment, pid_t parent)
@@ -83,8 +115,7 @@ exec_child(const struct child *child, char **environment, pid_t parent)
         (void)pthread_sigmask(SIG_SETMASK, child->mask, NULL);
     }
     environ = environment;
-    (void)execvp(child->argv[0], child->argv);
-    int error = errno;
+    int error = exec_command(child->argv);
     log_message("consens %s: \"%s\" cannot be run: %s", child->command, child->argv[0],
                 files_strerror(error).text);
     _exit(error == ENOENT ? NOT_FOUND : NOT_RUN);

@@ -7,6 +7,7 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -71,6 +72,48 @@ static void exit_codes_are_those_of_a_shell(void **state)
     assert_int_equal(run.code, 126);
 }
 
+/* Root can read every directory, so it runs the command as another user. */
+static int start_as_user(int argc, char **argv)
+{
+    const uid_t nobody = 65534;
+    uid_t own = geteuid();
+    if (own == 0 && seteuid(nobody) != 0) {
+        return -1;
+    }
+    int code = start_and_wait(argc, argv);
+    return seteuid(own) == 0 ? code : -1;
+}
+
+static int run_with_path(const char *path, const char *command)
+{
+    static char name[32];
+    static char *command_words[] = {name, NULL};
+    (void)snprintf(name, sizeof name, "%s", command);
+    words = command_words;
+    variables = (const char *const[]){path, NULL};
+    scratch_run(start_as_user, (const char *const[]){"lock", NULL}, &run);
+    variables = NULL;
+    return run.code;
+}
+
+static void entries_of_path_that_cannot_be_searched_are_skipped(void **state)
+{
+    (void)state;
+    scratch_write("text", "");
+    assert_int_equal(chmod(".", 0755), 0);
+    assert_int_equal(mkdir("closed", 0), 0);
+    assert_int_equal(run_with_path("PATH=closed:/bin", "no-such-command"), 127);
+    assert_string_equal(run.err, "consens lock: \"no-such-command\" cannot be run: No "
+                                 "such file or directory\n");
+    assert_int_equal(run_with_path("PATH=/bin:text", "no-such-command"), 127);
+    assert_int_equal(run_with_path("PATH=.", "closed"), 127);
+    assert_int_equal(run_with_path("PATH=closed:/bin", "true"), 0);
+    assert_int_equal(run_with_path("PATH=closed:.", "text"), 126);
+    assert_int_equal(run_with_path("PATH=closed:", "text"), 126);
+    assert_int_equal(run_with_path("PATH=/bin", "closed/command"), 126);
+    assert_int_equal(rmdir("closed"), 0);
+}
+
 static void signals_reach_what_a_child_has_left(void **state)
 {
     (void)state;
@@ -99,6 +142,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_child_has_variables_and_input),
         cmocka_unit_test(exit_codes_are_those_of_a_shell),
+        cmocka_unit_test(entries_of_path_that_cannot_be_searched_are_skipped),
         cmocka_unit_test(signals_reach_what_a_child_has_left),
     };
     return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
