@@ -87,7 +87,7 @@ VARIANT_release := -O2 -g -D_FORTIFY_SOURCE=2 -fstack-protector-strong \
 VARIANT_asan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
 VARIANT_fuzz    := -O1 -g -fno-omit-frame-pointer
 VARIANT_tsan    := -O1 -g1 -fno-omit-frame-pointer -Wno-format-truncation
-VARIANT_cov     := -O0 -g
+VARIANT_cov     := -O0 -g -Wno-format-truncation
 
 BASE_FLAGS := -std=c11 -D_POSIX_C_SOURCE=200809L -Iinclude -Isrc -I$(GENERATED) -fno-common -pthread \
     $(WARNINGS) $(if $(WERROR),-Werror) $(VARIANT_$(VARIANT)) $(SANITIZE_$(VARIANT))

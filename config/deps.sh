@@ -1,5 +1,5 @@
 #!/bin/sh
-# deps.sh run|deb|check|check-full|ui|soak|bench|kubernetes...: install the Debian packages that are missing,
+# deps.sh PURPOSE...: install the Debian packages that are missing for these goals (see `case` below),
 # saying which and why. Does nothing, fast and silently, when all are there. sudo only if not root.
 set -eu
 set -f
@@ -12,7 +12,7 @@ deb_packages='build-essential debhelper'
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
-    systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
+    git systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
     postgresql promtool|prometheus'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
@@ -20,7 +20,8 @@ full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppch
 node_packages=
 command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs npm'
 ui_packages='chromium fonts-dejavu-core'
-soak_packages='spin tcc libclang-rt-14-dev|libclang-rt-dev gcovr debootstrap lintian'
+release_packages='spin tcc gcovr debootstrap lintian'
+soak_packages='libclang-rt-14-dev|libclang-rt-dev'
 bench_packages='etcd-server redis-server redis-tools python3 xz-utils' # measured beside us, in the same run
 
 wanted=
@@ -30,12 +31,13 @@ for purpose in "$@"; do
     run) wanted="$wanted $run_packages" why="to build and run consens" ;;
     deb) wanted="$wanted $deb_packages" why="to build the packages of consens" ;;
     check) wanted="$wanted $check_packages" why="to build and test consens" ;;
-    check-full) wanted="$wanted $deb_packages $full_packages $node_packages" why="to build, test and lint consens" ;;
+    check-full) wanted="$wanted $deb_packages $full_packages $ui_packages $node_packages" why="to build, test and lint consens" ;;
+    check-release) wanted="$wanted $release_packages" why="to test a release of consens" ;;
     ui) wanted="$wanted $ui_packages $node_packages" why="to test the web page of consens" ;;
-    soak) wanted="$wanted $soak_packages" why="for all tests of consens" ;;
+    soak) wanted="$wanted $soak_packages" why="to search for faults in consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd and Redis" ;;
     kubernetes) wanted="$wanted jq" why="to test consens under Kubernetes" ;;
-    *) echo "usage: deps.sh run|deb|check|check-full|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
+    *) echo "usage: deps.sh run|deb|check|check-full|check-release|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
 done
 

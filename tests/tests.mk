@@ -14,8 +14,11 @@ deps-check: ## install also those of `make test` and `make check`
 deps-check-full: ## install also those of `make check-full`
 	@config/deps.sh run check check-full
 
+deps-check-release: ## install also those of `make check-release`
+	@config/deps.sh run check check-full check-release
+
 deps-soak: ## install also those of `make soak`
-	@config/deps.sh run check check-full ui soak
+	@config/deps.sh run check check-full soak
 
 deps-ui: ## install also Chromium and Node, for `make ui`
 	@config/deps.sh run check ui
@@ -158,21 +161,29 @@ endif
 
 # ---- running ------------------------------------------------------------------------------
 
-# The four tiers. Their steps are in tests/tools/check.sh; each ends with `N passed, N failed`.
+# The tiers. Their steps are in tests/tools/check.sh; each ends with `N passed, N failed`.
+CHOSEN_STEPS = $(STEPS:%='%')
 test: $(TESTS) $(SCENARIOS) $(SIM) ## unit tests, scenarios and 100 seeds: under a minute
-	@tests/tools/check.sh test
+	@tests/tools/check.sh test $(CHOSEN_STEPS)
 
 check: deps-check ## `make test` and the system tests; needs no root
-	@tests/tools/check.sh check
+	@tests/tools/check.sh check $(CHOSEN_STEPS)
 
-check-full: deps-check-full ## format, lint, sanitizers, chaos, and tests that need root or other tools
-	@tests/tools/check.sh check-full
+check-full: deps-check-full ## format, lint, sanitizers, chaos, the web page, and tests that need root or other tools
+	@tests/tools/check.sh check-full $(CHOSEN_STEPS)
 
-soak: deps-soak ## the long searches, before a release: mutants, models, fresh seeds, fuzzing
-	@tests/tools/check.sh soak
+check-release: deps-check-release ## the long tests with fixed inputs that have not passed yet; STEPS='PATTERN...' chooses
+	@tests/tools/check.sh check-release $(CHOSEN_STEPS)
 
-UNIT_TESTS := $(filter-out $(addprefix %/test_,$(EXCEPT)),$(TESTS))
-unit: $(UNIT_TESTS) ## unit and crash tests; EXCEPT='NAME...' leaves some out
+check-release-list: ## its steps, each with the commit on which it passed
+	@tests/tools/check.sh --list check-release $(CHOSEN_STEPS)
+
+soak: deps-soak ## search for MINUTES=30 with fresh seeds, chaos and fuzzing, and list the findings
+	@tests/tools/check.sh soak $(CHOSEN_STEPS)
+
+UNIT_NAMES := $(filter-out $(EXCEPT),$(filter $(or $(ONLY),%),$(patsubst test_%,%,$(notdir $(TESTS)))))
+UNIT_TESTS := $(filter $(addprefix %/test_,$(UNIT_NAMES)),$(TESTS))
+unit: $(UNIT_TESTS) ## unit and crash tests; ONLY='kv wal_%' chooses some, EXCEPT leaves some out
 	@EACH_JOBS=$$((3 * $(JOBS))) tests/tools/each.sh $(UNIT_TESTS) # they mostly wait
 
 TRANSCRIPTS := $(sort $(wildcard tests/scenarios/*.txt))
@@ -189,20 +200,14 @@ sim: $(SIM) ## simulate: SEEDS=3000 of them from FIRST_SEED=1, or SEED=17 alone,
 models: ## Spin models of the rules, walks of who may vote, the real core explored, and their mutants
 	@tests/tools/models.sh check
 
-models-quick: ## a fifth of them; PART=0 to 4 chooses which
-	@tests/tools/models.sh quick
-
 models-full: ## the larger models, within 8 GB and MODEL_TIMEOUT=600 s each
 	@tests/tools/models.sh full
 
 lincheck: $(LINCHECK) ## the checker of histories, checked: SEED=1, 1,000 bad and 10,000 good ones
 	@$(LINCHECK) --self-test $(or $(SEED),1)
 
-mutants: $(SIM) $(SCENARIOS) $(TESTS) ## plant each mistake of tests/mutants: all must be found
-	@tests/tools/mutants.sh
-
-mutants-quick: $(SIM) $(SCENARIOS) $(TESTS) ## one in 96; PART=0 to 95 chooses which
-	@tests/tools/mutants.sh quick
+mutants: $(SIM) $(SCENARIOS) $(TESTS) ## plant each mistake of tests/mutants: all must be found; WHICH=sample|sim|3/12
+	@tests/tools/mutants.sh $(WHICH)
 
 monitor-mutants: $(SIM) ## mistakes that tests/monitor must find, with no other judge
 	@tests/tools/mutants.sh monitor
@@ -258,12 +263,11 @@ mistakes: program ## what operators do to one machine: nothing is lost, the node
 kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults; from PATH, or by micromamba
 	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/run.sh
 
-packages: deps-soak deb ## install, use, upgrade and purge the packages in a debootstrap root
+packages: deps-check-release deb ## install, use, upgrade and purge the packages in a debootstrap root
 	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/packages/install.sh
 
-MINUTES ?= 10
 chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories checked: MINUTES=10 SEED=1
-	@tests/chaos/chaos.py --minutes $(MINUTES) --seed $(or $(SEED),1)
+	@tests/chaos/chaos.py --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
 	@tests/chaos/chaos.py --liars
@@ -287,7 +291,7 @@ tsan-system: ## unit tests with the line `// also under: tsan`, and tests/system
 	@CONSENS=build/tsan/consens EACH_JOBS=$(JOBS) tests/tools/each.sh \
 	    $(THREADED) $(sort $(wildcard tests/system/tsan*.sh))
 
-sanitized: ## build all that check-full runs under ASan and TSan; EXCEPT as for `make unit`
+sanitized: ## build all that check-full runs under ASan and TSan; ONLY as for `make unit`
 	@$(MAKE) --no-print-directory VARIANT=asan program $(REPLAYS) \
 	    $(patsubst $(B)/%,build/asan/%,$(UNIT_TESTS) $(SIM) $(SCENARIOS))
 	@$(MAKE) --no-print-directory VARIANT=tsan program $(THREADED)

@@ -2,7 +2,7 @@
  * replay.c - main of a target without libFuzzer: takes files, or all files of folders, one
  * by one. Without arguments, what the repository keeps for this target:
  * tests/fuzz/corpus/NAME. A file that the target or a sanitizer refuses ends the process;
- * its name is the last line before the report. Closes with `N passed, 0 failed`.
+ * its name is the last line before the report. All files together count as one test.
  *
  * Thread: main only.
  */
@@ -73,6 +73,6 @@ int main(int argc, char **argv)
     for (int i = 1; i < argc; i++) {
         take_path(argv[0], argv[i]);
     }
-    (void)printf("%d passed, 0 failed\n", taken_count);
+    (void)printf("%d files\n%d passed, 0 failed\n", taken_count, taken_count > 0);
     return taken_count > 0 ? 0 : 1;
 }

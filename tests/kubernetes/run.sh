@@ -14,7 +14,7 @@ if ! command -v kube-apiserver >/dev/null; then
             "package kubernetes-server, or install micromamba, which this test then uses."
         exit 1
     fi
-    micromamba create -qy -p "$PWD/build/kubernetes" -c conda-forge kubernetes-server || exit 1
+    micromamba create -qy -p "$PWD/build/kubernetes" -c conda-forge kubernetes-server=1.34 || exit 1
 fi
 kube-apiserver --version
 cd "$work" || exit 1

@@ -60,7 +60,7 @@ bool self_test_run(uint64_t seed)
                      tally->flagged_by_search, tally->undecided);
         failed += tally->failed;
     }
-    (void)printf("%" PRIu32 " passed, %" PRIu32 " failed\n",
-                 SELF_TEST_GOOD + SELF_TEST_BAD - failed, failed);
+    (void)printf("%" PRIu32 " histories were judged wrongly\n", failed);
+    (void)printf("%d passed, %d failed\n", failed == 0, failed != 0);
     return failed == 0;
 }

@@ -11,7 +11,7 @@
 
 enum { SELF_TEST_GOOD = 10000, SELF_TEST_BAD = 1000 };
 
-/* Prints a line a sort, then `N passed, N failed`. True: all were told apart. */
+/* Prints a line a sort, and counts as one test. True: all were told apart. */
 bool self_test_run(uint64_t seed);
 
 #endif

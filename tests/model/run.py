@@ -168,7 +168,7 @@ def main():
         print(f"\nthe same or another difference after {len(played)} requests:")
         show(played[-SHOWN:])
         print(difference)
-    print("%d passed, %d failed" % (len(played) - bool(difference), bool(difference)))
+    print("%d passed, %d failed" % (not difference, bool(difference)))
     return 1 if difference else 0
 
 

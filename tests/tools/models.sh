@@ -1,23 +1,15 @@
 #!/usr/bin/env bash
-# models.sh check|quick|full: the models of tests/models, exhaustively, with Spin.
+# models.sh check|full: the models of tests/models, exhaustively, with Spin.
 #
 # check: the runs of tests/models/runs.txt marked `check`, which must end without an error and
 # with every state seen; then each mutant of mutants.txt, which must end with one. The same for
 # the real core: `explore` and the mistakes marked `core` there (tests/models/README.md); and for
 # the random walks of `members` and `changes`.
-# quick: one in five of these; share.sh says which.
 # full: the larger runs, within MODEL_TIMEOUT seconds (600) and MODEL_MEMORY_MB (8000) each.
 # A line a run; closes with `N passed, N failed`.
 set -u
-. "$(dirname "$0")/share.sh"
 unset MAKEFLAGS MAKELEVEL VARIANT MUTANT
 kind=${1:-check}
-share=1
-if [ "$kind" = quick ]; then
-    kind=check
-    share=5
-fi
-part=$(part_of $share)
 models=$PWD/tests/models
 jobs=${JOBS:-$(nproc)}
 limit_s=${MODEL_TIMEOUT:-600}
@@ -30,12 +22,11 @@ if [ "$kind" = full ]; then
 fi
 
 for tool in spin tcc; do
-    command -v $tool >/dev/null || { echo "models.sh: no $tool (make deps-soak)" >&2; exit 1; }
+    command -v $tool >/dev/null || { echo "models.sh: no $tool (make deps-check-release)" >&2; exit 1; }
 done
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
 rows=0
-drawn=0
 if ! make --no-print-directory -j"$jobs" build/release/{explore,members,changes} >"$results/build" 2>&1; then
     tail -n 40 "$results/build"
     exit 1
@@ -141,13 +132,9 @@ try_mutant() { # ROW_FILE MODEL NUMBER NAME SPIN GCC PAN
     rm -rf "$folder"
 }
 
-start() { # runs `$@ ROW_FILE ...` as soon as a processor is free, if its turn has come
+start() { # runs `$@ ROW_FILE ...` as soon as a processor is free
     local verb=$1
     shift
-    drawn=$((drawn + 1))
-    if [ $((drawn % share)) -ne "$part" ]; then
-        return
-    fi
     while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do
         wait -n
     done

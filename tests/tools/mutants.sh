@@ -1,19 +1,20 @@
 #!/usr/bin/env bash
-# mutants.sh [all|quick|monitor|fuzz]: plants each mistake of tests/mutants (the README there says how
-# they are written), one at a time, in its killer, and that must fail. A mutant that survives is a hole
+# mutants.sh [all|sample|sim|K/N|monitor|fuzz]: plants each mistake of tests/mutants (the README there says
+# how they are written), one at a time, in its killer, and that must fail. A mutant that survives is a hole
 # in the tests.
 #
 # The simulator runs seeds 1, 2, ... until one fails; the same seed must pass without the mistake.
 # Half of what it kills must die within 500 seeds, kind by kind. A test program, or `scenarios`, must
 # pass without the mistake too.
 #
-# quick    one in SHARE; share.sh says which
+# sample   those of `sample` below
+# sim      those that the simulator must find
+# K/N      of those that a test program or a transcript must find, every Nth by number; K is 1 to N
 # monitor  those that the monitor must find alone: another judge or a crash does not count
 # fuzz     those that the replay of a corpus of tests/fuzz must find
 #
 # MUTANTS="N N ..." plants only these; MUTANT_TABLE names other tables.
 set -u
-. "$(dirname "$0")/share.sh"
 unset MAKEFLAGS MAKELEVEL VARIANT
 export MUTANT_TABLE=${MUTANT_TABLE:-$(echo tests/mutants/*.txt)}
 export CMOCKA_TEST_ABORT=1 # a failed test leaves its threads running, and later tests may hang
@@ -21,7 +22,8 @@ jobs=${JOBS:-$(nproc)}
 limit_s=${MUTANT_TIMEOUT:-900}
 median_max=500
 monitor_max=1000
-share=96
+# Guards of promises, votes, reads, syncs and recovery, which their killers find within seconds.
+sample='4 6 23 40 44 52 54 61 63 64 65 79 105 108'
 only=" ${MUTANTS:-} "
 results=$(mktemp -d)
 trap 'rm -rf "$results"' EXIT
@@ -176,12 +178,15 @@ choose_killer() {
 }
 
 is_wanted() {
-    local number=$1
+    local number=$1 killer=$2
     if [ "$only" != '  ' ]; then
         [[ $only == *" $number "* ]]
         return
     fi
-    [ -z "$is_quick" ] || [ $((number % share)) -eq "$part" ]
+    case $mode in
+    sim) [[ $killer == sim:* ]] ;;
+    */*) [[ $killer != sim:* ]] && [ $((number % ${mode#*/} + 1)) -eq "${mode%/*}" ] ;;
+    esac
 }
 
 # min, median and max of the seeds of one kind, from the rows.
@@ -198,13 +203,15 @@ summary() {
 }
 
 mode=${1:-all}
-is_quick=
-[ "$mode" != quick ] || is_quick=1
-part=$(part_of $share)
+if [[ ! $mode =~ ^(all|sample|sim|monitor|fuzz|[1-9][0-9]*/[1-9][0-9]*)$ ]]; then
+    echo "usage: mutants.sh [all|sample|sim|K/N|monitor|fuzz]" >&2
+    exit 2
+fi
+[ "$mode" != sample ] || only=" $sample "
 rows=()
 # shellcheck disable=SC2086
 while read -r -a line; do
-    if choose_killer "${line[@]:4}" && is_wanted "${line[0]}"; then
+    if choose_killer "${line[@]:4}" && is_wanted "${line[0]}" "$killer"; then
         rows+=("${line[*]:0:4} $killer")
     fi
 done < <(grep -hE '^[0-9]' $MUTANT_TABLE)
@@ -214,17 +221,19 @@ failed=0
 if ! awk -f tests/tools/plant.awk $MUTANT_TABLE; then
     failed=1
 fi
-# A quick run comes after `make check`.
+for number in $only; do
+    if ! printf '%s\n' "${rows[@]}" | grep -q "^$number "; then
+        echo "FAIL there is no mutant $number for this run"
+        failed=$((failed + 1))
+    fi
+done
 for killer in $(printf '%s\n' "${rows[@]}" | awk '{print $5}' | sort -u | grep -vE '^(sim|fuzz):'); do
-    if [ -z "$is_quick" ] && ! passes_without "$killer"; then
+    if ! passes_without "$killer"; then
         echo "FAIL $killer fails without any mistake"
         failed=$((failed + 1))
     fi
 done
 
-if [ -n "$is_quick" ]; then
-    echo "${#rows[@]} mutants, part $part of $share"
-fi
 row '' N mutant kind rule 'killed by' 'at seed'
 for line in "${rows[@]}"; do
     while [ "$(jobs -rp | wc -l)" -ge "$jobs" ]; do

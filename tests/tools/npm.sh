@@ -3,8 +3,10 @@
 # unless they are there already. It runs none of their scripts.
 set -eu
 folder=$1 target=$2
-cmp -s "$folder/package-lock.json" "$target/installed" && exit
 mkdir -p "$target"
+exec 9>"$target/lock" # the linters and the browser tests run at the same time
+flock 9
+cmp -s "$folder/package-lock.json" "$target/installed" && exit
 cp "$folder"/{package.json,package-lock.json} "$target"
 cd "$target"
 rm -f installed

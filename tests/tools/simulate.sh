@@ -2,7 +2,7 @@
 # simulate.sh SIMULATOR SEEDS JOBS: SEEDS seeds from FIRST_SEED (1), shared out among JOBS processes.
 # Each runs `SIMULATOR --first SEED --seeds COUNT --tally`, which goes on past a failing seed,
 # prints the line that replays it, what it came through (`tally ...`), and closes with
-# `N passed, N failed`. So does this. From COVERAGE_SEEDS seeds on (2000) it is a failure too if
+# `N passed, N failed`. So does this, where the range of seeds is one test. From COVERAGE_SEEDS seeds on (2000) it is a failure too if
 # something that must happen never did in all of them: see coverage.awk.
 # The first failing seed is made smaller, for SHRINK_SECONDS (30) at most.
 set -u
@@ -46,6 +46,8 @@ done
 if [ $((total_passed + total_failed)) -lt "$seeds" ] && [ $total_failed -eq 0 ]; then
     total_failed=$((seeds - total_passed))
 fi
+echo "$total_passed of $seeds seeds from ${FIRST_SEED:-1} passed"
+total_passed=$((total_failed == 0)) total_failed=$((total_failed > 0))
 broken=$(cat "$logs"/* | grep -o '^seed=[0-9]* found=' | grep -o '[0-9]*' | sort -n | head -n 1)
 if [ -n "$broken" ]; then
     "$simulator" --shrink "$broken" --seconds "${SHRINK_SECONDS:-30}"
