@@ -238,7 +238,7 @@ static void check_chunk(struct http_stream *stream, enum http_flow flow, const c
     struct cs_buffer chunk = {0};
     assert_int_equal(stream->read(stream, &chunk), flow);
     buffer_append(&chunk, "", 1);
-    assert_string_equal(chunk.data, text);
+    assert_string_equal((const char *)chunk.data, text);
     buffer_fini(&chunk);
 }
 

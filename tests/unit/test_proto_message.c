@@ -121,7 +121,7 @@ static void pieces_of_an_arena_are_aligned_zeroed_and_apart(void **state)
     for (size_t i = 0; i < COUNT; i++) {
         assert_int_equal(pieces[i][0], 1 + i % 255);
     }
-    assert_string_equal(arena_copy(&arena, view_of("abc", 2)), "ab");
+    assert_string_equal((const char *)arena_copy(&arena, view_of("abc", 2)), "ab");
 }
 
 int main(void)

@@ -90,7 +90,7 @@ static void an_open_cluster_ignores_credentials_and_has_no_tokens(void **state)
     secure_expect(secure_request(NULL, OP_TOKENS, ""), CS_FORBIDDEN, "has no secret");
     secure_expect(secure_request(NULL, OP_WHOAMI, ""), CS_FORBIDDEN, "has no secret");
     secure_expect(secure_request(NULL, OP_LEADER, "none"), CS_MALFORMED, "");
-    assert_string_equal(secure.audit.data, "");
+    assert_string_equal((const char *)secure.audit.data, "");
 }
 
 static void a_mixed_cluster_checks_only_those_who_present_a_credential(void **state)

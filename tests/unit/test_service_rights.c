@@ -118,7 +118,8 @@ static void a_refusal_is_the_same_whether_or_not_the_key_exists(void **state)
     const struct nodes_answer *present = secure_expect(get, CS_FORBIDDEN, "");
     secure_expect(secure_request("root", OP_DELETE, "db/password"), CS_DELETED, "");
     const struct nodes_answer *absent = secure_expect(get, CS_FORBIDDEN, "");
-    assert_string_equal(present->value.data, absent->value.data);
+    assert_string_equal((const char *)present->value.data,
+                        (const char *)absent->value.data);
     assert_int_equal(present->reply.result.item_revision, 0);
 }
 

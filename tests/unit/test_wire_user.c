@@ -34,7 +34,7 @@ static void assert_json(const char *expected)
     struct json json = json_over(&text);
     user_put_json(&json, &user);
     buffer_append(&text, "", 1);
-    assert_string_equal(text.data, expected);
+    assert_string_equal((const char *)text.data, expected);
     buffer_fini(&text);
 }
 
