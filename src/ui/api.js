@@ -3,6 +3,7 @@
 /**
  * @typedef {object} ApiRequest Describes a request once, both to send it and to show it as a curl line.
  * @property {string} path starts with "/", is percent-encoded, and includes the query
+ * @property {string} [readablePath] the same target for the curl line, with simple keys as text
  * @property {string} [method] GET by default
  * @property {Record<string, string>} [headers]
  * @property {Uint8Array | string} [body]

@@ -36,7 +36,8 @@ function bodyWords(bytes) {
  * The token never appears in the line: $CONSENS_TOKEN stands for it.
  * @param {CurlRequest} request
  */
-export function curlLine({ method = 'GET', path, headers = {}, body, flags = [], after }) {
+export function curlLine({ method = 'GET', path, readablePath = path, headers = {}, body, flags = [], after }) {
+  const url = ROOT + readablePath;
   const { token, certificate } = getCredential();
   const content = body === undefined ? null : bodyWords(typeof body === 'string' ? fromText(body) : body);
   const words = [
@@ -45,10 +46,10 @@ export function curlLine({ method = 'GET', path, headers = {}, body, flags = [],
     ROOT.startsWith('https:') && '--cacert "${CONSENS_CA:-ca.pem}"',
     token && '--oauth2-bearer "$CONSENS_TOKEN"',
     certificate && '--cert client.pem --key client.key',
-    /[[\]{}]/.test(ROOT + path) && '-g',
+    /[[\]{}]/.test(url) && '-g',
     ...flags.map(quote),
     method !== 'GET' && (method === 'HEAD' ? '-I' : `-X${method}`),
-    quote(ROOT + path),
+    quote(url),
     ...Object.entries(headers).map(([name, value]) => `-H ${quote(`${name}: ${value}`)}`),
     content?.data,
     after,

@@ -1,7 +1,8 @@
 // The requests of the keys view. Each is built once, to be sent and to be shown as a curl line.
+// A proxy may merge slashes, resolve dots and decode escapes, so a key travels only in a body or in hexadecimal.
 
 import { ApiError, json, send } from './api.js';
-import { fromJson, percentDecode, percentEncode, toJson } from './bytes.js';
+import { fromJson, hex, percentDecode, toJson, toText } from './bytes.js';
 
 /** @typedef {import('./api.js').ApiRequest} ApiRequest */
 /** @typedef {import('./bytes.js').JsonBytes} JsonBytes */
@@ -30,33 +31,54 @@ import { fromJson, percentDecode, percentEncode, toJson } from './bytes.js';
  */
 
 /**
- * @typedef {Listed & {status: string, items?: Listed[], more?: boolean, count?: number, revision?: number,
- *   value?: JsonBytes, ttl_left_ms?: number}} Result The result of an operation in a transaction.
+ * @typedef {{status: string, items?: Listed[], more?: boolean, count?: number}} Result The result of a list in a
+ *   transaction.
  */
 
 /** @typedef {{keys: Uint8Array[], count: number}} Owned The first keys of an owner, and the number of all. */
 
 const OWNED_KEYS_SHOWN = 20;
 
+/** @param {Uint8Array} bytes */
+function toHex(bytes) {
+  return Array.from(bytes, hex).join('');
+}
+
 /**
- * Slashes stay readable unless a browser, a proxy or the node would take them for more than bytes.
- * @param {Uint8Array} key
- * @returns {string | null} null for "." and "..", which browsers remove from a path however they are encoded
+ * A curl line may name a key as people would, if it has only words between single slashes.
+ * @param {Uint8Array} bytes
+ * @returns {string | null}
  */
-function pathOf(key) {
-  const readable = percentEncode(key, '/');
-  if (readable === '.' || readable === '..') return null;
-  const isPlain = !readable.startsWith('-/') && readable.split('/').every((segment) => !/^\.{0,2}$/.test(segment));
-  return isPlain ? `/${readable}` : `/-/kv/${percentEncode(key)}`;
+function plainText(bytes) {
+  const text = toText(bytes) ?? '';
+  return /^\w+(?:[-./]\w+)*\/?$/.test(text) ? text : null;
+}
+
+/**
+ * @param {Uint8Array | null} key null for the root
+ * @param {(string | [string, Uint8Array])[]} [options] of the query; a pair has a key as its value
+ * @returns {{path: string, readablePath: string}}
+ */
+function target(key, options = []) {
+  const form = (/** @type {(bytes: Uint8Array) => string | null} */ textOf) => {
+    const name = key ? textOf(key) : '';
+    const path = key && (name === null || name.endsWith('/')) ? `/-/hex/${toHex(key)}` : `/${name}`;
+    const query = options.map((option) => {
+      if (typeof option === 'string') return option;
+      const text = textOf(option[1]);
+      return text === null ? `${option[0]}-hex=${toHex(option[1])}` : `${option[0]}=${text}`;
+    });
+    return query.length > 0 ? `${path}?${query.join('&')}` : path;
+  };
+  return { path: form(() => null), readablePath: form(plainText) };
 }
 
 /**
  * @param {object} body
- * @param {Record<string, string>} [headers]
  * @returns {ApiRequest}
  */
-function transaction(body, headers = {}) {
-  return { method: 'POST', path: '/-/txn', headers, body: JSON.stringify(body) };
+function transaction(body) {
+  return { method: 'POST', path: '/-/txn', body: JSON.stringify(body) };
 }
 
 /**
@@ -107,27 +129,7 @@ export async function readOwned(owner, roots, signal) {
  * @returns {ApiRequest}
  */
 export function readRequest(key) {
-  const path = pathOf(key);
-  return path === null ? transaction({ then: [['get', toJson(key)]] }) : { path };
-}
-
-/**
- * @param {Uint8Array} key
- * @param {Result | undefined} result of a get
- * @returns {Item | null}
- */
-function itemOfResult(key, result) {
-  if (result?.status !== 'ok') return null;
-  return {
-    key,
-    value: fromJson(result.value ?? ''),
-    revision: result.revision ?? 0,
-    created: result.created ?? 0,
-    version: result.version ?? 0,
-    ttlMs: result.ttl_ms ?? null,
-    expiresAt: result.ttl_left_ms === undefined ? null : performance.now() + result.ttl_left_ms,
-    owner: result.owner === undefined ? null : fromJson(result.owner),
-  };
+  return target(key);
 }
 
 /**
@@ -159,15 +161,14 @@ function itemOfHeaders(key, value, headers) {
  * @returns {Promise<Item | null>} null if the key does not exist
  */
 export async function readKey(key, known, signal) {
-  const request = readRequest(key);
-  if (request.body) return itemOfResult(key, (await resultsOf(request, signal))[0]);
   try {
     const headers = known ? { 'If-None-Match': `"${known.revision}"` } : undefined;
-    const reply = await send({ ...request, headers }, { signal });
+    const reply = await send({ ...readRequest(key), headers }, { signal });
     return itemOfHeaders(key, reply.body, reply.headers);
   } catch (error) {
     if (!(error instanceof ApiError)) throw error;
-    if (error.status === 404) return null;
+    // The 404 of a proxy, or of an earlier release behind the same load balancer, says nothing about the key.
+    if (error.status === 404 && error.headers.has('Consens-Revision')) return null;
     if (error.status !== 304 || !known) throw error;
     const { ttlMs, expiresAt } = itemOfHeaders(key, known.value, error.headers);
     return { ...known, ttlMs, expiresAt };
@@ -182,20 +183,15 @@ export async function readKey(key, known, signal) {
  * @returns {ApiRequest}
  */
 export function putRequest({ key, value, revision, ttlMs, owner }, idempotencyKey) {
-  const keep = revision > 0 && !ttlMs && !owner;
-  const path = pathOf(key);
-  const once = { 'Idempotency-Key': idempotencyKey };
-  if (path === null) {
-    const options = { keep: keep || undefined, ttl_ms: ttlMs ?? undefined, owner: owner ? toJson(owner) : undefined };
-    const put = ['put', toJson(key), toJson(value), options];
-    return transaction({ if: [['revision', toJson(key), '=', revision]], then: [put] }, once);
-  }
-  const query = [keep && 'keep', ttlMs && `ttl=${durationText(ttlMs)}`, owner && `owner=${percentEncode(owner, '/')}`]
-    .filter(Boolean)
-    .join('&');
+  /** @type {(string | [string, Uint8Array])[]} */
+  const options = [];
+  if (revision > 0 && !ttlMs && !owner) options.push('keep');
+  if (ttlMs) options.push(`ttl=${durationText(ttlMs)}`);
+  if (owner) options.push(['owner', owner]);
   /** @type {Record<string, string>} */
   const condition = revision > 0 ? { 'If-Match': `"${revision}"` } : { 'If-None-Match': '*' };
-  return { method: 'PUT', path: query ? `${path}?${query}` : path, headers: { ...condition, ...once }, body: value };
+  const headers = { ...condition, 'Idempotency-Key': idempotencyKey };
+  return { method: 'PUT', ...target(key, options), headers, body: value };
 }
 
 /**
@@ -204,10 +200,8 @@ export function putRequest({ key, value, revision, ttlMs, owner }, idempotencyKe
  * @returns {ApiRequest}
  */
 export function deleteRequest({ key, revision }, idempotencyKey) {
-  const path = pathOf(key);
-  const once = { 'Idempotency-Key': idempotencyKey };
-  if (path !== null) return { method: 'DELETE', path, headers: { 'If-Match': `"${revision}"`, ...once } };
-  return transaction({ if: [['revision', toJson(key), '=', revision]], then: [['delete', toJson(key)]] }, once);
+  const headers = { 'If-Match': `"${revision}"`, 'Idempotency-Key': idempotencyKey };
+  return { method: 'DELETE', ...target(key), headers };
 }
 
 /**
@@ -216,8 +210,11 @@ export function deleteRequest({ key, revision }, idempotencyKey) {
  * @returns {ApiRequest}
  */
 export function watchRequest(prefix, since = 0) {
-  const scope = prefix.length > 0 ? `&prefix=${percentEncode(prefix, '/')}` : '';
-  return { path: `/?watch&keys&every${scope}${since > 0 ? `&since=${since}` : ''}` };
+  /** @type {(string | [string, Uint8Array])[]} */
+  const options = ['watch', 'keys', 'every'];
+  if (prefix.length > 0) options.push(['prefix', prefix]);
+  if (since > 0) options.push(`since=${since}`);
+  return target(null, options);
 }
 
 const UNITS_MS = new Map([['h', 3_600_000], ['m', 60_000], ['s', 1000], ['ms', 1]]);

@@ -73,11 +73,9 @@ export class WriteDialog {
     if (this.fields.disabled) return;
     this.#idempotencyKey = newIdempotencyKey();
     try {
-      const request = this.#form.request(this.#idempotencyKey);
-      const box = curlBox(request);
-      const content = request.method === 'PUT' ? 'the value' : 'the transaction';
+      const box = curlBox(this.#form.request(this.#idempotencyKey));
       const needsFile = box.querySelector('code')?.textContent?.endsWith('@FILE');
-      fill(this.#curl, box, needsFile && h('p', { class: 'hint' }, `Replace FILE with a file that holds ${content}.`));
+      fill(this.#curl, box, needsFile && h('p', { class: 'hint' }, 'Replace FILE with a file that holds the value.'));
     } catch {
       // The message appears when the form is submitted.
       fill(this.#curl);

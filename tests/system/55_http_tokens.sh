@@ -51,6 +51,7 @@ wrong=cs1_$(printf '7%.0s' {1..64})${admin:68}
 routes=(
     'write 201 PUT /a/k 1'
     'write 200 PUT /-/kv/a/k?wait=1s 2'
+    'write 200 PUT /-/hex/612f6b 2'
     'write 200 POST /a/k?incr=1'
     'write 200 POST /a/k?touch'
     'write 201 POST /a/ v'

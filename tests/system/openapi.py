@@ -77,6 +77,7 @@ def check(status, method, path, query="", body=None, headers=(), name="openapi%2
     """`name` fills the template of the path, encoded as by a generated client."""
     operation = document["paths"][path][method.lower()]
     called.add(operation["operationId"])
+    name = b"openapi/k".hex() if "{hex}" in path else name
     target = re.sub("{.*}", "openapi" if "prefix" in path else name, path) + query
     where = f"{method} {target}"
     found = []
@@ -160,6 +161,7 @@ for title, described_schema in document["components"]["schemas"].items():
             print(difference)
 check_keys("/{key}")
 check_keys("/-/kv/{key}")
+check_keys("/-/hex/{hex}")
 check_prefixes()
 check_pages()
 check_tokens()

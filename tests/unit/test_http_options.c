@@ -411,6 +411,12 @@ static void pages_of_folders(void **state)
     assert_int_equal(options.request.consistency, REQUEST_LOCAL);
     assert_true(read_query(""));
     assert_int_equal(options.request.command.op.listing.limit, LIMIT_LIST_KEYS);
+    assert_true(read_query("prefix-hex=2f25Ff"));
+    assert_true(view_is_text(options.prefix, "/%\xff"));
+    assert_false(read_query("prefix-hex=2"));
+    assert_false(read_query("prefix-hex=%2f"));
+    assert_false(read_query("prefix-hex=61&prefix=a"));
+    assert_false(read_query("owner-hex=61"));
     assert_false(read_query("wait=1s&consistency=local"));
     assert_false(read_query("end="));
     assert_false(read_query("revision=0"));

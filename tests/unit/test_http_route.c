@@ -82,6 +82,7 @@ static void escapes_are_data(void **state)
 static void the_servers_prefix_reaches_any_key(void **state)
 {
     (void)state;
+    expect_key("/-/hex/2f2E2e2f00ff", "/../\0\xff", 6);
     expect_key("/-/kv/a", "a", 1);
     expect_key("/-/kv//", "/", 1);
     expect_key("/-/kv/dir/", "dir/", 4);
@@ -107,6 +108,7 @@ static void the_servers_own_routes_are_found(void **state)
         assert_true(route_is_server(view_of_text(rows[i].path)));
     }
     assert_false(route_is_server(view_of_text("/-/kv/x")));
+    assert_false(route_is_server(view_of_text("/-/hex/78")));
     assert_false(route_is_server(view_of_text("/x")));
 }
 
@@ -251,6 +253,11 @@ static void bad_paths_are_malformed(void **state)
     expect_refused("GET", "", CS_MALFORMED);
     expect_refused("GET", "k", CS_MALFORMED);
     expect_refused("GET", "/%", CS_MALFORMED);
+    expect_refused("GET", "/-/hex/", CS_MALFORMED);
+    expect_refused("GET", "/-/hex/616", CS_MALFORMED);
+    expect_refused("GET", "/-/hex/6162/", CS_MALFORMED);
+    expect_refused("GET", "/-/hex/%6162", CS_MALFORMED);
+    expect_refused("GET", "/-/hex/6g", CS_MALFORMED);
     expect_refused("GET", "/-/kv/", CS_MALFORMED);
     expect_refused("GET", "/-/kv/%4", CS_MALFORMED);
 }

@@ -121,9 +121,10 @@ static void expect_query_option(const char *name)
 
 /* ---- the code ---- */
 
-// The braces of a path's template stay in the key.
+// The braces of a path's template stay in the key, unless that must be hexadecimal.
 static bool find_route(const char *method, const char *path, const char *query)
 {
+    path = strcmp(path, "/-/hex/{hex}") == 0 ? "/-/hex/6b" : path;
     memset(&refusal, 0, sizeof refusal);
     return route_find(view_of_text(method), view_of_text(path), view_of_text(query),
                       &route, &refusal);

@@ -3,6 +3,7 @@
 #include "api/options.h"
 #include "base/duration.h"
 #include "base/error.h"
+#include "base/hex.h"
 #include "base/text.h"
 
 #include <stddef.h>
@@ -33,6 +34,12 @@ static const struct parameter {
     [OPTION_##NAME] = {COLUMN_##http},
     REQUEST_OPTIONS(X)
 #undef X
+};
+
+// The same parameters in hexadecimal, for clients behind a proxy that decodes the query.
+static const char *const HEX_NAMES[PARAMETERS] = {
+    [OPTION_OWNER] = "owner-hex",
+    [PARAMETER_PREFIX] = "prefix-hex",
 };
 
 struct parser {
@@ -85,6 +92,19 @@ static bool decode(struct options *options, struct cs_view *value)
     return true;
 }
 
+static bool decode_hex(struct options *options, struct cs_view *value)
+{
+    uint8_t *to = options->text + options->text_bytes;
+    size_t bytes = value->bytes / 2;
+    if (bytes > sizeof(options->text) - options->text_bytes ||
+        !hex_decode(*value, to, bytes)) {
+        return false;
+    }
+    options->text_bytes += bytes;
+    *value = view_of(to, bytes);
+    return true;
+}
+
 static bool refuse_unknown(const struct parser *parser, struct cs_view name)
 {
     struct error names = {0};
@@ -117,7 +137,8 @@ static bool collect_parameter(struct parser *parser, struct cs_view value)
     (void)text_take_part(&value, '=', &name);
     for (int id = 0; id < PARAMETERS; id++) {
         const char *known = name_of(parser, id);
-        if (known == NULL || !view_is_text(name, known)) {
+        bool is_hex = HEX_NAMES[id] != NULL && view_is_text(name, HEX_NAMES[id]);
+        if (known == NULL || !(is_hex || view_is_text(name, known))) {
             continue;
         }
         if (parser->values[id].data != NULL) {
@@ -126,6 +147,14 @@ static bool collect_parameter(struct parser *parser, struct cs_view value)
         }
         parser->values[id] = value;
         parser->is_query[id] = true;
+        if (is_hex) {
+            return decode_hex(parser->options, &parser->values[id]) ||
+                   refuse(
+                       parser->refusal, CS_MALFORMED,
+                       "the query option %s is too long, or not two hexadecimal digits "
+                       "for each byte",
+                       HEX_NAMES[id]);
+        }
         return decode(parser->options, &parser->values[id]) ||
                refuse(parser->refusal, CS_MALFORMED,
                       "the query option %s is too long, or has a '%%' without two "

@@ -130,8 +130,9 @@ static void link_next_page(struct exchange *exchange, const struct response *pag
     paths_put_prefix(next, is_plain ? path : view_of(route->key, route->key_bytes));
     text_append(next, is_plain ? "?" : "&");
     while (text_take_part(&query, '&', &part)) {
-        if (part.bytes > 0 && !is_for_one_page(part) &&
-            (is_plain || !text_has_option(part, "prefix"))) {
+        bool is_prefix =
+            text_has_option(part, "prefix") || text_has_option(part, "prefix-hex");
+        if (part.bytes > 0 && !is_for_one_page(part) && (is_plain || !is_prefix)) {
             paths_put_option(next, part);
             text_append(next, "&");
         }

@@ -1,6 +1,7 @@
 #include "front/rest/route.h"
 
 #include "base/check.h"
+#include "base/hex.h"
 #include "base/text.h"
 
 #include <stdio.h>
@@ -14,6 +15,7 @@
 #define MEMBERS_PREFIX "/-/members/"
 #define SERVER_PREFIX  "/-/"
 #define KEY_PREFIX     "/-/kv/"
+#define HEX_PREFIX     "/-/hex/"
 #define TOKENS_PREFIX  "/-/tokens/"
 #define UI_PREFIX      "/-/ui/"
 
@@ -81,7 +83,7 @@ static bool refuse_page(struct cs_view path, struct refusal *refusal)
     }
     return refuse(refusal, CS_NOT_FOUND,
                   "this release has no %s: it has /-/kv/KEY%s, " TOKENS_PREFIX
-                  "NAME, " MEMBERS_PREFIX "NAME, /-/openapi.json",
+                  "NAME, " MEMBERS_PREFIX "NAME, " HEX_PREFIX "KEY, /-/openapi.json",
                   shown, pages);
 }
 
@@ -113,14 +115,8 @@ static bool find_page(struct cs_view path, struct route *route, struct refusal *
     return find_asset(path, route) || refuse_page(path, refusal);
 }
 
-static bool
-decode_key(struct cs_view encoded, struct route *route, struct refusal *refusal)
+static bool check_key(const struct route *route, struct refusal *refusal)
 {
-    if (!text_decode_percent(encoded, route->key, sizeof(route->key),
-                             &route->key_bytes)) {
-        return refuse(refusal, CS_MALFORMED,
-                      "the path has a '%%' without two hexadecimal digits after it");
-    }
     if (route->key_bytes == 0 && route->kind == ROUTE_KEY) {
         return refuse(refusal, CS_MALFORMED, "the key is empty: a key has 1 to %d bytes",
                       LIMIT_KEY_BYTES);
@@ -133,6 +129,32 @@ decode_key(struct cs_view encoded, struct route *route, struct refusal *refusal)
                       route->key_bytes, LIMIT_KEY_BYTES);
     }
     return true;
+}
+
+static bool
+decode_key(struct cs_view encoded, struct route *route, struct refusal *refusal)
+{
+    if (!text_decode_percent(encoded, route->key, sizeof(route->key),
+                             &route->key_bytes)) {
+        return refuse(refusal, CS_MALFORMED,
+                      "the path has a '%%' without two hexadecimal digits after it");
+    }
+    return check_key(route, refusal);
+}
+
+static bool
+find_hex_key(struct cs_view path, struct route *route, struct refusal *refusal)
+{
+    size_t skipped = strlen(HEX_PREFIX);
+    struct cs_view digits = view_of(path.data + skipped, path.bytes - skipped);
+    route->kind = ROUTE_KEY;
+    route->allow = KEY_METHODS;
+    route->key_bytes = (digits.bytes + 1) / 2;
+    return check_key(route, refusal) &&
+           (hex_decode(digits, route->key, route->key_bytes) ||
+            refuse(refusal, CS_MALFORMED,
+                   "after " HEX_PREFIX
+                   ", each byte of the key is two hexadecimal digits"));
 }
 
 static bool find_token(struct cs_view path, struct route *route, struct refusal *refusal)
@@ -169,6 +191,9 @@ static bool find_member(struct cs_view path, struct route *route, struct refusal
 static bool find_path(struct cs_view path, struct route *route, struct refusal *refusal)
 {
     bool is_any_key = has_prefix(path, KEY_PREFIX);
+    if (has_prefix(path, HEX_PREFIX)) {
+        return find_hex_key(path, route, refusal);
+    }
     if (has_prefix(path, TOKENS_PREFIX)) {
         return find_token(path, route, refusal);
     }
@@ -379,5 +404,6 @@ bool route_refuse_method(struct cs_view method, struct refusal *refusal)
 
 bool route_is_server(struct cs_view path)
 {
-    return has_prefix(path, SERVER_PREFIX) && !has_prefix(path, KEY_PREFIX);
+    return has_prefix(path, SERVER_PREFIX) && !has_prefix(path, KEY_PREFIX) &&
+           !has_prefix(path, HEX_PREFIX);
 }

@@ -3,7 +3,8 @@
  *
  * A key is the percent-decoded path after '/', byte for byte: "//" and ".." are kept. A raw
  * path that ends in '/' names a key prefix. One that ends in %2F names a key.
- * Paths under "/-/" are pages of the server, except "/-/kv/KEY", which reaches every key.
+ * Paths under "/-/" are pages of the server, except "/-/kv/KEY" and "/-/hex/KEY", which reach every
+ * key. The second has the key in hexadecimal, which no proxy rewrites.
  *
  * Thread: any.
  */
