@@ -49,7 +49,7 @@ static const struct schema_key KEYS[] = {
     {"cluster/node/*/client-secure", AT_NODE(client_secure), ENDPOINT, ""},
     {"cluster/node/*/etcd", AT_NODE(etcd), ADDRESS, ""},
     {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, "./consens-data"},
-    {"server/join", AT(is_join), {VALUE_BOOL, 0, 1, 0}, "0"},
+    {"server/join", AT(is_join), {VALUE_JOIN, 0, SETTINGS_TEXT_BYTES - 1, 0}, "0"},
     {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
     {"server/http/threads",
      AT(http_threads),
@@ -195,6 +195,11 @@ static void store(const struct schema_key *key,
         break;
     case VALUE_BOOL:
         memcpy(field, &is_true, sizeof is_true);
+        break;
+    case VALUE_JOIN:
+        CHECK(settings != NULL);
+        settings->is_join = is_true;
+        memcpy(settings->join_url, value->text, strlen(value->text) + 1);
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:
@@ -449,6 +454,10 @@ void schema_format(const struct schema_key *key,
     case VALUE_BOOL:
         memcpy(&is_true, field, sizeof is_true);
         value.number = is_true ? 1 : 0;
+        break;
+    case VALUE_JOIN:
+        value.number = settings->is_join ? 1 : 0;
+        memcpy(value.text, settings->join_url, sizeof settings->join_url);
         break;
     case VALUE_BYTES:
     case VALUE_MEMORY:

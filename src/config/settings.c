@@ -143,7 +143,8 @@ parse_join_url(const char *text, struct settings *settings, struct error *out_er
     // The text is not repeated: it may hold a token.
     if (!address_read(scheme, url, &address, &why)) {
         return error_set(out_error,
-                         "the URL of --join (or JOIN) is invalid: %.400s; expected the "
+                         "the URL of --join (or JOIN, or server/join) is invalid: "
+                         "%.400s; expected the "
                          "HTTP address of a member, such as http://localhost:3000",
                          why.text);
     }
@@ -168,8 +169,11 @@ parse_join_url(const char *text, struct settings *settings, struct error *out_er
 static bool
 parse_join(const char *text, struct settings *settings, struct error *out_error)
 {
+    char from_file[SETTINGS_TEXT_BYTES];
+    memcpy(from_file, settings->join_url, sizeof from_file);
+    memset(settings->join_url, 0, sizeof settings->join_url);
     if (text == NULL) {
-        return true;
+        return from_file[0] == '\0' || parse_join_url(from_file, settings, out_error);
     }
     if (strchr(text, ':') != NULL) {
         return parse_join_url(text, settings, out_error);
@@ -185,6 +189,9 @@ parse_join(const char *text, struct settings *settings, struct error *out_error)
     if (value.number == 0) {
         settings->is_join = false;
         return true;
+    }
+    if (from_file[0] != '\0') {
+        return parse_join_url(from_file, settings, out_error);
     }
     if (settings->node_count == 1) {
         return error_set(

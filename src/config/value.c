@@ -150,6 +150,10 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
         return parse_text(rule, text, out);
     case VALUE_BOOL:
         return parse_bool(text, out);
+    case VALUE_JOIN:
+        out->number = 1;
+        return strchr(text, ':') != NULL ? parse_text(rule, text, out)
+                                         : parse_bool(text, out);
     case VALUE_LEVEL:
         return parse_level(text, out);
     case VALUE_COUNT:
@@ -206,6 +210,9 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
         break;
     case VALUE_BOOL:
         (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1");
+        break;
+    case VALUE_JOIN:
+        (void)snprintf(out_expected, EXPECTED_BYTES, "0 or 1, or a member's URL");
         break;
     case VALUE_COUNT:
         (void)snprintf(out_expected, EXPECTED_BYTES, "a whole number from %llu to %llu",
@@ -294,6 +301,13 @@ void value_format(const struct value_rule *rule,
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
         (void)snprintf(out_text, text_bytes, "\"%s\"", value->text);
+        break;
+    case VALUE_JOIN:
+        if (value->text[0] != '\0') {
+            (void)snprintf(out_text, text_bytes, "\"%s\"", value->text);
+        } else {
+            (void)snprintf(out_text, text_bytes, "%d", value->number != 0);
+        }
         break;
     case VALUE_BOOL:
     case VALUE_COUNT:

@@ -18,6 +18,7 @@ enum { VALUE_TEXT_BYTES = 1024, VALUE_SHARE_MAX = 100 };
 enum value_type {
     VALUE_TEXT,       // at least one character, none of them a control character or "
     VALUE_BOOL,       // 0, 1, false, true; True and TRUE, too
+    VALUE_JOIN,       // the same, or a text with a colon: a URL
     VALUE_COUNT,      // decimal digits
     VALUE_BYTES,      // 4096, 64K, 1M, 1G
     VALUE_MEMORY,     // 1G, or 60% of the available memory; stored as 1 to 100

@@ -16,6 +16,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -392,10 +393,14 @@ int files_sync_parent(const char *path)
 
 static int lock_directory(int directory, const struct report *report)
 {
-    int result = -1;
-    do {
+    // A node nearby takes the lock for a moment, to see whether this directory is in use.
+    enum { ATTEMPTS = 25, PAUSE_MS = 10 };
+    int result = flock(directory, LOCK_EX | LOCK_NB);
+    for (int i = 1;
+         i < ATTEMPTS && result != 0 && (errno == EWOULDBLOCK || errno == EINTR); i++) {
+        (void)poll(NULL, 0, PAUSE_MS);
         result = flock(directory, LOCK_EX | LOCK_NB);
-    } while (result != 0 && errno == EINTR);
+    }
     if (result == 0) {
         return 0;
     }

@@ -102,7 +102,10 @@ enum engine_exit boot_open_directory(struct engine *engine, struct error *out_er
 {
     const struct settings *settings = engine->settings;
     char why[HALTED_BYTES];
-    enum engine_exit code = boot_make_parent(settings, out_error);
+    enum engine_exit code = founding_check_directory(settings, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        code = boot_make_parent(settings, out_error);
+    }
     if (code != ENGINE_EXIT_OK) {
         return code;
     }
@@ -202,6 +205,9 @@ enum engine_exit boot_open_log(struct engine *engine, struct error *out_error)
     }
     log_damage(engine);
     enum engine_exit code = membership_find_seat(engine, out_error);
+    if (code == ENGINE_EXIT_OK) {
+        code = founding_prepare(engine, out_error);
+    }
     if (code != ENGINE_EXIT_OK) {
         return code;
     }

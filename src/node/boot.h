@@ -15,6 +15,7 @@
 #include "handshake/zap.h"
 #include "node/book_store.h"
 #include "node/engine.h"
+#include "node/founding.h"
 #include "node/membership.h"
 #include "node/operator_log.h"
 #include "node/security.h"
@@ -48,6 +49,7 @@ struct engine {
     char etcd_url[SETTINGS_TEXT_BYTES]; // borrowed by the service
     struct error port_warning;          // borrowed by the service
     struct membership membership;
+    struct founding founding;
     struct book_store book_store;
     struct files files;
     bool has_files;

@@ -169,6 +169,12 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
     };
 }
 
+static void describe(void *engine, struct security_figures *out)
+{
+    security_describe(engine, out);
+    founding_describe(engine, out);
+}
+
 struct service_callbacks callbacks_of_service(struct engine *engine)
 {
     return (struct service_callbacks){.context = engine,
@@ -179,5 +185,5 @@ struct service_callbacks callbacks_of_service(struct engine *engine)
                                       .revoked = revoked,
                                       .audit = audit,
                                       .is_log_behind = log_is_behind,
-                                      .describe = security_describe};
+                                      .describe = describe};
 }

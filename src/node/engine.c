@@ -383,6 +383,7 @@ static void turn(struct engine *engine)
     }
     routers_tick(engine, now_ms);
     operator_log_update(&engine->operator_log, engine->replica, engine->settings, now_ms);
+    founding_watch(engine);
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
 }

@@ -17,6 +17,7 @@
 #include "handshake/guard.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
+#include "node/founding.h"
 #include "node/notify.h"
 #include "node/pid_cache.h"
 #include "node/resources.h"
@@ -197,6 +198,9 @@ static int wait_for_signal(struct run *run)
             http_refresh(run->http, run->progress.expiries);
             usage.stranger_count =
                 http_count_strangers(run->http) + guard_count_strangers();
+        }
+        if (atomic_load(&run->progress.is_over)) {
+            founding_refresh(run->engine);
         }
         (void)trim_maybe(&run->trim, &usage, clock_now_ms());
     }

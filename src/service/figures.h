@@ -1,6 +1,7 @@
 /*
- * figures.h - the state of the node's secrets, certificates and handshakes, for /-/status and
- * /-/metrics. The service asks for it with each such request (service_callbacks.describe).
+ * figures.h - the state of the node's secrets, certificates, handshakes and data directory, for
+ * /-/status and /-/metrics. The service asks for it with each such request
+ * (service_callbacks.describe).
  *
  * Thread: engine only.
  */
@@ -17,6 +18,9 @@ enum figures_warning {
     FIGURES_WARNING_PEERS,       // a peer has another secret, or none
     FIGURES_WARNING_CERTIFICATE, // it expires soon, or cannot be reloaded
     FIGURES_WARNING_SECRET,      // its file is unusable, or open to all local users
+    FIGURES_WARNING_ETCD,        // the data directory is also etcd's
+    FIGURES_WARNING_UNUSED,      // the cluster was founded beside unused data
+    FIGURES_WARNING_ALONE,       // the settings would found a new cluster
     FIGURES_WARNINGS,
 };
 

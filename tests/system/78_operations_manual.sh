@@ -101,6 +101,7 @@ MOVE_ASIDE='\nmv /var/lib'
 START='\Asystemctl start consens\n\z'
 
 # ---- Run a cluster on one machine
+has_three_voters() { [ "$(curl -s -m 5 localhost:3000/-/members | grep -o '"voter"' | wc -l)" = 3 ]; }
 try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
     local line port jobs=()
     while read -r line; do
@@ -111,6 +112,17 @@ try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
         until_true 60 curl -sfo /dev/null -m 5 "localhost:$port/-/ready"
         is "$1: port $port serves" 0 $?
     done
+    if [ "$1" = joining ]; then
+        until_true 60 has_three_voters
+        kill "${jobs[0]}"
+        wait "${jobs[0]}"
+        (exec bash -c "exec $(block '\Aconsens server --join=')") >>node-0.log 2>&1 &
+        jobs[0]=$!
+        until_true 60 curl -sfo /dev/null -m 5 localhost:3000/-/ready
+        is "no member is left that would found a new cluster" "4 0" "$(for port in "${@:3}"; do
+            curl -s -m 5 "localhost:$port/-/status"
+        done | awk '/"warnings"/ { all++ } /would found/ { lone++ } END { print all, lone + 0 }')"
+    fi
     kill "${jobs[@]}"
     wait "${jobs[@]}"
     rm -rf consens-data*

@@ -1,0 +1,50 @@
+/*
+ * founding.h - keeps an empty store from standing in for real data. A node refuses to found a
+ * cluster in etcd's directory. It warns if it has founded one beside unused data, and if it would
+ * found one after the loss of its disk.
+ *
+ * Thread: as noted. After founding_prepare(), the threads share only the atomic fields.
+ */
+#ifndef CONSENS_NODE_FOUNDING_H
+#define CONSENS_NODE_FOUNDING_H
+
+#include "node/engine.h"
+#include "node/neighbors.h"
+#include "service/figures.h"
+
+#include <stdatomic.h>
+
+enum founding_stage {
+    FOUNDING_OPEN = 0, // the node has no cluster yet
+    FOUNDING_FOUNDED,
+    FOUNDING_JOINED,
+};
+
+struct founding {
+    struct neighbors neighbors;
+    char shown[NEIGHBORS_MAX][SETTINGS_PATH_BYTES]; // their absolute paths
+    bool is_stored;                                 // the file lists them
+    _Atomic uint32_t unused_mask;                   // of the neighbors
+    _Atomic uint32_t stage;                         // enum founding_stage
+    atomic_bool is_in_etcd;                         // the data directory is also etcd's
+    bool has_logged_neighbors;
+    bool has_logged_alone;
+};
+
+/* Main thread, before anything is created: fails if a store would begin in etcd's directory. */
+enum engine_exit founding_check_directory(const struct settings *settings,
+                                          struct error *out_error);
+
+/* Engine thread, once the node has its seat. Fails likewise. */
+enum engine_exit founding_prepare(struct engine *engine, struct error *out_error);
+
+/* Engine thread, after each turn: logs each warning once. */
+void founding_watch(struct engine *engine);
+
+/* Engine thread: fills in the warnings for /-/status. */
+void founding_describe(const struct engine *engine, struct security_figures *out);
+
+/* Main thread, while the engine runs: looks whether the causes on the disk still last. */
+void founding_refresh(struct engine *engine);
+
+#endif

@@ -1,0 +1,56 @@
+/*
+ * neighbors.h - finds data that a node was probably meant to serve: etcd's, and that of stopped
+ * nodes near its own directory.
+ *
+ * A node that founds a cluster lists such directories in its file `founded-beside`, so that later
+ * starts still know them. Each line is a path relative to the data directory; zeros may follow.
+ *
+ * Thread: any. All functions wait for the disk.
+ */
+#ifndef CONSENS_NODE_NEIGHBORS_H
+#define CONSENS_NODE_NEIGHBORS_H
+
+#include "config/settings.h"
+#include "fs/files.h"
+#include "wire/card.h"
+
+#define NEIGHBORS_NAME "founded-beside"
+
+enum {
+    NEIGHBORS_MAX = 7,          // a whole cluster; further ones are not reported
+    NEIGHBORS_PATH_BYTES = 544, // ../../ and two names
+};
+
+struct neighbor {
+    char path[NEIGHBORS_PATH_BYTES]; // relative to the node's own data directory
+    bool is_etcd;
+    struct paxos_id
+        cluster_id; // none: etcd's, not yet formed after a restore, or unreadable
+};
+
+struct neighbors {
+    uint32_t count;
+    struct neighbor items[NEIGHBORS_MAX];
+};
+
+/* True for etcd's data directory, its folder `member`, the folders in that, and its --wal-dir. */
+bool neighbors_is_etcd(const char *directory);
+
+/* True if a node has formatted the directory. */
+bool neighbors_is_node(const char *directory);
+
+/* Searches around the data directory, which must exist. Directories in use are left out. */
+void neighbors_find(const struct settings *settings, struct neighbors *out);
+
+/* True if the neighbor is still there, and no process uses it. */
+bool neighbors_is_unused(const struct settings *settings,
+                         const struct neighbor *neighbor);
+
+/* Replaces the file durably, or removes it if the list is empty. Returns 0 or an errno. */
+int neighbors_store(const struct files *files, const struct neighbors *neighbors);
+/* The stored neighbors that still hold data. */
+void neighbors_load(const struct settings *settings, struct neighbors *out);
+/* False once the operator has deleted the file. */
+bool neighbors_are_stored(const struct settings *settings);
+
+#endif
