@@ -9,6 +9,7 @@
 
 #include "fs/file_system.h"
 #include "fs/owner.h"
+#include "fs/syncs.h"
 
 #include "base/check.h"
 #include "base/tsan.h"
@@ -151,6 +152,7 @@ write_at(void *context, int handle, const void *data, size_t bytes, uint64_t off
 static int64_t
 write_through(void *context, int handle, const void *data, size_t bytes, uint64_t offset)
 {
+    syncs_announce();
     delay_sync(disk_of(context));
     return write_with_flags(handle, data, bytes, offset, RWF_DSYNC);
 }
@@ -198,6 +200,7 @@ static int shrink(void *context, int handle, uint64_t bytes)
 
 static int sync_file(void *context, int handle)
 {
+    syncs_announce();
     delay_sync(disk_of(context));
     int result = -1;
     do {
@@ -257,6 +260,7 @@ static int remove_file(void *context, const char *name)
 
 static int sync_directory(void *context)
 {
+    syncs_announce();
     int result = -1;
     do {
         result = fsync(disk_of(context)->directory);

@@ -7,6 +7,7 @@
 #include "node/boot.h"
 #include "node/explain.h"
 #include "node/routers.h"
+#include "paxos/disks.h"
 #include "service/health.h"
 #include "wal/halted.h"
 
@@ -456,24 +457,33 @@ static void halt(struct engine *engine)
     }
 }
 
+struct stop {
+    uint64_t began_ms; // 0: not yet
+    uint64_t end_ms;   // UINT64_MAX: not known yet
+};
+
 /*
  * Called repeatedly before a stop, or before a restart with a peer's snapshot. The first call
- * transfers leadership. The end begins LEAVE_MS after the last request, or after STOP_MAX_MS.
+ * transfers leadership. The end begins LEAVE_MS after the last request, or after STOP_MAX_MS and
+ * the time by which slow disks extend the stall time (E10).
  */
-static bool advance_stop(struct engine *engine, uint64_t *stop_at_ms)
+static bool advance_stop(struct engine *engine, struct stop *stop)
 {
     uint64_t now_ms = clock_now_ms();
-    if (*stop_at_ms == 0) {
+    if (stop->began_ms == 0) {
         uint64_t count = 0;
         ssize_t taken = read(engine->wake_fd, &count, sizeof count);
         (void)taken; // only resets the eventfd; is_stop_requested carries the request
-        *stop_at_ms = now_ms + STOP_MAX_MS;
+        *stop = (struct stop){.began_ms = now_ms, .end_ms = UINT64_MAX};
         service_stop(engine->service, now_ms);
     }
-    if (is_drained(engine) && now_ms + LEAVE_MS < *stop_at_ms) {
-        *stop_at_ms = now_ms + LEAVE_MS;
+    uint64_t disks_ms = paxos_stall_ms(replica_core(engine->replica)) -
+                        replica_settings_of(engine->replica)->core.stall_ms;
+    bool is_over = now_ms + LEAVE_MS >= stop->began_ms + STOP_MAX_MS + disks_ms;
+    if (stop->end_ms == UINT64_MAX && (is_over || is_drained(engine))) {
+        stop->end_ms = now_ms + LEAVE_MS;
     }
-    return advance_end(engine, stop_at_ms);
+    return advance_end(engine, &stop->end_ms);
 }
 
 static void fill_poll_set(struct engine *engine)
@@ -493,7 +503,7 @@ static void fill_poll_set(struct engine *engine)
 
 int engine_run(struct engine *engine)
 {
-    uint64_t stop_at_ms = 0;
+    struct stop stop = {0};
     fill_poll_set(engine);
     service_on_tick(engine->service, clock_now_ms());
     while (engine->exit_code == ENGINE_EXIT_OK) {
@@ -501,7 +511,7 @@ int engine_run(struct engine *engine)
         if (replica_halt(engine->replica) != PAXOS_HALT_NONE) {
             halt(engine);
         } else if ((is_stopping || wants_restart(engine)) &&
-                   advance_stop(engine, &stop_at_ms)) {
+                   advance_stop(engine, &stop)) {
             routers_leave(engine);
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {

@@ -80,6 +80,9 @@ void acceptor_receive_prepare(struct paxos_core *core,
         return; // a new stream would send the same entries again (A8)
     }
     if (ballot_less(core->promised, ballot)) {
+        if (election_expects_larger(core, ballot)) {
+            return; // this promise would keep the disk from the one that counts (P1)
+        }
         if (has_config) {
             members_adopt(core, config);
         }

@@ -314,7 +314,7 @@ judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request
         if (may_change(core)) {
             carry_out(core, change.kind, seat);
         }
-    } else if (core->now_ms < core->proposer.settled_ms + core->settings.stall_ms / 2) {
+    } else if (core->now_ms < core->proposer.settled_ms + paxos_stall_ms(core) / 2) {
         change.verdict = PAXOS_VERDICT_NONE; // members still catch up with the ballot
     } else {
         core->peers[from].refused = change;

@@ -153,9 +153,7 @@ static void receive_persisted(struct paxos_core *core, const struct paxos_event 
         core->durable_token = event->token;
     }
     core->disk.block = event->block > core->disk.block ? event->block : core->disk.block;
-    core->disk.in_flight_us = 0;
-    struct disk *disk = &core->disk;
-    disk->samples_us[disk->sample_count++ % SYNC_SAMPLES] = event->sync_us;
+    disks_note_finished(core, event->sync_us);
     while (core->unsynced_count > 0 &&
            core->unsynced[core->unsynced_first].token <= core->durable_token) {
         const struct unsynced *record = &core->unsynced[core->unsynced_first];
@@ -467,7 +465,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
         }
         break;
     case PAXOS_EVENT_DISK_SLOW:
-        core->disk.in_flight_us = event->sync_us;
+        disks_note_running(core, event->sync_us);
         break;
     case PAXOS_EVENT_DISK_ROOM:
         core->disk.is_full = event->has_room == 0;

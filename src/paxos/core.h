@@ -10,6 +10,7 @@
 
 #include "base/check.h"
 #include "base/marks.h"
+#include "paxos/disks.h"
 #include "paxos/state.h"
 
 /* ---- quorum.c ---- */
@@ -259,8 +260,23 @@ void election_peer_lost(struct paxos_core *core, uint32_t seat);
 void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot);
 /* False for nodes that must not or should not lead (E5). */
 bool election_is_eligible(const struct paxos_core *core);
-/* The median duration of this node's recent syncs. */
-uint64_t disk_median_us(const struct disk *disk);
+/* True if a candidate with a larger ballot is heard, whose Prepare waits for a slow disk (P1). */
+bool election_expects_larger(const struct paxos_core *core, struct paxos_ballot ballot);
+
+/* ---- disks.c; disks.h has the rest ---- */
+/* The sync in flight has taken this long so far; a sync has finished. */
+void disks_note_running(struct paxos_core *core, uint64_t sync_us);
+void disks_note_finished(struct paxos_core *core, uint64_t sync_us);
+/* The longest of the median, the latest sync and the sync in flight. */
+uint32_t disks_present_us(const struct disk *disk);
+/* A member has reported that value, or UINT32_MAX. */
+void disks_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us);
+/* True if the member's syncs have lately taken long enough for a needless one to matter. */
+bool disks_is_slow(const struct paxos_core *core, uint32_t seat);
+/* True if the sync in flight is stuck, or takes far longer than those of a quorum (E5). */
+bool disks_is_late(const struct paxos_core *core);
+/* True if this leader's disk is stuck, or far slower than the successor's and the others' (E6). */
+bool disks_is_outrun(const struct paxos_core *core, uint32_t heir);
 
 /* ---- acceptor.c ---- */
 void acceptor_receive_prepare(struct paxos_core *core,
@@ -326,7 +342,7 @@ void leader_probe(struct paxos_core *core, uint32_t seat);
 bool leader_can_propose(const struct paxos_core *core, uint32_t payload_bytes);
 /* Hands over to any voter that can lead, if there is one (E8). */
 void leader_step_aside(struct paxos_core *core);
-/* True if slots have waited for the stall time without any decision. */
+/* True if slots have waited for settings.stall_ms without any decision, even on slow disks. */
 bool leader_is_stalled(const struct paxos_core *core);
 
 /* ---- log_time.c ---- */

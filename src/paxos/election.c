@@ -1,7 +1,5 @@
 #include "paxos/core.h"
 
-#include <string.h>
-
 /*
  * Ballot leader election (E0-E9): heartbeat rounds and the evaluation of their replies. It decides
  * which node tries to lead. Safety never depends on it.
@@ -18,7 +16,7 @@ bool election_is_eligible(const struct paxos_core *core)
     return core->role >= PAXOS_FOLLOWER && !election->is_resigning &&
            !members_abstains(core) && !core->is_behind && core->pull.slot == 0 &&
            contacts_has_vote(core) && core->now_ms >= election->cool_until_ms &&
-           core->disk.in_flight_us < DISK_STUCK_US;
+           !disks_is_late(core);
 }
 
 /* Follows the largest ballot that a node claims as its own (E1). */
@@ -60,12 +58,19 @@ static void return_to_promised(struct paxos_core *core)
     }
 }
 
+/* Phase 1 waits for this node's disk, too, unless other nodes would be much faster (E10). */
+static bool is_phase_one_stalled(const struct paxos_core *core)
+{
+    uint64_t waited_ms = core->now_ms - core->proposer.progress_ms;
+    return waited_ms >= paxos_stall_ms(core) &&
+           (disks_is_late(core) ||
+            waited_ms >= paxos_member_stall_ms(core, core->settings.seat));
+}
+
 /* A leader or preparing node is happy while a quorum supports its ballot (E2). */
 static bool is_candidate_happy(const struct paxos_core *core)
 {
-    const struct proposer *proposer = &core->proposer;
-    if (core->role == PAXOS_PREPARING &&
-        core->now_ms - proposer->progress_ms >= core->settings.stall_ms) {
+    if (core->role == PAXOS_PREPARING && is_phase_one_stalled(core)) {
         return false;
     }
     uint32_t support = 1u << core->settings.seat;
@@ -291,11 +296,11 @@ void election_receive_heartbeat(struct paxos_core *core,
     reply->abstains = members_abstains(core);
     reply->gated = core->role < PAXOS_FOLLOWER || reply->abstains;
     reply->happy = election->is_happy && !reply->gated;
-    reply->disk_us = (uint32_t)disk_median_us(&core->disk);
+    reply->disk_us = disks_present_us(&core->disk);
     // This node is unfit to succeed a leader (E6).
     if (election->is_resigning || core->is_behind || core->pull.slot != 0 ||
-        core->now_ms < election->cool_until_ms ||
-        core->disk.in_flight_us >= DISK_STUCK_US || core->disk.is_full) {
+        core->now_ms < election->cool_until_ms || disks_is_late(core) ||
+        core->disk.is_full) {
         reply->disk_us = UINT32_MAX;
     }
 }
@@ -324,6 +329,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     gate_note(core, message->from, shown);
     compare_decided(core, message);
     links_note_reply(core, message->from, reply->round);
+    disks_note_report(core, message->from, reply->disk_us);
     election->heard_now |= 1u << message->from;
     election->heard_now |= (uint32_t)!reply->gated << (HEARD_VOTERS + message->from);
     if (reply->round != election->round) {
@@ -366,11 +372,15 @@ void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot)
     }
 }
 
-uint64_t disk_median_us(const struct disk *disk)
+bool election_expects_larger(const struct paxos_core *core, struct paxos_ballot ballot)
 {
-    // Missing samples are 0, so they count as fast syncs.
-    uint64_t sorted[SYNC_SAMPLES];
-    memcpy(sorted, disk->samples_us, sizeof sorted);
-    uint64_t median = quorum_slot(sorted, SYNC_SAMPLES, SYNC_SAMPLES / 2 + 1);
-    return median < UINT32_MAX ? median : UINT32_MAX - 1;
+    struct paxos_ballot followed = core->election.leader;
+    uint32_t seat = core_seat_of(core, followed);
+    if (seat == NO_SEAT || !ballot_less(ballot, followed)) {
+        return false;
+    }
+    const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
+    return core->election.is_happy && mask_has(election_heard(core), seat) &&
+           reply->happy && ballot_equal(reply->my_ballot, followed) &&
+           ballot_less(reply->promised, followed) && disks_is_slow(core, seat);
 }

@@ -406,8 +406,11 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     }
     bool is_behind = !peer->has_acked || peer->acked < peer->sent;
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
+    // A slow disk delays the ack, and would delay the new promise as well (E10).
+    uint64_t disk_ms = paxos_member_stall_ms(core, seat) - core->settings.stall_ms;
     if (is_behind &&
-        links_is_overdue(core, seat, peer->progress_ms + RESENDS_MAX * resend_ms)) {
+        links_is_overdue(core, seat,
+                         peer->progress_ms + RESENDS_MAX * resend_ms + disk_ms)) {
         restart_stream(core, seat);
     } else if (is_behind && is_due) {
         leader_probe(core, seat);
@@ -442,28 +445,20 @@ static void start_handover(struct paxos_core *core, uint32_t target)
 {
     struct proposer *proposer = &core->proposer;
     proposer->handover_target = target;
-    proposer->handover_until_ms = core->now_ms + core->settings.stall_ms;
+    proposer->handover_began_ms = core->now_ms;
     proposer->handover_sent_ms = 0;
     core_trace(core, PAXOS_TRACE_HANDOVER, target, proposer->ballot, core->log.length);
 }
 
-/* True if this node's disk is slow, both absolutely and relative to the successor's (E6). */
-static bool is_disk_slow(const struct paxos_core *core, uint32_t heir)
+static bool has_waited(const struct paxos_core *core, uint64_t wait_ms)
 {
-    uint64_t limit_us = 10 * (uint64_t)core->peers[heir].reply.disk_us;
-    limit_us = limit_us > DISK_SLOW_FLOOR_US ? limit_us : DISK_SLOW_FLOOR_US;
-    const struct disk *disk = &core->disk;
-    uint32_t slow = 0;
-    for (uint32_t i = 0; i < SLOW_SYNCS && i < disk->sample_count; i++) {
-        slow += disk->samples_us[(disk->sample_count - 1 - i) % SYNC_SAMPLES] > limit_us;
-    }
-    return slow == SLOW_SYNCS || disk->in_flight_us >= DISK_STUCK_US;
+    return core->log.length > core->log.decided &&
+           core->now_ms >= core->proposer.commit_progress_ms + wait_ms;
 }
 
 bool leader_is_stalled(const struct paxos_core *core)
 {
-    return core->log.length > core->log.decided &&
-           core->now_ms >= core->proposer.commit_progress_ms + core->settings.stall_ms;
+    return has_waited(core, core->settings.stall_ms);
 }
 
 static void maybe_resign(struct paxos_core *core)
@@ -475,14 +470,15 @@ static void maybe_resign(struct paxos_core *core)
     }
     bool is_pausing = core->now_ms < core->election.handover_again_ms;
     // A leader with a full disk refuses writes for which the others have free space.
-    bool is_burdened = (core->disk.is_full || is_disk_slow(core, heir)) && !is_pausing;
-    if (leader_is_stalled(core) || is_burdened || core->election.is_resigning) {
+    bool is_burdened = (core->disk.is_full || disks_is_outrun(core, heir)) && !is_pausing;
+    if (has_waited(core, paxos_stall_ms(core)) || is_burdened ||
+        core->election.is_resigning) {
         core->election.cool_until_ms = core->now_ms + COOL_DOWN_MS;
         start_handover(core, heir);
     }
 }
 
-/* Asks the successor to take over once it has the whole log; times out after stall_ms (E8). */
+/* Asks the successor to take over once it has the whole log, for up to the stall time (E8). */
 static void continue_handover(struct paxos_core *core)
 {
     struct proposer *proposer = &core->proposer;
@@ -490,7 +486,8 @@ static void continue_handover(struct paxos_core *core)
     if (target == NO_SEAT) {
         return;
     }
-    if (core->now_ms >= proposer->handover_until_ms) {
+    if (core->now_ms >=
+        proposer->handover_began_ms + paxos_member_stall_ms(core, target)) {
         pause_handovers(core);
         proposer->handover_target = NO_SEAT;
         return;

@@ -286,7 +286,8 @@ static uint64_t wish_patience_ms(const struct paxos_core *core)
     }
     uint64_t wait_ms = core->settings.resend_ms + PATIENCE_TRIPS * disk_us / 1000 +
                        links_patience_ms(links_longest_ms(core, voters));
-    return wait_ms < core->settings.stall_ms / 2 ? wait_ms : core->settings.stall_ms / 2;
+    uint64_t most_ms = paxos_stall_ms(core) / 2;
+    return wait_ms < most_ms ? wait_ms : most_ms;
 }
 
 /*

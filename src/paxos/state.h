@@ -18,30 +18,27 @@ enum {
     UNSYNCED_MAX = 64,   // records not yet durable; further ones share the last element
     TAKEOVER_ROUNDS = 2, // E4: unhappy rounds before taking over
     PROMISE_GRACE_ROUNDS = 2, // P1: rounds for which a promise keeps a node happy
-    FAST_ROUNDS = 4,     // short rounds after startup or loss of the leader's connection
-    FAST_DIVISOR = 5,    // shortens those rounds
-    IDLE_ROUNDS = 8,     // heartbeat-only rounds before rounds get longer
-    CHUNKS_PER_STEP = 4, // messages with entries per peer and step
-    RESEND_DIVISOR = 2,  // resend timers are checked twice per resend_ms
-    RESENDS_MAX = 10,    // without an ack; then a new stream starts
-    SYNC_SAMPLES = 5,    // recent sync durations that are kept
-    SLOW_SYNCS = 3,      // E6: this many in a row make a disk slow
-    DISK_SLOW_FLOOR_US = 50 * 1000, // E6: a faster sync is never slow
-    DISK_STUCK_US = 1000 * 1000,    // E5, E6: a sync that takes longer is stuck
-    HELLO_OPEN_MS = 1000,           // between Hellos after the startup check (G4)
-    TWIN_ALIVE_MS = 3000,           // a process heard within this time is alive (G4)
-    COOL_DOWN_MS = 1000,            // E5: after resigning
-    HANDOVER_PAUSE_MS = 1000,       // E8: after a failed handover; doubles each time
-    HANDOVER_PAUSE_MAX_MS = 3000,   // E8: another node may be fit to lead by then
-    PATIENCE_TRIPS = 4,             // E9: round trips that a round waits for a reply
-    PATIENCE_MAX_MS = 2000,         // E9: ... at most
-    MISSED_DIVISOR = 3,             // E9: shrinks that wait after each timeout
-    FAR_MS = 20,                    // A8: from this round trip on, fetches are pipelined
-    FETCH_PIECES = 8,               // A8: ... up to this many messages
-    HEARD_VOTERS = 8,               // heard_now has a second mask from this bit on
-    ASK_AGAIN_MS = 50,              // minimum interval between requests for Prepare
-    ANSWER_FRESH_MS = 1000,         // a node that replied within this time is reachable
-    MEMBER_SILENT_MS = 3000,        // a member silent for this long may be replaced
+    FAST_ROUNDS = 4,      // short rounds after startup or loss of the leader's connection
+    FAST_DIVISOR = 5,     // shortens those rounds
+    IDLE_ROUNDS = 8,      // heartbeat-only rounds before rounds get longer
+    CHUNKS_PER_STEP = 4,  // messages with entries per peer and step
+    RESEND_DIVISOR = 2,   // resend timers are checked twice per resend_ms
+    RESENDS_MAX = 10,     // without an ack; then a new stream starts
+    SYNC_SAMPLES = 5,     // recent sync durations that are kept
+    HELLO_OPEN_MS = 1000, // between Hellos after the startup check (G4)
+    TWIN_ALIVE_MS = 3000, // a process heard within this time is alive (G4)
+    COOL_DOWN_MS = 1000,  // E5: after resigning
+    HANDOVER_PAUSE_MS = 1000,     // E8: after a failed handover; doubles each time
+    HANDOVER_PAUSE_MAX_MS = 3000, // E8: another node may be fit to lead by then
+    PATIENCE_TRIPS = 4,           // E9: round trips that a round waits for a reply
+    PATIENCE_MAX_MS = 2000,       // E9: ... at most
+    MISSED_DIVISOR = 3,           // E9: shrinks that wait after each timeout
+    FAR_MS = 20,                  // A8: from this round trip on, fetches are pipelined
+    FETCH_PIECES = 8,             // A8: ... up to this many messages
+    HEARD_VOTERS = 8,             // heard_now has a second mask from this bit on
+    ASK_AGAIN_MS = 50,            // minimum interval between requests for Prepare
+    ANSWER_FRESH_MS = 1000,       // a node that replied within this time is reachable
+    MEMBER_SILENT_MS = 3000,      // a member silent for this long may be replaced
 };
 
 #define SLOT_MAX (UINT64_MAX / 4) // larger slots are refused, so that sums cannot wrap
@@ -109,6 +106,12 @@ struct peer_link {             // links.c
     uint64_t drained_ms;       // send time of the last marker that came back
 };
 
+struct sync_peak {    // the longest sync that a member has reported (E10)
+    uint64_t period;  // of time: disks.c has its length
+    uint32_t now_us;  // in that period
+    uint32_t last_us; // in the one before
+};
+
 struct applicant { // a directory that asks the leader for a member index (Z6)
     struct paxos_id incarnation;
     uint64_t name;
@@ -122,6 +125,7 @@ struct applicant { // a directory that asks the leader for a member index (Z6)
 /* This node's state for one peer. */
 struct peer {
     struct peer_link link;
+    struct sync_peak sync_peak; // at this node's own index, too
     // identity and startup check
     struct paxos_watermark seen;
     struct paxos_id appointee; // G2: appointed here by a Config that is only heard of
@@ -241,7 +245,7 @@ struct proposer {
     uint32_t departed;        // mask: the member that this ballot has removed
     bool has_proposed_switch; // (Z11)
     uint32_t handover_target; // NO_SEAT: none
-    uint64_t handover_until_ms;
+    uint64_t handover_began_ms;
     uint64_t handover_sent_ms;
 };
 
@@ -315,9 +319,15 @@ struct election {
     uint64_t lag_since_ms; // the end of the first of them
 };
 
+struct sync_sample {
+    uint64_t sync_us;
+    cs_slot durable_before; // of the log, before the syncs became about this slow
+};
+
 struct disk {
-    uint64_t samples_us[SYNC_SAMPLES];
-    uint32_t sample_count;
+    struct sync_sample samples[SYNC_SAMPLES];
+    uint64_t sample_count;
+    uint64_t finished_ms; // of the latest
     uint64_t in_flight_us;
     uint64_t block;
     bool is_full; // growing writes are refused (507)

@@ -1,4 +1,5 @@
 /* liveness.c - whether a quorum is heard, how old the state is, and which voters are stuck. */
+#include "paxos/disks.h"
 #include "replica/internal.h"
 
 enum { STUCK_STALLS = 3 }; // stall times for which a log that lacks slots has not grown
@@ -55,7 +56,9 @@ void liveness_tick(struct replica *replica)
         if (durable != log->durable || durable >= replica->view.decided ||
             (replica->view.voter_mask >> seat & 1u) == 0) {
             *log = (struct voter_log){.durable = durable, .grown_ms = replica->now_ms};
-        } else if (replica->now_ms >= log->grown_ms + stuck_ms) {
+        } else if (replica->now_ms >= log->grown_ms + stuck_ms &&
+                   replica->now_ms >=
+                       log->grown_ms + paxos_member_stall_ms(replica->core, seat)) {
             replica->liveness.stuck_mask |= 1u << seat;
         }
     }

@@ -1,4 +1,5 @@
 #include "service/health.h"
+#include "paxos/disks.h"
 #include "paxos/member.h"
 #include "service/errors.h"
 #include "service/seats.h"
@@ -23,7 +24,7 @@ bool health_is_stalled(const struct replica *replica)
     return replica_view(replica)->length > replica_view(replica)->decided &&
            replica_storage_of(replica).space_error == NULL &&
            replica_now_ms(replica) >= replica_liveness_of(replica)->progress_ms +
-                                          replica_settings_of(replica)->core.stall_ms;
+                                          paxos_stall_ms(replica_core(replica));
 }
 
 /* A second node gets its vote only together with a third (Z6), so it does not wait for it. */

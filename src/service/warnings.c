@@ -1,6 +1,7 @@
 /* warnings.c - the warnings of /-/status. */
 #include "base/check.h"
 #include "base/plural.h"
+#include "paxos/disks.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/errors.h"
@@ -55,6 +56,20 @@ static bool add_stuck(const struct replica *replica, struct error *out)
               "is stalled or full, the leader is unreachable, or a snapshot is being "
               "transferred");
     return true;
+}
+
+static bool add_slow_disk(const struct replica *replica, struct error *out)
+{
+    uint64_t sync_ms = paxos_slow_sync_ms(replica_core(replica));
+    if (sync_ms > 0) {
+        error_add(
+            out,
+            "the disk of %s is slow: a sync takes %llu ms, which can delay writes and "
+            "elections. Check what else uses that disk, or move the data "
+            "directory to a faster one",
+            replica_own_name(replica), (unsigned long long)sync_ms);
+    }
+    return sync_ms > 0;
 }
 
 static bool add_slow_link(const struct replica *replica, struct error *out)
@@ -118,8 +133,8 @@ static void warn(struct list *list, const char *text)
 static void warn_of_cluster(const struct replica *replica, struct list *list)
 {
     static bool (*const ADD[])(const struct replica *, struct error *) = {
-        add_unreachable, add_learners,      add_stuck,  health_add_delay,
-        add_slow_link,   errors_add_repair, advice_add,
+        add_unreachable, add_learners,  add_stuck,         health_add_delay,
+        add_slow_disk,   add_slow_link, errors_add_repair, advice_add,
     };
     for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
         warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);

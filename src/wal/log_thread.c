@@ -10,6 +10,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "fs/syncs.h"
 
 #include <stdio.h>
 #include <zmq.h>
@@ -57,14 +58,30 @@ static void report_end_of_slow(const struct log_thread *log, uint64_t sync_us)
 
 static void begin_sync(struct log_thread *log)
 {
+    log->longest_sync_us = 0;
     atomic_store(log->sync_started_us, clock_now_us());
 }
 
+/* One operation may need several syncs. Each is timed alone: a slow disk is not stuck (E10). */
+static void split_sync(void *context)
+{
+    struct log_thread *log = context;
+    uint64_t started_us = atomic_load(log->sync_started_us);
+    if (started_us != 0) {
+        uint64_t now_us = clock_now_us();
+        atomic_store(log->sync_started_us, now_us);
+        if (now_us - started_us > log->longest_sync_us) {
+            log->longest_sync_us = now_us - started_us;
+        }
+    }
+}
+
+/* Returns the duration of the operation's longest sync. */
 static uint64_t end_sync(struct log_thread *log)
 {
-    uint64_t started_us = atomic_load(log->sync_started_us);
+    split_sync(log);
     atomic_store(log->sync_started_us, 0);
-    return clock_now_us() - started_us;
+    return log->longest_sync_us;
 }
 
 static void plan_after_commit(struct log_thread *log)
@@ -407,6 +424,7 @@ void *log_thread_run(void *context)
     log->engine_member = poll_set_add_socket(&log->input, log->engine);
     log->helper_member = poll_set_add_socket(&log->input, log->helper);
     wal_use_helper(log->wal);
+    syncs_observe(split_sync, log);
     log->renew_at_ms = clock_now_ms() + WAL_RENEW_AFTER_MS;
     log->check_at_ms = clock_now_ms() + WAL_FILES_CHECK_MS;
     log_space_report(log);

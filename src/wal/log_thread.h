@@ -32,6 +32,7 @@ struct log_thread {
     struct wal_settings settings;
     uint32_t interval_ms;              // of durability interval
     _Atomic uint64_t *sync_started_us; // the engine reads it; 0: no sync is in flight
+    uint64_t longest_sync_us;          // of the running operation
 
     struct wal_limit limit;
     struct log_removal removal;

@@ -157,6 +157,11 @@ static void judge_prepare(struct monitor *monitor, const struct paxos_message *m
         monitor->fetch_last > monitor->view.decided) {
         return; // a repeated promise may wait for the fetched entries (A8)
     }
+    if (ballot_order(message->ballot, monitor->view.leader) < 0 &&
+        ballot_order(message->ballot, before) > 0 && ballot_equal(after, before) &&
+        !sends(monitor, PAXOS_PROMISE, message->from, message->ballot)) {
+        return; // it may wait for the Prepare of the larger ballot that it follows
+    }
     EXPECT(monitor, RULE_P1,
            ballot_equal(after, message->ballot) &&
                sends(monitor, PAXOS_PROMISE, message->from, message->ballot) &&

@@ -476,6 +476,7 @@ static void handover_that_nobody_takes_ends_by_itself(void **state)
     struct paxos_event slow = {.type = PAXOS_EVENT_DISK_SLOW, .sync_us = 1000 * 1000};
     paxos_rig_step(&rig, &slow);
     struct answer answers[] = {{0}, unhappy(1), unhappy(2)};
+    answers[1].reply.durable = paxos_rig_propose(&rig); // its disk is faster
     assert_true(hands_over(&rig, answers, 200));
     assert_false(rig.view.can_propose);
     paxos_rig_persisted(&rig); // the disk is well again

@@ -1,0 +1,249 @@
+/* Slow disks: how long a node waits (E10), and when a leader's disk is slow alone (E6). */
+#include "paxos/disks.h"
+
+#include "unit/support/paxos_rig.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+#include <stdint.h>
+
+#include <cmocka.h>
+
+enum { MS = 1000, FAST_US = 200, STALL_MS = 1000 };
+
+struct cluster { // seat 0 is the core under test
+    struct paxos_rig rig;
+    struct paxos_heartbeat_reply replies[3]; // to each heartbeat
+    bool has_handed_over;
+};
+
+static void answer(struct cluster *cluster, uint64_t round)
+{
+    for (uint32_t seat = 1; seat < 3; seat++) {
+        struct paxos_message message =
+            paxos_rig_message(PAXOS_HEARTBEAT_REPLY, seat, &cluster->rig);
+        message.heartbeat_reply = cluster->replies[seat];
+        message.heartbeat_reply.round = round;
+        paxos_rig_receive(&cluster->rig, &message);
+        cluster->has_handed_over |=
+            paxos_rig_has_traced(&cluster->rig, PAXOS_TRACE_HANDOVER);
+    }
+}
+
+static void pass(struct cluster *cluster, uint32_t ms)
+{
+    struct paxos_rig *rig = &cluster->rig;
+    for (uint32_t i = 0; i < ms; i++) {
+        rig->now_ms++;
+        paxos_rig_step(rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK});
+        cluster->has_handed_over |= paxos_rig_has_traced(rig, PAXOS_TRACE_HANDOVER);
+        const struct paxos_message *asked = paxos_rig_sent_now(rig, PAXOS_HEARTBEAT, 1);
+        if (asked != NULL && paxos_is_urgent(asked)) {
+            answer(cluster, asked->heartbeat.round);
+        }
+    }
+}
+
+static void report(struct cluster *cluster, uint32_t first_us, uint32_t second_us)
+{
+    cluster->replies[1].disk_us = first_us;
+    cluster->replies[2].disk_us = second_us;
+    pass(cluster, 120);
+}
+
+static void run_sync(struct cluster *cluster, uint64_t sync_ms)
+{
+    struct paxos_event event = {.type = PAXOS_EVENT_DISK_SLOW, .sync_us = sync_ms * MS};
+    paxos_rig_step(&cluster->rig, &event);
+}
+
+static void finish_sync(struct cluster *cluster, uint64_t sync_ms)
+{
+    struct paxos_event event = {.type = PAXOS_EVENT_PERSISTED,
+                                .token = cluster->rig.view.last_token,
+                                .sync_us = sync_ms * MS};
+    paxos_rig_step(&cluster->rig, &event);
+}
+
+/* Seat 1 has the log on disk up to this slot. */
+static void acknowledge(struct cluster *cluster, cs_slot slot)
+{
+    struct paxos_message message = paxos_rig_accepted_from(&cluster->rig, 1, slot);
+    paxos_rig_receive(&cluster->rig, &message);
+    cluster->replies[1].durable = slot;
+}
+
+static int set_up(void **state)
+{
+    static struct cluster cluster;
+    cluster = (struct cluster){0};
+    paxos_rig_make_leader(&cluster.rig);
+    acknowledge(&cluster, 0);
+    report(&cluster, FAST_US, FAST_US);
+    *state = &cluster;
+    return 0;
+}
+
+static int tear_down(void **state)
+{
+    paxos_rig_fini(&((struct cluster *)*state)->rig);
+    return 0;
+}
+
+static void the_stall_time_follows_the_quorum_and_not_one_disk(void **state)
+{
+    struct cluster *cluster = *state;
+    report(cluster, FAST_US, 2000 * MS);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), STALL_MS);
+    assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 2), 16000);
+    report(cluster, 500 * MS, 2000 * MS);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), 4000);
+}
+
+static void the_stall_time_returns_to_normal_within_ten_seconds(void **state)
+{
+    struct cluster *cluster = *state;
+    report(cluster, 2000 * MS, 2000 * MS);
+    report(cluster, FAST_US, FAST_US);
+    pass(cluster, 4500);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), 16000);
+    pass(cluster, 5500);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), STALL_MS);
+}
+
+static void stuck_disks_extend_no_wait(void **state)
+{
+    struct cluster *cluster = *state;
+    run_sync(cluster, 2900);
+    report(cluster, 2900 * MS, 2900 * MS);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), 8 * 2900);
+    run_sync(cluster, 3000);
+    report(cluster, UINT32_MAX, UINT32_MAX);
+    assert_int_equal(paxos_stall_ms(cluster->rig.core), STALL_MS);
+    assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 0), STALL_MS);
+    assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 1), STALL_MS);
+}
+
+static void a_leader_stays_when_all_disks_become_slow_at_once(void **state)
+{
+    struct cluster *cluster = *state;
+    cs_slot slot = paxos_rig_propose(&cluster->rig);
+    for (uint32_t ms = 120; ms < 2000; ms += 120) {
+        run_sync(cluster, ms);
+        report(cluster, ms * MS, ms * MS);
+    }
+    acknowledge(cluster, slot);
+    pass(cluster, 200);
+    assert_false(cluster->has_handed_over);
+    assert_int_equal(cluster->rig.view.durable, 0);
+}
+
+static void an_idle_successor_is_not_taken_for_a_fast_one(void **state)
+{
+    struct cluster *cluster = *state;
+    for (int i = 0; i < 3; i++) {
+        run_sync(cluster, 2000);
+        pass(cluster, 120);
+        finish_sync(cluster, 2000);
+    }
+    pass(cluster, 120);
+    assert_false(cluster->has_handed_over);
+    acknowledge(cluster, paxos_rig_propose(&cluster->rig));
+    pass(cluster, 120);
+    assert_true(cluster->has_handed_over);
+}
+
+static void a_leader_that_is_outrun_for_a_second_hands_over(void **state)
+{
+    struct cluster *cluster = *state;
+    acknowledge(cluster, paxos_rig_propose(&cluster->rig));
+    run_sync(cluster, 900);
+    pass(cluster, 120);
+    assert_false(cluster->has_handed_over);
+    run_sync(cluster, 1000);
+    pass(cluster, 120);
+    assert_true(cluster->has_handed_over);
+}
+
+static void a_leader_stays_if_the_others_were_as_slow_a_moment_ago(void **state)
+{
+    struct cluster *cluster = *state;
+    report(cluster, 1500 * MS, 1500 * MS);
+    report(cluster, FAST_US, FAST_US);
+    for (int i = 0; i < 3; i++) {
+        acknowledge(cluster, paxos_rig_propose(&cluster->rig));
+        run_sync(cluster, 2000);
+        pass(cluster, 120);
+        finish_sync(cluster, 2000);
+    }
+    pass(cluster, 120);
+    assert_false(cluster->has_handed_over);
+}
+
+static void a_stuck_leader_hands_over_even_to_a_slow_idle_node(void **state)
+{
+    struct cluster *cluster = *state;
+    report(cluster, 2000 * MS, 2000 * MS);
+    run_sync(cluster, 3000);
+    pass(cluster, 120);
+    assert_true(cluster->has_handed_over);
+}
+
+static void a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle(void **state)
+{
+    struct cluster *cluster = *state;
+    finish_sync(cluster, 150);
+    finish_sync(cluster, 150);
+    assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 0);
+    finish_sync(cluster, 150);
+    assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 150);
+    for (int i = 0; i < 3; i++) {
+        finish_sync(cluster, 1);
+    }
+    assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 0);
+    finish_sync(cluster, 700);
+    assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 700);
+    pass(cluster, 15000);
+    assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 0);
+}
+
+static void a_prepare_is_ignored_while_a_larger_one_waits_for_its_disk(void **state)
+{
+    (void)state;
+    struct cluster cluster = {0};
+    struct paxos_rig *rig = &cluster.rig;
+    paxos_rig_make(rig);
+    for (uint32_t seat = 1; seat < 3; seat++) {
+        cluster.replies[seat].my_ballot = paxos_rig_ballot(1, seat);
+        cluster.replies[seat].happy = 1;
+    }
+    report(&cluster, 600 * MS, 600 * MS);
+    struct paxos_message prepare = paxos_rig_prepare(rig, paxos_rig_ballot(1, 1));
+    paxos_rig_receive(rig, &prepare);
+    assert_null(paxos_rig_sent_after_sync(rig, PAXOS_PROMISE, 1));
+    cluster.replies[2].happy = 0; // that candidate has given up
+    pass(&cluster, 60);
+    paxos_rig_receive(rig, &prepare);
+    assert_non_null(paxos_rig_sent_after_sync(rig, PAXOS_PROMISE, 1));
+    paxos_rig_fini(rig);
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(the_stall_time_follows_the_quorum_and_not_one_disk),
+        TEST(the_stall_time_returns_to_normal_within_ten_seconds),
+        TEST(stuck_disks_extend_no_wait),
+        TEST(a_leader_stays_when_all_disks_become_slow_at_once),
+        TEST(an_idle_successor_is_not_taken_for_a_fast_one),
+        TEST(a_leader_that_is_outrun_for_a_second_hands_over),
+        TEST(a_leader_stays_if_the_others_were_as_slow_a_moment_ago),
+        TEST(a_stuck_leader_hands_over_even_to_a_slow_idle_node),
+        TEST(a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle),
+        cmocka_unit_test(a_prepare_is_ignored_while_a_larger_one_waits_for_its_disk),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
