@@ -81,10 +81,8 @@ enum {
     // A larger frame closes the connection. A message between LIMIT_CLIENT_MESSAGE_BYTES and this
     // size gets an error response.
     LIMIT_CLIENT_FRAME_BYTES = LIMIT_CLIENT_MESSAGE_BYTES + 4096,
-    // The number of small messages in one libzmq read (8 KiB). With a lower limit libzmq pauses and
-    // resumes the connection within each read: 64 slowed small reads by a third to a half, and 1000
-    // was no faster than 512.
-    LIMIT_CLIENT_INBOX_MESSAGES = 512,
+    // Messages that have arrived, or begun to, and that the engine has not read (handshake/inbox.h).
+    LIMIT_CLIENT_INBOX_BYTES = 32 * 1024 * 1024,
     LIMIT_CLIENT_CONNECTIONS = 4096, // fewer if the limit of open files is lower
 
     /* ---- backups ---- */

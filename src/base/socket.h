@@ -27,8 +27,8 @@ static inline void socket_limit_frames(void *socket, int64_t bytes)
 }
 
 /*
- * Enables TCP keepalive. ZeroMQ's own heartbeats cannot be used: libzmq 4.3.4 aborts the process if
- * one is due on a connection that broke while its queue was full ("Assertion failed: !_io_error").
+ * Enables TCP keepalive. A node sends no ZeroMQ heartbeats: libzmq 4.3.4 aborts the process if one
+ * is due on a connection that broke while its queue was full ("Assertion failed: !_io_error").
  */
 static inline void socket_keep_alive(void *socket)
 {

@@ -7,6 +7,7 @@
 
 #include "base/check.h"
 #include "config/address.h"
+#include "handshake/inbox.h"
 #include "handshake/opening.h"
 
 #include <arpa/inet.h>
@@ -23,8 +24,8 @@
 #include <bsd/sys/queue.h>
 
 enum {
-    DESCRIPTORS_MAX = 1 << 18, // a connection with a higher descriptor is refused
-    FILES_PER_STRANGER = 32,   // strangers get at most this fraction of the open files
+    DESCRIPTORS_MAX = INBOX_DESCRIPTORS,
+    FILES_PER_STRANGER = 32, // strangers get at most this fraction of the open files
     REVIEW_INTERVAL_MS = 100,
     GREETING_VERSION_BYTES = 11, // a client sends these before it waits for ours
     IPV6_NETWORK_BYTES = 8,
@@ -266,19 +267,11 @@ static void add_stranger(struct guard *guard, int descriptor)
     atomic_store(&by_descriptor[descriptor], stranger);
 }
 
-static struct guard *find_guard(int listener)
+static struct guard *find_guard(const struct address *local)
 {
-    struct sockaddr_storage local = {0};
-    socklen_t bytes = sizeof local;
-    if (LIST_EMPTY(&guards) ||
-        getsockname(listener, (struct sockaddr *)&local, &bytes) != 0 ||
-        (local.ss_family != AF_INET && local.ss_family != AF_INET6)) {
-        return NULL;
-    }
-    struct address address = address_of_socket((struct sockaddr *)&local);
     struct guard *guard = LIST_FIRST(&guards);
-    while (guard != NULL && (guard->address.port != address.port ||
-                             !address_has_same_ip(&guard->address, &address))) {
+    while (guard != NULL && (guard->address.port != local->port ||
+                             !address_has_same_ip(&guard->address, local))) {
         guard = LIST_NEXT(guard, links);
     }
     return guard;
@@ -291,11 +284,20 @@ int guard_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags
 int guard_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags)
 {
     int descriptor = (int)syscall(SYS_accept4, listener, out, bytes, flags);
+    struct sockaddr_storage name = {0};
+    socklen_t name_bytes = sizeof name;
+    if (descriptor < 0 ||
+        getsockname(listener, (struct sockaddr *)&name, &name_bytes) != 0 ||
+        (name.ss_family != AF_INET && name.ss_family != AF_INET6)) {
+        return descriptor;
+    }
+    const struct address local = address_of_socket((struct sockaddr *)&name);
+    descriptor = inbox_accept(&local, descriptor);
     if (descriptor < 0) {
         return descriptor;
     }
     (void)pthread_mutex_lock(&lock);
-    struct guard *guard = find_guard(listener);
+    struct guard *guard = find_guard(&local);
     bool is_refused = guard != NULL && descriptor >= DESCRIPTORS_MAX;
     if (guard != NULL && !is_refused) {
         add_stranger(guard, descriptor);
@@ -336,21 +338,32 @@ static bool may_pass(struct stranger *stranger, struct cs_view bytes)
     return false;
 }
 
-// This bypasses libc, because TSan cannot see how libzmq passes the bytes between threads.
-ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags)
+static bool passes_guard(int descriptor, struct cs_view bytes)
 {
-    ssize_t received = syscall(SYS_recvfrom, descriptor, out, bytes, flags, NULL, NULL);
     if (descriptor < 0 || descriptor >= DESCRIPTORS_MAX ||
-        atomic_load(&by_descriptor[descriptor]) == NULL ||
-        (received < 0 && errno != ECONNRESET)) {
-        return received;
+        atomic_load(&by_descriptor[descriptor]) == NULL) {
+        return true;
     }
     (void)pthread_mutex_lock(&lock);
     struct stranger *stranger = atomic_load(&by_descriptor[descriptor]);
-    bool passes = stranger == NULL ||
-                  may_pass(stranger, view_of(out, received > 0 ? (size_t)received : 0));
+    bool passes = stranger == NULL || may_pass(stranger, bytes);
     (void)pthread_mutex_unlock(&lock);
-    if (!passes || received < 0) {
+    return passes;
+}
+
+// This bypasses libc, because TSan cannot see how libzmq passes the bytes between threads.
+ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags)
+{
+    if (!inbox_allow_read(descriptor, &bytes)) {
+        return -1;
+    }
+    ssize_t received = syscall(SYS_recvfrom, descriptor, out, bytes, flags, NULL, NULL);
+    if (received < 0 && errno != ECONNRESET) {
+        return received;
+    }
+    struct cs_view view = view_of(out, received > 0 ? (size_t)received : 0);
+    if (!passes_guard(descriptor, view) || !inbox_note_read(descriptor, view) ||
+        received < 0) {
         errno = ECONNRESET;
         return -1;
     }

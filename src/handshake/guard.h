@@ -5,7 +5,8 @@
  * libzmq accepts any number of strangers. Each may send frames of ZMQ_MAXMSGSIZE, whose metadata
  * libzmq parses before the ZAP handler has replied. That takes only milliseconds, so no other
  * thread could intervene in time. The guard therefore runs inside libzmq's calls: it defines
- * accept4(), and net/seam.c passes recv() to it. Both behave as usual for all other sockets.
+ * accept4(), and net/seam.c passes recv() to it. Both also serve the inboxes (inbox.h), and behave
+ * as usual for all other sockets.
  *
  * Thread: any. The port's socket must have one I/O thread (ZMQ_AFFINITY), so that no descriptor is
  * reused while the guard closes its connection.
@@ -40,7 +41,10 @@ void guard_review(struct guard *guard, uint64_t now_ms);
 /* Of all guards. */
 uint32_t guard_count_strangers(void);
 
-/* recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake. */
+/*
+ * recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake, and with
+ * EAGAIN while the connection's inbox is full.
+ */
 ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags);
 
 #endif

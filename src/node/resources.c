@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/spare.h"
 #include "config/cgroup.h"
+#include "handshake/inbox.h"
 
 #include <errno.h>
 #include <limits.h>
@@ -144,6 +145,7 @@ resources_open_context(uint64_t sockets, uint32_t io_threads, struct error *out_
         return NULL;
     }
     CHECK(zmq_ctx_set(context, ZMQ_IO_THREADS, (int)io_threads) == 0);
+    inbox_prepare_context(context);
     void *first = zmq_socket(context, ZMQ_PAIR);
     if (first == NULL) {
         (void)error_set(out_error, "cannot start ZeroMQ: %s", zmq_strerror(errno));

@@ -3,6 +3,7 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "handshake/guard.h"
+#include "handshake/inbox.h"
 #include "peers/peer.h"
 #include "wire/peer_message.h"
 
@@ -16,6 +17,8 @@ enum {
         2000, // zmq_unbind() frees the port late, so a bind may fail for a while
     LOG_INTERVAL_MS = 60 * 1000,
     TEXT_BYTES = 128,
+    INBOX_BYTES =
+        INBOX_SHARES * 16 * 1024 * 1024, // a share holds two windows of the leader
     OPTIONAL_BIND_MS = 1000, // between attempts to bind a port that was never bound
     LINE_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key as text
 };
@@ -26,6 +29,7 @@ struct peer_port {
     void *curve;                         // a ROUTER; NULL without a secret
     void *router;                        // the one in use
     struct guard *guard;                 // only with CURVE
+    struct inbox *inbox;                 // only without: CURVE admits only members
     char bound[TEXT_BYTES];              // the endpoint as libzmq names it; "": not bound
     uint8_t public_key[CURVE_KEY_BYTES]; // with CURVE
     char line_id[LINE_ID_LENGTH + 1];    // that key as text
@@ -64,6 +68,7 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
 {
     const struct peer_port_settings *settings = &port->settings;
     port->router = needs_curve ? port->curve : port->plain;
+    inbox_close(&port->inbox);
     if (!needs_curve) {
         guard_close(&port->guard);
         return;
@@ -81,7 +86,12 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
 {
     const char *endpoint = port->settings.endpoint;
     size_t bytes = sizeof port->bound;
-    if (zmq_bind(port->router, endpoint) != 0) {
+    if (!is_curve(port)) {
+        const struct inbox_settings inbox = {.endpoint = endpoint,
+                                             .capacity_bytes = INBOX_BYTES};
+        port->inbox = inbox_open(port->router, &inbox);
+    }
+    if (is_curve(port) ? zmq_bind(port->router, endpoint) != 0 : port->inbox == NULL) {
         bind_error_format("peer", endpoint, zmq_errno(), out_error->text,
                           sizeof out_error->text);
         return false;
@@ -114,17 +124,17 @@ static bool bind_first(struct peer_port *port, struct error *out_error)
 }
 
 /* Returns NULL if out of sockets. */
-static void *open_router(void *zmq_context,
-                         const struct peer_port_settings *settings,
-                         uint32_t overhead_bytes)
+static void *
+open_router(void *zmq_context, const struct peer_port_settings *settings, bool is_plain)
 {
+    uint32_t overhead_bytes = is_plain ? 0 : CURVE_FRAME_BYTES;
     void *router = zmq_socket(zmq_context, ZMQ_ROUTER);
     if (router == NULL) {
         return NULL;
     }
     peer_set_socket_options(router, zmq_context, settings->keys != NULL);
     socket_limit_frames(router, (int64_t)settings->frame_bytes_max + overhead_bytes);
-    socket_set(router, ZMQ_RCVHWM, (int)settings->queue_messages_max);
+    socket_set(router, ZMQ_RCVHWM, is_plain ? 0 : (int)settings->queue_messages_max);
     socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);
     socket_set(router, ZMQ_BACKLOG, LISTEN_BACKLOG);
     socket_set(router, ZMQ_IPV6, strchr(settings->endpoint, '[') != NULL);
@@ -138,9 +148,8 @@ open_routers(struct peer_port *port, void *zmq_context, struct error *out_error)
     const struct peer_port_settings *settings = &port->settings;
     bool needs_curve = settings->keys != NULL;
     bool needs_plain = !needs_curve || settings->is_mixed;
-    port->plain = needs_plain ? open_router(zmq_context, settings, 0) : NULL;
-    port->curve =
-        needs_curve ? open_router(zmq_context, settings, CURVE_FRAME_BYTES) : NULL;
+    port->plain = needs_plain ? open_router(zmq_context, settings, true) : NULL;
+    port->curve = needs_curve ? open_router(zmq_context, settings, false) : NULL;
     if ((needs_plain && port->plain == NULL) || (needs_curve && port->curve == NULL)) {
         return error_set(out_error,
                          "cannot open the socket for the other nodes: %s. Raise the "
@@ -186,6 +195,7 @@ void peer_port_close(struct peer_port **port_slot)
         (void)zmq_close(port->curve);
     }
     guard_close(&port->guard);
+    inbox_close(&port->inbox);
     (void)zmq_msg_close(&port->connection);
     (void)zmq_msg_close(&port->frame);
     free(port);
@@ -197,12 +207,12 @@ void *peer_port_socket(const struct peer_port *port)
 }
 
 /* Discards the remaining parts of a message. Returns true if there were any. */
-static bool skip_rest(void *socket, zmq_msg_t *message)
+static bool skip_rest(struct peer_port *port)
 {
     bool has_rest = false;
-    while (zmq_msg_more(message) != 0) {
+    while (zmq_msg_more(&port->frame) != 0) {
         has_rest = true;
-        if (zmq_msg_recv(message, socket, ZMQ_DONTWAIT) < 0) {
+        if (!inbox_receive(port->inbox, port->router, &port->frame)) {
             break;
         }
     }
@@ -265,10 +275,10 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
         if (zmq_msg_more(&port->connection) == 0) {
             continue;
         }
-        if (zmq_msg_recv(&port->frame, port->router, ZMQ_DONTWAIT) < 0) {
+        if (!inbox_receive(port->inbox, port->router, &port->frame)) {
             return false;
         }
-        if (skip_rest(port->router, &port->frame)) {
+        if (skip_rest(port)) {
             continue;
         }
         *out_frame = view_of(zmq_msg_data(&port->frame), zmq_msg_size(&port->frame));
@@ -276,6 +286,7 @@ bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame)
             return true;
         }
     }
+    inbox_note_empty(port->inbox);
     return false;
 }
 
@@ -378,6 +389,7 @@ static bool follow_keys(struct peer_port *port, bool has_secure_peer)
 bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now_ms)
 {
     port->now_ms = now_ms;
+    inbox_review(port->inbox, now_ms);
     bool has_changed = port->settings.keys != NULL && follow_keys(port, has_secure_peer);
     if (port->bound[0] != '\0' || port->settings.endpoint[0] == '\0' ||
         now_ms < port->bind_at_ms) {

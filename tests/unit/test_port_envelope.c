@@ -60,7 +60,7 @@ static bool is_taken(struct world *world, const struct cs_view *frames, size_t c
     buffer_append(&name, zmq_msg_data(&message), zmq_msg_size(&message));
     assert_true(zmq_msg_recv(&message, world->router, 0) >= 0);
     world->envelope.bytes = 0;
-    bool is_whole = envelope_receive(world->router, &message, &world->envelope);
+    bool is_whole = envelope_receive(NULL, world->router, &message, &world->envelope);
     assert_false(zmq_msg_more(&message));
     assert_int_equal(zmq_msg_size(&message), 7);
     (void)zmq_msg_close(&message);

@@ -7,6 +7,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "front/zmq/calls.h"
+#include "handshake/inbox.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -340,7 +341,7 @@ static void what_has_not_been_taken_in_is_bounded(void **state)
     struct world *world = *state;
     static const uint8_t message[MESSAGE_BYTES];
     int fast = start_client(world, 1);
-    uint64_t bytes_max = (uint64_t)LIMIT_CLIENT_INBOX_MESSAGES * MESSAGE_BYTES;
+    uint64_t bytes_max = LIMIT_CLIENT_INBOX_BYTES / INBOX_SHARES;
     uint64_t bytes = 0; // that the port took
     struct pollfd item = {.fd = fast, .events = POLLOUT};
     while (bytes <= 2 * bytes_max + KERNEL_BYTES && poll(&item, 1, QUIET_MS) > 0) {

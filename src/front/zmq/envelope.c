@@ -26,7 +26,10 @@ static bool take_frame(struct cs_view *envelope, struct cs_view *out_frame)
     return true;
 }
 
-bool envelope_receive(void *socket, zmq_msg_t *message, struct cs_buffer *out)
+bool envelope_receive(struct inbox *inbox,
+                      void *socket,
+                      zmq_msg_t *message,
+                      struct cs_buffer *out)
 {
     size_t frame_count = 0;
     size_t bytes = 0;
@@ -43,7 +46,7 @@ bool envelope_receive(void *socket, zmq_msg_t *message, struct cs_buffer *out)
             whole_bytes = frame.bytes == 0 ? out->bytes : whole_bytes;
         }
         frame_count++;
-        if (zmq_msg_recv(message, socket, ZMQ_DONTWAIT) < 0) {
+        if (!inbox_receive(inbox, socket, message)) {
             return false; // unreachable: libzmq delivers whole messages
         }
     }
@@ -60,6 +63,14 @@ uint64_t envelope_cost(struct cs_view envelope)
         cost += ENVELOPE_FRAME_COST + frame.bytes;
     }
     return cost;
+}
+
+void envelope_note_sent(int descriptor, struct cs_view envelope)
+{
+    struct cs_view frame;
+    while (take_frame(&envelope, &frame)) {
+        inbox_note_sent(descriptor, frame.bytes);
+    }
 }
 
 bool envelope_send(void *socket, struct cs_view envelope)

@@ -14,6 +14,7 @@
 #define CONSENS_FRONT_ZMQ_ENVELOPE_H
 
 #include "base/bytes.h"
+#include "handshake/inbox.h"
 
 #include <stdbool.h>
 #include <zmq.h>
@@ -29,11 +30,16 @@ enum { // before the last, empty frame
  * leaves the request in `message`. False: the envelope is malformed or too large; `out` then holds
  * its frames up to an empty one, for the error response.
  */
-bool envelope_receive(void *socket, zmq_msg_t *message, struct cs_buffer *out);
+bool envelope_receive(struct inbox *inbox,
+                      void *socket,
+                      zmq_msg_t *message,
+                      struct cs_buffer *out);
 
 /* An upper bound of libzmq's memory for the envelope. */
 uint64_t envelope_cost(struct cs_view envelope);
 /* The response must follow. False: the ROUTER has dropped the message. */
 bool envelope_send(void *socket, struct cs_view envelope);
+/* Calls inbox_note_sent() for each frame. */
+void envelope_note_sent(int descriptor, struct cs_view envelope);
 
 #endif

@@ -350,12 +350,14 @@ static bool receive_message(struct router *router,
     router->is_monitor_behind = true;
     router->sender = NULL;
     if (id_bytes < 0) {
+        inbox_note_empty(router->inbox);
         return false;
     }
     router->envelope.bytes = 0;
     // At least one frame follows a routing id.
-    bool is_whole = zmq_msg_recv(message, router->socket, ZMQ_DONTWAIT) >= 0 &&
-                    envelope_receive(router->socket, message, &router->envelope);
+    bool is_whole =
+        inbox_receive(router->inbox, router->socket, message) &&
+        envelope_receive(router->inbox, router->socket, message, &router->envelope);
     // libzmq does not check the length of an id from the network.
     struct client *client =
         (size_t)id_bytes <= sizeof id

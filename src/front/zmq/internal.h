@@ -12,6 +12,7 @@
 #include "front/zmq/conn_monitor.h"
 #include "front/zmq/router.h"
 #include "handshake/guard.h"
+#include "handshake/inbox.h"
 #include "wire/txn.h"
 
 #include <zmq.h>
@@ -37,6 +38,7 @@ struct router {
     struct router_settings settings;
     void *socket;
     struct conn_monitor monitor;
+    struct inbox *inbox;  // NULL for the HTTP workers
     zmq_msg_t message;    // being received
     struct caller caller; // of that message, or of the remainder being served
     uint64_t arrival_us;

@@ -31,8 +31,15 @@ send_head(struct router *router, const struct client *client, struct cs_view env
            envelope_send(router->socket, envelope);
 }
 
-static void send_message(struct router *router, zmq_msg_t *message)
+static void send_message(struct router *router,
+                         const struct client *client,
+                         struct cs_view envelope,
+                         zmq_msg_t *message)
 {
+    if (router_is_curve(router)) {
+        envelope_note_sent((int)client->descriptor, envelope);
+        inbox_note_sent((int)client->descriptor, zmq_msg_size(message));
+    }
     if (zmq_msg_send(message, router->socket, ZMQ_DONTWAIT) < 0) {
         (void)zmq_msg_close(message);
     }
@@ -49,7 +56,7 @@ static void send_response(struct router *router,
     if (clients_may_send(&router->clients, client, bytes.bytes + envelope_bytes) &&
         send_head(router, client, envelope)) {
         client_make_response(client, bytes, envelope_bytes, &message);
-        send_message(router, &message);
+        send_message(router, client, envelope, &message);
     }
 }
 
@@ -344,7 +351,7 @@ bool router_send_event(struct router *router,
         zmq_msg_t message;
         client_make_event(&router->clients, call->client,
                           view_of_buffer(&router->scratch), envelope_bytes, &message);
-        send_message(router, &message);
+        send_message(router, call->client, envelope, &message);
     }
     trim_scratch(router);
     return true;

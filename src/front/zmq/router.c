@@ -17,7 +17,8 @@ enum {
 
 _Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
 
-static void set_tcp_options(struct router *router)
+/* False: errno says why. */
+static bool bind_tcp(struct router *router)
 {
     void *socket = router->socket;
     if (router_is_curve(router)) {
@@ -33,7 +34,11 @@ static void set_tcp_options(struct router *router)
     socket_keep_alive(socket);
     socket_set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
-    socket_set(socket, ZMQ_RCVHWM, LIMIT_CLIENT_INBOX_MESSAGES);
+    const struct inbox_settings inbox = {.endpoint = router->settings.endpoint,
+                                         .is_curve = router_is_curve(router),
+                                         .capacity_bytes = LIMIT_CLIENT_INBOX_BYTES};
+    router->inbox = inbox_open(socket, &inbox);
+    return router->inbox != NULL;
 }
 
 /* False: errno says why. */
@@ -63,12 +68,9 @@ bind_socket(struct router *router, void *zmq_context, char *out_error, size_t er
     // A ROUTER drops responses above the high-water mark, and learns what a client has read only at
     // every half of the mark. The shares of unread bytes bound the queue instead (clients.h).
     socket_set(router->socket, ZMQ_SNDHWM, 0);
-    if (settings->is_inner) {
-        socket_set(router->socket, ZMQ_RCVHWM, 0);
-    } else {
-        set_tcp_options(router);
-    }
-    if (zmq_bind(router->socket, settings->endpoint) != 0) {
+    socket_set(router->socket, ZMQ_RCVHWM, 0); // see handshake/inbox.h
+    if (settings->is_inner ? zmq_bind(router->socket, settings->endpoint) != 0
+                           : !bind_tcp(router)) {
         const char *name =
             router_is_curve(router) ? curve_port_name(settings->curve.port) : "client";
         bind_error_format(name, settings->endpoint, zmq_errno(), out_error, error_bytes);
@@ -114,6 +116,7 @@ void router_close(struct router **router_slot)
         (void)zmq_close(router->socket);
     }
     secure_close(router);
+    inbox_close(&router->inbox);
     (void)zmq_msg_close(&router->message);
     intake_fini(router);
     calls_fini(&router->calls);
@@ -141,6 +144,7 @@ void *router_monitor_socket(struct router *router)
 bool router_tick(struct router *router, uint64_t now_ms)
 {
     conn_monitor_close_dead(&router->monitor, now_ms);
+    inbox_review(router->inbox, now_ms);
     return router_is_curve(router) && secure_tick(router, now_ms);
 }
 

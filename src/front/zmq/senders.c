@@ -119,6 +119,7 @@ static void take_events(struct router *router)
             orphan_calls(router, connections_end(connections, event.descriptor));
         } else {
             connections_begin(connections, event.descriptor);
+            inbox_note_connection((int)event.descriptor);
         }
     }
     router->is_monitor_behind = false;
