@@ -81,7 +81,7 @@ enum {
     // A larger frame closes the connection. A message between LIMIT_CLIENT_MESSAGE_BYTES and this
     // size gets an error response.
     LIMIT_CLIENT_FRAME_BYTES = LIMIT_CLIENT_MESSAGE_BYTES + 4096,
-    // Messages that have arrived, or begun to, and that the engine has not read (handshake/inbox.h).
+    // Whole and partial messages that the engine has not read (handshake/inbox.h).
     LIMIT_CLIENT_INBOX_BYTES = 32 * 1024 * 1024,
     LIMIT_CLIENT_CONNECTIONS = 4096, // fewer if the limit of open files is lower
 

@@ -362,8 +362,11 @@ ssize_t guard_recv(int descriptor, void *out, size_t bytes, int flags)
         return received;
     }
     struct cs_view view = view_of(out, received > 0 ? (size_t)received : 0);
-    if (!passes_guard(descriptor, view) || !inbox_note_read(descriptor, view) ||
-        received < 0) {
+    bool passes = passes_guard(descriptor, view);
+    if (passes && !inbox_note_read(descriptor, view)) {
+        return -1;
+    }
+    if (!passes || received < 0) {
         errno = ECONNRESET;
         return -1;
     }

@@ -9,6 +9,7 @@
 #include "base/curve.h"
 #include "base/log.h"
 #include "handshake/frames.h"
+#include "handshake/routing_id.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -42,6 +43,7 @@ struct inbox {
     LIST_ENTRY(inbox) links;
     struct address address;
     bool is_curve;
+    bool has_handover;
     uint64_t capacity_bytes;
     _Atomic uint64_t held; // the sum of all accounts
     // The account of complete messages in ZMTP 1 and 2, which do not name their descriptor.
@@ -59,6 +61,8 @@ struct inbox {
 struct connection {
     ino_t inode;
     struct frames frames;
+    struct routing_id routing_id;
+    bool is_replaced;    // a later connection has its routing id
     uint64_t frame_cost; // of the incomplete frame; 0: none, or it is free
     bool is_frame_paid;
     uint64_t paid;       // ZMTP 1 and 2: for the incomplete message
@@ -117,6 +121,7 @@ static void note_closed(struct connection *connection)
 {
     connection->stalled_reviews = connection->is_closed ? connection->stalled_reviews : 0;
     connection->is_closed = true;
+    routing_id_fini(&connection->routing_id);
 }
 
 void inbox_prepare_context(void *zmq_context)
@@ -146,6 +151,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
         CHECK(inbox != NULL);
         *inbox = (struct inbox){.address = read_address(socket),
                                 .is_curve = settings->is_curve,
+                                .has_handover = settings->has_handover,
                                 .capacity_bytes = settings->capacity_bytes,
                                 .is_empty = true};
         LIST_INSERT_HEAD(&inboxes, inbox, links);
@@ -162,6 +168,7 @@ void inbox_close(struct inbox **inbox)
     (void)pthread_mutex_lock(&lock);
     for (int descriptor = 0; descriptor <= (*inbox)->highest; descriptor++) {
         if (atomic_load(&accounts[descriptor].inbox) == *inbox) {
+            note_closed(&accounts[descriptor].connection);
             atomic_store(&accounts[descriptor].inbox, NULL);
             atomic_store(&accounts[descriptor].held, 0);
         }
@@ -355,6 +362,7 @@ static int open_account(struct inbox *inbox, int accepted)
         errno = EMFILE;
         return -1;
     }
+    routing_id_fini(&accounts[descriptor].connection.routing_id);
     accounts[descriptor].connection =
         (struct connection){.inode = inode_of(descriptor),
                             .handshakes = inbox->is_curve ? 2 : 1};
@@ -515,6 +523,21 @@ take_frames(struct inbox *inbox, struct account *account, struct cs_view bytes)
     return true;
 }
 
+/*
+ * If libzmq saw another message of a replaced connection, it would stop reading from it for good,
+ * and never close its descriptor. So those bytes are dropped.
+ */
+static void replace_namesakes(const struct inbox *inbox, const struct connection *newest)
+{
+    for (int descriptor = 0; descriptor <= inbox->highest; descriptor++) {
+        struct connection *other = &accounts[descriptor].connection;
+        if (atomic_load(&accounts[descriptor].inbox) == inbox && other != newest &&
+            other->routing_id.digest == newest->routing_id.digest) {
+            other->is_replaced = true;
+        }
+    }
+}
+
 bool inbox_note_read(int descriptor, struct cs_view bytes)
 {
     struct inbox *inbox = enter(descriptor);
@@ -523,12 +546,18 @@ bool inbox_note_read(int descriptor, struct cs_view bytes)
     }
     struct account *account = &accounts[descriptor];
     struct connection *connection = &account->connection;
-    bool passes = bytes.bytes == 0 || take_frames(inbox, account, bytes);
-    if (bytes.bytes == 0 || !passes) {
+    int error = 0;
+    if (bytes.bytes > 0 && connection->is_replaced) {
+        error = EAGAIN;
+    } else if (bytes.bytes == 0 || !take_frames(inbox, account, bytes)) {
         release(inbox, &account->held,
                 connection->is_frame_paid ? connection->frame_cost : 0);
         note_closed(connection);
+        error = bytes.bytes > 0 ? ECONNRESET : 0;
+    } else if (inbox->has_handover && routing_id_feed(&connection->routing_id, bytes)) {
+        replace_namesakes(inbox, connection);
     }
     (void)pthread_mutex_unlock(&lock);
-    return passes;
+    errno = error;
+    return error == 0;
 }

@@ -31,8 +31,9 @@ enum {
 struct inbox_settings {
     const char *endpoint;
     bool is_curve;
-    uint64_t
-        capacity_bytes; // tiny frames take up to four times the memory that they are charged
+    bool has_handover; // ZMQ_ROUTER_HANDOVER, without CURVE
+    // Tiny frames take up to four times the memory that they are charged.
+    uint64_t capacity_bytes;
 };
 
 struct inbox;
@@ -71,7 +72,7 @@ uint64_t inbox_held_bytes(const struct inbox *inbox);
 int inbox_accept(const struct address *local, int descriptor);
 /* Before recv(). It may lower *bytes. False: recv() must fail, with the errno that is set. */
 bool inbox_allow_read(int descriptor, size_t *bytes);
-/* After recv(); no bytes: the connection has ended. False: libzmq must not see these bytes. */
+/* After recv(); no bytes: the connection has ended. False: as above. */
 bool inbox_note_read(int descriptor, struct cs_view bytes);
 
 #endif

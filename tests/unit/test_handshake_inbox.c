@@ -60,6 +60,7 @@ static int set_up_with(void **state, bool is_curve)
     world->router = zmq_socket(world->context, ZMQ_ROUTER);
     socket_set(world->router, ZMQ_RCVHWM, 0);
     socket_set(world->router, ZMQ_LINGER, 0);
+    socket_set(world->router, ZMQ_ROUTER_HANDOVER, !is_curve);
     if (is_curve) {
         char key[KEY_TEXT_BYTES];
         assert_int_equal(zmq_curve_keypair(world->public_key, key), 0);
@@ -68,6 +69,7 @@ static int set_up_with(void **state, bool is_curve)
     }
     const struct inbox_settings settings = {.endpoint = "tcp://127.0.0.1:*",
                                             .is_curve = is_curve,
+                                            .has_handover = !is_curve,
                                             .capacity_bytes = CAPACITY_BYTES};
     world->inbox = inbox_open(world->router, &settings);
     assert_non_null(world->inbox);
@@ -337,6 +339,24 @@ static void a_new_connection_does_not_inherit_a_charge(void **state)
     UNTIL(held(world) == 0, turn(world));
 }
 
+static void a_replaced_connection_is_closed_when_its_client_leaves(void **state)
+{
+    struct world *world = *state;
+    int connections[2];
+    for (uint32_t i = 0; i < 2; i++) {
+        connections[i] = greet(world);
+        send_all(connections[i], BYTES("\x04\x2a\x05READY\x0bSocket-Type\0\0\0\x06"
+                                       "DEALER\x08Identity\0\0\0\x01x\0\x01m"));
+        UNTIL(world->received_count == i + 1, turn(world));
+    }
+    send_all(connections[1], BYTES("\0\x01m"));
+    UNTIL(world->received_count == 3, turn(world));
+    send_all(connections[0], BYTES("\0\x01m"));
+    assert_int_equal(shutdown(connections[0], SHUT_WR), 0);
+    UNTIL(is_closed(connections[0]), turn(world));
+    assert_int_equal(world->received_count, 3);
+}
+
 static void a_large_handshake_is_refused(void **state)
 {
     struct world *world = *state;
@@ -404,6 +424,7 @@ int main(void)
         PLAIN(a_slow_large_message_arrives_while_there_is_room),
         PLAIN(a_stalled_frame_that_fills_the_inbox_delays_only_large_ones),
         PLAIN(a_new_connection_does_not_inherit_a_charge),
+        PLAIN(a_replaced_connection_is_closed_when_its_client_leaves),
         PLAIN(a_large_handshake_is_refused),
         PLAIN(earlier_protocol_versions_are_served_and_bounded),
         CURVE(encrypted_heartbeats_are_released),

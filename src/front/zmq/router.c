@@ -36,6 +36,7 @@ static bool bind_tcp(struct router *router)
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
     const struct inbox_settings inbox = {.endpoint = router->settings.endpoint,
                                          .is_curve = router_is_curve(router),
+                                         .has_handover = !router_is_curve(router),
                                          .capacity_bytes = LIMIT_CLIENT_INBOX_BYTES};
     router->inbox = inbox_open(socket, &inbox);
     return router->inbox != NULL;
