@@ -112,8 +112,9 @@ static bool explain_neighbors(const struct engine *engine, struct error *out)
         "%s founded a new, empty cluster beside the unused data in %.1000s. If it should "
         "serve a node's earlier data, stop it and correct its name, port or data "
         "directory; writes made since then stay in %s. Otherwise move the unused data "
-        "elsewhere, or delete the file " NEIGHBORS_NAME " in that directory of %s",
-        own_name(settings), paths.text, settings->data_directory, own_name(settings));
+        "elsewhere, or delete %s/" NEIGHBORS_NAME " to keep it there",
+        own_name(settings), paths.text, settings->data_directory,
+        settings->data_directory);
     return true;
 }
 

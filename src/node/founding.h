@@ -44,7 +44,7 @@ void founding_watch(struct engine *engine);
 /* Engine thread: fills in the warnings for /-/status. */
 void founding_describe(const struct engine *engine, struct security_figures *out);
 
-/* Main thread, while the engine runs: looks whether the causes on the disk still last. */
+/* Main thread, once the engine has loaded: looks whether the causes on the disk still last. */
 void founding_refresh(struct engine *engine);
 
 #endif

@@ -233,6 +233,7 @@ static int wait_for_engine(struct run *run)
     if (!atomic_load(&run->progress.is_over)) {
         exit_now(run->exit_code);
     }
+    founding_refresh(run->engine); // a node that has just joined may be about to restart
     return run->exit_code;
 }
 

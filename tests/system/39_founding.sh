@@ -122,3 +122,13 @@ warns "and one whose file has join = 1, but no other node" 2 would_found_anew "j
 line=$(advice 2 'join = ')
 sed -i "s|join = 1|$line|" n2.cfg
 follows_advice "$line" 2 consens-data/n2 with_file
+
+# A node that lists a member joins without a URL, so it cannot know beforehand that it will.
+kill_nine 1
+rm -r consens-data/n1
+cp -r ../moved/data/old consens-data
+sed /join/d n2.cfg | sed /^server/d >n1.cfg
+named 1 n1 --config n1.cfg --join
+is "a node that joins beside unused data gets the cluster's" v "$(ready 1 && get_until 1 k)"
+until_true 10 test ! -e consens-data/n1/founded-beside
+is "and never warns of it" "0 0" "$? $(grep -c founded_beside "$work/node-1.log")"

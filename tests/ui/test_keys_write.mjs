@@ -5,6 +5,7 @@ import { screenshot, test, until } from './rig.mjs';
 
 const dialog = (page) => page.getByRole('dialog');
 const area = (page) => dialog(page).getByRole('textbox', { name: 'Value' });
+const hexPathOf = (key) => `/-/hex/${Buffer.from(key).toString('hex')}`;
 const text = async (node, key) => (await stored(node, key))?.toString();
 
 /** Presses the dialog's button, and waits until the write is done. */
@@ -145,7 +146,7 @@ test('keys: a 504 is an unknown outcome until a retry settles it', async (rig) =
         { status: 504, applied: 'unknown', detail: 'no result' },
         { status: 503, applied: 'no', detail: 'second refusal' },
     ];
-    await page.route(`**/-/hex/${Buffer.from('lost/k').toString('hex')}`, async (route) => {
+    await page.route(`**${hexPathOf('lost/k')}`, async (route) => {
         const problem = problems.shift();
         if (!problem) return route.continue();
         if (problem.status === 504) await route.fetch();
@@ -171,7 +172,7 @@ test('keys: a deletion does not conflict with the save just before it', async (r
     await button(page, 'Edit').click();
     let releaseReads;
     const released = new Promise((resolve) => (releaseReads = resolve));
-    await page.route('**/-/hex/*', (route) => released.then(() => route.continue()));
+    await page.route(`**${hexPathOf('own/k')}`, (route) => released.then(() => route.continue()));
     await confirm(page, 'Save');
     await button(page, 'Delete').click();
     releaseReads();

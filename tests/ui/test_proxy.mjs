@@ -19,15 +19,15 @@ function rewrite(url) {
         else if (segment !== '' && segment !== '.') segments.push(segment.replace(/\.+$/, ''));
     }
     const path = `/${segments.join('/')}`.replace(/^\/-\/ui$/, '$&/');
-    return path.replace(/[^!-~]|%/g, escape) + query.replace(/\/+/g, '/').replaceAll('+', ' ').replace(/[^!-~]|%/g, escape);
+    return (path + query.replace(/\/+/g, '/').replaceAll('+', ' ')).replace(/[^!-~]|%/g, escape);
 }
 
 /** Serves a node under /kv/ while `body` runs with that URL. */
 async function withProxy(node, body) {
     const server = http.createServer((request, response) => {
         const path = rewrite(request.url.slice('/kv'.length));
-        const onward = http.request(
-            { host: '127.0.0.1', port: node.port, method: request.method, path, headers: request.headers, agent: false });
+        const { method, headers } = request;
+        const onward = http.request({ host: '127.0.0.1', port: node.port, method, path, headers, agent: false });
         onward.on('response', (answer) => answer.pipe(response.writeHead(answer.statusCode, answer.headers)));
         onward.on('error', () => response.destroy());
         response.on('close', () => onward.destroy());
@@ -108,7 +108,8 @@ test('proxy: the page lists, watches and attaches only the chosen keys, and stor
         assert.equal(decode(headers['consens-owner']), `${prefix}lease`);
 
         await until(async () => assert.deepEqual(await feed.getByRole('link').allTextContents(), [`${prefix}large`]));
-        await until(async () => assert.deepEqual(await page.locator('.tree-label').allTextContents(), ['large', 'lease']));
+        const labels = page.locator('.tree-label');
+        await until(async () => assert.deepEqual(await labels.allTextContents(), ['large', 'lease']));
         await pane(page).getByRole('link', { name: `${prefix}lease` }).waitFor();
         await screenshot(page, 'proxy');
     });
