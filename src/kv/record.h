@@ -61,6 +61,7 @@ enum { // any other kind is a level
     KV_LATER_LEASED,
     KV_LATER_MARK,
     KV_LATER_URL,
+    KV_LATER_END, // follows the last kind
 };
 
 enum kv_total { // the fields of TOTALS
