@@ -2,11 +2,12 @@
 """The data of a released directory, over the client port (include/consens/protocol.md).
 
 data.py write ENDPOINT              fills an empty cluster, prints as JSON what must be found again
-data.py check ENDPOINT JSON [N]     prints each difference; N keys were added since (0)
+data.py check ENDPOINT JSON.xz [N]  prints each difference; N keys were added since (0)
 """
 import base64
 import hashlib
 import json
+import lzma
 import sys
 
 import msgpack
@@ -157,5 +158,5 @@ socket.connect(sys.argv[2])
 if sys.argv[1] == "write":
     write()
 else:
-    with open(sys.argv[3], encoding="utf-8") as file:
+    with lzma.open(sys.argv[3]) as file:
         check(json.load(file), int(sys.argv[4]) if len(sys.argv) > 4 else 0)

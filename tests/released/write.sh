@@ -2,7 +2,7 @@
 # write.sh [COMMIT]: makes tests/released/COMMIT (default: HEAD) from build/consens, or $CONSENS.
 . "$(dirname "$0")/lib.sh"
 to=$released/${1:-$(git rev-parse --short=7 HEAD)}
-mkdir "$to" || exit 1
+[ ! -e "$to/cluster.tar.xz" ] && mkdir -p "$to" || exit 1
 
 mkdir "$work/cluster"
 start_released
@@ -11,6 +11,7 @@ data write 0 >"$to/cluster.json"
 is "the cluster took every write" 0 $?
 data write 3 >"$to/single.json"
 is "the single node took every write" 0 $?
+xz "$to"/*.json
 every_log_is_cut() { ! ls "$work"/cluster/n[123]/log-0000000001 "$work"/single/log-0000000001; }
 until_true 30 every_log_is_cut >/dev/null 2>&1
 is "each log begins behind a snapshot" 0 $?

@@ -18,7 +18,8 @@ grow() {
     kill_nine 4
 }
 
-for folder in "$released"/*/; do
+for archive in "$released"/*/cluster.tar.xz; do
+    folder=${archive%/*}
     commit=$(basename "$folder")
     rm -rf "$work/cluster" "$work/single" "$work/linked"
     (cd "$work" && unpack "$folder/cluster.tar.xz") &
@@ -37,18 +38,18 @@ for folder in "$released"/*/; do
     fi
     start_released "${adopt[@]}"
     is "$commit: three nodes and one start" 0 $?
-    for i in 0 1 2; do is "$commit: n$((i + 1)) has it all" "" "$(data check $i "$folder/cluster.json")"; done
-    is "$commit: the single node has it all" "" "$(data check 3 "$folder/single.json")"
+    for i in 0 1 2; do is "$commit: n$((i + 1)) has it all" "" "$(data check $i "$folder/cluster.json.xz")"; done
+    is "$commit: the single node has it all" "" "$(data check 3 "$folder/single.json.xz")"
     for i in 0 3; do is "$commit: a write" created "$(put_until $i new "after $commit")"; done
 
     stop_released
     start_released
     is "$commit: they start again" 0 $?
     for i in 0 1 2; do
-        is "$commit: n$((i + 1)) has it still" "" "$(data check $i "$folder/cluster.json" 1)"
+        is "$commit: n$((i + 1)) has it still" "" "$(data check $i "$folder/cluster.json.xz" 1)"
         is "$commit: and the write" "after $commit" "$(get_until $i new)"
     done
-    is "$commit: the single node has it still" "" "$(data check 3 "$folder/single.json" 1)"
+    is "$commit: the single node has it still" "" "$(data check 3 "$folder/single.json.xz" 1)"
     is "$commit: and the write" "after $commit" "$(get_until 3 new)"
     if [ -d "$work/linked" ]; then
         is "$commit: a backup of hard links is as it was" "$before" \
