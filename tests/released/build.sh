@@ -20,11 +20,12 @@ exec 9>"$to/lock"
 flock 9
 if [ ! -e "$program" ] || { [ "$variant" = release ] && [ ! -e "$to/${goals[0]}" ]; }; then
     tar -xJf "$sources" -C "$to" --no-same-owner
-    # Its own LIBS name libmsgpackc, which it does not use and msgpack-c 6 does not have.
+    # The LIBS of d24b885 name libmsgpackc, which it does not use and msgpack-c 6 does not have.
+    libs=()
+    [ "$release" != d24b885 ] || libs=(LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm')
     env -u MAKEFLAGS -u MAKELEVEL -u WERROR \
         make -s -C "$to" -j "${JOBS:-$(nproc)}" VARIANT="$variant" CFLAGS='-g0 -w' \
-        LIBS='-lzmq -lczmq -lcivetweb -ljansson -lxxhash -lpthread -lm' "${goals[@]}" \
-        >"$to/log" 2>&1 || {
+        "${libs[@]}" "${goals[@]}" >"$to/log" 2>&1 || {
         tail -n 20 "$to/log" >&2
         exit 1
     }

@@ -1,34 +1,134 @@
-# A cluster of an earlier release is replaced node by node while clients write: it goes on working, and
-# takes requests that this release has brought only once all its nodes read them.
+#!/usr/bin/env bash
+# A secure cluster of release 0.5.0 is upgraded node by node, while a client with a token writes, renews a lease of
+# etcd's API and holds a lock. Until the last node is upgraded, 0.5.0 opens all that this release has written.
+# EARLIER=PROGRAM names a build of 0.5.0, if there is one already.
+# shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
-earlier=${EARLIER:-$("$here/../released/build.sh" 04b40bf)}
-is "the earlier release is built" 0 $?
+# shellcheck source=tests/system/lib_secure.sh
+. "$here/lib_secure.sh"
+earlier=${EARLIER:-$("$here/../released/build.sh" 4ccf815)} || exit 1
+current=$consens
+TTL=10
+cd "$work" || exit 1
 
-free_ports 3
-this=$consens consens=$earlier
-start_all
-until_true 20 all_ready
-is "three nodes of the earlier release are ready" 0 $?
-python3 "$here/load.py" write "$work/acked" 60 4 "${ports[@]}" &
-writing=$!
-helpers+=($writing)
+free_ports 1
+new_port=${ports[0]}
+consens=$earlier secure_init 3
+printf 'server\n    log\n        segment = 40M\n' >>consens.cfg
+with_etcd
+consens=$earlier start_all
+echo "$root_token" >root
 
-consens=$this
-for i in 0 1 2; do
-    kill -TERM "${pids[$i]}"
-    wait "${pids[$i]}"
-    is "node $i ends" 0 $?
-    start $i
-    until_true 10 is_ready $i
-    is "it is ready with this release" 0 $?
-    [ $i = 2 ] || like "which asks for all nodes before it takes a life time" 'needs all nodes' \
-        "$(curl -sS -m 5 -XPUT "$(url $i)/life?ttl=60s" -d 1)"
+cli() { "$1" "${@:3}" --config consens.cfg --token-file "$2" --timeout 30s; } # program, token file, command
+quietly() { "$@" >out 2>&1; }
+succeeds() { # WHAT COMMAND...; later steps depend on it
+    quietly "${@:2}"
+    local code=$?
+    is "$1" 0 $code
+    [ $code = 0 ] || { tail out lock.log; exit 1; }
+}
+etcd() { curl -fs -m 5 -H "Authorization: $(<app)" "https://$(etcd_address "$1")/v3/$2" -d "$3"; }
+levels() { echo "$(field 0 cluster_level) $(field 1 cluster_level) $(field 2 cluster_level)"; }
+has_levels() { [ "$(levels)" = "$1" ]; }
+is_whole() { [ "$(as_root "$(url 0)/-/status" "$(url 1)/-/status" "$(url 2)/-/status" |
+    grep -oE '"failures_tolerated": ?1' | wc -l)" = 3 ] && all_ready; }
+stop() { kill -TERM "${pids[$1]}" && wait "${pids[$1]}"; }
+has_written() { [ "$(wc -l <acknowledged)" -ge "$1" ]; }
+
+restart() { # node, program, release
+    stop "$1"
+    is "n$(($1 + 1)) stops" 0 $?
+    consens=$2 start "$1"
+    succeeds '... and is healthy again' until_true 60 is_whole
+    is "... and runs as $3" "$3" "$(field "$1" version)"
+    succeeds '... and leads' until_true 30 quietly cli "$earlier" root leader "n$(($1 + 1))"
+    succeeds '... and the client goes on writing' until_true 30 has_written $(($(wc -l <acknowledged) + 2))
+}
+upgrade() { restart "$1" "$current" "$("$current" version | cut -d' ' -f2)"; }
+downgrade() { restart "$1" "$earlier" 0.5.0; }
+
+start_replica() { # program
+    "$1" server --node n4 --http "127.0.0.1:$new_port" --secret secret --data replica \
+        --join="$(url 0)" --replica >>node-3.log 2>&1 &
+    pids[3]=$!
+    until_true 60 quietly curl -fs -m 5 --oauth2-bearer "$(<app)" "https://127.0.0.1:$new_port/app/leased"
+}
+
+# ---- tokens and leases of 0.5.0 ----
+until_true 60 is_whole && until_true 30 has_levels '5 5 5'
+is 'three nodes of 0.5.0 are at level 5' 0 $?
+cli "$earlier" root token add app --write app/ >app
+cli "$earlier" root token add revoked --admin >revoked
+cli "$earlier" root token rm revoked >/dev/null
+succeeds 'the client gets a lease' etcd 0 lease/grant "{\"ID\": 7, \"TTL\": $TTL}"
+succeeds '... for a key' etcd 1 kv/put "{\"key\": \"$(printf app/leased | base64)\", \"lease\": 7}"
+
+# The command of the lock. A write succeeds only while the lock is held, and is applied once however often it is sent.
+: >acknowledged
+# shellcheck disable=SC2016 # that shell expands it
+"$earlier" lock app/lock --config consens.cfg --token-file app --ttl "${TTL}s" -- bash -c '
+    while [ -e acknowledged ] && [ ! -e stop ] && ((SECONDS < 600)); do
+        "$0" incr app/count --timeout 30s >>acknowledged && sleep 0.1 || exit
+    done' "$earlier" 2>lock.log &
+holder=$!
+for ((turn = 0; turn < 1200; turn++)); do
+    [ -e acknowledged ] || break
+    etcd $((turn % 3)) lease/keepalive '{"ID": 7}' >/dev/null
+    sleep 0.5
+done &
+renewer=$!
+helpers+=("$holder" "$renewer")
+
+# ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
+upgrade 0
+upgrade 1
+cli "$current" root token add mixed --write app/ >mixed
+succeeds 'a token from this release works on 0.5.0' curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
+succeeds 'a replica of this release joins' start_replica "$current"
+succeeds 'a voter is demoted' until_true 30 quietly cli "$current" root member demote n1
+succeeds '... and promoted' until_true 30 quietly cli "$current" root member promote n1
+for port in "${ports[0]}" "${ports[1]}" "$new_port"; do
+    succeeds 'a node of this release saves a backup' \
+        "$current" snapshot save backup --endpoints "tcp://127.0.0.1:$((port + 20000))" --token-file root --timeout 30s
 done
-has_life() { [ "$(code -XPUT "$(url 0)/life?ttl=60s" -d 1)" = 201 ]; }
-until_true 5 has_life
-is "then it does" 0 $?
-kill $writing
-wait $writing 2>/dev/null
-like "every write is there" ' 0 wrong$' "$(python3 "$here/load.py" check "$work/acked" "${ports[0]}")"
-until_true 5 same_digests
-is "on all nodes" 0 $?
+is '... and each has a snapshot' 3 "$(find consens-data/n[12] replica -name 'snapshot-[0-9]*' -printf '%h\n' | sort -u | wc -l)"
+is 'the cluster stays at level 5' '5 5 5' "$(levels)"
+
+# ---- 0.5.0 opens all of it. ----
+succeeds '0.5.0 restores the backup' "$earlier" snapshot restore backup --data restored
+stop 3
+succeeds '0.5.0 recovers a directory that this release has created' \
+    "$earlier" recover recovered --node n4 --http "127.0.0.1:$new_port" --data replica
+succeeds '... and runs on it' start_replica "$earlier"
+succeeds 'the replica is removed' until_true 30 quietly cli "$current" root member rm n4
+for i in 1 0; do
+    lines=$(wc -l <"node-$i.log")
+    downgrade $i
+    is '... and 0.5.0 has logged no error' '' "$(tail -n "+$((lines + 1))" "node-$i.log" | grep -E 'level=error|damage')"
+done
+
+# ---- the whole upgrade ----
+for i in 0 1 2; do upgrade $i; done
+until_true 30 has_levels '6 6 6'
+is 'after the last upgrade the cluster is at level 6' '6 6 6' "$(levels)"
+touch stop
+wait "$holder"
+is 'the lock was held throughout, and no write failed' '0 ' "$? $(<lock.log)"
+is 'each write was applied once' "$(seq "$(wc -l <acknowledged)" | xargs)" "$(xargs <acknowledged)"
+for i in 0 1 2; do
+    is "n$((i + 1)) has them, for the tokens of both releases" "$(tail -n 1 acknowledged) 200 401" "$(
+        curl -s --oauth2-bearer "$(<app)" "$(url $i)/app/count"
+        for token in mixed revoked; do echo " $(code --oauth2-bearer "$(<$token)" "$(url $i)/app/count")"; done | tr -d '\n')"
+    like '... and the lease with its key' '"grantedTTL":"10","keys":\["' "$(etcd $i lease/timetolive '{"ID": 7, "keys": true}')"
+done
+kill "$renewer"
+succeeds 'the lease is revoked' etcd 2 lease/revoke '{"ID": 7}'
+is '... with its key' 404 "$(code --oauth2-bearer "$(<app)" "$(url 0)/app/leased")"
+succeeds 'all nodes have the same state' until_true 30 same_digests
+
+stop 0
+out=$(timeout 60 "$earlier" server --config consens.cfg --node n1 2>&1)
+is '0.5.0 refuses a directory at level 6' 65 $?
+like '... and names the release' 'release 0\.6\.0 or later' "$out"
+start 0
+succeeds '... which opens it again' until_true 60 is_whole
