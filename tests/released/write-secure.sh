@@ -1,0 +1,68 @@
+#!/usr/bin/env bash
+# write-secure.sh FILE: writes an archive with the directory of a secure node and with its backup, by build/consens
+# or $CONSENS. The node has applied every logged operation both before and after its snapshot. same/data.txt opens it.
+# shellcheck source=tests/system/lib.sh
+. "$(dirname "$0")/../system/lib.sh"
+# shellcheck source=tests/system/lib_secure.sh
+. "$here/lib_secure.sh"
+archive=$(realpath "${1:?the archive to write}")
+cd "$work" || exit 1
+secure_init 1
+printf 'server\n    log\n        segment = 40M\n' >>consens.cfg
+echo "$root_token" >root
+mkdir tokens
+
+must() { "$@" >out 2>&1 || { echo "FAIL $*: $(<out)" && exit 1; }; }
+cli() { "$consens" "${@:2}" --config consens.cfg --token-file "$1"; } # token file, command
+etcd() { curl -fsS -H "Authorization: $(<"$1")" "https://$(etcd_address 0)/v3/$2" -d "$3"; }
+is_announced() { etcd root cluster/member/list '{}' 2>/dev/null | grep -q "$(etcd_address 0)"; }
+begin() { with_etcd && start 0 "$@" && until_true 30 is_announced; } # a new port: the node logs its URL
+has_expired() { ! cli root get "$1" >/dev/null 2>&1; }
+
+write_all() { # prefix, first lease
+    local user=tokens/$1 key
+    key=$(printf %s "$1/leased" | base64)
+    must cli root token add "$1" --write "$1/" --read shared/ && cp out "$user"
+    must cli root token add "$1-monitor" --monitor --https-only && cp out "$user-monitor"
+    must cli root token add "$1-revoked" --admin && cp out "$user-revoked"
+    must cli root token rm "$1-revoked"
+
+    must cli "$user" put "$1/plain" first
+    must cli "$user" put "$1/plain" second --if-exists
+    must cli root put "$1/gone" value --at-most-once
+    must cli root del "$1/gone"
+    must cli "$user" put "$1/host" up --ttl 8000h
+    must cli "$user" put "$1/service" here --owner "$1/host"
+    must cli "$user" touch "$1/host" --ttl 8001h
+    must cli "$user" incr "$1/count" 5 --once "$1"
+    must cli "$user" add "$1/jobs/" job
+    must cli "$user" txn <<<"{\"if\": [[\"absent\", \"$1/host\"]], \"else\": [[\"put\", \"$1/old/a\", \"1\"], [\"list\", \"$1/\"]]}"
+    must cli "$user" clear "$1/old/"
+    must cli "$user" put "$1/brief" value --ttl 100ms
+    must until_true 10 has_expired "$1/brief"
+
+    must etcd "$user" lease/grant "{\"ID\": $(($2 + 1)), \"TTL\": 28800001}"
+    must etcd "$user" kv/put "{\"key\": \"$key\", \"lease\": $(($2 + 1))}"
+    must etcd "$user" lease/revoke "{\"ID\": $(($2 + 1))}"
+    must etcd "$user" lease/grant "{\"ID\": $2, \"TTL\": 28800000}"
+    must etcd "$user" kv/put "{\"key\": \"$key\", \"value\": \"MQ==\", \"lease\": $2}"
+    must etcd "$user" lease/keepalive "{\"ID\": $2}"
+    must etcd root lease/grant "{\"ID\": -$2, \"TTL\": 20000000}"
+    must etcd root kv/compaction "{\"revision\": $(($(field 0 revision) - 3))}"
+}
+
+must begin
+write_all before 100
+must cli root snapshot save unused.snapshot
+must until_true 10 compgen -G 'consens-data/n1/snapshot-[0-9]*'
+kill_nine 0
+must begin
+write_all after 200
+kill_nine 0
+cp -r consens-data written
+
+must begin
+must cli root snapshot save backup.snapshot
+kill_nine 0
+tar --sparse --owner=0 --group=0 -cJf "$archive" written backup.snapshot secret root tokens
+is "$archive is written" 0 $?
