@@ -59,7 +59,7 @@ enum paxos_event_type {
     PAXOS_EVENT_DISK_SLOW, // the running sync has taken `sync_us` so far
     PAXOS_EVENT_DISK_ROOM, // `has_room` changed: whether growing writes fit (W6)
     PAXOS_EVENT_RESIGN,    // shutdown: transfer leadership, never lead again
-    PAXOS_EVENT_BEHIND,    // `is_behind` changed; if set, the node must not lead (E5)
+    PAXOS_EVENT_BEHIND,    // `is_behind` (E5) or `is_too_small` changed
     PAXOS_EVENT_HAND_OVER, // a client asks for member `peer` to lead (E8)
     PAXOS_EVENT_CUT, // the log is compacted up to `cut`: a durable snapshot covers these
                      // slots, and they are no longer served (S6)
@@ -76,7 +76,8 @@ struct paxos_event {
     uint64_t sync_us;
     uint32_t has_room;
     struct paxos_entry entry;
-    bool is_behind; // the state machine waits for lost slots (P4)
+    bool is_behind;    // the state machine waits for lost slots (P4)
+    bool is_too_small; // the state exceeds this node's limit (S9)
     cs_slot cut;
     struct paxos_digest cut_chain; // chain(cut)
     uint32_t waiting_seats;        // PROPOSE: mask of members with waiting clients (A6)
@@ -249,6 +250,7 @@ struct paxos_settings {
     bool joins;               // --join: peers may fill an empty directory (M1)
     bool is_replica;          // --replica: it asks to be admitted without a vote (Z6)
     bool is_restored;         // the cluster began with a backup: it ignores calls (Z8)
+    bool probes;      // the caller proposes an entry while view.wants_entry is set (Z12)
     bool adopts;      // --adopt: directories are trusted as is, and all must promise (M1)
     uint32_t tell_ms; // idle time before decisions are reported (A6); 2. 0: resend_ms
     struct paxos_id origin; // identifies the restored backup (C9); otherwise none
@@ -313,6 +315,7 @@ struct paxos_view {
     cs_slot decided;
     cs_slot sync_length; // leader: S_b
     bool can_propose;    // leader, phase 1 done, window open, not handing over
+    bool wants_entry;    // leader: any entry, to test the members' disks (Z12)
     bool can_switch;     // leader: every member has promised its ballot (Z11)
     bool is_switched;    // members can be changed
     uint32_t members;    // mask, in paxos_latest_of(); before forming, the founders

@@ -150,6 +150,23 @@ struct paxos_form { // FORM, FORM_REPLY and START
     uint64_t nonce; // of the process that sent FORM, echoed in FORM_REPLY
 };
 
+enum paxos_trouble { // why a member cannot be relied on to store writes (Z12)
+    PAXOS_TROUBLE_NONE = 0,
+    // A member reports these of itself.
+    PAXOS_TROUBLE_SMALL,     // the state exceeds its limit (S9)
+    PAXOS_TROUBLE_FULL,      // its disk (W6)
+    PAXOS_TROUBLE_REPAIRING, // its state machine waits for lost data (P4, S7)
+    PAXOS_TROUBLE_SNAPSHOT,  // its log cannot continue without one (S6)
+    PAXOS_TROUBLE_STOPPING,
+    // The others find these.
+    PAXOS_TROUBLE_UNNAMED,  // its release reports that it is unfit, but not why
+    PAXOS_TROUBLE_STUCK,    // its log lacks decided slots and does not grow
+    PAXOS_TROUBLE_LAGGING,  // its log grows, but is seconds behind
+    PAXOS_TROUBLE_ABSTAINS, // it has lost slots (P5) or has no leader's log yet (M1)
+    PAXOS_TROUBLE_STARTING, // (G2)
+    PAXOS_TROUBLE_DOWN,
+};
+
 struct paxos_heartbeat_reply {
     uint64_t round;
     struct paxos_ballot my_ballot;
@@ -163,6 +180,8 @@ struct paxos_heartbeat_reply {
     uint32_t gated;
     uint32_t disk_us;  // median of recent syncs; UINT32_MAX: unfit as successor (E6)
     uint32_t abstains; // 1: has lost slots (P5) or is a learner (M1)
+    uint32_t trouble;  // enum paxos_trouble; NONE for a receiver of an earlier release
+    uint32_t unused;
 };
 
 struct paxos_prepare {
@@ -203,8 +222,8 @@ enum paxos_verdict {         // of a settled leader. All but DONE mean: nothing 
     PAXOS_VERDICT_DONE,      // the settled Config is as requested
     PAXOS_VERDICT_UNKNOWN,   // no member has this name
     PAXOS_VERDICT_LAST,      // it is the only voter
-    PAXOS_VERDICT_DOWN,      // voter `about` is down, so no working one may leave
-    PAXOS_VERDICT_BEHIND,    // the member is down or has not caught up
+    PAXOS_VERDICT_DOWN,      // the others would need voter `about`, which is unfit
+    PAXOS_VERDICT_BEHIND,    // the member is unfit or has not caught up
     PAXOS_VERDICT_UNREACHED, // the member and voter `about` do not hear each other
 };
 
@@ -214,6 +233,7 @@ struct paxos_change { // CHANGE and CHANGE_REPLY, under the leader's ballot
     uint32_t kind;    // enum paxos_change_kind
     uint32_t verdict; // enum paxos_verdict
     uint32_t about;   // member index
+    uint32_t trouble; // of `about`; NONE from and for an earlier release
 };
 
 struct paxos_promise {

@@ -88,8 +88,10 @@ bool engine_next_book(const struct engine *engine, struct address_book *out_book
     if (replica == NULL || replica_halt(replica) != PAXOS_HALT_RESEATED) {
         return false;
     }
-    seating_move(replica_book(replica), paxos_latest_of(replica_core(replica)),
-                 replica_halt_peer(replica), out_book);
+    const struct paxos_config *config = paxos_latest_of(replica_core(replica));
+    seating_move(replica_book(replica), config, replica_halt_peer(replica), out_book);
+    // The replica keeps no card for the member that has this node's former seat.
+    seating_complete(&engine->membership.seating.book, config, out_book);
     return true;
 }
 

@@ -273,13 +273,20 @@ void seating_move(const struct address_book *book,
                   struct address_book *out_book)
 {
     memset(out_book, 0, sizeof *out_book);
-    for (uint32_t other = 0; other < PAXOS_MEMBERS_MAX; other++) {
-        if (other != seat) {
-            (void)copy_entry(book, config->name[other], other, out_book);
-        }
-    }
     out_book->own_seat = seat;
     out_book->cards[seat] = book->cards[book->own_seat];
+    seating_complete(book, config, out_book);
+}
+
+void seating_complete(const struct address_book *from,
+                      const struct paxos_config *config,
+                      struct address_book *book)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (book->cards[seat].name[0] == '\0') {
+            (void)copy_entry(from, config->name[seat], seat, book);
+        }
+    }
 }
 
 void seating_note_listed(const struct settings *settings, struct address_book *book)

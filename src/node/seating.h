@@ -49,6 +49,11 @@ void seating_move(const struct address_book *book,
                   uint32_t seat,
                   struct address_book *out_book);
 
+/* Gives the members that have no card in `book` their entries of `from`. */
+void seating_complete(const struct address_book *from,
+                      const struct paxos_config *config,
+                      struct address_book *book);
+
 /* Sets `listed`, so that the next start can tell whether the settings were edited. */
 void seating_note_listed(const struct settings *settings, struct address_book *book);
 

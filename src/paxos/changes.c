@@ -1,4 +1,5 @@
 #include "paxos/core.h"
+#include "paxos/fitness.h"
 
 /*
  * The leader's side of changing members (Z3, Z4, Z6). A settled leader changes one member by taking
@@ -67,27 +68,14 @@ static void begin(struct paxos_core *core, const struct paxos_config *next)
 
 /* ---- the state of the members ---- */
 
-/* While a round waits for a distant peer (E9) there are no heartbeats, so any message counts. */
-static uint32_t find_running(const struct paxos_core *core)
-{
-    uint32_t running = contacts_answering(core);
-    for (uint32_t seat = 0; seat < core->seat_count && core->election.is_overtime;
-         seat++) {
-        uint64_t until_ms =
-            core->peers[seat].heard_ms + HELLO_OPEN_MS + core->settings.resend_ms;
-        running |= (uint32_t)(core->now_ms < until_ms) << seat;
-    }
-    return running;
-}
-
 /* Mask of the voters that would promise now, the leader included. */
 static uint32_t find_working(const struct paxos_core *core)
 {
-    uint32_t working = find_running(core);
+    uint32_t working = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        working &= ~((uint32_t)(core->peers[seat].reply.gated != 0) << seat);
+        working |= (uint32_t)fitness_is_voting(core, seat) << seat;
     }
-    return (working | 1u << core->settings.seat) & paxos_config_voters(&core->config);
+    return working & paxos_config_voters(&core->config);
 }
 
 static uint32_t lowest(uint32_t mask)
@@ -99,14 +87,13 @@ static uint32_t lowest(uint32_t mask)
     return seat;
 }
 
-/* True if the member follows this ballot, lacks less than a window, and could lead. */
+/* True if the member follows this ballot, lacks less than a window, and has no trouble. */
 static bool has_caught_up(const struct paxos_core *core, uint32_t seat)
 {
     const struct peer *peer = &core->peers[seat];
     const struct slot_log *log = &core->log;
-    return mask_has(find_running(core), seat) && peer->is_streaming && peer->has_acked &&
-           peer->reply.gated == 0 && peer->reply.disk_us != UINT32_MAX &&
-           peer->acked >= log->base &&
+    return fitness_of(core, seat) == FITNESS_WHOLE && peer->is_streaming &&
+           peer->has_acked && peer->acked >= log->base &&
            log->length - peer->acked <= core->settings.window_entries &&
            log_bytes_between(log, peer->acked, log->length) <=
                core->settings.window_bytes;
@@ -221,8 +208,7 @@ static void maybe_promote(struct paxos_core *core)
         ready |= (uint32_t)is_ready << seat;
     }
     uint32_t voters = paxos_config_voters(&core->config) | ready;
-    uint32_t working = find_working(core) | ready;
-    if (ready != 0 && mask_count(working) > paxos_quorum_accept(mask_count(voters))) {
+    if (ready != 0 && paxos_count_tolerated(core, voters, voters) > 0) {
         promote(core, lowest(ready));
     }
 }
@@ -249,25 +235,62 @@ static bool is_done(const struct paxos_config *config, uint32_t kind, uint32_t s
                                           : mask_has(config->replicas, seat);
 }
 
-/* Sets the verdict and `about` if the change could stop the cluster, now or at the next fault. */
-static void
-find_refusal(const struct paxos_core *core, uint32_t seat, struct paxos_change *change)
+/*
+ * How fit the quorum must be that remains without this voter: as fit as the voter, so that the
+ * worst leaves first. A leader also needs a successor that may lead (E6).
+ */
+static enum fitness find_needed(const struct paxos_core *core, uint32_t seat)
+{
+    enum fitness least = seat == core->settings.seat ? FITNESS_LASTING : FITNESS_FOR_NOW;
+    return fitness_of(core, seat) > least ? fitness_of(core, seat) : least;
+}
+
+static void refuse(const struct paxos_core *core,
+                   uint32_t verdict,
+                   uint32_t about,
+                   struct paxos_change *change)
+{
+    change->verdict = verdict;
+    change->about = about;
+    change->trouble = paxos_trouble_of(core, about);
+}
+
+/*
+ * These two return true if the change is safe now. Otherwise they refuse it, or leave it without a
+ * verdict until the probe shows which members store writes (Z12).
+ */
+static bool
+may_promote(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
+{
+    if (fitness_of(core, seat) == FITNESS_WHOLE && !mask_has(fitness_probe(core), seat)) {
+        return false;
+    }
+    if (!has_caught_up(core, seat)) {
+        refuse(core, PAXOS_VERDICT_BEHIND, seat, change);
+    } else if (find_unreached(core, seat) != 0) {
+        refuse(core, PAXOS_VERDICT_UNREACHED, lowest(find_unreached(core, seat)), change);
+    }
+    return change->verdict == PAXOS_VERDICT_NONE;
+}
+
+static bool may_leave(struct paxos_core *core, uint32_t seat, struct paxos_change *change)
 {
     uint32_t voters = paxos_config_voters(&core->config);
+    uint32_t others = voters & ~(1u << seat);
     uint32_t working = find_working(core);
-    bool is_promotion = change->kind == PAXOS_CHANGE_PROMOTE;
-    change->about = seat;
-    if (is_promotion && !has_caught_up(core, seat)) {
-        change->verdict = PAXOS_VERDICT_BEHIND;
-    } else if (is_promotion && find_unreached(core, seat) != 0) {
-        change->verdict = PAXOS_VERDICT_UNREACHED;
-        change->about = lowest(find_unreached(core, seat));
-    } else if (!is_promotion && voters == 1u << seat) {
-        change->verdict = PAXOS_VERDICT_LAST;
-    } else if (!is_promotion && mask_has(working, seat) && working != voters) {
-        change->verdict = PAXOS_VERDICT_DOWN;
-        change->about = lowest(voters & ~working);
+    uint32_t fit = fitness_find(core, find_needed(core, seat));
+    if (others == voters) {
+        return true;
     }
+    if (others == 0) {
+        refuse(core, PAXOS_VERDICT_LAST, seat, change);
+    } else if (mask_has(working, seat) && working != voters) {
+        refuse(core, PAXOS_VERDICT_DOWN, lowest(voters & ~working), change);
+    } else if (!quorum_accepts(others, fit)) {
+        refuse(core, PAXOS_VERDICT_DOWN, lowest(others & ~fit), change);
+    }
+    return change->verdict == PAXOS_VERDICT_NONE &&
+           quorum_accepts(others, fit & fitness_probe(core));
 }
 
 static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
@@ -292,7 +315,9 @@ static void carry_out(struct paxos_core *core, uint32_t kind, uint32_t seat)
 static struct paxos_change
 judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request)
 {
-    struct paxos_change change = {request->id, request->name, request->kind, 0, 0};
+    struct paxos_change change = {.id = request->id,
+                                  .name = request->name,
+                                  .kind = request->kind};
     if (core->peers[from].refused.id == request->id) {
         return core->peers[from].refused; // a repetition must not undo a refusal
     }
@@ -305,13 +330,16 @@ judge(struct paxos_core *core, uint32_t from, const struct paxos_change *request
         change.verdict = PAXOS_VERDICT_DONE;
         return change;
     }
+    bool is_safe = false;
     if (seat == NO_SEAT) {
         change.verdict = PAXOS_VERDICT_UNKNOWN;
+    } else if (change.kind == PAXOS_CHANGE_PROMOTE) {
+        is_safe = may_promote(core, seat, &change);
     } else {
-        find_refusal(core, seat, &change);
+        is_safe = may_leave(core, seat, &change);
     }
     if (change.verdict == PAXOS_VERDICT_NONE) {
-        if (may_change(core)) {
+        if (is_safe && may_change(core)) {
             carry_out(core, change.kind, seat);
         }
     } else if (core->now_ms < core->proposer.settled_ms + paxos_stall_ms(core) / 2) {
@@ -373,5 +401,6 @@ void changes_receive(struct paxos_core *core, const struct paxos_message *messag
             core_send_now(core, PAXOS_CHANGE_REPLY, message->from);
         out->ballot = message->ballot;
         out->change = change;
+        out->change.trouble = fitness_word_for(core, message->from, change.trouble);
     }
 }

@@ -150,11 +150,16 @@ void contacts_hear(struct paxos_core *core,
     }
 }
 
+void contacts_forget_heard(struct paxos_core *core)
+{
+    set_hearsay(core, &(struct hearsay){0});
+}
+
 void contacts_expire(struct paxos_core *core)
 {
     if (has_hearsay(core) && core->now_ms >= core->roster.hearsay.until_ms) {
         MARK(Z5);
-        set_hearsay(core, &(struct hearsay){0});
+        contacts_forget_heard(core);
     }
 }
 

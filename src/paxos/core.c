@@ -420,6 +420,7 @@ static void receive_tick(struct paxos_core *core)
     if (core->now_ms >= core->next_resend_ms) {
         core->next_resend_ms =
             core->now_ms + core->settings.resend_ms / RESEND_DIVISOR + 1;
+        fitness_tick(core);
         repair_tick(core);
         proposer_tick(core);
         sync_tick(core);
@@ -479,6 +480,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
         break;
     case PAXOS_EVENT_BEHIND:
         core->is_behind = event->is_behind;
+        core->is_too_small = event->is_too_small;
         break;
     case PAXOS_EVENT_CUT:
         core->log.cut = event->cut;

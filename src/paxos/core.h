@@ -61,6 +61,8 @@ void contacts_hear(struct paxos_core *core,
                    struct paxos_ballot ballot);
 /* Forgets such a Config once its holder is silent. */
 void contacts_expire(struct paxos_core *core);
+/* Drops that Config at once. */
+void contacts_forget_heard(struct paxos_core *core);
 /* Makes `config` this node's own, unless its generation is 0. Call it when `accepted` changes. */
 void contacts_install(struct paxos_core *core, const struct paxos_config *config);
 
@@ -181,6 +183,30 @@ bool core_install_staged(struct paxos_core *core, struct paxos_ballot ballot);
 struct paxos_digest
 staging_chain_at(const struct staging *staging, const struct slot_log *log, cs_slot slot);
 
+/* ---- fitness.c ---- */
+enum fitness {       // in rising order
+    FITNESS_NONE,    // it does not store writes
+    FITNESS_FOR_NOW, // it does, but its disk is full or damaged
+    FITNESS_LASTING, // it can go on, although the state exceeds its limit (S9)
+    FITNESS_WHOLE,
+};
+enum fitness fitness_of(const struct paxos_core *core, uint32_t seat);
+/* Mask of the members that are at least this fit. */
+uint32_t fitness_find(const struct paxos_core *core, enum fitness least);
+/* True if it replies to heartbeats; and if it would promise, too. */
+bool fitness_is_running(const struct paxos_core *core, uint32_t seat);
+bool fitness_is_voting(const struct paxos_core *core, uint32_t seat);
+/* This node's trouble, or the given one, as far as the release at `seat` can read it. */
+uint32_t fitness_report(const struct paxos_core *core, uint32_t seat);
+uint32_t fitness_word_for(const struct paxos_core *core, uint32_t seat, uint32_t trouble);
+void fitness_tick(struct paxos_core *core);
+/*
+ * A leader calls this with each repetition of a request. Returns the mask of the members that have
+ * stored a slot that is newer than the request.
+ */
+uint32_t fitness_probe(struct paxos_core *core);
+bool fitness_wants_entry(const struct paxos_core *core);
+
 /* ---- forming.c ---- */
 /* Member 0 takes the next step of forming the cluster (C8), if one is due. */
 void forming_tick(struct paxos_core *core);
@@ -273,6 +299,8 @@ uint32_t disks_present_us(const struct disk *disk);
 void disks_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us);
 /* True if the member's syncs have lately taken long enough for a needless one to matter. */
 bool disks_is_slow(const struct paxos_core *core, uint32_t seat);
+/* How long this member's disk may take for a new ballot, also if it alone is slow (Z12). */
+uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat);
 /* True if the sync in flight is stuck, or takes far longer than those of a quorum (E5). */
 bool disks_is_late(const struct paxos_core *core);
 /* True if this leader's disk is stuck, or far slower than the successor's and the others' (E6). */

@@ -171,6 +171,17 @@ bool disks_is_slow(const struct paxos_core *core, uint32_t seat)
     return peak_us(core, seat) > SLOW_FLOOR_US;
 }
 
+/* A stuck disk becomes late before it can report LATE_US, so such a peak is a finished sync. */
+uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat)
+{
+    uint64_t sync_us = peak_us(core, seat);
+    bool is_excused =
+        seat == core->settings.seat
+            ? !is_stuck(&core->disk)
+            : core->peers[seat].reply.disk_us != UINT32_MAX || sync_us >= LATE_US;
+    return is_excused ? STALL_SYNCS * sync_us / 1000 : 0;
+}
+
 /* ---- a disk that is slow alone (E5, E6) ---- */
 
 static bool is_late_for(const struct paxos_core *core, uint32_t seats)

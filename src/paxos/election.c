@@ -295,12 +295,13 @@ void election_receive_heartbeat(struct paxos_core *core,
     reply->block = core->disk.block;
     reply->abstains = members_abstains(core);
     reply->gated = core->role < PAXOS_FOLLOWER || reply->abstains;
+    reply->trouble = fitness_report(core, message->from);
     reply->happy = election->is_happy && !reply->gated;
     reply->disk_us = disks_present_us(&core->disk);
     // This node is unfit to succeed a leader (E6).
     if (election->is_resigning || core->is_behind || core->pull.slot != 0 ||
         core->now_ms < election->cool_until_ms || disks_is_late(core) ||
-        core->disk.is_full) {
+        core->disk.is_full || (core->is_too_small && !contacts_has_vote(core))) {
         reply->disk_us = UINT32_MAX;
     }
 }

@@ -520,7 +520,8 @@ static void hand_over_to(struct paxos_core *core, uint32_t heir)
     uint64_t window = core->settings.window_entries;
     bool is_free = core->proposer.handover_target == NO_SEAT &&
                    core->now_ms >= core->election.handover_again_ms;
-    if (is_free && is_fit(core, heir, length > window ? length - window : 0)) {
+    if (is_free && mask_has(fitness_probe(core), heir) &&
+        is_fit(core, heir, length > window ? length - window : 0)) {
         start_handover(core, heir);
         continue_handover(core);
     }

@@ -278,16 +278,21 @@ static uint64_t wish_patience_ms(const struct paxos_core *core)
 {
     uint32_t voters = paxos_config_voters(&core->proposer.wish.config);
     uint64_t disk_us = 0;
+    uint64_t excuse_ms = 0;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         uint32_t sync_us = core->peers[seat].reply.disk_us;
         if (mask_has(voters, seat) && sync_us != UINT32_MAX && sync_us > disk_us) {
             disk_us = sync_us;
         }
+        if (mask_has(voters, seat) && disks_excuse_ms(core, seat) > excuse_ms) {
+            excuse_ms = disks_excuse_ms(core, seat);
+        }
     }
     uint64_t wait_ms = core->settings.resend_ms + PATIENCE_TRIPS * disk_us / 1000 +
                        links_patience_ms(links_longest_ms(core, voters));
-    uint64_t most_ms = paxos_stall_ms(core) / 2;
-    return wait_ms < most_ms ? wait_ms : most_ms;
+    uint64_t most_ms = core->settings.stall_ms / 2;
+    wait_ms = wait_ms < most_ms ? wait_ms : most_ms;
+    return wait_ms > excuse_ms ? wait_ms : excuse_ms;
 }
 
 /*
@@ -310,6 +315,7 @@ static bool grant_or_drop_wish(struct paxos_core *core, struct paxos_ballot best
         wish->until_ms = core->now_ms + wish_patience_ms(core);
     }
     if (core->now_ms < wish->until_ms) {
+        core->proposer.progress_ms = core->now_ms; // a quorum has promised (E2)
         return false;
     }
     MARK(Z6);

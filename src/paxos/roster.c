@@ -227,6 +227,18 @@ static void hear_as_member(struct paxos_core *core, const struct paxos_message *
 
 /* ---- other clusters ---- */
 
+/*
+ * An empty directory that waits for a cluster without a leader turns to one that has a leader: that
+ * is its recovery (Z10). It must have called that cluster itself, or have been admitted there.
+ */
+static bool is_successor(const struct paxos_core *core, const struct paxos_roster *roster)
+{
+    return id_is_none(core->config.cluster_id) && id_is_none(core->settings.origin) &&
+           roster->is_settled != 0 && core->now_ms >= core->roster.led_until_ms &&
+           (roster->is_reply != 0 || config_lists(&roster->config, core->settings.seat,
+                                                  core->settings.incarnation));
+}
+
 /* True if the Config is of another cluster, or of a copy of this one that went its own way (Z8). */
 static bool is_foreign(const struct paxos_core *core, const struct paxos_config *config)
 {
@@ -287,6 +299,11 @@ static void hear_config(struct paxos_core *core, const struct paxos_message *mes
 {
     const struct paxos_roster *roster = &message->roster;
     struct roster *own = &core->roster;
+    if (!id_equal(paxos_latest_of(core)->cluster_id, roster->config.cluster_id)) {
+        // Only an empty directory gets here. Ballots of two clusters cannot be compared (Z10).
+        own->settled = (struct paxos_ballot){0};
+        contacts_forget_heard(core);
+    }
     contacts_hear(core, &roster->config, message->ballot);
     if (roster->is_settled == 0) {
         if (own->settled.round == 0) {
@@ -328,7 +345,7 @@ void roster_receive(struct paxos_core *core, const struct paxos_message *message
         !id_equal(config->cluster_id, core->config.cluster_id)) {
         return;
     }
-    if (!is_learner && is_foreign(core, config)) {
+    if (!is_learner && is_foreign(core, config) && !is_successor(core, roster)) {
         hear_foreign(core, message);
         return;
     }

@@ -112,6 +112,13 @@ struct sync_peak {    // the longest sync that a member has reported (E10)
     uint32_t last_us; // in the one before
 };
 
+struct peer_pace {     // how a member's log follows the decided slots (fitness.c)
+    cs_slot durable;   // its length ...
+    uint64_t grown_ms; // ... since then, while it lacked decided slots
+    cs_slot goal;      // the slot that was decided ...
+    uint64_t goal_ms;  // ... when it reached the previous goal
+};
+
 struct applicant { // a directory that asks the leader for a member index (Z6)
     struct paxos_id incarnation;
     uint64_t name;
@@ -126,6 +133,7 @@ struct applicant { // a directory that asks the leader for a member index (Z6)
 struct peer {
     struct peer_link link;
     struct sync_peak sync_peak; // at this node's own index, too
+    struct peer_pace pace;      // also kept for this node itself
     // identity and startup check
     struct paxos_watermark seen;
     struct paxos_id appointee; // G2: appointed here by a Config that is only heard of
@@ -224,6 +232,11 @@ struct wish { // the change of members for which a leader took this ballot (Z4)
     uint64_t until_ms; // the new quorum must have promised by then (Z6); 0: not set yet
 };
 
+struct probe { // a slot that is newer than a request, and so tests the disks (Z12)
+    cs_slot slot;
+    uint64_t until_ms; // unless the request is repeated
+};
+
 struct proposer {
     uint32_t phase;
     struct paxos_ballot ballot;
@@ -239,6 +252,7 @@ struct proposer {
     cs_slot durable_seen; // of the log: while it grows, the disk is making progress
     // leading
     struct log_clock clock;
+    struct probe probe;
     uint64_t stream_counter;
     uint64_t commit_progress_ms;
     uint64_t settled_ms;      // when a quorum had acknowledged this ballot
@@ -388,7 +402,8 @@ struct paxos_core {
 
     struct slot_log log;
     struct repair repair;
-    bool is_behind; // the state machine waits for lost slots (P4, E5)
+    bool is_behind;    // the state machine waits for lost slots (P4, E5)
+    bool is_too_small; // the state exceeds this node's limit (S9)
     struct paxos_pull pull;
     cs_slot drop_limit; // slots up to here may be evicted in this step
     struct staging staging;

@@ -63,6 +63,7 @@ struct paxos_view paxos_view_of(const struct paxos_core *core)
         .decided = core->log.decided,
         .sync_length = core->role == PAXOS_LEADER ? core->proposer.sync_length : 0,
         .can_propose = leader_can_propose(core, 0),
+        .wants_entry = fitness_wants_entry(core),
         .can_switch = !core->roster.is_switched && changes_can_switch(core),
         .is_switched = core->roster.is_switched,
         .members = contacts_members(core),

@@ -78,7 +78,6 @@ bool replica_lacks_quorum(const struct replica *replica);
 struct replica_liveness {
     uint64_t quorum_ms;   // when a quorum was last heard; the start counts, too
     uint64_t progress_ms; // when a slot was last decided, or none was waiting
-    uint32_t stuck_mask;  // voters whose log lacks decided slots and does not grow
 };
 
 const struct replica_liveness *replica_liveness_of(const struct replica *replica);

@@ -69,8 +69,9 @@ void forward_refuse_orphans(struct replica *replica);
 struct log_repair {
     struct wal_fault fault; // the slots being searched for; first = 0: none
     struct search search;
-    bool is_reading; // the log is being read for the state machine
-    bool was_behind; // as last reported to the core
+    bool is_reading;    // the log is being read for the state machine
+    bool was_behind;    // as last reported to the core
+    bool was_too_small; // likewise
     struct paxos_entry
         entries[LIMIT_MESSAGE_ENTRIES]; // scratch: copies with their chains
 };
@@ -333,13 +334,13 @@ void reports_note_slot(struct replica *replica);
 void reports_set_disk(struct replica *replica, uint64_t bytes_max);
 /* The seat's directory has left, so its reports no longer count. */
 void reports_forget(struct replica *replica, uint32_t seat);
-/* True if this node has no vote, and with one its limit would stop the state from growing. */
+/* True if the state exceeds this node's limit. With a vote, it stops the state from growing. */
 bool reports_is_too_small(const struct replica *replica);
 void reports_receive(struct replica *replica, const struct wire_report *report);
 /* Sends a report if one is due. */
 void reports_flush(struct replica *replica);
 
-/* ---- liveness.c: quorum, lag and stuck voters ---- */
+/* ---- liveness.c: quorum and lag ---- */
 
 struct freshness {     // the age of the applied state
     bool is_announced; // a leader declared all slots up to `announced` decided
@@ -349,14 +350,8 @@ struct freshness {     // the age of the applied state
     uint64_t fresh_ms;
 };
 
-struct voter_log {
-    cs_slot durable;   // as last seen
-    uint64_t grown_ms; // when it last grew or was complete
-};
-
 /* Call after a step of the core, and after applying slots. */
 void liveness_note_freshness(struct replica *replica);
-void liveness_tick(struct replica *replica);
 
 /* ---- output.c: frames to peers, records to the log ---- */
 
@@ -426,7 +421,8 @@ struct contact {
 
 struct members {
     struct address_book book;
-    bool is_stored; // the book has not changed since store_book()
+    struct address_book first_book; // as it was at the start
+    bool is_stored;                 // the book has not changed since store_book()
     struct contact contacts[PAXOS_MEMBERS_MAX];
     struct cs_buffer cards; // scratch
 };
@@ -489,7 +485,6 @@ struct replica {
     struct levels levels;
     struct replica_liveness liveness;
     struct freshness freshness;
-    struct voter_log voter_logs[PAXOS_MEMBERS_MAX];
     struct output output;
     struct members members;
 

@@ -1,8 +1,5 @@
-/* liveness.c - whether a quorum is heard, how old the state is, and which voters are stuck. */
-#include "paxos/disks.h"
+/* liveness.c - whether a quorum is heard, and how old the state is. */
 #include "replica/internal.h"
-
-enum { STUCK_STALLS = 3 }; // stall times for which a log that lacks slots has not grown
 
 bool replica_hears_quorum(const struct replica *replica)
 {
@@ -44,22 +41,4 @@ uint64_t replica_lag_ms(const struct replica *replica)
 {
     const struct freshness *fresh = &replica->freshness;
     return fresh->is_known ? replica->now_ms - fresh->fresh_ms : UINT64_MAX;
-}
-
-void liveness_tick(struct replica *replica)
-{
-    uint64_t stuck_ms = (uint64_t)STUCK_STALLS * replica->settings.core.stall_ms;
-    replica->liveness.stuck_mask = 0;
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        struct voter_log *log = &replica->voter_logs[seat];
-        cs_slot durable = paxos_member_of(replica->core, seat).durable;
-        if (durable != log->durable || durable >= replica->view.decided ||
-            (replica->view.voter_mask >> seat & 1u) == 0) {
-            *log = (struct voter_log){.durable = durable, .grown_ms = replica->now_ms};
-        } else if (replica->now_ms >= log->grown_ms + stuck_ms &&
-                   replica->now_ms >=
-                       log->grown_ms + paxos_member_stall_ms(replica->core, seat)) {
-            replica->liveness.stuck_mask |= 1u << seat;
-        }
-    }
 }

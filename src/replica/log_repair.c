@@ -229,12 +229,14 @@ void log_repair_receive(struct replica *replica,
 void log_repair_notify_core(struct replica *replica)
 {
     struct log_repair *repair = &replica->repair;
-    bool is_unfit = replica_is_behind(replica) || reports_is_too_small(replica);
     const struct paxos_event event = {.type = PAXOS_EVENT_BEHIND,
                                       .now_ms = replica->now_ms,
-                                      .is_behind = is_unfit};
-    if (event.is_behind != repair->was_behind) {
+                                      .is_behind = replica_is_behind(replica),
+                                      .is_too_small = reports_is_too_small(replica)};
+    if (event.is_behind != repair->was_behind ||
+        event.is_too_small != repair->was_too_small) {
         repair->was_behind = event.is_behind;
+        repair->was_too_small = event.is_too_small;
         effects_step(replica, &event, NULL);
     }
 }

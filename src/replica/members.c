@@ -21,6 +21,7 @@ void members_init(struct replica *replica)
     book->own_seat = core->seat;
     book->cards[core->seat].incarnation = core->incarnation;
     book->cards[core->seat].boot = core->boot;
+    replica->members.first_book = *book;
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (core->names[seat] == 0 && book->cards[seat].name[0] != '\0') {
             core->names[seat] = card_name_digest(book->cards[seat].name);
@@ -131,6 +132,25 @@ struct cs_view members_pack_cards(struct replica *replica)
 
 /* ---- routes ---- */
 
+/*
+ * The seats of an empty directory follow whichever Config it hears, and that cluster may end (Z10).
+ * So the addresses with which it started follow their names.
+ */
+static void recall_card(struct members *members, uint32_t seat, uint64_t name)
+{
+    const struct address_book *first = &members->first_book;
+    struct address_book *book = &members->book;
+    for (uint32_t from = 0; from < PAXOS_MEMBERS_MAX; from++) {
+        if (from != first->own_seat && has_name(&first->cards[from], name) &&
+            !has_name(&book->cards[seat], name)) {
+            book->cards[seat] = first->cards[from];
+            memcpy(book->dialed[seat], first->dialed[from], CARD_ADDRESS_BYTES);
+            memcpy(book->listed[seat], first->listed[from], CARD_ADDRESS_BYTES);
+            members->is_stored = false;
+        }
+    }
+}
+
 /* Takes the seat's route from the core. Returns true if its name or address may have changed. */
 static bool follow_core(struct replica *replica, uint32_t seat)
 {
@@ -151,6 +171,9 @@ static bool follow_core(struct replica *replica, uint32_t seat)
     if (route.name != 0 && !route.is_applicant && card->name[0] != '\0' &&
         !has_name(card, route.name)) {
         put_card(&replica->members, seat, &(struct card){0}); // it is the predecessor's
+    }
+    if (id_is_none(paxos_config_of(replica->core)->cluster_id)) {
+        recall_card(&replica->members, seat, route.name);
     }
     offer_card(&replica->members, seat, &contact->applicant, false); // it may be admitted
     return true;

@@ -272,6 +272,9 @@ void replica_flush_writes(struct replica *replica)
     }
     ask_for_slot(replica);
     advance_log_time(replica);
+    if (replica->view.wants_entry) {
+        replica->settling.slot_seats |= 1u << replica->settings.core.seat;
+    }
     if (replica_is_candidate(replica)) {
         maybe_raise_level(replica);
         propose_queue(replica);

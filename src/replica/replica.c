@@ -52,6 +52,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     struct replica *replica = calloc(1, sizeof *replica);
     CHECK(replica != NULL);
     replica->settings = *settings;
+    replica->settings.core.probes = true; // see replica_flush_writes()
     replica->callbacks = *callbacks;
     members_init(replica);
     replica->has_space = true;
@@ -393,7 +394,6 @@ void replica_on_tick(struct replica *replica, uint64_t now_ms)
         step(replica, (struct paxos_event){.type = PAXOS_EVENT_TICK}, now_ms);
         log_repair_tick(replica);
         receiver_tick(replica);
-        liveness_tick(replica);
         output_note_watermarks(replica);
     }
 }

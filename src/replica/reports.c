@@ -49,8 +49,7 @@ void reports_forget(struct replica *replica, uint32_t seat)
 bool reports_is_too_small(const struct replica *replica)
 {
     uint32_t own = replica->settings.core.seat;
-    return !mask_has(replica->view.voters, own) &&
-           kv_bytes(replica->kv) > replica->reports.limits[own].bytes_max;
+    return kv_bytes(replica->kv) > replica->reports.limits[own].bytes_max;
 }
 
 /* Reports to the other nodes first, so that they can name this one. */

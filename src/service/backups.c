@@ -10,6 +10,7 @@
 #include "service/backups.h"
 
 #include "base/error.h"
+#include "paxos/fitness.h"
 
 enum { REPEAT_MS = 2000 }; // a client retries a timed-out request within this time
 
@@ -135,7 +136,7 @@ static enum cs_status find_refusal(const struct replica *replica, struct error *
                         storage.snapshot_error != NULL ? storage.snapshot_error : "");
         return CS_DISK_FULL;
     }
-    if ((replica_liveness_of(replica)->stuck_mask >> seat & 1u) != 0) {
+    if ((paxos_stuck_voters(replica_core(replica)) >> seat & 1u) != 0) {
         (void)error_set(
             out,
             "%s cannot create a snapshot: its disk has been stalled for several "

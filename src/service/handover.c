@@ -1,8 +1,10 @@
 #include "service/handover.h"
 
+#include "paxos/fitness.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/seats.h"
+#include "service/troubles.h"
 
 enum { SILENT_MS = 1000 }; // a node unreachable for this long is refused as target
 
@@ -27,6 +29,29 @@ static uint64_t silent_ms(const struct replica *replica, uint32_t seat)
     return is_heard || replica_now_ms(replica) < heard_ms + SILENT_MS
                ? 0
                : replica_now_ms(replica) - heard_ms;
+}
+
+/* A node that is silent or starting may be back in a moment, so the request waits for it. */
+static void
+maybe_refuse_unfit(struct handovers *handovers, struct waiter *waiter, bool was_asked)
+{
+    const struct paxos_core *core = replica_core(handovers->replica);
+    uint32_t trouble = paxos_trouble_of(core, waiter->target);
+    if (mask_has(paxos_fit_members(core), waiter->target) ||
+        trouble == PAXOS_TROUBLE_DOWN || trouble == PAXOS_TROUBLE_STARTING ||
+        trouble == PAXOS_TROUBLE_UNNAMED) {
+        return;
+    }
+    const struct trouble_words *words = troubles_words_of(trouble);
+    struct error message = {0};
+    error_add(&message, "%s %s: it %s. %s. %s",
+              replica_name(handovers->replica, waiter->target),
+              was_asked ? "has not taken over" : "cannot become the leader", words->state,
+              words->remedy,
+              was_asked ? "It may still take over: check who leads"
+                        : "Nothing was changed");
+    responder_finish_text(handovers->responder, waiter,
+                          was_asked ? CS_UNKNOWN : CS_PRECONDITION, message.text);
 }
 
 /* Responds unless waiting may still help. A target that was asked can take over when it returns. */
@@ -62,6 +87,8 @@ maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
                   (unsigned long long)silence_ms / 1000);
         responder_finish_text(handovers->responder, waiter, CS_PRECONDITION,
                               message.text);
+    } else {
+        maybe_refuse_unfit(handovers, waiter, was_asked);
     }
 }
 

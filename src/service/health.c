@@ -1,5 +1,6 @@
 #include "service/health.h"
 #include "paxos/disks.h"
+#include "paxos/fitness.h"
 #include "paxos/member.h"
 #include "service/errors.h"
 #include "service/seats.h"
@@ -107,11 +108,8 @@ bool health_is_ready(const struct replica *replica)
 
 uint32_t health_count_tolerated(const struct replica *replica)
 {
-    uint32_t quorum = paxos_quorum_accept(mask_count(replica_view(replica)->voters));
-    uint32_t working =
-        replica_view(replica)->voter_mask & ~replica_liveness_of(replica)->stuck_mask;
-    uint32_t voters = mask_count(working);
-    return voters > quorum ? voters - quorum : 0;
+    const struct paxos_view *view = replica_view(replica);
+    return paxos_count_tolerated(replica_core(replica), view->voters, view->voter_mask);
 }
 
 bool health_add_delay(const struct replica *replica, struct error *out)

@@ -3,6 +3,7 @@
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/seats.h"
+#include "service/troubles.h"
 
 enum { SILENT_MS = 1000 }; // a member that is unreachable for this long counts as down
 
@@ -45,6 +46,7 @@ static void add_refusal(const struct replica *replica,
                         struct error *out)
 {
     const char *about = replica_name(replica, change->about);
+    const struct trouble_words *words = troubles_words_of(change->trouble);
     error_add(out, "%s cannot be %s: ", name_of(waiter),
               waiter->operation == OP_MEMBER_REMOVE    ? "removed"
               : waiter->operation == OP_MEMBER_PROMOTE ? "promoted"
@@ -53,12 +55,11 @@ static void add_refusal(const struct replica *replica,
         error_add(out, "it is the only voter. Promote another member first");
     } else if (change->verdict == PAXOS_VERDICT_DOWN) {
         error_add(out,
-                  "the voter %s is down, so the cluster needs every working voter. Start "
-                  "or remove that node first",
-                  about);
+                  "the voter %s %s, so the cluster needs every working voter. %s, or "
+                  "remove that node first",
+                  about, words->state, words->remedy);
     } else if (change->verdict == PAXOS_VERDICT_BEHIND) {
-        error_add(out, "it is down or has not caught up, or the data exceeds its memory "
-                       "or disk limit. Check `consens member ls` and its status");
+        error_add(out, "it %s. %s", words->state, words->remedy);
     } else {
         error_add(out,
                   "it cannot exchange messages with the voter %s, which an election may "

@@ -1,7 +1,9 @@
 /* summary.c - the state of the cluster in one word and one sentence, as this node sees it. */
+#include "paxos/fitness.h"
 #include "service/cluster.h"
 #include "service/health.h"
 #include "service/seats.h"
+#include "service/troubles.h"
 
 /* Appends "n2 is unreachable" or "n2, n3 and n4 are unreachable", unless `seats` is empty. */
 static void add_clause(const struct replica *replica,
@@ -25,6 +27,7 @@ static void add_clause(const struct replica *replica,
 static struct error list_faults(const struct replica *replica)
 {
     const struct paxos_view *view = replica_view(replica);
+    const struct paxos_core *core = replica_core(replica);
     uint32_t all = seats_of_members(replica);
     uint32_t own = 1u << replica_settings_of(replica)->core.seat;
     uint32_t heard = all & (view->heard_mask | own);
@@ -34,8 +37,15 @@ static struct error list_faults(const struct replica *replica)
     add_clause(replica, all & ~heard, "is unreachable", "are unreachable", &faults);
     add_clause(replica, heard & view->voters & ~voters, "does not vote", "do not vote",
                &faults);
-    add_clause(replica, heard & voters & replica_liveness_of(replica)->stuck_mask,
-               "has stopped storing writes", "have stopped storing writes", &faults);
+    uint32_t stuck = heard & voters & paxos_stuck_voters(core);
+    add_clause(replica, stuck, "has stopped storing writes",
+               "have stopped storing writes", &faults);
+    // The rest of the sentence covers this node.
+    SEATS_FOREACH(seat, view->voter_mask & ~own & ~stuck & ~paxos_fit_members(core))
+    {
+        const char *state = troubles_words_of(paxos_trouble_of(core, seat))->state;
+        add_clause(replica, 1u << seat, state, state, &faults);
+    }
     return faults;
 }
 

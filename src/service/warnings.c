@@ -2,6 +2,7 @@
 #include "base/check.h"
 #include "base/plural.h"
 #include "paxos/disks.h"
+#include "paxos/fitness.h"
 #include "paxos/member.h"
 #include "service/advice.h"
 #include "service/errors.h"
@@ -46,11 +47,11 @@ static bool add_learners(const struct replica *replica, struct error *out)
 
 static bool add_stuck(const struct replica *replica, struct error *out)
 {
-    if (replica_liveness_of(replica)->stuck_mask == 0) {
+    if (paxos_stuck_voters(replica_core(replica)) == 0) {
         return false;
     }
     error_add(out, "the log of ");
-    (void)advice_add_names(replica, replica_liveness_of(replica)->stuck_mask, out);
+    (void)advice_add_names(replica, paxos_stuck_voters(replica_core(replica)), out);
     error_add(out,
               " lacks committed writes and has not grown for several seconds: the disk "
               "is stalled or full, the leader is unreachable, or a snapshot is being "

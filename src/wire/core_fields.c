@@ -10,6 +10,7 @@
     FLAG(config.started), NAMED(config, 0), NAMED(config, 1), NAMED(config, 2), \
     NAMED(config, 3), NAMED(config, 4), NAMED(config, 5), NAMED(config, 6)
 #define MASK(member)   {AT(member), 4, (1U << PAXOS_MEMBERS_MAX) - 1}
+#define TROUBLE(member) {AT(member), 4, PAXOS_TROUBLE_DOWN}
 #define CHANGES(config) \
     U32(config.generation), MASK(config.vacant), MASK(config.learners), \
     MASK(config.replicas), U64(config.founders), U64(config.name[0]), \
@@ -57,6 +58,8 @@ static const struct field HEARTBEAT_REPLY[] = {
     FLAG(heartbeat_reply.happy), FLAG(heartbeat_reply.gated),
     U32(heartbeat_reply.disk_us), FLAG(heartbeat_reply.abstains),
 };
+
+static const struct field HEARTBEAT_REPLY_REST[] = {TROUBLE(heartbeat_reply.trouble)};
 
 static const struct field PREPARE[] = {
     SLOT(prepare.decided), BALLOT(prepare.accepted), SLOT(prepare.length),
@@ -116,6 +119,8 @@ static const struct field ROSTER[] = {
     FLAG(roster.is_reply), FLAG(roster.joins), FLAG(roster.is_replica),
 };
 
+static const struct field CHANGE_REPLY_REST[] = {TROUBLE(change.trouble)};
+
 static const struct field CHANGE[] = {
     U64(change.id), U64(change.name), U32(change.kind), U32(change.verdict),
     COUNT(change.about),
@@ -174,6 +179,9 @@ static const struct {
     [PAXOS_PROMISE] = {FIELDS_OF(PROMISE_REST), AT(promise.config.generation)},
     [PAXOS_ACCEPT_SYNC] = {FIELDS_OF(ACCEPT_SYNC_REST),
                            AT(accept_sync.config.generation)},
+    [PAXOS_HEARTBEAT_REPLY] = {FIELDS_OF(HEARTBEAT_REPLY_REST),
+                               AT(heartbeat_reply.trouble)},
+    [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT(change.trouble)},
 };
 
 struct fields core_fields_of_header(void)

@@ -9,8 +9,9 @@ enum { CHANGES = 3, BUSY_PERMILLE = 150 };
 
 #define RECOVER_US                                                                       \
     (15 * SECOND) // a seat must fall silent, and a hearsay Config be forgotten
-#define CHANGE_US (5 * SECOND) // a snapshot may be replaced while a learner fetches it
-#define NOTICE_US (1500 * MS)  // the leader has noticed a dead member by then
+#define CHANGE_US  (5 * SECOND) // a snapshot may be replaced while a learner fetches it
+#define VERDICT_US (5 * SECOND) // a request's default timeout
+#define NOTICE_US  (1500 * MS)  // the leader has noticed a dead member by then
 #define ROUND_US                                                                         \
     (2100 * MS) // a round whose heartbeats were dropped has ended by then (E9)
 
@@ -230,26 +231,42 @@ static void end_calls(struct fleet *fleet)
     fleet->timed = NULL;
 }
 
-static void expect(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t verdict)
+/* Requests go through a member that is not among `avoided`, if there is one. */
+static uint32_t ask(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t avoided)
 {
-    const struct paxos_config before = *settled_of(fleet);
-    struct machine *via = draw_member(fleet, ~(1u << seat));
+    const struct paxos_config *config = settled_of(fleet);
+    struct machine *via = draw_member(fleet, ~avoided);
     via = via != NULL ? via : draw_member(fleet, UINT32_MAX);
     uint64_t name =
-        before.generation > 0 ? before.name[seat] : card_name_digest(report_name(seat));
-    const struct change_request *request = fleet_request(fleet, via, kind, name);
+        config->generation > 0 ? config->name[seat] : card_name_digest(report_name(seat));
+    struct change_request *request = fleet_request(fleet, via, kind, name);
+    request->until_us = fleet->world->now_us + VERDICT_US;
     fleet->timed = via;
     while (request->change.verdict == PAXOS_VERDICT_NONE &&
            fleet->world->now_us < request->until_us && !has_failed(fleet)) {
         fleet_turn(fleet);
     }
-    bool is_kept = configs_differences(&before, settled_of(fleet)) == 0;
-    if (request->change.verdict != verdict ||
-        (verdict != PAXOS_VERDICT_DONE && !is_kept)) {
+    return request->change.verdict;
+}
+
+static void judge_verdict(struct fleet *fleet,
+                          const struct paxos_config *before,
+                          uint32_t seat,
+                          uint32_t verdict,
+                          uint32_t expected)
+{
+    bool is_kept = configs_differences(before, settled_of(fleet)) == 0;
+    if (verdict != expected || (verdict != PAXOS_VERDICT_DONE && !is_kept)) {
         FLEET_FAIL(fleet, "Z6",
-                   "change %u of seat %u has verdict %u, expected %u; before it: %s",
-                   kind, seat, request->change.verdict, verdict, report_config(&before));
+                   "the change of seat %u has verdict %u, expected %u; before it: %s",
+                   seat, verdict, expected, report_config(before));
     }
+}
+
+static void expect(struct fleet *fleet, uint32_t kind, uint32_t seat, uint32_t verdict)
+{
+    const struct paxos_config before = *settled_of(fleet);
+    judge_verdict(fleet, &before, seat, ask(fleet, kind, seat, 1u << seat), verdict);
     (void)settle(fleet, CHANGE_US, "after a change");
     end_calls(fleet);
 }
@@ -318,6 +335,79 @@ static void change(struct fleet *fleet)
     }
 }
 
+/* ---- changes beside a voter that replies, but cannot store writes (Z12) ---- */
+
+/* Whatever has been decided, requests must succeed in time until a full disk has run out. */
+static void keep_serving(struct fleet *fleet)
+{
+    fleet->call_permille = BUSY_PERMILLE;
+    pass(fleet, SECOND);
+    end_calls(fleet);
+}
+
+/* Returns true if a sound voter has left. That is right exactly if a sound quorum remains. */
+static bool shrink_beside(struct fleet *fleet, const struct machine *unfit)
+{
+    const struct paxos_config before = *settled_of(fleet);
+    uint32_t sound = paxos_config_voters(&before) & ~(1u << unfit->seat);
+    uint32_t seat = draw_member(fleet, sound)->seat;
+    uint32_t kind =
+        random_permille(&fleet->random, 500) ? PAXOS_CHANGE_REMOVE : PAXOS_CHANGE_DEMOTE;
+    uint32_t verdict = ask(fleet, kind, seat, 1u << seat | 1u << unfit->seat);
+    keep_serving(fleet);
+    bool is_safe = configs_count(sound) > 2;
+    judge_verdict(fleet, &before, seat, verdict,
+                  is_safe ? PAXOS_VERDICT_DONE : PAXOS_VERDICT_DOWN);
+    fleet->world->stats->members[is_safe ? MEMBERS_SAW_SHRUNK : MEMBERS_SAW_SPARED]++;
+    return is_safe && !has_failed(fleet);
+}
+
+static void ask_to_lead(struct fleet *fleet, const struct machine *unfit)
+{
+    struct machine *via = draw_member(fleet, ~(1u << unfit->seat));
+    fleet->timed = via;
+    for (uint32_t i = 0; i < 10; i++) {
+        replica_hand_over(via->replica, unfit->seat);
+        pass(fleet, 50 * MS);
+    }
+    keep_serving(fleet);
+}
+
+static void impair_voter(struct fleet *fleet)
+{
+    struct random *random = &fleet->random;
+    uint32_t voters = paxos_config_voters(settled_of(fleet));
+    struct machine *unfit =
+        draw_member(fleet, voters & ~(1u << fleet_leader(fleet)->seat));
+    // On an idle cluster nothing shows the defect before the request.
+    fleet->call_permille = 0;
+    pass(fleet, SECOND);
+    machine_impair(unfit, (enum machine_defect)random_between(random, MACHINE_SOUND + 1,
+                                                              MACHINE_DEFECTS - 1));
+    pass(fleet, 300 * MS); // an idle round
+    if (random_permille(random, 500)) {
+        fleet->timed = fleet_leader(fleet);
+        keep_serving(fleet);
+    }
+    if (random_permille(random, 300)) {
+        ask_to_lead(fleet, unfit);
+    }
+    while (!has_failed(fleet) && shrink_beside(fleet, unfit)) {
+    }
+    const struct paxos_config before = *settled_of(fleet);
+    uint32_t seat = unfit->seat;
+    if (random_permille(random, 700) && !has_failed(fleet)) {
+        judge_verdict(fleet, &before, seat,
+                      ask(fleet, PAXOS_CHANGE_REMOVE, seat, 1u << seat),
+                      PAXOS_VERDICT_DONE);
+    }
+    end_calls(fleet);
+    fleet->call_permille = 0;
+    machine_impair(unfit, MACHINE_SOUND);
+    pass(fleet, NOTICE_US);
+    (void)settle(fleet, CHANGE_US, "after a defect has ended");
+}
+
 /* ---- the phase ---- */
 
 static void end_faults(struct fleet *fleet)
@@ -378,6 +468,9 @@ void fleet_calm(struct fleet *fleet)
     remove_dead(fleet);
     for (uint32_t i = 0; i < CHANGES && !has_failed(fleet); i++) {
         change(fleet);
+    }
+    if (!has_failed(fleet) && configs_count(paxos_config_voters(settled_of(fleet))) > 2) {
+        impair_voter(fleet);
     }
     if (!has_failed(fleet)) {
         probe(fleet);

@@ -11,6 +11,7 @@
 enum {
 
     SYNC_PERMILLE = 400, // of the turns in which the log's disk finishes a write
+    FULL_COMMITS = 20,   // that fit in the segments of a full disk
     RING_ENTRIES = 64,
     WINDOW_ENTRIES = 8,
     SEGMENT_BYTES = 128 * 1024,
@@ -356,6 +357,25 @@ static void maybe_restart(struct machine *machine)
 
 /* ---- a turn ---- */
 
+void machine_impair(struct machine *machine, enum machine_defect defect)
+{
+    TRACE(machine->machines->world, NULL, "%s has defect %d", machine_label(machine),
+          defect);
+    if (machine->replica != NULL &&
+        (defect == MACHINE_FULL || machine->defect == MACHINE_FULL)) {
+        replica_on_space(machine->replica,
+                         defect == MACHINE_FULL ? "its disk is full" : NULL);
+    }
+    machine->defect = defect;
+    machine->commits_left = defect == MACHINE_FULL ? FULL_COMMITS : 0;
+}
+
+static bool is_disk_working(const struct machine *machine)
+{
+    return machine->commits_left > 0 ||
+           (machine->defect != MACHINE_FULL && machine->defect != MACHINE_STUCK);
+}
+
 static void read_slices(struct machine *machine)
 {
     for (uint32_t i = 0; i < machine->read_count; i++) {
@@ -395,6 +415,7 @@ static void run_disk(struct machine *machine)
         CHECK(wal_commit(machine->wal, view_of_buffer(&machine->records), &done) ==
               WAL_OK);
         machine->records.bytes = 0;
+        machine->commits_left -= machine->commits_left > 0;
         note_stored(machine);
         replica_on_durable(machine->replica, &done, MS, now_ms(machine));
     }
@@ -423,7 +444,7 @@ static void take_turn(struct machine *machine)
         service_on_tick(machine->service, now_ms(machine));
     }
     wiring_deliver(machine);
-    if (machine->replica != NULL &&
+    if (machine->replica != NULL && is_disk_working(machine) &&
         (random_permille(&machines->random, SYNC_PERMILLE) || machines->is_quick)) {
         run_disk(machine);
     }

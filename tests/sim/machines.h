@@ -32,6 +32,14 @@ struct machine_order {
     struct cs_buffer data;
 };
 
+enum machine_defect { // it still replies to heartbeats
+    MACHINE_SOUND = 0,
+    MACHINE_LAGGING, // no entries and no snapshot reach it
+    MACHINE_FULL,    // its disk says so, and takes only `commits_left` more commits
+    MACHINE_STUCK,   // its disk finishes nothing
+    MACHINE_DEFECTS,
+};
+
 struct machine {
     struct machines *machines;
     char name[CARD_NAME_BYTES];
@@ -49,6 +57,8 @@ struct machine {
     uint32_t cut;                       // mask: machines that its frames do not reach
     const struct machine_frame *frame;  // that it is handling
     uint64_t paused_until_us;
+    enum machine_defect defect;
+    uint32_t commits_left;
     bool fails_in_commit; // its power, in the next one
     uint64_t start_at_us; // while it is down; NEVER: it stays down
     struct sim_disk *disk;
@@ -108,6 +118,9 @@ void machines_turn(struct machines *machines);
 struct paxos_id machines_draw_id(struct machines *machines);
 /* The power fails, if the machine is up. It starts again after `down_us`. */
 void machine_crash(struct machine *machine, uint64_t down_us);
+
+/* Begins or ends a defect. */
+void machine_impair(struct machine *machine, enum machine_defect defect);
 
 /* Name, address and seat, for the transcript. Valid until two calls later. */
 const char *machine_label(const struct machine *machine);

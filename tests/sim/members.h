@@ -22,6 +22,8 @@ struct world;
     X(OVERTAKEN, "overtaken", "must", "a change that a leader had begun with")           \
     X(RESEATED, "reseated", "must", "a joining node")                                    \
     X(REFUSED, "refused", "must", "a change that could stop the cluster")                \
+    X(SPARED, "spared", "must", "a voter, as another one was lagging, full or stuck")    \
+    X(SHRUNK, "shrunk", "must", "a cluster that could do without such a voter")          \
     X(MOVED, "moved", "must", "a member, to another address")                            \
     X(ALONE, "alone", "must", "a stale only voter went on")                              \
     X(CALLED, "called", "may", "a cluster of one halted")                                \

@@ -160,6 +160,14 @@ trace_frame(const struct machine *from, const struct machine *to, struct cs_view
     }
 }
 
+static bool has_data(struct world *world, struct cs_view bytes)
+{
+    struct wire_frame *frame = &world->judge.frame;
+    CHECK(wire_unpack(bytes, frame) == WIRE_OK);
+    return frame->kind == WIRE_SNAPSHOT_PART ||
+           (frame->kind == WIRE_CORE && frame->core.entry_count > 0);
+}
+
 static void
 carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view bytes)
 {
@@ -167,6 +175,8 @@ carry(struct machine *from, struct machine *to, uint64_t to_life, struct cs_view
     struct random *random = &machines->random;
     bool is_lost = random_permille(random, LOSS_PERMILLE) && !machines->is_calm;
     bool is_doubled = random_permille(random, DOUBLE_PERMILLE) && !machines->is_calm;
+    is_lost =
+        is_lost || (to->defect == MACHINE_LAGGING && has_data(machines->world, bytes));
     if (machines->world->is_tracing) {
         trace_frame(from, to, bytes);
     }

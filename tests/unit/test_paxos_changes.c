@@ -62,7 +62,7 @@ static void lead(struct paxos_rig *rig, const char *seats, uint32_t acks)
 static uint32_t request(struct paxos_rig *rig, uint64_t id, uint32_t kind, uint32_t seat)
 {
     struct paxos_event event = {.type = PAXOS_EVENT_CHANGE,
-                                .change = {id, paxos_rig_name(seat), kind, 0, 0}};
+                                .change = {id, paxos_rig_name(seat), kind, 0, 0, 0}};
     paxos_rig_step(rig, &event);
     return rig->effects.answer.verdict;
 }
@@ -300,7 +300,7 @@ static void a_refused_or_delayed_request_never_acts(void **state)
     assert_int_equal(request(&rig, 2, PAXOS_CHANGE_PROMOTE, 5), PAXOS_VERDICT_UNKNOWN);
     struct paxos_message message = paxos_rig_message(PAXOS_CHANGE, 1, &rig);
     message.change =
-        (struct paxos_change){3, paxos_rig_name(1), PAXOS_CHANGE_DEMOTE, 0, 0};
+        (struct paxos_change){3, paxos_rig_name(1), PAXOS_CHANGE_DEMOTE, 0, 0, 0};
     message.ballot = paxos_rig_ballot(FIRST_ROUND - 1, 0);
     paxos_rig_must_ignore(&rig, &message);
     message.ballot = rig.view.promised;

@@ -143,6 +143,30 @@ static void an_empty_directory_takes_only_a_settled_admission(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* The cluster that it has waited for was at a later ballot than its recovery is. */
+static void an_empty_directory_turns_to_the_recovery_of_its_cluster(void **state)
+{
+    (void)state;
+    for (uint32_t is_heard = 0; is_heard <= 1; is_heard++) {
+        struct paxos_rig rig;
+        start_empty(&rig);
+        struct paxos_message lost = settled(&rig, LATER + 9, "Vvv", NEXT);
+        struct paxos_message recovered = settled(&rig, 1, "lv", 2);
+        recovered.roster.config.cluster_id.low++;
+        assert_int_equal(hear(&rig, lost), 0);
+        paxos_rig_must_ignore(&rig, &recovered); // the first one has a leader
+        lost.roster.is_settled = 0;
+        for (uint32_t i = 0; i < 4; i++) {
+            paxos_rig_wait(&rig, SILENT_MS / 3);
+            assert_true(is_heard == 0 || hear(&rig, lost) == 0);
+        }
+        assert_int_equal(hear(&rig, recovered), 0);
+        assert_true(id_equal(paxos_config_of(rig.core)->cluster_id,
+                             recovered.roster.config.cluster_id));
+        paxos_rig_fini(&rig);
+    }
+}
+
 static void a_stale_directory_cannot_undo_its_removal(void **state)
 {
     (void)state;
@@ -281,6 +305,7 @@ int main(void)
         cmocka_unit_test(a_stranger_is_told_the_durable_config_after_the_switch),
         cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
+        cmocka_unit_test(an_empty_directory_turns_to_the_recovery_of_its_cluster),
         cmocka_unit_test(a_stale_directory_cannot_undo_its_removal),
         cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
         cmocka_unit_test(a_cluster_of_one_halts_when_it_is_called_unless_restored),

@@ -1,0 +1,25 @@
+/*
+ * fitness.h - which members can store writes, and why the others cannot (Z12). Changes of members,
+ * transfers of leadership and `failures_tolerated` all rest on this.
+ *
+ * Thread: the core's caller.
+ */
+#ifndef CONSENS_PAXOS_FITNESS_H
+#define CONSENS_PAXOS_FITNESS_H
+
+#include <consens/paxos.h>
+
+/* The member's most telling trouble (enum paxos_trouble). Also works for this node's own index. */
+uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat);
+
+/* Mask of the members that store writes and can go on doing so. */
+uint32_t paxos_fit_members(const struct paxos_core *core);
+
+/* Mask of the running voters whose log lacks decided slots and does not grow. */
+uint32_t paxos_stuck_voters(const struct paxos_core *core);
+
+/* How many of these voters can fail while the fit ones among `heard` still form a quorum. */
+uint32_t
+paxos_count_tolerated(const struct paxos_core *core, uint32_t voters, uint32_t heard);
+
+#endif
