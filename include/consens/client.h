@@ -288,6 +288,7 @@ struct consens_answer {
     // get, head: the key's lease of etcd's API; list: that of any key on this page, or possibly
     // on a later one. 0: none.
     uint64_t lease;
+    bool is_gone; // the replay of a lock that has ended; see consens_request_set_wait()
 };
 
 /* Returns the code's name in the protocol, or "unknown_code". */
@@ -466,15 +467,14 @@ CONSENS_API void consens_request_set_unless_revision(consens_request_t *request,
  */
 CONSENS_API void consens_request_set_timeout(consens_request_t *request,
                                              uint32_t timeout_ms);
-/*
- * Makes the request block for up to wait_ms (a long poll): 0 to CONSENS_WAIT_MAX_MS. A put, delete,
+/* Makes the request block for up to wait_ms (a long poll): 0 to CONSENS_WAIT_MAX_MS. A put, delete,
  * touch, incr or txn waits until its conditions hold. A get or head waits until the key exists or,
  * with consens_request_set_unless_revision(), until the key has another revision. A list waits
  * until it has a key.
  *
  * Cancelling or destroying the future ends the wait, and no lock is acquired for it. To wait
- * longer, send the same write again at once: it keeps its place in the queue.
- */
+ * longer, send the same write again at once: it keeps its place in the queue. A lock that ends
+ * while the library retries its lost response is CONSENS_SESSION_STALE with `is_gone`. */
 CONSENS_API void consens_request_set_wait(consens_request_t *request, uint32_t wait_ms);
 /* For put, add, touch and incr: the key expires unless it is written or renewed within its TTL, 1
  * ms to one year. */
@@ -503,7 +503,7 @@ CONSENS_API void consens_request_set_fence(consens_request_t *request,
                                            uint64_t created_revision);
 /* For all writes: sets an idempotency key of 1 to CONSENS_ONCE_BYTES_MAX bytes. Within 5 minutes
  * the write is applied only once, no matter which client, program or node repeats it. Repeats get
- * the first response, with `is_replay` set. */
+ * the first response, with `is_replay` set. If that acquired a lock, check `is_gone`. */
 CONSENS_API void
 consens_request_set_once(consens_request_t *request, const void *name, size_t name_bytes);
 /* For list: returns only keys that sort after this one. */

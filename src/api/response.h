@@ -65,6 +65,7 @@ struct response {
         current_revision; // of the node, if the request named a past revision; else 0
     uint64_t session;     // the session that was opened
     bool is_replay;       // a retried write: this is its first response
+    bool is_gone;         // likewise, and the lock that it acquired no longer exists (K5)
 
     // Lists and watches: result.value holds list_count packed items.
     bool is_list;

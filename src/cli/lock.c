@@ -163,7 +163,8 @@ static int acquire(struct lock *lock, uint64_t wait_ms)
         int code = number != 0 ? CLI_SIGNALED + number : CLI_OK;
         if (answer->code == CONSENS_CREATED) {
             lock->created = answer->created_revision;
-        } else if (number == 0 && (!is_held || clock_boot_ms() >= end_ms)) {
+        } else if (number == 0 && !answer->is_gone &&
+                   (!is_held || clock_boot_ms() >= end_ms)) {
             code = report_failure(lock, answer);
         }
         if (answer->applied == CONSENS_APPLIED_UNKNOWN) {

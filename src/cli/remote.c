@@ -151,6 +151,9 @@ void remote_print_json(const struct remote *remote, const struct consens_answer 
     if (answer->is_replay) {
         json_put_bool(&json, "replay", true);
     }
+    if (answer->is_gone) {
+        json_put_bool(&json, "gone", true);
+    }
     if (remote->flags[OPTION_CONSISTENCY] && answer->code <= CONSENS_NOT_FOUND) {
         json_put_u64(&json, "lag_ms", answer->lag_ms);
     }

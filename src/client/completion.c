@@ -34,6 +34,18 @@ static void amend(struct consens_answer *answer, const struct consens_future *fu
     }
 }
 
+/* The caller has not asked for a replay, and would take a success for the lock (K5). */
+static void disown_lock(struct consens_answer *answer)
+{
+    answer->code = CONSENS_SESSION_STALE;
+    answer->word = status_word(CS_SESSION_STALE);
+    answer->applied = CONSENS_APPLIED_UNKNOWN;
+    answer->detail =
+        "an earlier attempt acquired the lock, but its response was lost, and "
+        "the key has since expired or been deleted. Send a new request";
+    answer->created_revision = 0;
+}
+
 void complete_with_result(struct calls *calls,
                           struct consens_future *future,
                           const struct response *response,
@@ -44,6 +56,9 @@ void complete_with_result(struct calls *calls,
     outcome_init_from_reply(outcome, response, endpoint, future->result_storage,
                             sizeof future->result_storage);
     amend(&outcome->answer, future);
+    if (response->is_gone && future->request->base.command.once.bytes == 0) {
+        disown_lock(&outcome->answer);
+    }
     complete_silently(calls, future);
 }
 

@@ -249,6 +249,7 @@ static struct consens_answer answer_of(const struct response *response)
         .applied = applied_of(response->applied),
         .is_retryable = response->is_retryable,
         .is_replay = response->is_replay,
+        .is_gone = response->is_gone,
         .revision = response->revision,
         .item_revision = result->item_revision,
         .created_revision = is_refused ? 0 : result->created_revision,

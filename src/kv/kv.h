@@ -142,6 +142,10 @@ void kv_explain(const struct kv *kv,
                 struct cs_buffer *out);
 /* True if the command's idempotency key prevents it from being applied as a new write (K5). */
 bool kv_has_stored_response(const struct kv *kv, const struct command *command);
+/* True if the stored response reports a put with a TTL or an owner, and that key has ended (K5). */
+bool kv_has_ended_lock(const struct kv *kv,
+                       const struct command *command,
+                       const struct response *replay);
 
 /* The cluster level (K3). It starts at LEVEL_PLAIN and never decreases. */
 uint32_t kv_level(const struct kv *kv);

@@ -167,6 +167,40 @@ void kv_read_txn(const struct kv *kv,
     out_response->results = view_of_buffer(&kv->scratch->results);
 }
 
+/* ---- replays ---- */
+
+bool kv_has_ended_lock(const struct kv *kv,
+                       const struct command *command,
+                       const struct response *replay)
+{
+    struct branches branches;
+    // A session stores neither the branch nor results: its write has one of each.
+    uint32_t branch = replay->trace.branch > 0 ? replay->trace.branch - 1u : 0;
+    if (status_applied(replay->result.status) != CS_APPLIED_YES ||
+        !state_decode(kv, command, &branches) || branch >= branches.count) {
+        return false;
+    }
+    const struct operation *operation = branches.operations;
+    for (uint32_t i = 0; i < branch; i++) {
+        operation += branches.sizes[i].operation_count;
+    }
+    struct cs_view rest = replay->results;
+    for (uint32_t i = 0; i < branches.sizes[branch].operation_count; i++, operation++) {
+        struct key_result result;
+        if (!key_result_take(&rest, &result)) {
+            result = replay->result;
+        }
+        if (operation->number != OP_PUT || !operation_is_leased(operation)) {
+            continue;
+        }
+        const struct item *item = items_find(&kv->items, operation->key);
+        if (item == NULL || item_view(item).created_revision != result.created_revision) {
+            return true;
+        }
+    }
+    return false;
+}
+
 /* ---- estimates ------------------------------------------------------------------------- */
 
 uint32_t kv_level_needed(const struct kv *kv, const struct command *command)

@@ -368,6 +368,9 @@ static void put_info(struct cs_buffer *out, const struct response *response)
     if (response->is_replay) {
         writer_put_true(&map, "replay");
     }
+    if (response->is_gone) {
+        writer_put_true(&map, "gone");
+    }
     if (response->has_more) {
         writer_put_true(&map, "more");
     }
@@ -510,6 +513,8 @@ static void take_info(struct reader *reader, struct response *out)
         out->is_retryable = reader_take_bool(reader);
     } else if (view_is_text(key, "replay")) {
         out->is_replay = reader_take_bool(reader);
+    } else if (view_is_text(key, "gone")) {
+        out->is_gone = reader_take_bool(reader);
     } else if (view_is_text(key, "more")) {
         out->has_more = reader_take_bool(reader);
     } else if (view_is_text(key, "results")) {

@@ -78,7 +78,7 @@ class Http:
     FIELDS = {"ETag": "modified", "Consens-Created": "created", "Consens-Version": "version",
               "Consens-Revision": "revision", "Consens-Count": "count", "Idempotent-Replay": "replay",
               "Consens-Current-Revision": "current", "Consens-Lost-Revision": "lost", "Consens-TTL-Ms": "ttl",
-              "Consens-TTL-Left-Ms": "left", "Consens-Owner": "owner"}
+              "Consens-TTL-Left-Ms": "left", "Consens-Owner": "owner", "Consens-Gone": "gone"}
     METHODS = {"get": "GET", "head": "HEAD", "list": "GET", "put": "PUT", "delete": "DELETE",
                "clear": "DELETE"}
 
@@ -229,8 +229,7 @@ class Http:
         for name in ("modified", "created", "version"):
             if getattr(answer, name):
                 expected[name] = getattr(answer, name)
-        if "replay" in more:
-            expected["replay"] = "true"
+        expected.update((name, "true") for name in ("replay", "gone") if name in more)
         if expected["status"] >= 400:
             expected["body"] = self.expect_problem(request, answer, more)
         elif request["op"] == "list":
@@ -356,8 +355,7 @@ class ZeroMq:
             info["current"] = more["current"]
         if STATUS[answer.code] >= 400 and answer.code != "not_found":
             info.update(applied="no", retryable=STATUS[answer.code] == 503)
-        if "replay" in more:
-            info["replay"] = True
+        info.update((name, True) for name in ("replay", "gone") if name in more)
         if "branch" in more:
             info["branch"] = more["branch"]
         if more.get("results"):

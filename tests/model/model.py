@@ -15,7 +15,7 @@ Item = collections.namedtuple("Item", "value modified created version ttl owner 
 #   ttl: milliseconds, 0 for ever; owner: b"" for none; ends: (not before, surely after), in seconds
 Answer = collections.namedtuple("Answer", "code revision modified created version value more")
 #   more: what only some answers have: items, next, count, dropped, ttl, left, owner, current, lost, results,
-#   operations, branch, judged, replay
+#   operations, branch, judged, replay, gone
 
 NUMBER = re.compile(rb"-?[0-9]+")
 NUMBER_MAX = 2**63 - 1
@@ -345,6 +345,33 @@ def without_long_values(answer):
     return answer
 
 
+def is_leased(options):
+    return bool(options.get("ttl_ms") or options.get("owner"))
+
+
+def takes_lock(request):
+    """Whether it is a lock request, or waits."""
+    case = request.get("txn")
+    while isinstance(case, dict):
+        if case.get("if") and any(step[0] in ("put", "add") and len(step) > 3 and is_leased(step[3])
+                                  for step in case.get("then", [])):
+            return True
+        case = case.get("else")
+    return bool(request.get("wait_ms") or ("if_absent" in request or request.get("if_revision") == [0]) and is_leased(request))
+
+
+def is_lock_gone(state, request, answer):
+    """Whether a stored response reports a lock that has ended since."""
+    if answer.code not in ("ok", "created", "updated") or not takes_lock(request):
+        return False
+    if request["op"] == "txn":
+        done = zip(answer.more["operations"], answer.more["results"])
+    else:
+        done = [([request["op"], request["key"], None, request], answer)]
+    return any(step[0] == "put" and len(step) > 3 and is_leased(step[3]) and
+               seen(state.items.get(step[1]))[1] != result.created for step, result in done)
+
+
 def run_once(state, request, moment):
     key = request.get("once", tuple(request.get("session", ())))
     if not key:
@@ -354,7 +381,8 @@ def run_once(state, request, moment):
         first, answer = state.once[key]
         if first != asked and "once" in request:
             return state, Answer("other_request", state.revision, 0, 0, 0, None, None)
-        return state, answer._replace(more={**(answer.more or {}), "replay": True})
+        gone = {"gone": True} if is_lock_gone(state, request, answer) else {}
+        return state, answer._replace(more={**(answer.more or {}), "replay": True, **gone})
     after, answer = run_write(state, request, moment)
     if answer.code != "precondition_failed" or "wait_ms" not in request:
         after = after.copy()

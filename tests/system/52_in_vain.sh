@@ -34,16 +34,22 @@ is "a holder that has lost it changes nothing" "412 412 412" "$(follow Lock 2,4)
 is "the next holder is undisturbed" "200 404" "$(statuses locks/site site/config)"
 
 put 0 leader other >/dev/null
-is "a candidate loses" "412 200 other" "$(follow 'Leader election') $(get 0 leader)"
+is "a candidate loses" "412 400 200 other" "$(follow 'Leader election') $(get 0 leader)"
+
+code -XDELETE "$(url 0)/leader" >/dev/null
+is "a candidate wins" 201 "$(follow 'Leader election' 1)"
+code -XDELETE "$(url 0)/leader" >/dev/null
+put 0 leader other >/dev/null
+is "it does not lead if its key is gone by then" 412 "$(follow 'Leader election' 2)"
 
 is "an expired host can neither add a service nor renew" "409 200 404" "$(follow 'Service registration' 2,4)"
 
 code -XPUT "$(url 0)/slots/[1-3]" -d '' >/dev/null 2>&1
-is "a fourth client gets no slot, and frees none" "412 200 404 3" "$(follow Semaphore) $(get 0 slots/ | wc -l)"
+is "a fourth client gets no slot, and frees none" "412 404 200 404 3" "$(follow Semaphore) $(get 0 slots/ | wc -l)"
 
 is "an empty queue has nothing to claim" "200 400" "$(follow 'Work queue' 2,3)"
 is "a worker claims a job" "201 200 201" "$(follow 'Work queue' 1,3)"
-is "a second one cannot claim or remove it" "200 412 200 400" "$(follow 'Work queue' 2,5)"
+is "a second one cannot claim or remove it" "200 412 400 200 400" "$(follow 'Work queue' 2,6)"
 
 is "no page is kept without its article" "409 404" "$(follow Cache 2) $(statuses pages/7)"
 

@@ -8,14 +8,31 @@
 enum { BRIEF_MS = 50 };
 
 static uint32_t timeout_ms = 10 * 1000;
+// The next request that sets a TTL loses this key before its response arrives. NULL: none.
+static const char *expiring_key;
+static bool has_set_ttl;
 
 static consens_future_t *send_in_time(consens_client_t *client,
                                       consens_request_t *request)
 {
     consens_request_set_timeout(request, timeout_ms);
-    return consens_send(client, request);
+    consens_future_t *future = consens_send(client, request);
+    if (has_set_ttl && expiring_key != NULL) {
+        consens_request_t *removal =
+            consens_request_delete(expiring_key, strlen(expiring_key));
+        (void)consens_future_get(future);
+        consens_future_t *removed = consens_send(client, removal);
+        (void)consens_future_get(removed);
+        consens_future_destroy(&removed);
+        consens_request_destroy(&removal);
+        expiring_key = NULL;
+    }
+    has_set_ttl = false;
+    return future;
 }
 
+#define consens_request_set_ttl(request, ttl_ms)                                         \
+    (has_set_ttl = true, consens_request_set_ttl(request, ttl_ms))
 #define consens_send send_in_time
 #define consens_request_set_wait(request, wait_ms)                                       \
     consens_request_set_wait(request, (wait_ms) < BRIEF_MS ? (wait_ms) : BRIEF_MS)
@@ -163,6 +180,27 @@ static void lose_slots_and_jobs(consens_client_t *client)
     MUST(is_there(client, job));
 }
 
+static void get_responses_too_late(consens_client_t *client)
+{
+    char job[1100];
+    char claim[1110];
+    expiring_key = "late";
+    MUST(take_lock(client, "late") == 0 && expiring_key == NULL);
+    delete (client, "leader");
+    expiring_key = "leader";
+    MUST(become_leader(client, "10.0.0.9:80") == 0 && !is_there(client, "leader"));
+    expiring_key = "late host";
+    MUST(!register_service(client, "late host", "late service", "10.0.0.9:25"));
+    (void)call(client, consens_request_clear("slots/", 6));
+    expiring_key = "slots/1";
+    MUST(!take_slot(client, "slots/1", 0));
+    (void)call(client, consens_request_clear("tasks/", 6));
+    (void)snprintf(claim, sizeof claim, "claims/%s",
+                   call(client, consens_request_add("tasks/", 6, "one", 3)).text);
+    expiring_key = claim;
+    MUST(take_job(client, job) == 0 && expiring_key == NULL);
+}
+
 static void exceed_limits(consens_client_t *client)
 {
     MUST(may_call(client, "calls", 1) && !may_call(client, "calls", 1));
@@ -204,6 +242,7 @@ int main(int argc, char **argv)
     lose_lock_and_election(client);
     lose_owners(client);
     lose_slots_and_jobs(client);
+    get_responses_too_late(client);
     exceed_limits(client);
     consens_client_destroy(&client);
     MUST(argc == 3);

@@ -461,12 +461,40 @@ static void a_replay_without_its_previous_value_says_so(void **state)
     }
 }
 
+static void
+a_lock_that_is_gone_is_no_success_unless_the_caller_named_the_write(void **state)
+{
+    struct client_hand *hand = *state;
+    for (int has_once = 0; has_once <= 1; has_once++) {
+        consens_request_t *put = consens_request_put("k", 1, "v", 1);
+        consens_request_set_condition(put, CONSENS_IF_ABSENT, 0);
+        consens_request_set_ttl(put, 1000);
+        consens_request_set_wait(put, 1000);
+        if (has_once) {
+            consens_request_set_once(put, "K", 1);
+        }
+        consens_future_t *future = client_hand_send(hand, put);
+        client_hand_answer(hand, 0,
+                           &(struct response){.id = client_hand_take(hand, 0).ticket,
+                                              .is_replay = true,
+                                              .is_gone = true,
+                                              .result.status = CS_CREATED});
+        const struct consens_answer *answer = consens_future_get(future);
+        assert_int_equal(answer->code,
+                         has_once ? CONSENS_CREATED : CONSENS_SESSION_STALE);
+        assert_true(answer->is_gone);
+        consens_future_destroy(&future);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_WORLD_TEST(answers_may_come_in_any_order),
         CLIENT_HAND_TEST(results_have_their_items_or_say_that_they_are_dropped),
         CLIENT_HAND_TEST(a_replay_without_its_previous_value_says_so),
+        CLIENT_HAND_TEST(
+            a_lock_that_is_gone_is_no_success_unless_the_caller_named_the_write),
         CLIENT_HAND_TEST(a_page_prefers_its_revision_unless_the_node_rejects_that),
         CLIENT_WORLD_TEST(an_answer_finds_its_call_however_many_went_before),
         CLIENT_WORLD_TEST(a_silent_node_is_left_and_its_late_result_counts),

@@ -82,10 +82,12 @@ static void a_replay_says_so(void **state)
     (void)state;
     struct response reply = {.result.status = CS_CREATED,
                              .revision = 3,
-                             .is_replay = true};
+                             .is_replay = true,
+                             .is_gone = true};
     rig_set_reply(&rig, &reply);
     expect("PUT /k" HOST "Idempotency-Key: \"K\"\r\n\r\n", 201, "created\n");
     expect_field("Idempotent-Replay", "true");
+    expect_field("Consens-Gone", "true");
 }
 
 static void pages_of_other_sites_cannot_post(void **state)

@@ -128,6 +128,19 @@ static void a_retry_does_not_wait_for_its_own_lock(void **state)
     assert_true(nodes_await(nodes, third, 1000)->reply.is_replay);
 }
 
+static void a_replay_says_when_its_lock_is_gone(void **state)
+{
+    (void)state;
+    (void)nodes_await(nodes, lock(1, "K"), 1000);
+    assert_false(nodes_await(nodes, lock(2, "K"), 1000)->reply.is_gone);
+    unlock();
+    const struct response *again = &nodes_await(nodes, lock(2, "K"), 1000)->reply;
+    assert_int_equal(again->result.status, CS_CREATED);
+    assert_true(again->is_gone);
+    assert_false(nodes_await(nodes, lock(0, "next"), 1000)->reply.is_replay);
+    assert_true(nodes_await(nodes, lock_within(1, "K", 0), 1000)->reply.is_gone);
+}
+
 /* Deletes a missing key if another is there. */
 static const struct nodes_answer *ask_txn(uint32_t what_number)
 {
@@ -491,6 +504,7 @@ int main(void)
         ON_NODES(who_has_gone_takes_no_lock),
         ON_NODES(a_write_that_is_cancelled_on_its_way_is_not_held),
         ON_NODES(a_retry_does_not_wait_for_its_own_lock),
+        ON_NODES(a_replay_says_when_its_lock_is_gone),
         ON_NODES(a_txn_is_ok_whatever_its_only_operation_is),
         ON_NODES(a_repeated_txn_is_told_what_failed),
         ON_NODES(an_older_write_with_another_condition_holds_up_nobody),

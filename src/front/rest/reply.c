@@ -169,6 +169,9 @@ void reply_put_labels(struct http_reply *reply,
     if (labels->is_replay) {
         text_append(fields, "Idempotent-Replay: true\r\n");
     }
+    if (labels->is_gone) {
+        text_append(fields, "Consens-Gone: true\r\n");
+    }
     if (labels->has_count) {
         put_number(fields, "Consens-Count: ", labels->count, "\r\n");
     }

@@ -233,6 +233,7 @@ void serve_label(struct exchange *exchange, const struct response *response)
     labels->owner = response->result.owner;
     labels->lost_revision = preferred != response->revision ? preferred : 0;
     labels->is_replay = response->is_replay;
+    labels->is_gone = response->is_gone;
     labels->consistency = exchange->options.request.consistency == REQUEST_LOCAL
                               ? LABEL_LOCAL
                               : LABEL_LINEARIZABLE;
