@@ -23,10 +23,20 @@ enum credential_kind {
     CREDENTIAL_KINDS,
 };
 
+enum undo_step { // service/undo.h
+    UNDO_NONE = 0,
+    UNDO_NOTE, // on a write: it may have to be undone
+    // These two replace the request's operation, which is `ready`, or `cancel` for no response.
+    UNDO_KEEP,
+    UNDO_NOW,
+};
+
 struct caller {
     uint32_t kind; // enum credential_kind
     struct cs_view credential;
     struct cs_view address; // the remote IP address as text, for the audit log
+    uint32_t undo_step;     // enum undo_step
+    uint64_t undo_id;       // names the call of etcd's API that the step belongs to
 };
 
 /* Both credentials of a token. Its secret cannot be computed from them. */

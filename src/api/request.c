@@ -78,5 +78,6 @@ bool request_needs_client(const struct request *request)
 {
     const struct command *command = &request->command;
     return request->wait_ms > 0 || request->is_lock_txn ||
+           request->caller.undo_step == UNDO_NOTE ||
            (command->condition == COMMAND_IF_ABSENT && operation_is_leased(&command->op));
 }

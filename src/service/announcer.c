@@ -47,7 +47,7 @@ static void announce(struct announcer *announcer)
     };
     announcer->retry_ms = replica_now_ms(announcer->replica) + ANNOUNCER_RETRY_MS;
     announcer->responder->identity = (struct identity){.is_node = true};
-    write_path_add(announcer->writes, 0, &request);
+    (void)write_path_add(announcer->writes, 0, &request);
 }
 
 /* ---- held requests ---- */

@@ -159,12 +159,17 @@ void responder_refuse(struct responder *responder,
                           for_client(responder->replica, status), why.text);
 }
 
+bool responder_is_closed(const struct responder *responder)
+{
+    return replica_is_stopping(responder->replica) && !responder->identity.is_node;
+}
+
 struct waiter *responder_await(struct responder *responder,
                                uint64_t client,
                                const struct request *request)
 {
     struct replica *replica = responder->replica;
-    if (replica_is_stopping(replica)) {
+    if (responder_is_closed(responder)) {
         responder_refuse(responder, client, request->ticket, CS_STOPPING);
         return NULL;
     }

@@ -59,6 +59,8 @@ void responder_refuse_text(struct responder *responder,
                            enum cs_status status,
                            const char *text);
 
+/* True if the node stops. It then admits only the requests of the service itself. */
+bool responder_is_closed(const struct responder *responder);
 /* Adds the request to the pending ones. Returns NULL if it refused the request instead. */
 struct waiter *responder_await(struct responder *responder,
                                uint64_t client,

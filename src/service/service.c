@@ -36,6 +36,9 @@ static void command_applied(void *context,
     if (request_id == 0) {
         return; // another node responds
     }
+    if (service->undo.count > 0) {
+        undo_note_applied(&service->undo, request_id, &response->result);
+    }
     struct waiter *waiter = waiters_find(&service->responder.waiters, request_id);
     if (waiter != NULL) { // otherwise it has timed out
         write_path_finish(&service->writes, waiter, response);
@@ -109,6 +112,7 @@ static void connect_parts(struct service *service)
                                           .polls = polls,
                                           .barrier = barrier};
     places_init(&service->writes.places);
+    undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
     service->changes =
         (struct member_changes){.replica = replica, .responder = responder};
@@ -181,6 +185,7 @@ void service_destroy(struct service **service_slot)
     waiters_fini(waiters);
     undecided_fini(&service->authorizer.undecided);
     announcer_fini(&service->announcer);
+    undo_fini(&service->undo);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
@@ -256,8 +261,10 @@ dispatch(struct service *service, uint64_t client, const struct request *request
     case OP_IS_WRITE:
         if (read_path_takes_txn(&service->reads, request)) {
             read_path_add(&service->reads, client, request);
+        } else if (request->caller.undo_step == UNDO_NOTE) {
+            undo_add_write(&service->undo, client, request);
         } else {
-            write_path_add(&service->writes, client, request);
+            (void)write_path_add(&service->writes, client, request);
         }
         return;
     case OP_IS_READ:
@@ -340,7 +347,9 @@ void service_on_request(struct service *service,
     if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
         return; // the process is about to exit, which the client will notice
     }
-    if (request->command.op.number == OP_CANCEL) {
+    if (request->caller.undo_step >= UNDO_KEEP) {
+        undo_decide(&service->undo, client, request);
+    } else if (request->command.op.number == OP_CANCEL) {
         cancel(service, client, request->ticket);
     } else if (announcer_check(&service->announcer, client, request)) {
         check_and_serve(service, client, request);
@@ -488,6 +497,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     if (is_revision_complete(replica)) {
         serve_woken(service, now_ms);
     }
+    undo_flush(&service->undo);
     replica_flush_writes(replica);
     handover_flush(&service->handovers);
     member_changes_flush(&service->changes);
@@ -516,6 +526,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     next_ms = earlier(next_ms, authorizer_next_ms(&service->authorizer));
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
     next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
+    next_ms = earlier(next_ms, undo_next_ms(&service->undo));
     next_ms = earlier(next_ms, long_polls_next_ms(&service->polls));
     next_ms = earlier(next_ms, waiters_next_deadline(waiters));
     uint64_t refuse_ms =
@@ -542,6 +553,6 @@ bool service_is_drained(const struct service *service)
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 &&
            service->authorizer.undecided.count == 0 &&
-           service->announcer.held_count == 0 &&
+           service->announcer.held_count == 0 && service->undo.count == 0 &&
            (!replica_is_candidate(replica) || is_alone);
 }

@@ -14,6 +14,7 @@
 #include "service/member_changes.h"
 #include "service/read_path.h"
 #include "service/revocation.h"
+#include "service/undo.h"
 #include "service/watches.h"
 #include "service/write_path.h"
 
@@ -27,6 +28,7 @@ struct service {
     struct barrier barrier;
     struct read_path reads;
     struct write_path writes;
+    struct undo undo;
     struct handovers handovers;
     struct member_changes changes;
     struct backups backups;

@@ -170,31 +170,31 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
     return true;
 }
 
-void write_path_add(struct write_path *writes,
-                    uint64_t client,
-                    const struct request *request)
+uint64_t
+write_path_add(struct write_path *writes, uint64_t client, const struct request *request)
 {
     if (!replica_supports(writes->replica, &request->command)) {
         responder_refuse(writes->responder, client, request->ticket, CS_OLD_RELEASE);
-        return;
+        return 0;
     }
     enum cs_status refusal =
-        replica_is_stopping(writes->replica)
+        responder_is_closed(writes->responder)
             ? CS_STOPPING
             : replica_check_space(writes->replica, &request->command);
     if (refusal != CS_OK) {
         responder_refuse(writes->responder, client, request->ticket, refusal);
-        return;
+        return 0;
     }
     struct waiter *waiter = responder_await(writes->responder, client, request);
     if (waiter == NULL) {
-        return;
+        return 0;
     }
     waiter->state = WAITER_SUBMITTED;
     waiter->item = replica_new_write(writes->replica, &request->command, waiter->id);
     if (request->wait_ms == 0 || !join_queue(writes, waiter)) {
         replica_submit(writes->replica, waiter->item);
     }
+    return waiter->id;
 }
 
 static void keep_place(struct write_path *writes, const struct waiter *waiter)
@@ -300,6 +300,11 @@ void write_path_finish(struct write_path *writes,
     }
     if (status == CS_PRECONDITION && maybe_hold(writes, waiter)) {
         return;
+    }
+    if (response->is_replay && waiter->is_cancellable) { // it may have acquired a lock
+        const struct command command = write_item_command(waiter->item);
+        response->is_gone =
+            kv_has_ended_lock(replica_state(writes->replica), &command, response);
     }
     if (waiter->operation == OP_TXN) {
         complete_txn(response);

@@ -1,6 +1,6 @@
 #include "wire/caller.h"
 
-enum { MARK = 0xc1, HEAD_BYTES = 2 };
+enum { MARK = 0xc1, HEAD_BYTES = 2, HAS_UNDO = 0x80, UNDO_BYTES = 9 };
 
 _Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
@@ -13,13 +13,20 @@ static void pack_field(struct cs_buffer *out, struct cs_view field)
 
 void caller_pack(struct cs_buffer *out, const struct caller *caller)
 {
-    if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0) {
+    bool has_undo = caller->undo_step != UNDO_NONE;
+    if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo) {
         return;
     }
-    const uint8_t head[HEAD_BYTES] = {MARK, (uint8_t)caller->kind};
+    const uint8_t head[HEAD_BYTES] = {
+        MARK, (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0))};
     buffer_append(out, head, sizeof head);
     pack_field(out, caller->credential);
     pack_field(out, caller->address);
+    if (has_undo) {
+        uint8_t *undo = buffer_extend(out, UNDO_BYTES);
+        undo[0] = (uint8_t)caller->undo_step;
+        store_u64(undo + 1, caller->undo_id);
+    }
 }
 
 static bool take_field(struct cs_view *rest, struct cs_view *out_field)
@@ -33,16 +40,28 @@ static bool take_field(struct cs_view *rest, struct cs_view *out_field)
     return true;
 }
 
+static bool take_undo(struct cs_view *rest, struct caller *caller)
+{
+    if (rest->bytes < UNDO_BYTES) {
+        return false;
+    }
+    caller->undo_step = rest->data[0];
+    caller->undo_id = load_u64(rest->data + 1);
+    *rest = view_of(rest->data + UNDO_BYTES, rest->bytes - UNDO_BYTES);
+    return true;
+}
+
 struct caller caller_take(struct cs_view *message)
 {
     if (message->bytes < HEAD_BYTES || message->data[0] != MARK ||
-        message->data[1] >= CREDENTIAL_KINDS) {
+        (message->data[1] & ~HAS_UNDO) >= CREDENTIAL_KINDS) {
         return (struct caller){0};
     }
-    struct caller caller = {.kind = message->data[1]};
+    struct caller caller = {.kind = (uint32_t)(message->data[1] & ~HAS_UNDO)};
     struct cs_view rest =
         view_of(message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);
-    if (!take_field(&rest, &caller.credential) || !take_field(&rest, &caller.address)) {
+    if (!take_field(&rest, &caller.credential) || !take_field(&rest, &caller.address) ||
+        ((message->data[1] & HAS_UNDO) != 0 && !take_undo(&rest, &caller))) {
         return (struct caller){0};
     }
     *message = rest;

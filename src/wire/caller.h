@@ -3,6 +3,8 @@
  *
  *   0xc1, kind, length, credential, length, address      kind and lengths are one byte each
  *
+ * If the top bit of `kind` is set, an undo step of one byte and its id of eight follow.
+ *
  * No msgpack value begins with 0xc1, so every other port rejects such a message as malformed.
  *
  * Thread: any.

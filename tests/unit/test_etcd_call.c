@@ -182,9 +182,8 @@ static void a_call_may_end_at_any_time(void **state)
     etcd_rig_send(call, "{'key':<b>}");
     etcd_rig_send(call, "{'key':<ignored>}");
     etcd_rig_expect(call, "r3 | ok");
-    call_ask_last(
-        call->call,
-        &(struct request){.command.op = {.number = OP_DELETE, .key = view_of_text("a")}});
+    call = etcd_rig_open("/kv/deleterange");
+    etcd_rig_send(call, "{'key':<a>}"); // it outlives its link
     etcd_rig_close(call);
     etcd_rig_run(20);
     ASK("/kv/range", "'key':<a>,'range_end':<z>", "r4 kvs:b=@3/3/1 count:1");

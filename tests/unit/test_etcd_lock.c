@@ -1,5 +1,8 @@
 /* Lasting calls of etcd's API at moments that tests/system/etcd_watch.py cannot choose. */
+#include "base/level.h"
+#include "service/state.h"
 #include "unit/support/etcd_rig.h"
+#include "unit/support/stalls.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -33,7 +36,8 @@ static void a_release_wakes_one_waiter(void **state)
     etcd_rig_run(3000);
     etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
     etcd_rig_expect(second, "*m/2* | ok");
-    assert_int_equal(etcd_rig.request_count, requests + 2); // the delete, and one list
+    assert_int_equal(etcd_rig.request_count,
+                     requests + 3); // a get, the delete, and one list
     assert_false(third->has_ended);
 }
 
@@ -83,6 +87,212 @@ static void a_waiter_whose_key_is_deleted_fails_at_once(void **state)
     etcd_rig_expect(third, "error 2: mutex: session is expired");
 }
 
+/* ---- calls that end while their writes are under way (K12, K13) ---- */
+
+#define LOCK_1    "{'name':<m>,'lease':1}"
+#define LOCK_2    "{'name':<m>,'lease':2}"
+#define TIMED_OUT "error 14: etcdserver: request timed out"
+
+static uint32_t leader_seat(void)
+{
+    return (etcd_rig.seat + 2) % 3;
+}
+
+static void expect_keys(const char *pattern)
+{
+    etcd_rig_use_node(leader_seat());
+    etcd_rig_ask("/kv/range", "{'key':<m/>,'range_end':<m0>}", pattern);
+}
+
+/* Starts a call on a follower whose writes stall. Further calls go to the leader. */
+static struct etcd_rig_call *start_stalled(const char *path, const char *request)
+{
+    stalls_begin(etcd_rig.nodes, etcd_rig.seat, STALL_FORWARDS);
+    etcd_rig_use_node(etcd_rig.seat);
+    struct etcd_rig_call *call = start(path, request);
+    etcd_rig_use_node(leader_seat());
+    assert_false(call->has_ended);
+    return call;
+}
+
+static void end_stalls(void)
+{
+    stalls_end(etcd_rig.nodes);
+    etcd_rig_run(1000);
+    assert_true(etcd_rig_is_idle());
+}
+
+static void a_late_write_leaves_the_lock_to_the_repetition(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_close(start_stalled("/lock/lock", LOCK_1));
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    end_stalls();
+    expect_keys("*m/1=@2/2/1+1 count:1");
+}
+
+static void a_write_that_arrives_after_its_timeout_and_the_unlock_is_undone(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_expect(start_stalled("/lock/lock", LOCK_1), TIMED_OUT);
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "r3");
+    end_stalls();
+    expect_keys("r5");
+}
+
+static void a_cancelled_repetition_leaves_the_lock_to_the_first_call(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *first = start("/election/campaign", "{'name':<m>,'lease':2}");
+    struct etcd_rig_call *second =
+        start("/election/campaign", "{'name':<m>,'lease':2,'value':<new>}");
+    second->is_stalled = true;
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_expect(first, "*m/2* | ok");
+    etcd_rig_close(second);
+    etcd_rig_run(200);
+    expect_keys("*m/2=new@3/* count:1");
+}
+
+static void a_waiter_joins_again_if_its_repetition_is_undone(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *first = start("/lock/lock", LOCK_2);
+    etcd_rig_close(start("/lock/lock", LOCK_2));
+    etcd_rig_run(200);
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_expect(first, "*m/2* | ok");
+}
+
+static void a_repetition_cannot_undo_a_lock_that_was_granted_meanwhile(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_use_node(leader_seat());
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *first = start("/lock/lock", LOCK_2);
+    etcd_rig_close(start_stalled("/lock/lock", LOCK_2));
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_expect(first, "*m/2* | ok");
+    end_stalls();
+    expect_keys("*m/2=* count:1");
+}
+
+static void a_late_unlock_or_resign_leaves_the_next_acquisition_alone(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_close(start_stalled("/lock/unlock", "{'key':<m/1>}"));
+    etcd_rig_close(start_stalled("/election/resign", "{'leader':{'key':<m/1>,'rev':2}}"));
+    etcd_rig_close(start_stalled("/election/proclaim",
+                                 "{'leader':{'key':<m/1>,'rev':2},'value':<old>}"));
+    etcd_rig_ask("/election/campaign", "{'name':<m>,'lease':1,'value':<new>}", "*m/1*");
+    end_stalls();
+    expect_keys("*m/1=new@2/3/2+1 count:1");
+}
+
+static bool has_left(struct etcd_sink *sink)
+{
+    (void)sink;
+    return true;
+}
+
+static void an_unlock_is_repeated_only_while_its_client_waits(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *left = start_stalled("/lock/unlock", "{'key':<m/1>}");
+    left->sink.has_left = has_left;
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    end_stalls();
+    expect_keys("*m/1=* count:1");
+    struct etcd_rig_call *waiting = start_stalled("/lock/unlock", "{'key':<m/1>}");
+    etcd_rig_ask("/kv/put", "{'key':<m/1>,'lease':1}", "r4");
+    end_stalls();
+    etcd_rig_expect(waiting, "r5 | ok");
+}
+
+static void a_node_that_stops_removes_its_waiters_first(void **state)
+{
+    (void)state;
+    struct service *service = etcd_rig.nodes->node[etcd_rig.seat].service;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", LOCK_2);
+    struct etcd_rig_call *leaseless = start("/election/campaign", "{'name':<m>}");
+    service_stop(service, etcd_rig.nodes->now_ms);
+    assert_false(service_is_drained(service));
+    etcd_rig_expect(waiter, "error 14: etcdserver: server stopped");
+    etcd_rig_expect(leaseless, "error 14: etcdserver: server stopped");
+    assert_true(service_is_drained(service));
+    expect_keys("*m/1=* count:1");
+    etcd_rig_ask("/lease/leases", "{}", "r6 leases{ID:1} leases{ID:2} leases{ID:3}");
+}
+
+static void a_waiter_that_is_cut_off_times_out_and_is_removed_later(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", LOCK_2);
+    stalls_begin(etcd_rig.nodes, etcd_rig.seat, STALL_OUTPUT);
+    stalls_begin(etcd_rig.nodes, etcd_rig.seat, STALL_INPUT);
+    etcd_rig_run(8000);
+    etcd_rig_expect(waiter, TIMED_OUT);
+    expect_keys("*count:2");
+    stalls_drop();
+    etcd_rig_run(2000);
+    expect_keys("*m/1=* count:1");
+}
+
+static void an_overloaded_node_removes_a_waiter_once_it_has_room(void **state)
+{
+    (void)state;
+    struct waiters *waiters =
+        &etcd_rig.nodes->node[etcd_rig.seat].service->responder.waiters;
+    uint64_t bytes_max = waiters->held_bytes_max;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", LOCK_2);
+    waiters->held_bytes_max = 0;
+    etcd_rig_ask("/lock/lock", "{'name':<m>,'lease':3}", "error 8: *too many requests");
+    etcd_rig_use_node(leader_seat());
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_expect(waiter, TIMED_OUT);
+    waiters->held_bytes_max = bytes_max;
+    etcd_rig_run(500);
+    expect_keys("r5");
+}
+
+static void a_refused_call_revokes_the_lease_that_it_has_granted(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *waiter = start("/lock/lock", "{'name':<m>}");
+    etcd_rig_ask("/kv/deleterange", "{'key':<m/>,'range_end':<m0>}", "*deleted:2");
+    etcd_rig_expect(waiter, "error 2: mutex: session is expired");
+    etcd_rig_ask("/lease/leases", "{}", "r4 leases{ID:1} leases{ID:2} leases{ID:3}");
+}
+
+static void beside_release_0_5_0_a_holder_has_written_its_key_twice(void **state)
+{
+    (void)state;
+    grant_leases();
+    atomic_store(&etcd_rig.progress.level, LEVEL_MEMBERS);
+    etcd_rig_ask("/election/campaign", "{'name':<m>,'lease':1,'value':<v>}", "*m/1*");
+    expect_keys("*m/1=v@2/3/2+1 count:1");
+}
+
 static void a_watch_batches_revisions_and_ends_without_a_quorum(void **state)
 {
     (void)state;
@@ -107,6 +317,18 @@ int main(void)
         ETCD_TEST(a_call_that_ends_at_any_step_leaves_no_key),
         ETCD_TEST(an_abandoned_call_does_not_release_the_lock_of_its_repetition),
         ETCD_TEST(a_waiter_whose_key_is_deleted_fails_at_once),
+        ETCD_TEST(a_late_write_leaves_the_lock_to_the_repetition),
+        ETCD_TEST(a_write_that_arrives_after_its_timeout_and_the_unlock_is_undone),
+        ETCD_TEST(a_cancelled_repetition_leaves_the_lock_to_the_first_call),
+        ETCD_TEST(a_waiter_joins_again_if_its_repetition_is_undone),
+        ETCD_TEST(a_repetition_cannot_undo_a_lock_that_was_granted_meanwhile),
+        ETCD_TEST(a_late_unlock_or_resign_leaves_the_next_acquisition_alone),
+        ETCD_TEST(an_unlock_is_repeated_only_while_its_client_waits),
+        ETCD_TEST(a_node_that_stops_removes_its_waiters_first),
+        ETCD_TEST(a_waiter_that_is_cut_off_times_out_and_is_removed_later),
+        ETCD_TEST(an_overloaded_node_removes_a_waiter_once_it_has_room),
+        ETCD_TEST(a_refused_call_revokes_the_lease_that_it_has_granted),
+        ETCD_TEST(beside_release_0_5_0_a_holder_has_written_its_key_twice),
         ETCD_TEST(a_watch_batches_revisions_and_ends_without_a_quorum),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

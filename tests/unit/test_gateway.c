@@ -136,6 +136,12 @@ int http_client_watch(struct http_client *client, bool is_long_poll)
     return -1;
 }
 
+bool http_client_has_gone(struct http_client *client)
+{
+    (void)client;
+    return false;
+}
+
 /* ---- the scripted link ---- */
 
 static void succeed(void)

@@ -11,8 +11,9 @@
 static void a_caller_is_taken_whole_or_not_at_all(void **state)
 {
     (void)state;
-    const struct caller sent = {CREDENTIAL_NAME, view_of_text("web"),
-                                view_of_text("::1")};
+    const struct caller sent = {.kind = CREDENTIAL_NAME,
+                                .credential = view_of_text("web"),
+                                .address = view_of_text("::1")};
     struct cs_buffer out = {0};
     caller_pack(&out, &sent);
     for (size_t bytes = 0; bytes < out.bytes; bytes++) {
@@ -53,10 +54,27 @@ static void a_long_name_stays_longer_than_any_users(void **state)
     buffer_fini(&out);
 }
 
+static void an_undo_step_travels_without_a_credential(void **state)
+{
+    (void)state;
+    struct cs_buffer out = {0};
+    caller_pack(&out, &(struct caller){.undo_step = UNDO_NOW, .undo_id = UINT64_MAX - 1});
+    struct cs_view cut = view_of(out.data, out.bytes - 1);
+    assert_int_equal(caller_take(&cut).undo_step, UNDO_NONE);
+    struct cs_view message = view_of_buffer(&out);
+    struct caller taken = caller_take(&message);
+    assert_int_equal(taken.kind, CREDENTIAL_NONE);
+    assert_int_equal(taken.undo_step, UNDO_NOW);
+    assert_int_equal(taken.undo_id, UINT64_MAX - 1);
+    assert_int_equal(message.bytes, 0);
+    buffer_fini(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_caller_is_taken_whole_or_not_at_all),
+        cmocka_unit_test(an_undo_step_travels_without_a_credential),
         cmocka_unit_test(an_empty_caller_takes_no_bytes),
         cmocka_unit_test(a_long_name_stays_longer_than_any_users),
     };

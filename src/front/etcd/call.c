@@ -60,6 +60,10 @@ void call_send(struct etcd_call *call, const ProtobufCMessage *message)
 void call_end(struct etcd_call *call, struct failure failure)
 {
     if (!call->has_ended) {
+        if (call->sink->may_have_written && failure.code != ETCD_OK &&
+            !failure_is_timeout(failure)) {
+            failure = FAILURE_TIMED_OUT;
+        }
         call->has_ended = true;
         call->has_succeeded = failure.code == ETCD_OK;
         call->sink->end(call->sink, failure.code, failure.text);
@@ -82,14 +86,21 @@ void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, 
     call_end(call, (struct failure){code, text});
 }
 
-void call_refuse(struct etcd_call *call, const struct response *response)
+struct failure call_failure_of(const struct etcd_call *call,
+                               const struct response *response,
+                               struct error *storage)
 {
     enum cs_status status = response->result.status;
     bool is_late = (status == CS_TIMED_OUT || status == CS_UNKNOWN) &&
                    call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
+    return is_late ? FAILURE_DEADLINE
+                   : failure_of(response, call->credential.kind, storage);
+}
+
+void call_refuse(struct etcd_call *call, const struct response *response)
+{
     struct error storage = {0};
-    call_end(call, is_late ? FAILURE_DEADLINE
-                           : failure_of(response, call->credential.kind, &storage));
+    call_end(call, call_failure_of(call, response, &storage));
 }
 
 bool call_check(struct etcd_call *call, const struct response *response)
@@ -158,11 +169,20 @@ static void maybe_release(struct etcd_call *call)
 
 /* ---- native requests ---- */
 
+/* Keeps the undo step that the handler has set. */
+static void set_caller(const struct etcd_call *call, struct request *request)
+{
+    struct caller caller = credential_caller(&call->credential);
+    caller.undo_step = request->caller.undo_step;
+    caller.undo_id = request->caller.undo_id;
+    request->caller = caller;
+}
+
 static uint32_t
 send_request(struct etcd_call *call, struct request *request, struct pending pending)
 {
     request->is_etcd = true;
-    request->caller = credential_caller(&call->credential);
+    set_caller(call, request);
     pending.operation = request->command.op.number;
     return etcd_link_send(call->link, request, pending);
 }
@@ -200,10 +220,12 @@ void call_cancel(struct etcd_call *call, uint32_t ticket)
     }
 }
 
-void call_ask_last(struct etcd_call *call, struct request *request)
+void call_tell(struct etcd_call *call, struct request *request)
 {
-    request->timeout_ms = CLIENT_TIMEOUT_MAX_MS;
-    (void)send_request(call, request, (struct pending){0});
+    set_caller(call, request);
+    request->ticket = 1;
+    request->timeout_ms = 1;
+    (void)etcd_link_transmit(call->link, request); // a stopped engine needs no message
 }
 
 /* The service gives these responses only to a caller whom it knows. */

@@ -24,6 +24,7 @@ struct etcd {
     uint64_t member_id;
     _Atomic uint32_t lasting_count; // of links
     _Atomic uint64_t held_bytes;    // by all calls (call_hold)
+    _Atomic uint64_t last_undo_id;
 };
 
 struct etcd_handler {
@@ -68,7 +69,7 @@ typedef void
 call_callback(struct etcd_call *call, void *context, const struct response *response);
 
 /*
- * Sends a native request, of which it sets the ticket, the caller, the option `etcd` and the
+ * Sends a native request, of which it sets the ticket, the credential, the option `etcd` and the
  * timeout. Several may be pending; the end of the call cancels them. Returns the ticket, which is
  * valid until the final response. 0: the call has ended, possibly just now.
  */
@@ -78,8 +79,8 @@ uint32_t call_ask(struct etcd_call *call,
                   void *context);
 /* Cancels a watch or a blocking request. Its callback still runs, up to the final response. */
 void call_cancel(struct etcd_call *call, uint32_t ticket);
-/* Sends a request that outlives the call and its link, also from `close`. It has no callback. */
-void call_ask_last(struct etcd_call *call, struct request *request);
+/* Sends a request that has no response, also from `close`. */
+void call_tell(struct etcd_call *call, struct request *request);
 
 /*
  * Declares that the call holds this much memory in total for its response. False: that exceeds the
@@ -95,7 +96,11 @@ void call_reply(struct etcd_call *call, const ProtobufCMessage *message);
 void call_end(struct etcd_call *call, struct failure failure);
 void call_fail(struct etcd_call *call, enum etcd_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
-/* Ends the call with etcd's error for the response's status. */
+/* etcd's error for the response's status. Its text may point into `storage`. */
+struct failure call_failure_of(const struct etcd_call *call,
+                               const struct response *response,
+                               struct error *storage);
+/* Ends the call with that error. */
 void call_refuse(struct etcd_call *call, const struct response *response);
 /* True unless response_is_error(); otherwise it calls call_refuse(). not_found is no error. */
 bool call_check(struct etcd_call *call, const struct response *response);

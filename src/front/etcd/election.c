@@ -2,12 +2,27 @@
  * election.c - the calls of the Lock and Election services that do not join the lineup (lock.c):
  * Unlock, Proclaim and Resign change a contender's key. Leader and Observe report the first one.
  */
+#include "api/txn.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/keys.h"
 #include "front/etcd/lineup.h"
 #include "wire/client_response.h"
+#include "wire/txn.h"
 
 /* ---- Unlock, Proclaim and Resign ---- */
+
+/*
+ * A write that arrives after its client has given up must not touch a lock that the client has
+ * acquired again, with the same lease and thus the same key. Each Lock or Campaign that succeeds
+ * writes the key. So these calls read the key, make sure that their client still waits, and write
+ * only if the key is unchanged (K13).
+ */
+struct change {
+    struct operation operation;
+    bool has_created;
+    uint64_t created; // of the key that the client means
+    bool has_tried;
+};
 
 static bool check_key(struct etcd_call *call, ProtobufCBinaryData key)
 {
@@ -21,61 +36,106 @@ static bool check_key(struct etcd_call *call, ProtobufCBinaryData key)
     return !call->has_ended;
 }
 
-/* A release succeeds even if the key is gone already. */
+static void read_key(struct etcd_call *call);
+
 static void
 finish_write(struct etcd_call *call, void *context, const struct response *response)
 {
-    Pb__HeaderResponse reply = PB__HEADER_RESPONSE__INIT;
-    (void)context;
-    reply.header = &call->header;
-    if (response->result.status == CS_PRECONDITION || lineup_check(call, response)) {
-        call_reply(call, &reply.base);
+    if (response->result.status == CS_PRECONDITION) {
+        read_key(call);
+    } else if (response->result.status == CS_NO_LEASE) {
+        lineup_fail(call, FAILURE_NO_LEASE.text);
+    } else {
+        call_reply_header(call, context, response);
     }
 }
 
-static void
-finish_proclaim(struct etcd_call *call, void *context, const struct response *response)
+static void write_key(struct etcd_call *call, struct change *change, uint64_t revision)
 {
-    if (response->result.status == CS_PRECONDITION) {
-        lineup_fail(call, "election: not leader");
-    } else {
-        finish_write(call, context, response);
+    const struct condition is_same = {.what = CONDITION_CREATED,
+                                      .relation = RELATION_EQUAL,
+                                      .key = change->operation.key,
+                                      .number = change->created};
+    const struct condition is_unchanged = {.what = CONDITION_REVISION,
+                                           .relation = RELATION_EQUAL,
+                                           .key = change->operation.key,
+                                           .number = revision};
+    struct cs_buffer tests = {0};
+    struct cs_buffer steps = {0};
+    struct cs_buffer packed = {0};
+    txn_condition_pack(&tests, &is_same);
+    txn_condition_pack(&tests, &is_unchanged);
+    txn_operation_pack(&steps, &change->operation);
+    txn_pack(&packed, &(struct txn_form){.conditions = {2, view_of_buffer(&tests)},
+                                         .operations = {1, view_of_buffer(&steps)}});
+    struct request request = {
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)}};
+    change->has_tried = true;
+    (void)call_ask(call, &request, finish_write, change);
+    buffer_fini(&tests);
+    buffer_fini(&steps);
+    buffer_fini(&packed);
+}
+
+/* The first write is sent even if the key is gone, so that the caller's rights are checked. */
+static void
+finish_read(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct change *change = context;
+    if (!call_check(call, response)) {
+        return;
     }
+    if (!change->has_created) {
+        change->has_created = true;
+        change->created = response->result.created_revision;
+    }
+    bool is_gone =
+        change->has_tried && response->result.created_revision != change->created;
+    if (is_gone && change->operation.number == OP_PUT) {
+        lineup_fail(call, "election: not leader");
+    } else if (is_gone) { // a release succeeds nevertheless
+        call_reply_header(call, change, response);
+    } else if (call->sink->has_left != NULL && call->sink->has_left(call->sink)) {
+        call_end(call, FAILURE_TIMED_OUT);
+    } else {
+        write_key(call, change, response->result.item_revision);
+    }
+}
+
+static void read_key(struct etcd_call *call)
+{
+    struct change *change = call->state;
+    struct request request = {
+        .command.op = {.number = OP_HEAD, .key = change->operation.key}};
+    (void)call_ask(call, &request, finish_read, change);
 }
 
 static void receive_unlock(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__UnlockRequest *unlock = (const Pb__UnlockRequest *)message;
-    struct request request = {
-        .command.op = {.number = OP_DELETE, .key = message_view(unlock->key)}};
+    struct change *change = call->state;
     if (check_key(call, unlock->key)) {
-        (void)call_ask(call, &request, finish_write, NULL);
+        change->operation =
+            (struct operation){.number = OP_DELETE, .key = message_view(unlock->key)};
+        read_key(call);
     }
 }
 
 /* Runs the operation on the leader's key, if that is still the one that won. */
-static void write_as(struct etcd_call *call,
-                     const Pb__LeaderKey *leader,
-                     struct operation operation,
-                     call_callback *finish)
+static void
+write_as(struct etcd_call *call, const Pb__LeaderKey *leader, struct operation operation)
 {
+    struct change *change = call->state;
     if (leader == NULL) {
         lineup_fail(call, "\"leader\" field must be provided");
-        return;
+    } else if (check_key(call, leader->key)) {
+        operation.key = message_view(leader->key);
+        *change = (struct change){.operation = operation,
+                                  .has_created = true,
+                                  .created = leader->rev < 0 ? INT64_MAX
+                                                             : (uint64_t)leader->rev};
+        read_key(call);
     }
-    if (!check_key(call, leader->key)) {
-        return;
-    }
-    operation.key = message_view(leader->key);
-    const struct condition is_same = {.what = CONDITION_CREATED,
-                                      .relation = RELATION_EQUAL,
-                                      .key = operation.key,
-                                      .number = leader->rev < 0 ? INT64_MAX
-                                                                : (uint64_t)leader->rev};
-    struct cs_buffer storage = {0};
-    struct request request = lineup_guard(&is_same, 1, &operation, &storage);
-    (void)call_ask(call, &request, finish, NULL);
-    buffer_fini(&storage);
 }
 
 static void receive_proclaim(struct etcd_call *call, const ProtobufCMessage *message)
@@ -88,13 +148,13 @@ static void receive_proclaim(struct etcd_call *call, const ProtobufCMessage *mes
         .lease = leader != NULL ? (uint64_t)leader->lease : 0,
         // Without a lease the key would never expire.
         .flags = leader != NULL && leader->lease == 0 ? OPERATION_KEEPS : 0};
-    write_as(call, leader, put, finish_proclaim);
+    write_as(call, leader, put);
 }
 
 static void receive_resign(struct etcd_call *call, const ProtobufCMessage *message)
 {
     const Pb__ResignRequest *resign = (const Pb__ResignRequest *)message;
-    write_as(call, resign->leader, (struct operation){.number = OP_DELETE}, finish_write);
+    write_as(call, resign->leader, (struct operation){.number = OP_DELETE});
 }
 
 /* ---- Leader and Observe ---- */
@@ -184,9 +244,12 @@ static void close_observer(struct etcd_call *call)
     lineup_fini(call->state);
 }
 
-const struct etcd_handler etcd_unlock_handler = {.receive = receive_unlock};
-const struct etcd_handler etcd_proclaim_handler = {.receive = receive_proclaim};
-const struct etcd_handler etcd_resign_handler = {.receive = receive_resign};
+const struct etcd_handler etcd_unlock_handler = {.state_bytes = sizeof(struct change),
+                                                 .receive = receive_unlock};
+const struct etcd_handler etcd_proclaim_handler = {.state_bytes = sizeof(struct change),
+                                                   .receive = receive_proclaim};
+const struct etcd_handler etcd_resign_handler = {.state_bytes = sizeof(struct change),
+                                                 .receive = receive_resign};
 const struct etcd_handler etcd_leader_handler = {.state_bytes = sizeof(struct lineup),
                                                  .receive = receive_leader,
                                                  .close = close_observer};

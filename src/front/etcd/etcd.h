@@ -97,6 +97,10 @@ struct etcd_sink {
     void (*send)(struct etcd_sink *sink, const ProtobufCMessage *message);
     /* Called once, and last. `text` is empty with ETCD_OK. */
     void (*end)(struct etcd_sink *sink, enum etcd_code code, const char *text);
+    /* True if the client has left, and the transport has not closed the call yet. May be NULL. */
+    bool (*has_left)(struct etcd_sink *sink);
+    // Set by a lasting call: its only true error is `request timed out`, even for the transport.
+    bool may_have_written;
 };
 
 /* The sink must outlive the call, and may be ended at once. */

@@ -1,5 +1,11 @@
 #include "front/etcd/failure.h"
 
+bool failure_is_timeout(struct failure failure)
+{
+    return failure.code == ETCD_DEADLINE_EXCEEDED ||
+           strcmp(failure.text, FAILURE_TIMED_OUT.text) == 0;
+}
+
 static struct failure find_known(enum cs_status status, enum credential_kind credential)
 {
     switch ((int)status) {

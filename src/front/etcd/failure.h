@@ -72,6 +72,9 @@ struct failure {
                 "the token was sent without TLS, where others may have "                 \
                 "read it: replace it, and use an https:// endpoint")
 
+/* True for the errors after which a write may have been applied. */
+bool failure_is_timeout(struct failure failure);
+
 /*
  * The error for a refused request, whose caller had that kind of credential. If etcd has no such
  * error, the text is the node's own, and points into `storage`.

@@ -1,41 +1,12 @@
 #include "front/etcd/lineup.h"
 
 #include "wire/client_response.h"
-#include "wire/txn.h"
 
 enum { NAME_BYTES_MAX = LIMIT_KEY_BYTES - (sizeof "/-8000000000000000" - 1) };
 
 void lineup_fail(struct etcd_call *call, const char *text)
 {
     call_end(call, (struct failure){ETCD_UNKNOWN, text});
-}
-
-bool lineup_check(struct etcd_call *call, const struct response *response)
-{
-    if (response->result.status == CS_NO_LEASE) {
-        lineup_fail(call, FAILURE_NO_LEASE.text);
-    }
-    return call_check(call, response);
-}
-
-struct request lineup_guard(const struct condition *conditions,
-                            uint32_t count,
-                            const struct operation *operation,
-                            struct cs_buffer *storage)
-{
-    struct cs_buffer tests = {0};
-    struct cs_buffer steps = {0};
-    for (uint32_t i = 0; i < count; i++) {
-        txn_condition_pack(&tests, &conditions[i]);
-    }
-    txn_operation_pack(&steps, operation);
-    const struct txn_form form = {.conditions = {count, view_of_buffer(&tests)},
-                                  .operations = {1, view_of_buffer(&steps)}};
-    txn_pack(storage, &form);
-    buffer_fini(&tests);
-    buffer_fini(&steps);
-    return (struct request){
-        .command = {.op.number = OP_TXN, .branches = view_of_buffer(storage)}};
 }
 
 bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryData name)
@@ -49,6 +20,7 @@ bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryD
     uint8_t *prefix = arena_copy(&call->arena, message_view(name));
     prefix[name.len] = '/';
     lineup->prefix = view_of(prefix, name.len + 1);
+    lineup->fail = call_end;
     return true;
 }
 
@@ -72,6 +44,22 @@ static void end_watch(struct lineup *lineup, struct etcd_call *call)
     }
 }
 
+bool lineup_check(struct lineup *lineup,
+                  struct etcd_call *call,
+                  const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    if (!response_is_error(status)) {
+        return !call->has_ended;
+    }
+    struct error storage;
+    end_watch(lineup, call);
+    lineup->fail(call, status == CS_NO_LEASE
+                           ? (struct failure){ETCD_UNKNOWN, FAILURE_NO_LEASE.text}
+                           : call_failure_of(call, response, &storage));
+    return false;
+}
+
 /* ---- reading ---- */
 
 static bool is_better(const struct lineup *lineup, uint64_t created)
@@ -85,8 +73,10 @@ static bool is_better(const struct lineup *lineup, uint64_t created)
 
 static void consider(struct lineup *lineup, const struct response_item *item)
 {
-    lineup->has_own |= item->created_revision == lineup->own_created &&
-                       view_compare(item->key, lineup->own_key) == 0;
+    if (item->created_revision == lineup->own_created &&
+        view_compare(item->key, lineup->own_key) == 0) {
+        lineup->own_modified = item->modified_revision;
+    }
     if (is_better(lineup, item->created_revision)) {
         lineup->packed.bytes = 0;
         response_item_pack(&lineup->packed, item);
@@ -117,7 +107,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
         lineup_read(lineup, call, lineup->done);
         return;
     }
-    if (!lineup_check(call, response)) {
+    if (!lineup_check(lineup, call, response)) {
         return;
     }
     struct cs_view last = {0};
@@ -142,7 +132,7 @@ void lineup_read(struct lineup *lineup,
     end_watch(lineup, call);
     lineup->done = done;
     lineup->revision = 0;
-    lineup->has_own = false;
+    lineup->own_modified = 0;
     lineup->has_found = false;
     ask_page(lineup, call, view_of(NULL, 0));
 }
@@ -161,7 +151,8 @@ take_event(struct etcd_call *call, void *context, const struct response *respons
         lineup->changed(call, lineup, response);
     } else if (response->event == WATCH_EVENT_NONE) {
         *ticket = 0;
-        if (response->result.status == CS_CHANGES_LOST || lineup_check(call, response)) {
+        if (response->result.status == CS_CHANGES_LOST ||
+            lineup_check(lineup, call, response)) {
             lineup_read(lineup, call, lineup->done);
         }
     }

@@ -7,7 +7,6 @@
 #ifndef CONSENS_FRONT_ETCD_LINEUP_H
 #define CONSENS_FRONT_ETCD_LINEUP_H
 
-#include "api/txn.h"
 #include "front/etcd/call.h"
 
 struct lineup { // starts zeroed
@@ -15,10 +14,12 @@ struct lineup { // starts zeroed
     // The caller's own key and the revision that created it. Empty: it only observes.
     struct cs_view own_key;
     uint64_t own_created;
+    // Gets each error of a read or a watch, and ends the call, possibly later.
+    void (*fail)(struct etcd_call *call, struct failure failure);
 
     // The result of lineup_read():
     uint64_t revision;
-    bool has_own;
+    uint64_t own_modified; // 0: the caller's key is gone
     bool has_found;
     struct response_item
         found; // the key just before the caller's own; for an observer, the first
@@ -31,11 +32,11 @@ struct lineup { // starts zeroed
         watch_tickets[2]; // of the watched key or prefix, and of the own key; 0: none
 };
 
-/* Sets the prefix. False: the name is too long, and the call has ended. */
+/* Sets the prefix and `fail`. False: the name is too long, and the call has ended. */
 bool lineup_init(struct lineup *lineup, struct etcd_call *call, ProtobufCBinaryData name);
 void lineup_fini(struct lineup *lineup);
 
-/* Ends the watch, and reads all keys at one revision, linearizably. An error ends the call. */
+/* Ends the watch, and reads all keys at one revision, linearizably. An error goes to `fail`. */
 void lineup_read(struct lineup *lineup,
                  struct etcd_call *call,
                  void (*done)(struct etcd_call *call));
@@ -52,12 +53,9 @@ void lineup_watch(struct lineup *lineup,
 
 /* Ends the call with code 2, which etcd's Lock and Election services use for their errors. */
 void lineup_fail(struct etcd_call *call, const char *text);
-/* Like call_check(), for these services. */
-bool lineup_check(struct etcd_call *call, const struct response *response);
-/* Packs a transaction that runs the operation if all conditions hold. It points into `storage`. */
-struct request lineup_guard(const struct condition *conditions,
-                            uint32_t count,
-                            const struct operation *operation,
-                            struct cs_buffer *storage);
+/* Like call_check(), for these services: an error ends the watch, and goes to `fail`. */
+bool lineup_check(struct lineup *lineup,
+                  struct etcd_call *call,
+                  const struct response *response);
 
 #endif

@@ -113,7 +113,7 @@ static void grow(struct etcd_link *link)
     }
 }
 
-static bool transmit(struct etcd_link *link, const struct request *request)
+bool etcd_link_transmit(struct etcd_link *link, const struct request *request)
 {
     struct cs_buffer *packed = &link->packed;
     packed->bytes = 0;
@@ -137,7 +137,7 @@ etcd_link_send(struct etcd_link *link, struct request *request, struct pending p
     }
     uint32_t ticket = link->first_free;
     request->ticket = ticket;
-    if (!transmit(link, request)) {
+    if (!etcd_link_transmit(link, request)) {
         return 0;
     }
     struct entry *entry = &link->entries[ticket];
@@ -172,7 +172,8 @@ void etcd_link_cancel(struct etcd_link *link, uint32_t ticket)
     const struct request cancel = {.ticket = ticket,
                                    .command = {.op.number = OP_CANCEL},
                                    .timeout_ms = 1};
-    (void)transmit(link, &cancel); // an engine that has stopped has ended the request
+    (void)etcd_link_transmit(link,
+                             &cancel); // an engine that has stopped has ended the request
 }
 
 void etcd_link_abandon(struct etcd_link *link, struct etcd_call *call)

@@ -20,6 +20,8 @@ struct etcd *etcd_link_front(const struct etcd_link *link);
 /* Sets the request's ticket and returns it. 0: the engine has stopped. */
 uint32_t
 etcd_link_send(struct etcd_link *link, struct request *request, struct pending pending);
+/* Sends a request that has no response. False: the engine has stopped. */
+bool etcd_link_transmit(struct etcd_link *link, const struct request *request);
 void etcd_link_cancel(struct etcd_link *link, uint32_t ticket);
 /* Cancels the call's requests. Their responses will name no call. */
 void etcd_link_abandon(struct etcd_link *link, struct etcd_call *call);

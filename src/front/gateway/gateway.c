@@ -106,6 +106,7 @@ static bool open_call(struct worker *worker, uint64_t timeout_ms)
     }
     relay_close(&exchange->relay);
     relay_open(&exchange->relay, worker->link, exchange->target.method, &caller);
+    exchange->relay.client = exchange->request->client;
     return true;
 }
 

@@ -9,6 +9,10 @@ void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
     if (relay->has_ended) {
         return;
     }
+    if (relay->sink.may_have_written && code != ETCD_DEADLINE_EXCEEDED) {
+        code = FAILURE_TIMED_OUT.code;
+        text = FAILURE_TIMED_OUT.text;
+    }
     relay->has_ended = true;
     relay->code = code;
     if (relay->method->gives_stream) {
@@ -59,14 +63,25 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
     relay->has_ended = true;
 }
 
+static bool has_left(struct etcd_sink *sink)
+{
+    struct http_client *client = ((struct relay *)sink)->client;
+    if (client == NULL) {
+        return false;
+    }
+    (void)http_client_watch(client, false);
+    return http_client_has_gone(client);
+}
+
 void relay_open(struct relay *relay,
                 struct etcd_link *link,
                 const struct etcd_method *method,
                 const struct etcd_caller *caller)
 {
-    *relay = (struct relay){.sink = {.send = send_response, .end = end},
-                            .method = method,
-                            .link = link};
+    *relay =
+        (struct relay){.sink = {.send = send_response, .end = end, .has_left = has_left},
+                       .method = method,
+                       .link = link};
     relay->call = etcd_call_open(link, method, caller, &relay->sink);
 }
 

@@ -16,11 +16,12 @@ struct relay {             // must not move while it is open
     const struct etcd_method *method;
     struct etcd_link *link;
     struct etcd_call *call;
-    ProtobufCMessage *request; // decoded and not yet passed on; or NULL
-    struct arena arena;        // holds it
-    struct cs_buffer later;    // the requests behind the first one
-    struct cs_view unread;     // of `later`
-    uint32_t watch_count;      // requested and not yet cancelled
+    struct http_client *client; // of a short call, set by its worker; or NULL
+    ProtobufCMessage *request;  // decoded and not yet passed on; or NULL
+    struct arena arena;         // holds it
+    struct cs_buffer later;     // the requests behind the first one
+    struct cs_view unread;      // of `later`
+    uint32_t watch_count;       // requested and not yet cancelled
     // The response, or a line for each one of a stream. An error comes last, without a newline.
     struct cs_buffer output;
     bool has_response;

@@ -1,6 +1,7 @@
 #include "front/grpc/response.h"
 
 #include "base/limits.h"
+#include "front/etcd/failure.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -98,7 +99,11 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
     va_start(arguments, format);
     (void)vsnprintf(text, sizeof text, format, arguments);
     va_end(arguments);
-    take_end(&stream->sink, code, text);
+    if (stream->sink.may_have_written && code != ETCD_DEADLINE_EXCEEDED) {
+        take_end(&stream->sink, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
+    } else {
+        take_end(&stream->sink, code, text);
+    }
     return false;
 }
 

@@ -187,6 +187,7 @@ static void submit(struct router *router,
     if (refusal.status == CS_OK && command->op.number == OP_TXN) {
         refusal = convert_txn(router, request);
     }
+    request->caller = router->caller;
     bool may_wait = is_watch || request_needs_client(request);
     if (refusal.status == CS_OK && may_wait &&
         has_disconnected(router, call, request, handler)) {
@@ -206,8 +207,25 @@ static void submit(struct router *router,
         request->connection = connection_of(router, call);
     }
     request->ticket = index;
-    request->caller = router->caller;
     handler->take(handler->context, handle_of(router, call), request);
+}
+
+/* Only the cancelled request gets a response. No limit applies, so an undo step is never lost. */
+static void cancel(struct router *router,
+                   struct client *client,
+                   struct request *request,
+                   const struct router_handler *handler)
+{
+    if (router->caller.undo_step != UNDO_NONE) {
+        request->caller = router->caller;
+        handler->take(handler->context, (uint64_t)router->settings.number << HANDLE_BITS,
+                      request);
+        return;
+    }
+    struct call *call = calls_take_waiting(client, request->ticket, &router->envelope);
+    if (call != NULL) {
+        senders_cancel(router, call, handler);
+    }
 }
 
 /* Begins the call of a message. NULL: the message was refused, or is a cancel. */
@@ -234,12 +252,7 @@ static struct call *begin_call(struct router *router,
     } else if (client_message_open(bytes, &router->decoded, out_message,
                                    &refusal.reason)) {
         if (out_message->first.command.op.number == OP_CANCEL) {
-            // Only the cancelled request gets a response.
-            call =
-                calls_take_waiting(client, out_message->first.ticket, &router->envelope);
-            if (call != NULL) {
-                senders_cancel(router, call, handler);
-            }
+            cancel(router, client, &out_message->first, handler);
             return NULL;
         }
         call = calls_begin(&router->calls, client, out_message->request_count);

@@ -38,8 +38,18 @@ static void take(void *context, uint64_t client, struct request *request)
     if (etcd_rig.on_request != NULL) {
         etcd_rig.on_request(request);
     }
-    service_on_request(etcd_rig.nodes->node[etcd_rig.seat].service, client, request,
-                       etcd_rig.nodes->now_ms);
+    uint32_t chosen = etcd_rig.seat;
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        chosen = view_is_text(request->caller.address, URLS[seat]) ? seat : chosen;
+    }
+    bool is_cancel = request->command.op.number == OP_CANCEL &&
+                     request->caller.undo_step == UNDO_NONE; // it has no address
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        struct nodes_node *node = &etcd_rig.nodes->node[seat];
+        if (seat == chosen || (is_cancel && node->replica != NULL)) {
+            service_on_request(node->service, client, request, etcd_rig.nodes->now_ms);
+        }
+    }
 }
 
 static void respond(void *context, uint64_t client, struct response *response)
@@ -77,6 +87,24 @@ void etcd_rig_run(uint64_t ms)
     }
 }
 
+bool etcd_rig_is_idle(void)
+{
+    receive_requests();
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        const struct service *service = etcd_rig.nodes->node[seat].service;
+        if (service != NULL &&
+            service->responder.waiters.count + service->undo.count > 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void etcd_rig_use_node(uint32_t seat)
+{
+    etcd_rig.caller.address = URLS[seat];
+}
+
 void etcd_rig_set_security(enum settings_security security)
 {
     etcd_rig.settings.secret[0] = security == SETTINGS_OPEN ? '\0' : 's';
@@ -102,11 +130,13 @@ int etcd_rig_setup(void **state)
     }
     etcd_rig.seat = (nodes_run_until_led(etcd_rig.nodes) + 1) % NODE_COUNT;
     nodes_run(etcd_rig.nodes, 300);
-    struct service_callbacks *callbacks =
-        &etcd_rig.nodes->node[etcd_rig.seat].service->responder.callbacks;
-    own_callbacks = *callbacks;
-    callbacks->respond = respond;
-    callbacks->send_event = send_event;
+    for (uint32_t seat = 0; seat < NODE_COUNT; seat++) {
+        struct service_callbacks *callbacks =
+            &etcd_rig.nodes->node[seat].service->responder.callbacks;
+        own_callbacks = *callbacks;
+        callbacks->respond = respond;
+        callbacks->send_event = send_event;
+    }
     zmq_context = zmq_ctx_new();
     const struct router_settings inner = {.number = 1,
                                           .is_inner = true,
@@ -294,7 +324,7 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
     method = method != NULL ? method : etcd_method_of_grpc(view_of_text(path));
     CHECK(method != NULL);
     *call =
-        (struct etcd_rig_call){.sink = {note_message, note_end},
+        (struct etcd_rig_call){.sink = {.send = note_message, .end = note_end},
                                .method = method,
                                .link = etcd_link_open(etcd_rig.etcd, method->is_lasting)};
     assert_non_null(call->link);

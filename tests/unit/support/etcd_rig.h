@@ -46,8 +46,12 @@ int etcd_rig_teardown(void **state);
 #define ETCD_TEST(name)                                                                  \
     cmocka_unit_test_setup_teardown(name, etcd_rig_setup, etcd_rig_teardown)
 
+/* The following calls go to that node, instead of the one in `seat`. */
+void etcd_rig_use_node(uint32_t seat);
 void etcd_rig_set_security(enum settings_security security);
 void etcd_rig_run(uint64_t ms);
+/* True if no node has a pending request or a write to undo. */
+bool etcd_rig_is_idle(void);
 
 /* `path` is the method's JSON path after /v3, or its gRPC path. The teardown closes the call. */
 struct etcd_rig_call *etcd_rig_open(const char *path);
