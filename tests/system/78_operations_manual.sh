@@ -119,9 +119,10 @@ try_out() { # WHAT COMMANDS PORT...: each line in a terminal of its own
         (exec bash -c "exec $(block '\Aconsens server --join=')") >>node-0.log 2>&1 &
         jobs[0]=$!
         until_true 60 curl -sfo /dev/null -m 5 localhost:3000/-/ready
-        is "no member is left that would found a new cluster" "4 0" "$(for port in "${@:3}"; do
-            curl -s -m 5 "localhost:$port/-/status"
-        done | awk '/"warnings"/ { all++ } /would found/ { lone++ } END { print all, lone + 0 }')"
+        for port in "${@:3}"; do
+            is "port $port would found no new cluster" '"warnings"' \
+                "$(curl -s -m 5 "localhost:$port/-/status" | grep -oE '"warnings"|would found')"
+        done
     fi
     kill "${jobs[@]}"
     wait "${jobs[@]}"
