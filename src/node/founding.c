@@ -1,3 +1,4 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
 #include "node/founding.h"
 
 #include "base/log.h"
@@ -16,19 +17,16 @@ static const char *own_name(const struct settings *settings)
 
 /* ---- etcd's directory ---- */
 
-/* DATA or DATA/NAME, whichever is etcd's; or NULL. */
-static const char *find_etcd(const struct settings *settings)
+static bool is_in_etcd(const struct settings *settings)
 {
-    return neighbors_is_etcd(settings->data)             ? settings->data
-           : neighbors_is_etcd(settings->data_directory) ? settings->data_directory
-                                                         : NULL;
+    return neighbors_is_etcd(settings->data) ||
+           neighbors_is_etcd(settings->data_directory);
 }
 
 static enum engine_exit refuse_etcd(const struct settings *settings,
                                     struct error *out_error)
 {
-    const char *directory = find_etcd(settings);
-    if (directory == NULL) {
+    if (!is_in_etcd(settings)) {
         return ENGINE_EXIT_OK;
     }
     (void)error_set(
@@ -37,7 +35,7 @@ static enum engine_exit refuse_etcd(const struct settings *settings,
         "empty, and clients would take all keys for deleted. Choose another directory "
         "with --data or server/data. Then copy the keys from the running etcd, as "
         "\"Move from etcd\" in etcd.md describes",
-        directory);
+        neighbors_is_etcd(settings->data) ? settings->data : settings->data_directory);
     return ENGINE_EXIT_DAMAGED;
 }
 
@@ -184,7 +182,7 @@ enum engine_exit founding_prepare(struct engine *engine, struct error *out_error
         note_neighbors(engine);
     }
     resolve_paths(settings, founding);
-    atomic_store(&founding->is_in_etcd, find_etcd(settings) != NULL);
+    atomic_store(&founding->is_in_etcd, is_in_etcd(settings));
     founding_refresh(engine);
     if (atomic_load(&founding->is_in_etcd)) {
         struct error warning;
@@ -233,7 +231,7 @@ void founding_refresh(struct engine *engine)
 {
     const struct settings *settings = engine->settings;
     struct founding *founding = &engine->founding;
-    if (atomic_load(&founding->is_in_etcd) && find_etcd(settings) == NULL) {
+    if (atomic_load(&founding->is_in_etcd) && !is_in_etcd(settings)) {
         atomic_store(&founding->is_in_etcd, false);
     }
     uint32_t unused = 0;

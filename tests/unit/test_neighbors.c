@@ -81,12 +81,12 @@ static void each_directory_of_etcd_is_recognized(void **state)
     make("split/member/snap/db");
     make("split-wal/" ETCD_LOG);
     make("v2/member/wal/" ETCD_LOG);
-    const char *const ETCD[] = {
+    const char *const etcd[] = {
         "whole",    "whole/member", "whole/member/snap", "whole/member/wal",
         "split",    "split/member", "split-wal",         "v2",
         "v2/member"};
-    for (size_t i = 0; i < sizeof ETCD / sizeof *ETCD; i++) {
-        assert_true(neighbors_is_etcd(ETCD[i]));
+    for (size_t i = 0; i < sizeof etcd / sizeof *etcd; i++) {
+        assert_true(neighbors_is_etcd(etcd[i]));
     }
     make("home/snap/");
     make("home/wal/other.wal");
@@ -101,7 +101,7 @@ static void unused_data_is_found_after_each_kind_of_mistake(void **state)
     (void)state;
     const struct {
         const char *old, *data, *name, *path;
-    } CASES[] = {
+    } cases[] = {
         {"1/d/old", "1/d", "new", "../old"},
         {"2/consens-data-3000", "2/consens-data-4000", NULL, "../consens-data-3000"},
         {"3/host-a", "3/host-b", NULL, "../host-a"},
@@ -116,11 +116,11 @@ static void unused_data_is_found_after_each_kind_of_mistake(void **state)
         {"12/v", "12/v/d", "n1", "../.."},
         {"13/v/d/n1", "13/v", NULL, "./d/n1"},
     };
-    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
-        make_node(CASES[i].old, 7);
-        struct files own = search(CASES[i].data, CASES[i].name);
+    for (size_t i = 0; i < sizeof cases / sizeof *cases; i++) {
+        make_node(cases[i].old, 7);
+        struct files own = search(cases[i].data, cases[i].name);
         assert_int_equal(found.count, 1);
-        assert_string_equal(found.items[0].path, CASES[i].path);
+        assert_string_equal(found.items[0].path, cases[i].path);
         assert_int_equal(found.items[0].cluster_id.low, 7);
         files_close_directory(&own);
     }
