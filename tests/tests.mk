@@ -269,6 +269,10 @@ packages: deps-check-release deb ## install, use, upgrade and purge the packages
 chaos: program $(CHAOS) $(LINCHECK) ## real processes, every fault, histories checked: MINUTES=10 SEED=1
 	@tests/chaos/chaos.py --minutes $(or $(MINUTES),10) --seed $(or $(SEED),1)
 
+robust: program ## etcd's guarantees and locks under faults: ROBUST_SECONDS=60 SEED=1 SECURE=1
+	@tests/robust/robust.py --program $(B)/consens --seconds $(or $(ROBUST_SECONDS),60) --seed $(or $(SEED),1) \
+	    $(if $(filter 1,$(SECURE)),--secure) --selftest
+
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
 	@tests/chaos/chaos.py --liars
 

@@ -62,3 +62,10 @@ is "a native lock is acquired" "1 0" "$(acquire 0 | tee "$work/first" | grep -c 
 until_true 20 has_expired
 like "its replay says that it has expired" '^Consens-Gone: true' "$(acquire 1)"
 is "and creates nothing" 404 "$(code "$(url 1)/native")"
+
+proxy=$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
+/usr/bin/python3 -S "$here/losing.py" "$proxy" $((ports[0] + 20000)) lost-lock 5 >"$work/proxy" &
+helpers+=($!)
+until_true 20 grep -q listening "$work/proxy"
+CONSENS_ENDPOINTS=tcp://127.0.0.1:$proxy timeout 60 "$consens" lock lost-lock --ttl 3s --timeout 30s -- true
+is "consens lock acquires anew after the replay of an expired lock" "0 lost" "$? $(tail -n1 "$work/proxy")"

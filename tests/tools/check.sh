@@ -55,6 +55,7 @@ tier_check_full() {
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
+    step robust counts "${make[@]}" ROBUST_SECONDS=30 SEED=1 robust
     step ui counts "${make[@]}" ui
     wait
     step flood counts "${make[@]}" flood
@@ -82,6 +83,8 @@ tier_check_release() {
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
     step judge counts env REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
+    step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step kubernetes counts "${make[@]}" kubernetes
     step mistakes counts "${make[@]}" TRIES=10 mistakes
@@ -121,6 +124,8 @@ tier_soak() {
     prerequisite build "${make[@]}" programs
     search sim 40 make sim FIRST_SEED="$seed" SEEDS=800
     search chaos 80 make chaos MINUTES=1 SEED="$seed"
+    search robust 80 make robust ROBUST_SECONDS=60 SEED="$seed"
+    search lock-orders 15 build/release/tests/unit/test_etcd_lock_orders "$seed" 200
     search judge 25 env SEED="$seed" REQUESTS=10000 bash tests/system/94_etcd_judge.sh
     search model 20 env SEED="$seed" REQUESTS=10000 bash tests/system/94_model.sh
     search client-sim 10 build/release/tests/unit/test_client_simulation "$seed" 100
