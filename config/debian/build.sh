@@ -20,7 +20,7 @@ cp config/systemd/consens.service "$tree/debian"
 cat >"$tree/debian/changelog" <<EOF
 consens ($version) unstable; urgency=medium
 
-  * Release $version.
+  * Release $version. /usr/share/doc/consens/upgrading.md lists its changes.
 
  -- $(sed -n 's/^Maintainer: //p' config/debian/control)  $(date -uRd "@${SOURCE_DATE_EPOCH:-$(date +%s)}")
 EOF
