@@ -4,46 +4,10 @@
 # informers (load.py) while nodes are killed, paused, cut off and all restarted.
 . "$(dirname "$0")/../system/lib.sh"
 . "$(dirname "$0")/../system/lib_faults.sh"
-load=$here/../kubernetes/load.py
-export no_proxy='*'
-
-PATH=$PATH:$PWD/build/kubernetes/bin
-if ! command -v kube-apiserver >/dev/null; then
-    if ! command -v micromamba >/dev/null; then
-        echo "FAIL kube-apiserver is not on the PATH. Install it, for example from the conda-forge" \
-            "package kubernetes-server, or install micromamba, which this test then uses."
-        exit 1
-    fi
-    micromamba create -qy -p "$PWD/build/kubernetes" -c conda-forge kubernetes-server=1.34 || exit 1
-fi
-kube-apiserver --version
+. "$here/../kubernetes/lib.sh"
 cd "$work" || exit 1
 
-DIRECT=0 CACHED=1
 MAPS=/api/v1/namespaces/default/configmaps
-free_ports 2
-api_ports=("${ports[@]}")
-token=$(openssl rand -hex 16)
-echo "$token,tester,1,system:masters" >users.csv
-openssl req -x509 -newkey rsa:2048 -noenc -days 1 -subj /CN=kubernetes \
-    -addext subjectAltName=IP:127.0.0.1 -keyout api.key -out api.pem 2>/dev/null
-
-start_api() { # server, options
-    kube-apiserver --etcd-servers="$etcd_urls" --secure-port="${api_ports[$1]}" \
-        --bind-address=127.0.0.1 --advertise-address=127.0.0.1 --external-hostname=127.0.0.1 \
-        --tls-cert-file=api.pem --tls-private-key-file=api.key --token-auth-file=users.csv \
-        --service-account-issuer=test --service-account-key-file=api.pem \
-        --service-account-signing-key-file=api.key --service-cluster-ip-range=192.0.2.0/24 \
-        --endpoint-reconciler-type=none --event-ttl=2s --lease-reuse-duration-seconds=1 "${@:2}" \
-        >"node-api$1.log" 2>&1 &
-    helpers+=($!)
-}
-ask() { # server, path, curl's options
-    curl -s -m 60 --cacert api.pem --oauth2-bearer "$token" -H 'Content-Type: application/json' \
-        "https://127.0.0.1:${api_ports[$1]}$2" "${@:3}"
-}
-status() { ask "$@" -o /dev/null -w '%{http_code}'; }
-has_status() { [ "$(status "${@:2}")" = "$1" ] || ! sleep 0.5; }
 object() { jq -nc '{metadata: {name: $ARGS.positional[0], resourceVersion: $ARGS.positional[2]},
     data: {v: $ARGS.positional[1]}}' --args "$@"; } # name, value, version
 summary() { jq -r '[(.items[] | "\(.metadata.name)=\(.data.v)"), .metadata.remainingItemCount // 0] | join(" ")'; }
@@ -55,10 +19,7 @@ changes() { # server, version
 
 faulty_cluster
 is 'three nodes are ready' 0 $?
-start_api $DIRECT --watch-cache=false --etcd-compaction-interval=0
-until_true 180 has_status 200 $DIRECT /readyz &&
-    until_true 30 has_status 200 $DIRECT /api/v1/namespaces/default
-is 'the API server without a cache is ready' 0 $?
+start_direct
 [ "$failed" = 0 ] || exit 1
 
 # ---- objects, pages and watches ----
@@ -87,9 +48,7 @@ until_true 20 has_status 404 $DIRECT $events/brief
 is 'and expires' 0 $?
 
 # ---- the watch cache, and compaction ----
-start_api $CACHED --etcd-compaction-interval=10s
-until_true 180 has_status 200 $CACHED /readyz
-is 'the API server with a cache is ready' 0 $?
+start_cached
 version=$(ask $CACHED $MAPS | jq -r .metadata.resourceVersion)
 status $DIRECT $MAPS -d "$(object m6 new)" >/dev/null
 status $DIRECT $large/large -XDELETE >/dev/null
@@ -102,16 +61,7 @@ is 'compaction expires an old page' 0 $?
 is 'and an old watch' 'ERROR Expired' "$(changes $DIRECT "$listed")"
 
 # ---- faults ----
-TOKEN=$token "$load" api.pem acknowledged stop "${api_ports[@]}" >verdict 2>&1 &
-loader=$!
-helpers+=($!)
-count() { wc -l <acknowledged; }
-has_written() { [ "$(count)" -ge "$1" ]; }
-goes_on() {
-    until_true 60 has_written $(($(count) + 10))
-    is "$1: writes are acknowledged" 0 $?
-}
-until_true 20 test -s acknowledged
+start_load
 for fault in kill pause cut; do
     for node in 0 1 2; do
         begin_fault $fault $node
@@ -123,9 +73,6 @@ for fault in kill pause cut; do
 done
 restart_all
 goes_on 'all nodes are restarted'
-touch stop
-wait $loader
-is 'no acknowledged object is lost, and no informer differs' 0 $?
-cat verdict
+finish_load
 until_true 20 same_digests
 is 'the nodes have the same state' 0 $?

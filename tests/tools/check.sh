@@ -87,6 +87,7 @@ tier_check_release() {
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step kubernetes counts "${make[@]}" kubernetes
+    step upgrade-at-work counts tests/kubernetes/upgrade.sh
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
 
