@@ -20,6 +20,7 @@ consens=$earlier start_all
 echo "$root_token" >root
 
 cli() { "$1" "${@:3}" --config consens.cfg --token-file "$2" --timeout 30s; } # program, token file, command
+add_token() { cli "$1" root token add "${@:2}" >out && mv out "$2"; } # program, name, rights
 quietly() { "$@" >out 2>&1; }
 succeeds() { # WHAT COMMAND...; later steps depend on it
     quietly "${@:2}"
@@ -57,8 +58,8 @@ start_replica() { # program
 # ---- tokens and leases of 0.5.0 ----
 until_true 60 is_whole && until_true 30 has_levels '5 5 5'
 is 'three nodes of 0.5.0 are at level 5' 0 $?
-cli "$earlier" root token add app --write app/ >app
-cli "$earlier" root token add revoked --admin >revoked
+add_token "$earlier" app --write app/
+add_token "$earlier" revoked --admin
 cli "$earlier" root token rm revoked >/dev/null
 succeeds 'the client gets a lease' etcd 0 lease/grant "{\"ID\": 7, \"TTL\": $TTL}"
 succeeds '... for a key' etcd 1 kv/put "{\"key\": \"$(printf app/leased | base64)\", \"lease\": 7}"
@@ -82,7 +83,7 @@ helpers+=("$holder" "$renewer")
 # ---- two nodes are upgraded, and write snapshots, changes of members and a backup ----
 upgrade 0
 upgrade 1
-cli "$current" root token add mixed --write app/ >mixed
+add_token "$current" mixed --write app/
 succeeds 'a token from this release works on 0.5.0' curl -fs --oauth2-bearer "$(<mixed)" "$(url 2)/app/count"
 succeeds 'a replica of this release joins' start_replica "$current"
 succeeds 'a voter is demoted' until_true 30 quietly cli "$current" root member demote n1
