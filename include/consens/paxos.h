@@ -83,6 +83,7 @@ struct paxos_event {
     uint32_t waiting_seats;        // PROPOSE: mask of members with waiting clients (A6)
     const struct paxos_message *message;
     struct paxos_change change;
+    uint64_t time_limit_ms; // set in every event: log time stops there (T5); 0: nowhere
     // The switch to changes of members (Z11). The first two are set in every event.
     bool is_switched; // the caller has applied the entry that switches
     bool is_applying; // decided entries wait to be applied; that one may be among them

@@ -442,6 +442,7 @@ static void receive_event(struct paxos_core *core, const struct paxos_event *eve
 {
     core->roster.is_switched |= event->is_switched;
     core->roster.is_unapplied = event->is_applying;
+    log_time_limit(core, event->time_limit_ms);
     if (is_activity(event)) {
         election_note_activity(core);
     }

@@ -378,6 +378,8 @@ bool leader_is_stalled(const struct paxos_core *core);
 void log_time_begin(struct paxos_core *core);
 /* A quorum has just replied to this leader's heartbeat. */
 void log_time_confirm(struct paxos_core *core);
+/* Sets the limit of an event. The time for which the previous limit has held is omitted (T5). */
+void log_time_limit(struct paxos_core *core, uint64_t limit_ms);
 void leader_resign(struct paxos_core *core);
 /* A client asks for this member to lead. Other nodes forward the request to the leader (E8). */
 void leader_hand_over(struct paxos_core *core, uint32_t heir);

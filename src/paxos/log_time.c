@@ -27,7 +27,28 @@ static void run_from(struct paxos_core *core, uint64_t time_ms)
         .time_ms = time_ms,
         .confirmed_ms = core->now_ms,
         .runs_until_ms = core->now_ms + silence_max_ms(core),
+        .limit_ms = core->proposer.clock.limit_ms,
     };
+}
+
+/* The time that has counted since the last reply of a quorum. */
+static uint64_t count_unconfirmed_ms(const struct log_clock *clock, uint64_t now_ms)
+{
+    bool is_running = now_ms > clock->confirmed_ms && now_ms <= clock->runs_until_ms;
+    uint64_t passed_ms = is_running ? now_ms - clock->confirmed_ms : 0;
+    if (clock->limit_ms == 0 || clock->time_ms + passed_ms <= clock->limit_ms) {
+        return passed_ms;
+    }
+    return clock->limit_ms > clock->time_ms ? clock->limit_ms - clock->time_ms : 0;
+}
+
+void log_time_limit(struct paxos_core *core, uint64_t limit_ms)
+{
+    struct log_clock *clock = &core->proposer.clock;
+    if (core->role == PAXOS_LEADER && core->now_ms <= clock->runs_until_ms) {
+        clock->confirmed_ms = core->now_ms - count_unconfirmed_ms(clock, core->now_ms);
+    }
+    clock->limit_ms = limit_ms;
 }
 
 void log_time_begin(struct paxos_core *core)
@@ -49,8 +70,7 @@ uint64_t paxos_log_time(const struct paxos_core *core, uint64_t now_ms)
         return 0;
     }
     const struct log_clock *clock = &core->proposer.clock;
-    bool is_running = now_ms > clock->confirmed_ms && now_ms <= clock->runs_until_ms;
-    uint64_t time_ms = clock->time_ms + (is_running ? now_ms - clock->confirmed_ms : 0);
+    uint64_t time_ms = clock->time_ms + count_unconfirmed_ms(clock, now_ms);
     uint64_t last_ms = log_time_at(&core->log, core->log.length);
     return time_ms > last_ms ? time_ms : last_ms;
 }

@@ -224,6 +224,7 @@ struct log_clock {          // of a leader (T3)
     uint64_t time_ms;       // log time at confirmed_ms
     uint64_t confirmed_ms;  // last reply of a quorum, or the end of phase 1
     uint64_t runs_until_ms; // without another reply by then, the gap does not count
+    uint64_t limit_ms;      // it stops at this log time (T5); 0: nowhere
 };
 
 struct wish { // the change of members for which a leader took this ballot (Z4)

@@ -117,6 +117,7 @@ void effects_step(struct replica *replica,
     struct paxos_event completed = *given;
     completed.is_switched = kv_level(replica->kv) >= LEVEL_MEMBERS;
     completed.is_applying = replica->applied < decided_before;
+    completed.time_limit_ms = renewals_time_limit_ms(replica);
     const struct paxos_event *event = &completed;
     paxos_step(replica->core, event, effects);
     replica->view = paxos_view_of(replica->core);

@@ -6,6 +6,7 @@
  * nodes' states would differ. Each write in flight counts as a new key, so that many small ones
  * cannot pass the limit together.
  */
+#include "kv/renewal.h"
 #include "replica/internal.h"
 
 enum {
@@ -89,6 +90,13 @@ static bool passes_limit(struct replica *replica, const struct command *command)
     return more > 0 && bytes + more > bytes_max;
 }
 
+/* True for a write of keys with a TTL that needs no more space. */
+static bool only_renews(const struct kv *kv, const struct command *command)
+{
+    return kv_renewal_of(kv, command).deadline_ms != UINT64_MAX &&
+           kv_growth(kv, command) == 0;
+}
+
 /* True if the disk is full and the command would make the log grow. */
 static bool lacks_disk(const struct replica *replica, const struct command *command)
 {
@@ -98,7 +106,8 @@ static bool lacks_disk(const struct replica *replica, const struct command *comm
         op_row_of(command->op.number)->kind == OP_IS_WRITE) {
         return command->op.number != OP_SESSION && !kv_deletes(replica->kv, command);
     }
-    return !replica->has_space && kv_stores(replica->kv, command);
+    return !replica->has_space && kv_stores(replica->kv, command) &&
+           !only_renews(replica->kv, command);
 }
 
 enum cs_status replica_check_space(struct replica *replica, const struct command *command)

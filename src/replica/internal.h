@@ -109,6 +109,28 @@ cs_slot effects_propose(struct replica *replica, struct cs_buffer *batch, uint32
 /* The same for a slot that raises the cluster level. */
 cs_slot effects_propose_level(struct replica *replica, uint32_t level);
 
+/* ---- renewals.c: log time stops for writes that wait (T5) ---- */
+
+struct slot_limit {
+    cs_slot slot;
+    uint64_t time_ms;
+};
+
+struct renewals {                                  // of a leader; UINT64_MAX: no limit
+    uint64_t queue_limit_ms;                       // the lowest of the queued writes
+    bool has_proposed;                             // since that was computed
+    struct slot_limit slots[LIMIT_WINDOW_ENTRIES]; // the undecided ones, by slot
+};
+
+/* Call before proposing: gives the newly queued writes their limits. */
+void renewals_note_queued(struct replica *replica);
+/* The first `count` queued writes are in this slot now. */
+void renewals_note_proposed(struct replica *replica, cs_slot slot, uint32_t count);
+/* Call after proposing. */
+void renewals_note_left(struct replica *replica);
+/* For struct paxos_event. */
+uint64_t renewals_time_limit_ms(const struct replica *replica);
+
 /* ---- serve.c: log slots for peers ---- */
 
 enum { LOG_READS_MAX = 12 }; // at a time; further ones are dropped, and the peers retry
@@ -472,6 +494,7 @@ struct replica {
 
     struct write_queue writes;
     uint64_t gather_until_ms; // a small batch may wait until then (A7)
+    struct renewals renewals;
     struct forwarding forwarding;
     struct settling settling;
     struct log_repair repair;

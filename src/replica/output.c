@@ -194,6 +194,15 @@ void output_append_slots(struct replica *replica,
     }
 }
 
+void replica_note_decided(struct replica *replica)
+{
+    const struct paxos_persist record = {.kind = PAXOS_PERSIST_NOTE,
+                                         .decided = replica->view.decided};
+    if (replica->view.role >= PAXOS_FOLLOWER && replica->halt == PAXOS_HALT_NONE) {
+        output_append(replica, &record);
+    }
+}
+
 void output_note_watermarks(struct replica *replica)
 {
     static const struct paxos_persist RECORD = {.kind = PAXOS_PERSIST_NOTE};

@@ -77,6 +77,7 @@ static bool propose_batch(struct replica *replica)
         return false;
     }
     CHECK(slot > replica->applied);
+    renewals_note_proposed(replica, slot, pack.count);
     note_proposed(replica, pack.count);
     growth_note_proposed(replica, pack.count, pack.payload.bytes);
     replica->settling.slot_seats = 0;
@@ -178,10 +179,13 @@ static void maybe_raise_level(struct replica *replica)
 
 /* ---- end of a turn ---- */
 
-/* Refuses the queued writes. They are not in flight, so they are certainly not applied. */
+/*
+ * Refuses the queued writes. They are not in flight, so they are certainly not applied. The
+ * observer may submit a write again, which keeps their order.
+ */
 static void refuse_queue(struct replica *replica, enum cs_status status)
 {
-    while (replica->writes.own_count > 0) {
+    for (uint32_t left = replica->writes.own_count; left > 0; left--) {
         struct write_item *item = TAILQ_FIRST(&replica->writes.items);
         CHECK(!item->is_foreign);
         write_queue_remove(&replica->writes, item);
@@ -227,7 +231,11 @@ uint64_t proposals_next_expiry_ms(const struct replica *replica)
     }
     uint64_t deadline_ms = kv_next_deadline(replica->kv);
     uint64_t log_ms = paxos_log_time(replica->core, replica->now_ms);
-    return replica->now_ms + (deadline_ms > log_ms ? deadline_ms - log_ms : 0);
+    if (deadline_ms <= log_ms) {
+        return replica->now_ms;
+    }
+    return space_is_for_deletes(replica) ? UINT64_MAX // log time stands (T5)
+                                         : replica->now_ms + (deadline_ms - log_ms);
 }
 
 /*
@@ -276,8 +284,10 @@ void replica_flush_writes(struct replica *replica)
         replica->settling.slot_seats |= 1u << replica->settings.core.seat;
     }
     if (replica_is_candidate(replica)) {
+        renewals_note_queued(replica);
         maybe_raise_level(replica);
         propose_queue(replica);
+        renewals_note_left(replica);
     } else {
         replica->settling.slot_seats = 0;
         forward_queue(replica);

@@ -63,6 +63,7 @@ struct replica *replica_new(const struct replica_settings *settings,
     output_init(&replica->output, &settings->core);
     payloads_init(&replica->payloads, settings->core.ring_entries, recovered->base);
     write_queue_init(&replica->writes);
+    replica->renewals.queue_limit_ms = UINT64_MAX;
     replica->kv = kv_new();
     CHECK(replica->kv != NULL);
     keep_history(replica);

@@ -185,6 +185,8 @@ void replica_flush_background(struct replica *replica, bool is_busy);
 uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy);
 /* Resigns the leadership, and accepts no further forwarded writes. */
 void replica_stop(struct replica *replica, uint64_t now_ms);
+/* Logs the decided slot, so that the next start applies all that this run has applied (N4). */
+void replica_note_decided(struct replica *replica);
 
 /* ---- writes ---- */
 

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/prefetch.h"
+#include "kv/renewal.h"
 
 #include <stdlib.h>
 
@@ -35,7 +36,9 @@ struct write_item *write_item_new(struct write_queue *queue,
                                   : malloc(is_small ? SMALL_ITEM_BYTES : item_bytes);
     CHECK(item != NULL);
     prefetch(queue->spare, is_small ? item_bytes : 0);
-    *item = (struct write_item){.origin = *origin, .is_small = is_small};
+    *item = (struct write_item){.origin = *origin,
+                                .is_small = is_small,
+                                .may_renew = kv_may_renew(&command->op)};
     struct cs_buffer packed = {.data = item->command, .capacity_bytes = bytes_max};
     command_pack(&packed, command);
     CHECK(packed.data == item->command); // a full buffer would have been reallocated
@@ -99,6 +102,7 @@ void write_queue_push(struct write_queue *queue, struct write_item *item)
 {
     CHECK(item->state == WRITE_IDLE);
     item->state = WRITE_QUEUED;
+    item->is_timed = false;
     TAILQ_INSERT_TAIL(&queue->items, item, in_queue);
     queue->bytes += item->command_bytes;
     if (item->is_foreign) {

@@ -31,10 +31,15 @@ struct write_item {
     enum write_state state;
     bool is_foreign;            // the queue owns it
     bool is_small;              // it has the size of a spare item
+    bool may_renew;             // kv_may_renew()
+    bool is_timed;              // QUEUED on a leader: it has the limits below
     struct paxos_ballot ballot; // SENT, PROPOSED: of the leader that received it
     uint32_t command_bytes;
     struct command_origin origin;
     uint64_t sequence; // SENT or foreign: of its FORWARD frame
+    // Log time stops at the first while it is queued, and at the second until it is decided (T5).
+    uint64_t queued_limit_ms;
+    uint64_t undecided_limit_ms;
     uint8_t command[]; // command_pack()
 };
 

@@ -35,16 +35,19 @@ void spec_times_note(struct monitor *monitor)
     uint64_t now_ms = monitor->step->event->now_ms;
     bool is_alone =
         monitor->view.voters == 1u << monitor->settings.seat; // it needs no answer
+    bool is_limited = monitor->step->event->time_limit_ms != 0;
+    time->served_ms =
+        is_limited ? 0 : time->served_ms; // it may stand until the next step
     if (monitor->view.role != PAXOS_LEADER ||
         !(is_alone || spec_election_hears_quorum(monitor))) {
         return;
     }
     time->silent_ms += find_silence_ms(monitor);
     time->heard_ms = now_ms;
-    if (is_alone || monitor->view.decided < monitor->view.length) {
+    if (is_alone || is_limited || monitor->view.decided < monitor->view.length) {
         return; // with undecided slots the leader may be stalled
     }
-    if (now_ms <= time->served_ms + two_rounds_ms(monitor)) {
+    if (time->served_ms != 0 && now_ms <= time->served_ms + two_rounds_ms(monitor)) {
         time->counted_ms += now_ms - later_of(time->served_ms, time->stamped_ms);
     }
     time->served_ms = now_ms;
