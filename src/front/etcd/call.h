@@ -25,6 +25,9 @@ struct etcd {
     _Atomic uint32_t lasting_count; // of links
     _Atomic uint64_t held_bytes;    // by all calls (call_hold)
     _Atomic uint64_t last_undo_id;
+    // The streams with more than their own share of renewals in flight, and those further renewals.
+    _Atomic uint32_t renewing_count;
+    _Atomic uint32_t renewal_count;
 };
 
 struct etcd_handler {

@@ -1,13 +1,21 @@
 /*
  * lease.c - the Lease service. etcd counts TTLs in seconds, the native operations in milliseconds.
  */
+#include "base/check.h"
 #include "base/entropy.h"
 #include "front/etcd/handlers.h"
 #include "wire/client_response.h"
 
+#include <bsd/sys/queue.h>
+#include <stdlib.h>
+
 enum {
-    TTL_MIN_S = 2,     // etcd's default; a shorter TTL is raised
-    RENEWALS_MAX = 64, // in flight on one stream
+    TTL_MIN_S = 2, // etcd's default; a shorter TTL is raised
+    // Renewals in flight: each stream's own, and further ones that all streams share. One takes
+    // about 1.5 KiB here and in the engine, whose table must keep room for other requests.
+    RENEWALS_OWN = 64,
+    RENEWALS_SHARED = LIMIT_REQUESTS_WAITING / 2,
+    ESTIMATE_MS = 250, // a follower may overestimate the time that a lease has left
 };
 
 /* No lease has the id 0, which a native request cannot name. An empty list gives the header. */
@@ -64,58 +72,129 @@ const struct etcd_handler etcd_revoke_handler = {.receive = receive_revoke};
 /* ---- KeepAlive: renewals overlap, and their responses keep the order of the requests ---- */
 
 struct renewal {
+    STAILQ_ENTRY(renewal) links;
     int64_t id;
     int64_t ttl_s; // 0: the lease does not exist
     bool is_done;
 };
 
 struct renewals {
-    struct renewal ring[RENEWALS_MAX];
-    uint32_t first;
+    STAILQ_HEAD(, renewal) pending; // valid while count > 0
     uint32_t count;
     bool has_all_requests;
 };
 
+static struct renewal *add_renewal(struct etcd_call *call, int64_t id)
+{
+    struct renewals *renewals = call->state;
+    struct renewal *renewal = malloc(sizeof *renewal);
+    CHECK(renewal != NULL);
+    *renewal = (struct renewal){.id = id};
+    if (renewals->count == 0) {
+        STAILQ_INIT(&renewals->pending);
+    }
+    STAILQ_INSERT_TAIL(&renewals->pending, renewal, links);
+    renewals->count++;
+    if (renewals->count > RENEWALS_OWN) {
+        call->etcd->renewal_count++;
+    } else if (renewals->count == RENEWALS_OWN) {
+        call->etcd->renewing_count++;
+    }
+    return renewal;
+}
+
+static void remove_renewal(struct etcd_call *call)
+{
+    struct renewals *renewals = call->state;
+    struct renewal *renewal = STAILQ_FIRST(&renewals->pending);
+    STAILQ_REMOVE_HEAD(&renewals->pending, links);
+    free(renewal);
+    if (renewals->count > RENEWALS_OWN) {
+        call->etcd->renewal_count--;
+    } else if (renewals->count == RENEWALS_OWN) {
+        call->etcd->renewing_count--;
+    }
+    renewals->count--;
+}
+
+/* Streams that need more than their own renewals get equal parts of the shared ones. */
+static bool is_full(const struct etcd_call *call)
+{
+    uint64_t count = ((const struct renewals *)call->state)->count;
+    return count >= RENEWALS_OWN &&
+           (call->etcd->renewal_count >= RENEWALS_SHARED ||
+            (count - RENEWALS_OWN) * call->etcd->renewing_count >= RENEWALS_SHARED);
+}
+
 static void send_renewals(struct etcd_call *call)
 {
     struct renewals *renewals = call->state;
-    while (renewals->count > 0 && renewals->ring[renewals->first].is_done) {
+    while (renewals->count > 0 && STAILQ_FIRST(&renewals->pending)->is_done) {
         Pb__LeaseResponse reply = PB__LEASE_RESPONSE__INIT;
         reply.header = &call->header;
-        reply.id = renewals->ring[renewals->first].id;
-        reply.ttl = renewals->ring[renewals->first].ttl_s;
+        reply.id = STAILQ_FIRST(&renewals->pending)->id;
+        reply.ttl = STAILQ_FIRST(&renewals->pending)->ttl_s;
         call_send(call, &reply.base);
-        renewals->first = (renewals->first + 1) % RENEWALS_MAX;
-        renewals->count--;
-        call->is_busy = false;
+        remove_renewal(call);
     }
+    call->is_busy = call->is_busy && is_full(call);
     if (renewals->count == 0 && renewals->has_all_requests) {
         call_end(call, FAILURE_NONE);
     }
 }
 
 static void
+complete_renewal(struct etcd_call *call, struct renewal *renewal, uint64_t ttl_ms)
+{
+    renewal->ttl_s = (int64_t)(ttl_ms / 1000);
+    renewal->is_done = true;
+    send_renewals(call);
+}
+
+/* A TTL of 0 would mean that the lease is gone. */
+static void
+take_time_left(struct etcd_call *call, void *context, const struct response *response)
+{
+    uint64_t left_ms = response->result.ttl_left_ms;
+    if (response->result.status == CS_NO_LEASE) {
+        complete_renewal(call, context, 0);
+    } else if (call_check(call, response) &&
+               call_pass(call, left_ms < 1000 + ESTIMATE_MS ? FAILURE_NO_SPACE
+                                                            : FAILURE_NONE)) {
+        complete_renewal(call, context, left_ms - ESTIMATE_MS);
+    }
+}
+
+/*
+ * While a full disk takes no renewals, log time stands (T5). A stream then gets the time that is
+ * left: its client would give up the lease after one TTL without a response. A client that has
+ * closed its side takes any response for a whole TTL, so it gets the error.
+ */
+static void
 finish_renewal(struct etcd_call *call, void *context, const struct response *response)
 {
+    const struct renewals *renewals = call->state;
     struct renewal *renewal = context;
-    bool is_missing = response->result.status == CS_NO_LEASE;
-    if (is_missing || call_check(call, response)) {
-        renewal->ttl_s = is_missing ? 0 : (int64_t)(response->result.ttl_ms / 1000);
-        renewal->is_done = true;
-        send_renewals(call);
+    enum cs_status status = response->result.status;
+    if (status == CS_NO_LEASE) {
+        complete_renewal(call, renewal, 0);
+    } else if ((status == CS_DISK_FULL || status == CS_MEMORY_FULL) &&
+               !renewals->has_all_requests) {
+        struct request request = request_of(OP_LEASE, renewal->id);
+        request.command.op.listing.limit = 1;
+        (void)call_ask(call, &request, take_time_left, renewal);
+    } else if (call_check(call, response)) {
+        complete_renewal(call, renewal, response->result.ttl_ms);
     }
 }
 
 static void receive_renewal(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    struct renewals *renewals = call->state;
     if (!call_pass(call, call->is_busy ? FAILURE_OVERLOADED : FAILURE_NONE)) {
         return;
     }
-    struct renewal *renewal =
-        &renewals->ring[(renewals->first + renewals->count++) % RENEWALS_MAX];
-    *renewal = (struct renewal){.id = ((const Pb__Lease *)message)->id};
-    call->is_busy = renewals->count == RENEWALS_MAX;
+    struct renewal *renewal = add_renewal(call, ((const Pb__Lease *)message)->id);
+    call->is_busy = is_full(call);
     struct request request = request_of(OP_LEASE_RENEW, renewal->id);
     (void)call_ask(call, &request, finish_renewal, renewal);
 }
@@ -127,10 +206,19 @@ static void end_renewals(struct etcd_call *call)
     send_renewals(call);
 }
 
+static void close_renewals(struct etcd_call *call)
+{
+    const struct renewals *renewals = call->state;
+    while (renewals->count > 0) {
+        remove_renewal(call);
+    }
+}
+
 const struct etcd_handler etcd_keep_alive_handler = {.state_bytes =
                                                          sizeof(struct renewals),
                                                      .receive = receive_renewal,
-                                                     .end_input = end_renewals};
+                                                     .end_input = end_renewals,
+                                                     .close = close_renewals};
 
 /* ---- TimeToLive and Leases: both collect pages ---- */
 
