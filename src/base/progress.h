@@ -23,6 +23,8 @@ struct progress {
     _Atomic uint64_t slots;
     atomic_bool is_over;   // the engine serves requests
     atomic_bool is_ending; // the engine may end before it reads a new request
+    // The node cannot serve etcd's clients until it has caught up, so they should use another one.
+    atomic_bool is_catching_up;
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
     _Atomic uint32_t level;     // base/level.h

@@ -14,6 +14,7 @@
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/halted.h"
+#include "wal/shown.h"
 
 #include <errno.h>
 #include <string.h>
@@ -467,6 +468,7 @@ static void create_service(struct engine *engine, const char *version)
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
         .etcd_url = engine->etcd_url,
+        .shown_slot = shown_read(&engine->files, &engine->recovery.core),
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);
     engine->service = service_new(engine->replica, &settings, &callbacks);

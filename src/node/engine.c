@@ -10,6 +10,7 @@
 #include "paxos/disks.h"
 #include "service/health.h"
 #include "wal/halted.h"
+#include "wal/shown.h"
 
 #include <poll.h>
 #include <stdlib.h>
@@ -58,6 +59,7 @@ struct engine *engine_open(const struct settings *settings,
     CHECK(engine != NULL);
     engine->settings = settings;
     engine->progress = progress;
+    atomic_store(&progress->is_catching_up, true);
     engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(engine->wake_fd >= 0);
     enum engine_exit code = open_step_trace(engine, out_error);
@@ -145,6 +147,11 @@ int engine_close(struct engine **engine_slot)
     } else if (status == WAL_OK && engine->exit_code == ENGINE_EXIT_AGAIN &&
                paxos_halt_is_stale(replica_halt(engine->replica))) {
         status = boot_mark_stale(engine);
+    }
+    if (status == WAL_OK && engine->service != NULL && engine->etcd_url[0] != '\0' &&
+        replica_halt(engine->replica) == PAXOS_HALT_NONE) {
+        shown_write(&engine->files, engine->recovery.boot,
+                    service_shown_slot(engine->service));
     }
     routers_close(engine);
     peers_close(&engine->peers);
@@ -515,11 +522,17 @@ int engine_run(struct engine *engine)
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop)) {
             routers_leave(engine);
+            if (engine->etcd_url[0] != '\0' && !wants_restart(engine)) {
+                replica_note_decided(engine->replica);
+            }
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
         } else {
             turn(engine);
             atomic_store_explicit(&engine->progress->level,
                                   kv_level(replica_state(engine->replica)),
+                                  memory_order_relaxed);
+            atomic_store_explicit(&engine->progress->is_catching_up,
+                                  service_is_catching_up(engine->service),
                                   memory_order_relaxed);
         }
     }

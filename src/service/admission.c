@@ -128,8 +128,10 @@ static bool check_pending(struct admission *admission, struct watcher *watcher)
     bool has_barrier = watcher->is_confirmed &&
                        replica_applied(admission->replica) >= watcher->read_slot;
     if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
-        bool is_over = replica_now_ms(admission->replica) >= watcher->deadline_ms ||
-                       replica_lacks_quorum(admission->replica);
+        bool is_over =
+            replica_now_ms(admission->replica) >= watcher->deadline_ms ||
+            (replica_lacks_quorum(admission->replica) &&
+             !responder_awaits_leader(admission->responder, &watcher->identity));
         if (is_over) {
             admission->responder->refused_count++;
             end_unserved(admission, watcher);

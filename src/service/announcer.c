@@ -50,7 +50,63 @@ static void announce(struct announcer *announcer)
     (void)write_path_add(announcer->writes, 0, &request);
 }
 
+/* ---- the state after a start (N4) ---- */
+
+/* Whatever an earlier run has applied was decided before this barrier began. */
+static bool has_caught_up(const struct announcer *announcer)
+{
+    return announcer->barrier != 0 &&
+           callers_has_passed(announcer->callers, announcer->barrier);
+}
+
+bool announcer_is_current(const struct announcer *announcer)
+{
+    cs_slot shown_slot = announcer->settings->shown_slot;
+    return has_caught_up(announcer) ||
+           (shown_slot != 0 && replica_applied(announcer->replica) >= shown_slot);
+}
+
+static bool is_leaderless(const struct announcer *announcer)
+{
+    return announcer->led_ms != 0 && replica_now_ms(announcer->replica) >=
+                                         announcer->led_ms + ANNOUNCER_LEADERLESS_MS;
+}
+
+/* Without a leader no other node may be better, and this one has its local reads. */
+bool announcer_is_catching_up(const struct announcer *announcer)
+{
+    bool lags = !has_caught_up(announcer) || replica_is_receiving(announcer->replica);
+    return lags && !(announcer_is_current(announcer) && is_leaderless(announcer));
+}
+
+static void follow_start(struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
+    bool is_used = view_of_text(announcer->settings->etcd_url).bytes > 0 ||
+                   announcer->held_count > 0;
+    if (announcer->barrier == 0 && is_used) {
+        announcer->barrier = callers_want_barrier(announcer->callers);
+    }
+    if (announcer->led_ms == 0 || replica_view(replica)->leader_seat != NO_SEAT) {
+        announcer->led_ms = replica_now_ms(replica);
+    }
+}
+
 /* ---- held requests ---- */
+
+static bool must_wait(const struct announcer *announcer, const struct request *request)
+{
+    uint32_t number = request->command.op.number;
+    uint32_t kind = op_row_of(number)->kind;
+    if (!is_announced(announcer)) {
+        return true;
+    }
+    if (!announcer_is_current(announcer)) {
+        return number != OP_READY; // a health check shows no state
+    }
+    return replica_is_receiving(announcer->replica) && kind != OP_IS_LOCAL &&
+           kind != OP_IS_WATCH && request->consistency != REQUEST_LOCAL;
+}
 
 static bool has_old_member(const struct replica *replica)
 {
@@ -65,22 +121,31 @@ static bool has_old_member(const struct replica *replica)
 }
 
 /* CS_OK while waiting makes sense. A new cluster raises its level only after it has formed. */
-static enum cs_status find_refusal(const struct replica *replica)
+static enum cs_status find_refusal(const struct announcer *announcer)
 {
+    const struct replica *replica = announcer->replica;
     if (replica_is_stopping(replica)) {
         return CS_STOPPING;
     }
     if (!has_level(replica) && has_old_member(replica)) {
         return CS_OLD_RELEASE;
     }
-    return replica_lacks_quorum(replica) ? CS_NO_QUORUM : CS_OK;
+    return CS_OK;
 }
 
-static enum cs_status status_at_deadline(const struct replica *replica)
+/* True if a request that demands a leader gets its refusal now. */
+static bool lacks_leader(const struct announcer *announcer)
 {
+    return replica_lacks_quorum(announcer->replica) &&
+           (has_caught_up(announcer) || is_leaderless(announcer));
+}
+
+static enum cs_status status_at_deadline(const struct announcer *announcer)
+{
+    const struct replica *replica = announcer->replica;
     const struct paxos_view *view = replica_view(replica);
     if (view->role == PAXOS_FORMING || view->role == PAXOS_GATED ||
-        replica_is_receiving(replica) ||
+        replica_is_receiving(replica) || !announcer_is_current(announcer) ||
         paxos_config_of(replica_core(replica))->is_guest != 0) {
         return CS_STARTING;
     }
@@ -140,15 +205,21 @@ void announcer_fini(struct announcer *announcer)
     }
 }
 
+static bool has_ready(const struct announcer *announcer)
+{
+    const struct undecided_request *held = TAILQ_FIRST(&announcer->held);
+    return held != NULL && !must_wait(announcer, &held->request);
+}
+
 bool announcer_check(struct announcer *announcer,
                      uint64_t client,
                      const struct request *request)
 {
-    // Held requests keep their order: `progress` must not overtake a watch.
-    if (!request->is_etcd || (announcer->held_count == 0 && is_announced(announcer))) {
+    // Held requests go first once they can: `progress` must not overtake a watch.
+    if (!request->is_etcd || (!must_wait(announcer, request) && !has_ready(announcer))) {
         return true;
     }
-    enum cs_status refusal = find_refusal(announcer->replica);
+    enum cs_status refusal = find_refusal(announcer);
     if (refusal == CS_OK && (announcer->held_count == ANNOUNCER_HELD_MAX ||
                              announcer->held_bytes >= ANNOUNCER_HELD_BYTES_MAX)) {
         refusal = CS_TIMED_OUT;
@@ -187,15 +258,18 @@ void announcer_flush(struct announcer *announcer)
     if (now_ms >= announcer->retry_ms && wants_to_announce(announcer)) {
         announce(announcer);
     }
+    follow_start(announcer);
     struct undecided_request *next = TAILQ_FIRST(&announcer->held);
-    enum cs_status refusal = next != NULL ? find_refusal(replica) : CS_OK;
+    enum cs_status refusal = next != NULL ? find_refusal(announcer) : CS_OK;
     while (next != NULL) {
         struct undecided_request *held = next;
         next = TAILQ_NEXT(held, links);
         if (refusal != CS_OK) {
             refuse_held(announcer, held, refusal);
+        } else if (!announcer_awaits_leader(&held->request) && lacks_leader(announcer)) {
+            refuse_held(announcer, held, CS_NO_QUORUM);
         } else if (now_ms >= held->deadline_ms) {
-            refuse_held(announcer, held, status_at_deadline(replica));
+            refuse_held(announcer, held, status_at_deadline(announcer));
         }
     }
 }
@@ -203,7 +277,7 @@ void announcer_flush(struct announcer *announcer)
 struct undecided_request *announcer_take_ready(struct announcer *announcer)
 {
     struct undecided_request *held = TAILQ_FIRST(&announcer->held);
-    if (held == NULL || !is_announced(announcer)) {
+    if (!has_ready(announcer)) {
         return NULL;
     }
     // announcer_flush() has refused those whose deadline has passed.
@@ -216,7 +290,7 @@ uint64_t announcer_next_ms(const struct announcer *announcer)
     uint64_t now_ms = replica_now_ms(announcer->replica);
     uint64_t next_ms = wants_to_announce(announcer) ? announcer->retry_ms : UINT64_MAX;
     const struct undecided_request *held = NULL;
-    if (announcer->held_count > 0 && is_announced(announcer)) {
+    if (has_ready(announcer)) {
         return now_ms;
     }
     TAILQ_FOREACH(held, &announcer->held, links)

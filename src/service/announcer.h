@@ -1,6 +1,7 @@
 /*
  * announcer.h - keeps this node's URL in the cluster's state, and holds the requests of etcd's API
- * until it is there (N3). So a client finds the node in the member list, and never sees revision 0.
+ * until it is there (N3) and the state is as new as in all earlier runs (N4). So a client finds the
+ * node in the member list, and never sees revision 0 or a revision that falls.
  *
  * Thread: engine only.
  */
@@ -12,6 +13,8 @@
 
 enum {
     ANNOUNCER_RETRY_MS = 1000,
+    // After a start, a leader counts as missing only after this time: peers must connect first.
+    ANNOUNCER_LEADERLESS_MS = 3000,
     ANNOUNCER_HELD_MAX = 4096, // each turn looks at all of them
     ANNOUNCER_HELD_BYTES_MAX = 16 * 1024 * 1024,
 };
@@ -20,14 +23,28 @@ struct announcer {
     const struct replica *replica;
     const struct service_settings *settings;
     struct responder *responder;
+    struct callers *callers;
     struct write_path *writes;
-    uint64_t retry_ms;          // no announcement is submitted before
+    uint64_t barrier;  // the first read barrier of this run; 0: not requested yet
+    uint64_t led_ms;   // when a leader was last known, or the first turn
+    uint64_t retry_ms; // no announcement is submitted before
     struct undecided_list held; // oldest first
     uint32_t held_count;
     size_t held_bytes;
 };
 
 void announcer_fini(struct announcer *announcer);
+
+/* True for a request of etcd's API, unless its client demands a leader (N5). */
+static inline bool announcer_awaits_leader(const struct request *request)
+{
+    return request->is_etcd && !request->wants_leader;
+}
+
+/* True once the state has all that earlier runs of this node can have shown. */
+bool announcer_is_current(const struct announcer *announcer);
+/* See service_is_catching_up(). */
+bool announcer_is_catching_up(const struct announcer *announcer);
 
 /* True if the request may go on. Otherwise it is held or refused. */
 bool announcer_check(struct announcer *announcer,

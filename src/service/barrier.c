@@ -8,8 +8,12 @@ void barrier_add(struct barrier *barrier, struct waiter *waiter)
 
 static void refuse_all(struct barrier *barrier, struct waiter_list *list)
 {
-    while (list->first != NULL) {
-        responder_finish_error(barrier->responder, list->first, CS_NO_QUORUM);
+    for (struct waiter *waiter = list->first; waiter != NULL;) {
+        struct waiter *next = waiter->list_next;
+        if (!responder_awaits_leader(barrier->responder, &waiter->identity)) {
+            responder_finish_error(barrier->responder, waiter, CS_NO_QUORUM);
+        }
+        waiter = next;
     }
 }
 

@@ -18,12 +18,13 @@ enum sight {          // the details of the cluster that a caller may see
     SEES_ALL,         // the right monitor: also sizes, and the state of each node
 };
 
-struct identity {   // stays with a request or a watch until it ends
-    uint64_t user;  // 0: root, or a caller without a credential
-    uint32_t root;  // the serial number of root's token; 0: not root
-    uint32_t sight; // enum sight
-    bool is_etcd;   // the request has that option
-    bool is_node;   // the service has made the request, so nobody gets the response
+struct identity {       // stays with a request or a watch until it ends
+    uint64_t user;      // 0: root, or a caller without a credential
+    uint32_t root;      // the serial number of root's token; 0: not root
+    uint32_t sight;     // enum sight
+    bool is_etcd;       // the request has that option
+    bool awaits_leader; // without a quorum the request waits, up to its deadline
+    bool is_node;       // the service has made the request, so nobody gets the response
 };
 
 static inline bool identity_is_anonymous(const struct identity *identity)

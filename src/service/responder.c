@@ -213,6 +213,12 @@ void responder_finish_error(struct responder *responder,
                           why.text);
 }
 
+bool responder_awaits_leader(const struct responder *responder,
+                             const struct identity *identity)
+{
+    return identity->awaits_leader && !replica_is_stopping(responder->replica);
+}
+
 static enum cs_status status_at_deadline(const struct replica *replica,
                                          const struct waiter *waiter)
 {
@@ -221,6 +227,10 @@ static enum cs_status status_at_deadline(const struct replica *replica,
     }
     if (waiter->state == WAITER_CHANGING) {
         return CS_UNKNOWN;
+    }
+    if (waiter->identity.is_etcd && replica_is_stopping(replica) &&
+        !waiter_has_ordered(waiter)) {
+        return CS_STOPPING; // gRPC clients then repeat it on another node
     }
     uint32_t role = replica_view(replica)->role;
     if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||

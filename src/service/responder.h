@@ -85,5 +85,8 @@ void responder_finish_all(struct responder *responder);
 bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter);
 /* Removes a request without a response. */
 void responder_forget(struct responder *responder, struct waiter *waiter);
+/* True if a request of this caller outlasts the lack of a quorum, up to its deadline (N5). */
+bool responder_awaits_leader(const struct responder *responder,
+                             const struct identity *identity);
 
 #endif

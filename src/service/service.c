@@ -48,8 +48,12 @@ static void command_applied(void *context,
 static void write_refused(void *context, uint64_t request_id, enum cs_status status)
 {
     struct responder *responder = &((struct service *)context)->responder;
-    responder_finish_error(responder, waiters_find(&responder->waiters, request_id),
-                           status);
+    struct waiter *waiter = waiters_find(&responder->waiters, request_id);
+    if (status == CS_NO_QUORUM && responder_awaits_leader(responder, &waiter->identity)) {
+        replica_submit(responder->replica, waiter->item);
+    } else {
+        responder_finish_error(responder, waiter, status);
+    }
 }
 
 /* Continues the requests whose barrier or minimum revision has been reached. */
@@ -132,6 +136,7 @@ static void connect_parts(struct service *service)
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,
                                             .responder = responder,
+                                            .callers = &service->callers,
                                             .writes = &service->writes};
     TAILQ_INIT(&service->announcer.held);
     service->revocation =
@@ -319,6 +324,7 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
         return;
     }
     service->responder.identity.is_etcd = request->is_etcd;
+    service->responder.identity.awaits_leader = announcer_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;
     if (request->command.op.number == OP_ANNOUNCE) {
         responder_refuse_text(
@@ -533,6 +539,18 @@ uint64_t service_next_tick_ms(const struct service *service)
         replica_liveness_of(service->replica)->quorum_ms + QUORUM_PATIENCE_MS;
     return waiters->count > 0 && refuse_ms > now_ms ? earlier(next_ms, refuse_ms)
                                                     : next_ms;
+}
+
+bool service_is_catching_up(const struct service *service)
+{
+    return announcer_is_catching_up(&service->announcer);
+}
+
+cs_slot service_shown_slot(const struct service *service)
+{
+    return announcer_is_current(&service->announcer)
+               ? replica_newest_slot(service->replica)
+               : service->settings.shown_slot;
 }
 
 void service_stop(struct service *service, uint64_t now_ms)

@@ -67,6 +67,8 @@ struct service_settings {
     bool audits_writes;
     const char
         *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off
+    // The last slot that earlier runs can have shown to etcd's clients (N4); 0: unknown.
+    cs_slot shown_slot;
 };
 
 /* Registers as the observer of a replica that is not loaded yet. The replica must outlive it. */
@@ -119,6 +121,11 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
 uint64_t service_next_tick_ms(const struct service *service);
 void service_on_tick(struct service *service, uint64_t now_ms);
 void service_flush(struct service *service, uint64_t now_ms);
+
+/* True while etcd's clients are better served by another node (N4). */
+bool service_is_catching_up(const struct service *service);
+/* The last slot that this or an earlier run can have shown to etcd's clients; 0: unknown. */
+cs_slot service_shown_slot(const struct service *service);
 
 /* Transfers leadership, and refuses new requests with 503 stopping. */
 void service_stop(struct service *service, uint64_t now_ms);

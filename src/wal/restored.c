@@ -3,6 +3,7 @@
 #include "wal/halted.h"
 #include "wal/internal.h"
 #include "wal/members_file.h"
+#include "wal/shown.h"
 #include "wal/snapshot_files.h"
 
 #include <errno.h>
@@ -95,7 +96,7 @@ int restored_format_member(const struct files *files,
 bool restored_is_node_file(const char *name)
 {
     static const char *const NAMES[] = {SUPERBLOCK_NAME, SUPERBLOCK_PREPARE_NAME,
-                                        HALTED_NAME, MEMBERS_FILE_NAME};
+                                        HALTED_NAME, MEMBERS_FILE_NAME, SHOWN_NAME};
     enum segment_kind segment = SEGMENT_LOG;
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;

@@ -76,6 +76,7 @@ struct etcd_call {
 struct etcd_term {
     uint64_t life;
     uint64_t term;
+    uint64_t revision; // of its state, in any life
 };
 
 struct sim_etcd {

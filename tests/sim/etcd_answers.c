@@ -265,7 +265,13 @@ static void judge_header(struct world *world,
         (last->life == node->life && response->term < last->term)) {
         etcd_fail(world, call, "answer", "its term has fallen, or it has no header");
     }
-    *last = (struct etcd_term){.life = node->life, .term = response->term};
+    if (revision < last->revision) {
+        etcd_fail(world, call, "N4",
+                  "it is served from an older state than an earlier one");
+    }
+    *last = (struct etcd_term){.life = node->life,
+                               .term = response->term,
+                               .revision = revision};
 }
 
 static bool is_unserved(enum cs_status status)

@@ -292,4 +292,5 @@ def main():
     check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.responses))
 
 
-main()
+if __name__ == "__main__":
+    main()

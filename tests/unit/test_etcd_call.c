@@ -2,6 +2,7 @@
 #include "front/etcd/call.h"
 
 #include "crypto/secret.h"
+#include "replica/internal.h"
 #include "unit/support/etcd_rig.h"
 #include "wire/user.h"
 
@@ -201,7 +202,85 @@ static void a_call_may_end_at_any_time(void **state)
     atomic_store(&etcd_rig.etcd->lasting_count, LIMIT_ETCD_LINKS);
     assert_null(etcd_link_open(etcd_rig.etcd, true));
     atomic_store(&etcd_rig.progress.is_over, false);
-    ASK("/kv/put", "'key':<a>", "error 14: etcdserver: no leader");
+    ASK("/kv/put", "'key':<a>", "error 14: etcdserver: request timed out");
+}
+
+static struct etcd_rig_call *begin_call(const char *path, const char *request)
+{
+    struct etcd_rig_call *call = etcd_rig_open(path);
+    etcd_rig_send(call, request);
+    return call;
+}
+
+static void calls_wait_for_a_leader_unless_they_demand_one(void **state)
+{
+    (void)state;
+    ASK("/lease/grant", "'ID':7,'TTL':60", "r1 ID:7 TTL:60");
+    etcd_rig.nodes->filter = lose_all;
+    etcd_rig_run(6000);
+    struct etcd_rig_call *put = begin_call("/kv/put", "{'key':<a>}");
+    struct etcd_rig_call *range = begin_call("/kv/range", "{'key':<b>}");
+    struct etcd_rig_call *renewal = begin_call("/lease/keepalive", "{'ID':7}");
+    struct etcd_rig_call *watch = begin_call("/watch", "{'create_request':{'key':<c>}}");
+    etcd_rig.caller.needs_leader = true;
+    uint64_t began_ms = etcd_rig.nodes->now_ms;
+    ASK("/kv/put", "'key':<b>", "error 14: etcdserver: no leader");
+    ASK("/kv/range", "'key':<b>", "error 14: etcdserver: no leader");
+    ASK("/watch", "'create_request':{'key':<c>}", "error 14: etcdserver: no leader");
+    assert_in_range(etcd_rig.nodes->now_ms - began_ms, 0, 100);
+    etcd_rig_run(5500);
+    etcd_rig.nodes->filter = NULL;
+    etcd_rig_expect(put, "r2 | ok");
+    etcd_rig_expect(range, "r? | ok");
+    etcd_rig_expect(renewal, "r? ID:7 TTL:60");
+    etcd_rig_expect(watch, "r? created");
+}
+
+static void streams_share_the_renewals_in_flight(void **state)
+{
+    (void)state;
+    enum { SHARED = LIMIT_REQUESTS_WAITING / 2, OWN = 64 };
+    struct etcd_rig_call *first = etcd_rig_open("/lease/keepalive");
+    struct etcd_rig_call *second = etcd_rig_open("/lease/keepalive");
+    uint32_t count = 0;
+    for (; !etcd_call_is_busy(first->call); count++) {
+        etcd_rig_send(first, "{'ID':7}");
+    }
+    assert_int_equal(count, OWN + SHARED);
+    for (count = 0; !etcd_call_is_busy(second->call); count++) {
+        etcd_rig_send(second, "{'ID':7}");
+    }
+    assert_int_equal(count, OWN);
+    etcd_rig_close(first);
+    etcd_rig_close(second);
+    assert_int_equal(etcd_rig.etcd->renewal_count + etcd_rig.etcd->renewing_count, 0);
+}
+
+static void a_full_disk_stops_leases_and_keeps_their_streams(void **state)
+{
+    (void)state;
+    ASK("/lease/grant", "'ID':7,'TTL':8", "r1 ID:7 TTL:8");
+    ASK("/kv/put", "'key':<a>,'lease':7", "r2");
+    ASK("/kv/put", "'key':<b>", "r3");
+    etcd_rig_run(1500);
+    struct replica *leader =
+        etcd_rig.nodes->node[nodes_run_until_led(etcd_rig.nodes)].replica;
+    leader->space.budget.is_stuck = true;
+    struct etcd_rig_call *stream = etcd_rig_open("/lease/keepalive");
+    for (int i = 0; i < 4; i++) {
+        etcd_rig_send(stream, "{'ID':7}");
+        etcd_rig_expect(stream, i == 0 ? "r3 ID:7 TTL:6" : "r3 ID:7 TTL:?");
+        etcd_rig_run(3000);
+    }
+    ASK("/kv/deleterange", "'key':<b>", "r4 deleted:1");
+    etcd_rig_send(stream, "{'ID':7}");
+    etcd_call_end_input(stream->call);
+    etcd_rig_expect(stream, "error 8: *database space exceeded");
+    leader->space.budget.is_stuck = false;
+    etcd_rig_run(6000);
+    ASK("/kv/range", "'key':<a>", "r4 kvs:* count:1");
+    etcd_rig_run(1000);
+    ASK("/kv/range", "'key':<a>", "r5");
 }
 
 static void a_lease_holds_its_keys_and_takes_no_revision(void **state)
@@ -238,6 +317,7 @@ static void renewals_overlap_and_keep_their_order(void **state)
     etcd_rig_run(20);
     etcd_rig.nodes->node[0].is_disk_held = etcd_rig.nodes->node[1].is_disk_held = false;
     etcd_rig_expect(call, "r1 ID:7 TTL:60 | r1 | r1 ID:8");
+    etcd_rig.etcd->renewal_count = LIMIT_REQUESTS_WAITING / 2; // of other streams
     for (int count = 0; !etcd_call_is_busy(call->call); count++) {
         assert_true(count < 1000);
         etcd_rig_send(call, "{'ID':7}");
@@ -310,6 +390,9 @@ int main(void)
         ETCD_TEST(other_nodes_ignore_the_credentials_that_they_do_not_need),
         ETCD_TEST(an_unknown_outcome_never_looks_like_a_refusal),
         ETCD_TEST(a_call_may_end_at_any_time),
+        ETCD_TEST(calls_wait_for_a_leader_unless_they_demand_one),
+        ETCD_TEST(streams_share_the_renewals_in_flight),
+        ETCD_TEST(a_full_disk_stops_leases_and_keeps_their_streams),
         ETCD_TEST(a_lease_holds_its_keys_and_takes_no_revision),
         ETCD_TEST(renewals_overlap_and_keep_their_order),
         ETCD_TEST(members_have_the_ids_that_status_and_move_leader_use),

@@ -53,6 +53,15 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     return &methods[1];
 }
 
+static int loading_checks; // after this many, the node has loaded its data
+
+bool etcd_is_loading(const struct etcd *etcd)
+{
+    (void)etcd;
+    loading_checks -= loading_checks > 0 ? 1 : 0;
+    return loading_checks > 0;
+}
+
 struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
 {
     (void)etcd, (void)is_lasting;
@@ -156,12 +165,6 @@ static void time_out(void)
 {
     last_call.sink->end(last_call.sink, ETCD_UNAVAILABLE, "late");
     only_link.next = succeed; // if the call were repeated
-}
-
-static void elect_leader(void)
-{
-    last_call.sink->end(last_call.sink, ETCD_UNAVAILABLE, "etcdserver: no leader");
-    only_link.next = succeed;
 }
 
 static void create_and_cancel(void)
@@ -301,12 +304,16 @@ static void an_error_sets_the_status_unless_a_response_came_first(void **state)
     stream->destroy(stream);
 }
 
-static void a_call_waits_for_a_leader_unless_it_demands_one(void **state)
+static void calls_and_streams_wait_while_the_node_loads_its_data(void **state)
 {
     (void)state;
-    assert_int_equal(ask("/v3/put", "{}", elect_leader)->status, 200);
-    set_field("Grpc-Metadata-Hasleader", "true");
-    assert_int_equal(ask("/v3/put", "{}", elect_leader)->status, 503);
+    loading_checks = 4;
+    assert_int_equal(ask("/v3/put", "{}", succeed)->status, 200);
+    assert_int_equal(loading_checks, 0);
+    loading_checks = 4;
+    struct http_stream *stream = ask("/v3/watch", CREATE, create_and_cancel)->stream;
+    assert_int_equal(loading_checks, 0);
+    stream->destroy(stream);
 }
 
 static void a_client_whose_certificate_expires_gets_no_further_event(void **state)
@@ -390,7 +397,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch),
         TEST(an_error_sets_the_status_unless_a_response_came_first),
-        TEST(a_call_waits_for_a_leader_unless_it_demands_one),
+        TEST(calls_and_streams_wait_while_the_node_loads_its_data),
         TEST(a_client_whose_certificate_expires_gets_no_further_event),
         TEST(a_lock_gets_a_late_plain_reply_also_when_the_server_stops),
         TEST(pages_of_other_sites_make_no_call),

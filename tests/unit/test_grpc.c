@@ -536,8 +536,51 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     }
     assert_string_equal(read_to_end(clients[1]), "");
     grpc_stop(grpc);
-    assert_non_null(strstr(read_to_end(clients[0]), "server stopped"));
-    assert_non_null(strstr(read_to_end(clients[2]), "server stopped"));
+    assert_non_null(strstr(read_to_end(clients[0]), ";1 reset 7;"));
+    assert_non_null(strstr(read_to_end(clients[2]), ";1 reset 7;"));
+    grpc_destroy(&grpc);
+}
+
+static void
+a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway(void **state)
+{
+    (void)state;
+    start(false);
+    fake.is_held = true;
+    put_call(1, "", 1);
+    put_header(3, "/Renew", "");
+    assert_string_equal(talk(), "");
+    struct etcd_call *call = NULL;
+    TAILQ_FOREACH(call, &hub.link->calls, links)
+    {
+        fake_end(call, ETCD_UNAVAILABLE, "etcdserver: server stopped");
+    }
+    assert_string_equal(
+        talk(),
+        "3 goaway 0;1 reset 7;3 fields 200 14 etcdserver: server stopped;3 reset 0;");
+}
+
+static void a_node_that_catches_up_greets_no_client_and_sends_others_away(void **state)
+{
+    (void)state;
+    enum { SILENT_MS = 100 };
+    static struct progress progress = {.is_catching_up = true};
+    struct grpc *grpc =
+        grpc_start(&(struct grpc_setup){.progress = &progress, .connections_max = 1});
+    assert_non_null(grpc);
+    put_call(1, "", 1);
+    int client = connect_to(grpc);
+    assert_int_equal(poll(&(struct pollfd){.fd = client, .events = POLLIN}, 1, SILENT_MS),
+                     0);
+    progress.is_catching_up = false;
+    await_requests(1);
+    progress.is_catching_up = true;
+    const char *seen = read_to_end(client);
+    assert_non_null(strstr(seen, "1 fields 0;"));
+    assert_non_null(strstr(seen, "1 goaway 0;"));
+    client = connect_to(grpc);
+    grpc_stop(grpc);
+    assert_string_equal(read_to_end(client), "");
     grpc_destroy(&grpc);
 }
 
@@ -548,6 +591,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(a_call_has_header_message_and_trailers),
         TEST(a_bad_request_gets_only_trailers),
+        TEST(a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway),
+        TEST(a_node_that_catches_up_greets_no_client_and_sends_others_away),
         TEST(large_requests_take_turns_with_their_memory),
         TEST(a_stream_of_requests_pauses_while_its_call_is_busy),
         TEST(an_unread_watch_holds_back_only_its_own_link),

@@ -93,6 +93,7 @@ static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
     nodes_run(secure.nodes, 100);
     secure_expect(get, CS_NOT_FOUND, "");
     set_url(0, "http://moved:1");
+    get.wants_leader = true;
     uint64_t first = secure_send(0, get);
     for (uint32_t i = 0; i < 3; i++) { // the last one exceeds the limit
         static uint8_t value[LIMIT_VALUE_DEFAULT_BYTES];
@@ -117,6 +118,69 @@ static void an_earlier_release_keeps_the_port_closed(void **state)
     replica_of(2)->core->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN);
     nodes_run(secure.nodes, 500);
     secure_expect(etcd(NULL, OP_GET, "k"), CS_NOT_FOUND, "");
+}
+
+/* The follower begins a run, with a state that lacks the last write. Returns that revision. */
+static uint64_t start_follower_behind(void)
+{
+    secure_cut_follower(true);
+    uint64_t revision =
+        secure_expect(etcd("web", OP_PUT, "web/k"), CS_CREATED, "")->reply.revision;
+    struct announcer *announcer = &secure.nodes->node[secure.follower].service->announcer;
+    nodes_run(secure.nodes, 1500);
+    announcer->barrier = announcer->led_ms = 0;
+    return revision;
+}
+
+static struct request patient(uint32_t number, const char *key)
+{
+    struct request request = etcd("root", number, key);
+    request.consistency = number == OP_GET ? REQUEST_LOCAL : REQUEST_LINEARIZABLE;
+    request.timeout_ms = 7000;
+    return request;
+}
+
+static void a_started_node_shows_nothing_until_it_has_caught_up(void **state)
+{
+    (void)state;
+    uint64_t revision = start_follower_behind();
+    const struct service *service = secure.nodes->node[secure.follower].service;
+    struct request strict = patient(OP_GET, "web/k");
+    strict.wants_leader = true;
+    uint64_t refused = secure_send(secure.follower, strict);
+    uint64_t read = secure_send(secure.follower, patient(OP_GET, "web/k"));
+    uint64_t report = secure_send(secure.follower, patient(OP_CLUSTER, ""));
+    secure_await(secure_send(secure.follower, patient(OP_READY, "")), CS_NO_QUORUM, "");
+    nodes_run(secure.nodes, ANNOUNCER_LEADERLESS_MS - 100);
+    assert_null(nodes_answer_to(secure.nodes, refused));
+    nodes_run(secure.nodes, 1000);
+    assert_int_equal(nodes_status_of(secure.nodes, refused), CS_NO_QUORUM);
+    assert_true(service_is_catching_up(service));
+    assert_int_equal(service_shown_slot(service), 0);
+    secure_cut_follower(false);
+    assert_int_equal(secure_await(read, CS_OK, "")->reply.revision, revision);
+    assert_int_equal(secure_await(report, CS_OK, "")->reply.revision, revision);
+    assert_false(service_is_catching_up(service));
+    assert_int_equal(service_shown_slot(service),
+                     replica_applied(replica_of(secure.follower)));
+}
+
+static void after_an_orderly_stop_local_reads_need_no_leader(void **state)
+{
+    (void)state;
+    uint64_t revision = start_follower_behind();
+    struct service *service = secure.nodes->node[secure.follower].service;
+    struct request read = patient(OP_GET, "web/k");
+    read.timeout_ms = 100;
+    service->settings.shown_slot = replica_applied(service->replica) + 1;
+    secure_await(secure_send(secure.follower, read), CS_STARTING, "");
+    service->settings.shown_slot--;
+    assert_int_equal(secure_await(secure_send(secure.follower, read), CS_NOT_FOUND, "")
+                         ->reply.revision,
+                     revision - 1);
+    assert_true(service_is_catching_up(service));
+    nodes_run(secure.nodes, ANNOUNCER_LEADERLESS_MS);
+    assert_false(service_is_catching_up(service));
 }
 
 static struct response last_event;
@@ -270,6 +334,8 @@ int main(void)
         FRESH_TEST(a_new_cluster_serves_from_revision_1_and_then_stays_idle),
         FRESH_TEST(without_a_quorum_only_a_node_that_is_listed_serves),
         FRESH_TEST(an_earlier_release_keeps_the_port_closed),
+        SECURE_TEST(a_started_node_shows_nothing_until_it_has_caught_up),
+        SECURE_TEST(after_an_orderly_stop_local_reads_need_no_leader),
         SECURE_TEST(all_nodes_name_one_cluster_and_a_term_that_rises),
         SECURE_TEST(a_stranger_learns_only_names_and_urls),
         SECURE_TEST(a_lease_is_read_in_pages_and_expires_in_an_idle_cluster),

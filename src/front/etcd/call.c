@@ -48,6 +48,11 @@ void etcd_destroy(struct etcd **etcd)
     *etcd = NULL;
 }
 
+bool etcd_is_loading(const struct etcd *etcd)
+{
+    return !atomic_load(&etcd->progress->is_over);
+}
+
 /* ---- output ---- */
 
 void call_send(struct etcd_call *call, const ProtobufCMessage *message)
@@ -91,8 +96,11 @@ struct failure call_failure_of(const struct etcd_call *call,
                                struct error *storage)
 {
     enum cs_status status = response->result.status;
-    bool is_late = (status == CS_TIMED_OUT || status == CS_UNKNOWN) &&
-                   call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
+    bool has_waited = status == CS_TIMED_OUT || status == CS_UNKNOWN ||
+                      status == CS_STARTING || status == CS_NO_LEADER ||
+                      status == CS_NO_QUORUM;
+    bool is_late =
+        has_waited && call->deadline_ms != 0 && clock_now_ms() >= call->deadline_ms;
     return is_late ? FAILURE_DEADLINE
                    : failure_of(response, call->credential.kind, storage);
 }
@@ -192,7 +200,8 @@ uint32_t call_ask(struct etcd_call *call,
                   call_callback *callback,
                   void *context)
 {
-    request->timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
+    request->timeout_ms = ETCD_TIMEOUT_MS;
+    request->wants_leader = call->needs_leader;
     if (call->deadline_ms != 0) {
         uint64_t now_ms = clock_now_ms();
         if (now_ms >= call->deadline_ms) {
@@ -321,10 +330,8 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
                                  : read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
-    } else if (!atomic_load(&call->etcd->progress->is_over)) {
-        // "no leader" would end the watches of Go's client instead of resuming them (watch.c).
-        bool resumes = method->takes_stream && !call->needs_leader;
-        call_end(call, resumes ? FAILURE_TIMED_OUT : FAILURE_NO_LEADER);
+    } else if (etcd_is_loading(call->etcd)) {
+        call_end(call, FAILURE_TIMED_OUT);
     }
 }
 

@@ -20,6 +20,8 @@
 #define ETCD_VERSION         "3.5.21"
 #define ETCD_CLUSTER_VERSION "3.5.0"
 
+enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request
+
 enum etcd_code { // gRPC's status codes
     ETCD_OK = 0,
     ETCD_CANCELED = 1,
@@ -44,6 +46,8 @@ struct etcd *etcd_new(void *zmq_context,
                       const struct settings *settings,
                       const struct progress *progress);
 void etcd_destroy(struct etcd **etcd);
+/* True until `progress` is over. A transport should let its calls wait meanwhile. */
+bool etcd_is_loading(const struct etcd *etcd);
 
 /* ---- methods ---- */
 
@@ -86,7 +90,7 @@ struct etcd_caller {      // copied by etcd_call_open()
     const char *address;
     bool is_tls;         // otherwise a token is refused
     uint64_t timeout_ms; // the client's deadline; 0: none
-    bool needs_leader;   // the field `hasleader`
+    bool needs_leader;   // the field `hasleader`: it does not wait for a missing quorum
 };
 
 /*

@@ -11,10 +11,10 @@ static struct failure find_known(enum cs_status status, enum credential_kind cre
     switch ((int)status) {
     case CS_NO_QUORUM:
     case CS_NO_LEADER:
-    case CS_STARTING:
         return FAILURE_NO_LEADER;
     case CS_STOPPING:
         return FAILURE_STOPPED;
+    case CS_STARTING: // the cluster may well have a leader
     case CS_TIMED_OUT:
     case CS_UNKNOWN:
         return FAILURE_TIMED_OUT;

@@ -137,7 +137,9 @@ static void end_stream(struct etcd_call *call, const struct response *response)
     if (status == CS_STOPPING || !status_is_retryable(status)) {
         call_refuse(call, response);
     } else {
-        call_end(call, call->needs_leader ? FAILURE_NO_LEADER : FAILURE_TIMED_OUT);
+        bool lacks_leader = status == CS_NO_QUORUM || status == CS_NO_LEADER;
+        call_end(call, call->needs_leader && lacks_leader ? FAILURE_NO_LEADER
+                                                          : FAILURE_TIMED_OUT);
     }
 }
 

@@ -23,10 +23,9 @@ enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
-    CALL_MS = 15 * 1000,  // reached only if the engine is stuck; its own timeout is 5 s
-    LEADERLESS_MS = 7000, // etcd's timeout of a request
-    RETRY_MS = 200,
-    SLICE_MS = 250, // how often a waiting worker checks whether the server stops
+    CALL_MS = 15 * 1000, // reached only if the engine is stuck; it has ETCD_TIMEOUT_MS
+    LOADING_MS = 20,     // how often a worker checks whether the node has loaded its data
+    SLICE_MS = 250,      // how often a waiting worker checks whether the server stops
 };
 
 struct gateway {
@@ -210,6 +209,23 @@ static bool verify(struct worker *worker)
     return exchange->is_trusted;
 }
 
+// The engine cannot hold a call before it runs. This wait is in no pool either.
+static void await_engine(struct worker *worker)
+{
+    struct gateway *gateway = worker->gateway;
+    if (!etcd_is_loading(gateway->etcd)) {
+        return;
+    }
+    uint64_t deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
+    uint32_t count = atomic_fetch_add(&gateway->unpooled_count, 1);
+    while (count < gateway->settings->http_threads && etcd_is_loading(gateway->etcd) &&
+           clock_now_ms() < deadline_ms &&
+           !atomic_load(worker->exchange.request->is_stopping)) {
+        (void)poll(NULL, 0, LOADING_MS);
+    }
+    (void)atomic_fetch_sub(&gateway->unpooled_count, 1);
+}
+
 static bool plan(void *state, const struct http_request *request, struct http_plan *out)
 {
     struct worker *worker = state;
@@ -223,6 +239,9 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
         return false;
     }
     const struct etcd_method *method = exchange->target.method;
+    if (exchange->target.page == NULL) {
+        await_engine(worker);
+    }
     out->body_name = "request"; // Patroni sends one even with GET /version
     if (exchange->target.page != NULL || (!exchange->is_trusted && method->is_public)) {
         out->is_stranger = true;
@@ -244,37 +263,15 @@ static void put_output(struct exchange *exchange)
     exchange->reply.body = view_of_buffer(&exchange->relay.output);
 }
 
-// False: the client has gone or sends more, or the server stops.
-static bool pause_before_retry(const struct http_request *request)
-{
-    struct pollfd polled = {.fd = http_client_watch(request->client, false),
-                            .events = POLLIN};
-    return poll(&polled, 1, RETRY_MS) == 0 && !atomic_load(request->is_stopping);
-}
-
-// Like etcd, a node without a leader keeps the request waiting. Patroni tries another node only
-// after its own timeout; errors that come at once would make it demote its primary.
-static bool may_retry(struct worker *worker, uint64_t deadline_ms)
-{
-    struct exchange *exchange = &worker->exchange;
-    return exchange->relay.lacks_leader && !exchange->caller.needs_leader &&
-           !exchange->is_unpooled && clock_now_ms() < deadline_ms &&
-           pause_before_retry(exchange->request) &&
-           (exchange->is_trusted || verify(worker));
-}
-
 static bool serve_call(struct worker *worker)
 {
     struct exchange *exchange = &worker->exchange;
     bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
-    uint64_t deadline_ms = clock_now_ms() + LEADERLESS_MS;
-    do {
-        if (!(is_unpooled ? open_unpooled_call(worker) : open_call(worker, 0))) {
-            return false;
-        }
-        relay_read_body(&exchange->relay, exchange->request->body);
-        run_until(exchange, has_ended);
-    } while (may_retry(worker, deadline_ms));
+    if (!(is_unpooled ? open_unpooled_call(worker) : open_call(worker, 0))) {
+        return false;
+    }
+    relay_read_body(&exchange->relay, exchange->request->body);
+    run_until(exchange, has_ended);
     put_output(exchange);
     return true;
 }

@@ -57,7 +57,6 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 {
     struct relay *relay = (struct relay *)sink;
     if (code != ETCD_OK) {
-        relay->lacks_leader = strcmp(text, FAILURE_NO_LEADER.text) == 0;
         relay_fail(relay, code, text);
     }
     relay->has_ended = true;

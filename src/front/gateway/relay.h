@@ -27,7 +27,6 @@ struct relay {             // must not move while it is open
     bool has_response;
     bool has_ended;
     enum etcd_code code; // once it has ended
-    bool lacks_leader;   // it has ended for that reason, so nothing was applied
 };
 
 /* The call may end at once. */

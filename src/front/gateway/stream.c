@@ -9,7 +9,7 @@
 
 enum {
     STEPS_MAX = 64, // in one read(), so that the other streams get their turn
-    // Delays the refusal of a node without a leader: Patroni repeats its watch without a pause.
+    // Delays the refusal of a node that stops: Patroni repeats its watch without a pause.
     UNAVAILABLE_MS = 1000,
 };
 

@@ -8,6 +8,7 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/socket.h"
 #include "front/grpc/hub.h"
 #include "front/grpc/session.h"
 #include "net/channel.h"
@@ -26,6 +27,7 @@ enum {
     CLOSING_MS = 1000,     // for the client to close after the last frame
     STALLED_MS = 2000, // for which unread events may hold up the lasting calls of others
     STOP_MS = 500,
+    HOLDING_MS = 10, // how often held connections are reconsidered
     LOG_EVERY_MS = 10 * 1000,
 };
 
@@ -48,7 +50,7 @@ struct grpc {
     struct grpc_setup setup;
     pthread_t thread;
     int waker;         // eventfd
-    atomic_uint count; // of channels, with those in `arrived`
+    atomic_uint count; // of channels, with those in `arrived` and `held`
     pthread_mutex_t lock;
     // Under the lock:
     struct channel_list arrived;
@@ -57,6 +59,7 @@ struct grpc {
     struct hub hub;
     struct polled polled;
     enum phase phase;
+    struct channel_list held;   // not greeted yet, while the node catches up
     struct client_list clients; // oldest first
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
@@ -316,25 +319,51 @@ static void enter_phase(struct grpc *grpc, enum phase phase)
     }
 }
 
-static void take_arrivals(struct grpc *grpc)
+static bool is_catching_up(const struct grpc *grpc)
 {
-    eventfd_t ignored = 0;
-    struct channel_list arrived = STAILQ_HEAD_INITIALIZER(arrived);
-    (void)eventfd_read(grpc->waker, &ignored);
-    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
-    STAILQ_CONCAT(&arrived, &grpc->arrived);
-    enum phase phase = grpc->wanted_phase;
-    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
-    struct channel *channel = NULL;
-    struct channel *next = NULL;
-    STAILQ_FOREACH_SAFE(channel, &arrived, links, next)
-    {
-        if (phase == SERVING && make_room(grpc, channel)) {
+    return atomic_load(&grpc->setup.progress->is_catching_up);
+}
+
+// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
+// calls to other nodes, or wait.
+static void adopt_held(struct grpc *grpc)
+{
+    while (!STAILQ_EMPTY(&grpc->held) &&
+           (grpc->phase != SERVING || !is_catching_up(grpc))) {
+        struct channel *channel = STAILQ_FIRST(&grpc->held);
+        STAILQ_REMOVE_HEAD(&grpc->held, links);
+        if (grpc->phase == SERVING && make_room(grpc, channel)) {
             adopt(grpc, channel);
         } else {
             drop(grpc, channel);
         }
     }
+}
+
+static void drop_abandoned(struct grpc *grpc)
+{
+    struct channel_list held = STAILQ_HEAD_INITIALIZER(held);
+    struct channel *channel = NULL;
+    struct channel *next = NULL;
+    STAILQ_CONCAT(&held, &grpc->held);
+    STAILQ_FOREACH_SAFE(channel, &held, links, next)
+    {
+        if (has_hung_up(channel->descriptor)) {
+            drop(grpc, channel);
+        } else {
+            STAILQ_INSERT_TAIL(&grpc->held, channel, links);
+        }
+    }
+}
+
+static void take_arrivals(struct grpc *grpc)
+{
+    eventfd_t ignored = 0;
+    (void)eventfd_read(grpc->waker, &ignored);
+    CHECK(pthread_mutex_lock(&grpc->lock) == 0);
+    STAILQ_CONCAT(&grpc->held, &grpc->arrived);
+    enum phase phase = grpc->wanted_phase;
+    CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     if (phase != grpc->phase) {
         enter_phase(grpc, phase);
     }
@@ -345,10 +374,14 @@ static void tick(struct grpc *grpc)
     struct client *client = NULL;
     struct client *next = NULL;
     grpc->ticked_ms = grpc->hub.now_ms;
+    drop_abandoned(grpc);
     TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
     {
         if (client->closing_ms == 0) {
             check_certificate(client);
+            if (is_catching_up(grpc)) {
+                session_drain(&client->session);
+            }
             session_tick(&client->session);
         } else if (grpc->hub.now_ms - client->closing_ms >= CLOSING_MS) {
             close_client(grpc, client);
@@ -374,6 +407,7 @@ static void take_events(struct grpc *grpc, const struct epoll_event *events, int
     if (is_woken) {
         take_arrivals(grpc);
     }
+    adopt_held(grpc);
 }
 
 static void *run(void *context)
@@ -385,6 +419,7 @@ static void *run(void *context)
     while (grpc->phase != STOPPING ||
            (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
         int wait_ms = grpc->client_count > 0 ? SESSION_TICK_MS : -1;
+        wait_ms = STAILQ_EMPTY(&grpc->held) ? wait_ms : HOLDING_MS;
         int count =
             epoll_wait(hub->poll, events, EVENTS_MAX, hub_has_work(hub) ? 0 : wait_ms);
         hub->now_ms = clock_now_ms();
@@ -420,6 +455,7 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
                           .lock = PTHREAD_MUTEX_INITIALIZER,
                           .polled = {SOURCE_WAKER, grpc}};
     STAILQ_INIT(&grpc->arrived);
+    STAILQ_INIT(&grpc->held);
     TAILQ_INIT(&grpc->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &grpc->polled};
     if (!hub_init(&grpc->hub, setup->etcd, setup->lasting_calls_max) || grpc->waker < 0 ||

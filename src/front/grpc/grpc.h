@@ -12,8 +12,10 @@ struct channel; // net/channel.h
 
 struct grpc_setup {
     struct etcd *etcd;
-    struct progress *progress; // receives the numbers of connections and streams
-    bool has_strangers;        // the node demands a credential
+    // Receives the numbers of connections and streams. While it has `is_catching_up`, new
+    // connections wait and others get GOAWAY.
+    struct progress *progress;
+    bool has_strangers; // the node demands a credential
     uint32_t connections_max;
     uint32_t lasting_calls_max;
 };

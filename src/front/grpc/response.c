@@ -85,6 +85,7 @@ static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *te
     if (!stream->has_ended) {
         stream->has_ended = true;
         stream->code = code;
+        stream->is_unserved = strcmp(text, FAILURE_STOPPED.text) == 0;
         fields_append_message(&stream->message, text);
         state_wake(stream);
     }
@@ -189,6 +190,21 @@ static ssize_t read_data(nghttp2_session *http2,
                : NGHTTP2_ERR_CALLBACK_FAILURE;
 }
 
+// gRPC clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
+static bool maybe_refuse(struct stream *stream)
+{
+    const struct etcd_method *method = stream->fields.method;
+    if (!stream->is_unserved || count_unsent(stream) > 0 || method == NULL ||
+        method->takes_stream || method->is_lasting) {
+        return false;
+    }
+    state_drain(stream->session);
+    stream->has_response = true;
+    (void)nghttp2_submit_rst_stream(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                    NGHTTP2_REFUSED_STREAM);
+    return true;
+}
+
 void response_submit(struct stream *stream)
 {
     struct session *session = stream->session;
@@ -199,6 +215,9 @@ void response_submit(struct stream *stream)
     if (stream->has_response) {
         (void)nghttp2_session_resume_data(session->http2,
                                           stream->id); // if it was deferred
+        return;
+    }
+    if (maybe_refuse(stream)) {
         return;
     }
     const nghttp2_data_provider data = {.source.ptr = stream, .read_callback = read_data};

@@ -261,14 +261,7 @@ void session_tick(struct session *session)
 
 void session_drain(struct session *session)
 {
-    if (!session->is_draining) {
-        session->is_draining = true;
-        (void)nghttp2_submit_goaway(
-            session->http2, NGHTTP2_FLAG_NONE,
-            nghttp2_session_get_last_proc_stream_id(session->http2), NGHTTP2_NO_ERROR,
-            NULL, 0);
-        state_mark_dirty(session);
-    }
+    state_drain(session);
 }
 
 void session_distrust(struct session *session, const char *reason)

@@ -110,6 +110,7 @@ struct stream {
     size_t sent_bytes; // of `output`
     bool has_response; // its header has been submitted
     bool has_ended;    // only `output` and the status are left to send
+    bool is_unserved;  // the node stops, and has not applied the request
     enum etcd_code code;
     struct cs_buffer message; // encoded
     // Its part of the session's sums:
@@ -143,6 +144,19 @@ static inline void state_mark_clean(struct session *session)
     if (session->is_dirty) {
         session->is_dirty = false;
         TAILQ_REMOVE(&session->hub->dirty, session, dirty_links);
+    }
+}
+
+/* Submits GOAWAY, once. */
+static inline void state_drain(struct session *session)
+{
+    if (!session->is_draining) {
+        session->is_draining = true;
+        (void)nghttp2_submit_goaway(
+            session->http2, NGHTTP2_FLAG_NONE,
+            nghttp2_session_get_last_proc_stream_id(session->http2), NGHTTP2_NO_ERROR,
+            NULL, 0);
+        state_mark_dirty(session);
     }
 }
 
