@@ -29,7 +29,7 @@
 
 enum {
     START_TIMEOUT_MS = 30 * 1000,
-    STOP_TIMEOUT_MS = 5 * 1000, // until SIGKILL; a node's own limit is 2 s
+    STOP_TIMEOUT_MS = 5 * 1000, // until SIGKILL; a node's own limit is under 3 s
     PROBE_EVERY_MS = 100,
     SLOW_SYNC_MS = 200,
     COMMAND_BYTES = 128,

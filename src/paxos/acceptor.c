@@ -59,6 +59,28 @@ static void adopt_promise(struct paxos_core *core, struct paxos_ballot ballot)
                core->log.length);
 }
 
+static bool
+is_ballot_of(const struct paxos_config *config, uint32_t seat, struct paxos_ballot ballot)
+{
+    return ballot.epoch == config->epoch && ballot.round != 0 &&
+           ballot.node == config->node[seat];
+}
+
+/* Before the switch (Z11) a promise needs the Config that comes with the Prepare (M3). */
+void acceptor_anticipate(struct paxos_core *core, uint32_t seat)
+{
+    const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
+    struct paxos_ballot ballot = reply->my_ballot;
+    bool is_writing = reply->happy && ballot_equal(reply->leader, ballot) &&
+                      ballot_less(reply->promised, ballot);
+    if (is_writing && disks_is_slow(core, seat) && core->roster.is_switched &&
+        core->role >= PAXOS_FOLLOWER && ballot_less(core->promised, ballot) &&
+        !ballot_less(ballot, core->election.leader) &&
+        is_ballot_of(contacts_at(core, seat), seat, ballot)) {
+        adopt_promise(core, ballot);
+    }
+}
+
 void acceptor_receive_prepare(struct paxos_core *core,
                               const struct paxos_message *message)
 {
@@ -67,8 +89,7 @@ void acceptor_receive_prepare(struct paxos_core *core,
     bool has_config = message->type == PAXOS_PREPARE_MEMBERS && !is_switched;
     const struct paxos_config *config =
         has_config ? &message->prepare.config : contacts_at(core, message->from);
-    if (ballot.epoch != config->epoch || ballot.round == 0 ||
-        ballot.node != config->node[message->from] ||
+    if (!is_ballot_of(config, message->from, ballot) ||
         (!is_switched && !members_admit_prepare(core, message))) {
         return;
     }
@@ -80,9 +101,6 @@ void acceptor_receive_prepare(struct paxos_core *core,
         return; // a new stream would send the same entries again (A8)
     }
     if (ballot_less(core->promised, ballot)) {
-        if (election_expects_larger(core, ballot)) {
-            return; // this promise would keep the disk from the one that counts (P1)
-        }
         if (has_config) {
             members_adopt(core, config);
         }

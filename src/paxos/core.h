@@ -286,8 +286,6 @@ void election_peer_lost(struct paxos_core *core, uint32_t seat);
 void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot);
 /* False for nodes that must not or should not lead (E5). */
 bool election_is_eligible(const struct paxos_core *core);
-/* True if a candidate with a larger ballot is heard, whose Prepare waits for a slow disk (P1). */
-bool election_expects_larger(const struct paxos_core *core, struct paxos_ballot ballot);
 
 /* ---- disks.c; disks.h has the rest ---- */
 /* The sync in flight has taken this long so far; a sync has finished. */
@@ -309,6 +307,8 @@ bool disks_is_outrun(const struct paxos_core *core, uint32_t heir);
 /* ---- acceptor.c ---- */
 void acceptor_receive_prepare(struct paxos_core *core,
                               const struct paxos_message *message);
+/* Stores the promise for which this peer's Prepare will ask, if that waits for a slow disk (P1). */
+void acceptor_anticipate(struct paxos_core *core, uint32_t seat);
 void acceptor_receive_accept(struct paxos_core *core,
                              const struct paxos_message *message);
 void acceptor_persisted(struct paxos_core *core);

@@ -5,6 +5,8 @@
  * which node tries to lead. Safety never depends on it.
  */
 
+enum { HEAD_START_ROUNDS = 3 }; // E4: for a node to take over and be heard
+
 static bool is_candidate(const struct paxos_core *core)
 {
     return core->role == PAXOS_PREPARING || core->role == PAXOS_LEADER;
@@ -116,10 +118,28 @@ static void judge_happiness(struct paxos_core *core)
     election->unhappy_rounds = election->is_happy ? 0 : election->unhappy_rounds + 1;
 }
 
+/*
+ * Of two candidates, the loser writes two promises in a row. On slow disks it is cheaper to give
+ * each fit voter with a higher index a head start (E4).
+ */
+static uint32_t count_yielded_rounds(const struct paxos_core *core)
+{
+    uint32_t rounds = 0;
+    for (uint32_t seat = core->settings.seat + 1; seat < core->seat_count; seat++) {
+        const struct peer *peer = &core->peers[seat];
+        if (peer->has_replied && !peer->reply.gated &&
+            peer->reply.disk_us != UINT32_MAX && mask_has(contacts_voters(core), seat)) {
+            rounds += HEAD_START_ROUNDS;
+        }
+    }
+    return disks_is_slow(core, core->settings.seat) ? rounds : 0;
+}
+
 /* True if all nodes heard are unhappy and form a quorum (E4). */
 static bool should_take_over(const struct paxos_core *core)
 {
-    bool is_due = core->election.unhappy_rounds >= TAKEOVER_ROUNDS;
+    bool is_due =
+        core->election.unhappy_rounds >= TAKEOVER_ROUNDS + count_yielded_rounds(core);
     if (!is_due || !election_is_eligible(core)) {
         return false;
     }
@@ -345,6 +365,7 @@ void election_receive_reply(struct paxos_core *core, const struct paxos_message 
     if (message->from == core_seat_of(core, election->leader)) {
         note_told(core, reply->decided);
     }
+    acceptor_anticipate(core, message->from);
     note_own_lead(core);
 }
 
@@ -371,17 +392,4 @@ void election_note_promise(struct paxos_core *core, struct paxos_ballot ballot)
         election->unhappy_rounds = 0;
         election->grace_rounds = PROMISE_GRACE_ROUNDS;
     }
-}
-
-bool election_expects_larger(const struct paxos_core *core, struct paxos_ballot ballot)
-{
-    struct paxos_ballot followed = core->election.leader;
-    uint32_t seat = core_seat_of(core, followed);
-    if (seat == NO_SEAT || !ballot_less(ballot, followed)) {
-        return false;
-    }
-    const struct paxos_heartbeat_reply *reply = &core->peers[seat].reply;
-    return core->election.is_happy && mask_has(election_heard(core), seat) &&
-           reply->happy && ballot_equal(reply->my_ballot, followed) &&
-           ballot_less(reply->promised, followed) && disks_is_slow(core, seat);
 }

@@ -4,6 +4,7 @@
  */
 #include "base/check.h"
 #include "base/level.h"
+#include "paxos/disks.h"
 #include "paxos/log_time.h"
 #include "replica/internal.h"
 
@@ -67,6 +68,14 @@ static void note_proposed(struct replica *replica, uint32_t count)
     }
 }
 
+/* On slow disks the window must last for two syncs, or writes would wait for a third (A7). */
+static uint64_t find_gather_ms(const struct replica *replica)
+{
+    const struct paxos_settings *core = &replica->settings.core;
+    uint64_t disks_ms = paxos_stall_ms(replica->core) - core->stall_ms;
+    return GATHER_MS + disks_ms / 2 / core->window_entries;
+}
+
 /* Proposes one slot. Returns false if the core accepts none now. */
 static bool propose_batch(struct replica *replica)
 {
@@ -81,7 +90,7 @@ static bool propose_batch(struct replica *replica)
     note_proposed(replica, pack.count);
     growth_note_proposed(replica, pack.count, pack.payload.bytes);
     replica->settling.slot_seats = 0;
-    replica->gather_until_ms = replica->now_ms + GATHER_MS;
+    replica->gather_until_ms = replica->now_ms + find_gather_ms(replica);
     return true;
 }
 

@@ -116,6 +116,16 @@ static void judge_promise_record(struct monitor *monitor)
     if (spec_election_takes_over(monitor)) {
         return; // E4
     }
+    if (message != NULL && message->type == PAXOS_HEARTBEAT_REPLY) {
+        EXPECT(monitor, RULE_P1,
+               spec_identity_votes(&monitor->view) && monitor->step->view->is_switched &&
+                   ballot_equal(promised, message->heartbeat_reply.my_ballot) &&
+                   ballot_order(promised, monitor->view.promised) > 0 &&
+                   !sends(monitor, PAXOS_PROMISE, message->from, promised),
+               "promises %s after %s, and may not anticipate that Prepare",
+               spec_ballot(promised), spec_ballot(monitor->view.promised));
+        return;
+    }
     bool is_asked =
         message != NULL && is_prepare(message->type) &&
         (spec_identity_votes(&monitor->view) || monitor->step->config->is_guest != 0);
@@ -156,11 +166,6 @@ static void judge_prepare(struct monitor *monitor, const struct paxos_message *m
     if (ballot_equal(message->ballot, before) &&
         monitor->fetch_last > monitor->view.decided) {
         return; // a repeated promise may wait for the fetched entries (A8)
-    }
-    if (ballot_order(message->ballot, monitor->view.leader) < 0 &&
-        ballot_order(message->ballot, before) > 0 && ballot_equal(after, before) &&
-        !sends(monitor, PAXOS_PROMISE, message->from, message->ballot)) {
-        return; // it may wait for the Prepare of the larger ballot that it follows
     }
     EXPECT(monitor, RULE_P1,
            ballot_equal(after, message->ballot) &&

@@ -196,7 +196,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
                  .resend_ms = 100,
                  .stall_ms = 1000,
                  .read_retry_ms = 150,
-                 .window_entries = WINDOW_ENTRIES,
+                 .window_entries = machines->window_entries,
                  .window_bytes = PAYLOAD_BYTES,
                  .ring_entries = RING_ENTRIES,
                  .ring_bytes = PAYLOAD_BYTES,
@@ -210,6 +210,7 @@ static void make_replica(struct machine *machine, const struct wal_recovery *rec
         .requests_waiting_max = 64,
         .request_bytes_waiting_max = PAYLOAD_BYTES,
         .batch_commands_max = 8,
+        .eager_slots_max = machines->eager_slots_max,
         .history_bytes = PAYLOAD_BYTES,
         .batch_bytes_max = PAYLOAD_BYTES,
         .snapshot_slots = machines->snapshot_slots,
@@ -268,11 +269,11 @@ static void note_stored(struct machine *machine)
 static void start(struct machine *machine)
 {
     struct machines *machines = machine->machines;
-    struct wal_settings settings = {.segment_bytes = SEGMENT_BYTES,
+    struct wal_settings settings = {.segment_bytes = machines->segment_bytes,
                                     .ready_segments = 1,
                                     .ring_entries = RING_ENTRIES,
                                     .ring_bytes = PAYLOAD_BYTES,
-                                    .window_entries = WINDOW_ENTRIES,
+                                    .window_entries = machines->window_entries,
                                     .is_alone = machines->count == 1 && !machine->joins,
                                     .seat = machine->seat,
                                     .name = card_name_digest(machine->name)};
@@ -410,7 +411,10 @@ static void run_disk(struct machine *machine)
         CHECK(members_file_write(&machine->files, view_of_buffer(&machine->book)) == 0);
         machine->book.bytes = 0;
     }
-    if (machine->records.bytes > 0) {
+    const struct machine_hooks *hooks = &machine->machines->hooks;
+    if (hooks->run_log != NULL) {
+        hooks->run_log(hooks->context, machine);
+    } else if (machine->records.bytes > 0) {
         struct wal_commit done;
         CHECK(wal_commit(machine->wal, view_of_buffer(&machine->records), &done) ==
               WAL_OK);
@@ -474,6 +478,8 @@ void machines_init(struct machines *machines, struct world *world, uint32_t coun
     memset(machines, 0, sizeof *machines);
     machines->world = world;
     machines->count = count;
+    machines->segment_bytes = SEGMENT_BYTES;
+    machines->window_entries = WINDOW_ENTRIES;
     random_init(&machines->random, world->seed, 41);
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &machines->at[i];

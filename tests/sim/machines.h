@@ -92,6 +92,8 @@ struct machine_hooks { // all but `answer` are optional
                     const struct paxos_view *view);
     // The disk has all that the core has.
     void (*stored)(void *context, struct machine *machine);
+    // In each turn: writes `records`, in place of the commit that takes no time.
+    void (*run_log)(void *context, struct machine *machine);
     // The process has ended. True: the hook has decided what follows.
     bool (*halted)(void *context, struct machine *machine, uint32_t halt);
 };
@@ -105,6 +107,9 @@ struct machines {
     uint32_t idle_heartbeat_ms;
     uint32_t patience_min_ms;
     uint64_t snapshot_slots;
+    uint64_t segment_bytes;
+    uint32_t eager_slots_max;
+    uint32_t window_entries; // at most 16
     struct machine at[MACHINES_MAX];
     struct machine_hooks hooks;
 };

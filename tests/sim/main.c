@@ -6,6 +6,7 @@
 #include "sim/patience.h"
 #include "sim/restores.h"
 #include "sim/shrink.h"
+#include "sim/slow_disks.h"
 #include "sim/tally.h"
 #include "sim/world.h"
 
@@ -28,6 +29,7 @@ enum {
     ETCD_EVERY = 13,     // seeds: they run the world of etcd's API after their own
     MEMBERS_EVERY = 7,   // seeds: they run the world of changing members after their own
     RESTORES_EVERY = 16, // seeds: they run the world of restores after their own
+    SLOW_EVERY = 11,     // seeds: they run the world of slow disks after their own
 };
 
 struct options {
@@ -46,6 +48,7 @@ struct options {
     bool is_monitor_alone;
     bool has_restores_alone;
     bool has_members_alone;
+    bool has_slow_alone;
 };
 
 struct tally {
@@ -78,6 +81,7 @@ static const char usage[] =
     "  --etcd           only the world of etcd's API, in every seed\n"
     "  --restores       only the world of restores, in every seed\n"
     "  --members        only the world of changing members, in every seed\n"
+    "  --slow-disks     only the world of slow disks, in every seed\n"
     "  --until-failure  stop at the first seed that fails (also --stop-at-first)\n"
     "  --stats          at the end, how often each thing happened\n"
     "  --tally          the same, and what rules were come through, for the script\n"
@@ -156,6 +160,8 @@ static bool parse_flag(struct options *options, const char *name)
         options->has_restores_alone = true;
     } else if (strcmp(name, "--members") == 0) {
         options->has_members_alone = true;
+    } else if (strcmp(name, "--slow-disks") == 0) {
+        options->has_slow_alone = true;
     } else if (strcmp(name, "--stats") == 0) {
         options->prints_stats = true;
     } else if (strcmp(name, "--monitor-alone") == 0) {
@@ -254,6 +260,10 @@ static bool run_worlds(struct world *world,
     if (options->has_restores_alone) {
         return restores_run(world, seed, is_tracing);
     }
+    if (options->has_slow_alone) {
+        world->stats->seeds++;
+        return slow_disks_run(world, seed, is_tracing);
+    }
     if (options->has_members_alone) {
         world->stats->seeds++;
         return members_run(world, seed, is_tracing);
@@ -274,6 +284,11 @@ static bool run_worlds(struct world *world,
     if (is_good && goes_on && seed % MEMBERS_EVERY == 0) {
         uint64_t hash = world->hash;
         is_good = members_run(world, seed, is_tracing);
+        report_hash(world, hash);
+    }
+    if (is_good && goes_on && seed % SLOW_EVERY == 0) {
+        uint64_t hash = world->hash;
+        is_good = slow_disks_run(world, seed, is_tracing);
         report_hash(world, hash);
     }
     if (is_good && goes_on && seed % RESTORES_EVERY == 0) {
@@ -371,6 +386,9 @@ int main(int argument_count, char **arguments)
     }
     if (options.has_members_alone) {
         (void)snprintf(flags, sizeof flags, " --members");
+    }
+    if (options.has_slow_alone) {
+        (void)snprintf(flags, sizeof flags, " --slow-disks");
     }
     watch_signals();
     struct tally tally = {.begun_ms = real_ms()};

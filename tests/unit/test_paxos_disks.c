@@ -208,25 +208,56 @@ static void a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle(void **state
     assert_int_equal(paxos_slow_sync_ms(cluster->rig.core), 0);
 }
 
-static void a_prepare_is_ignored_while_a_larger_one_waits_for_its_disk(void **state)
+/* Seat 2 has taken over, and writes its promise. True if seat 0 then stores the same. */
+static bool anticipates(bool is_switched, uint32_t disk_us)
 {
-    (void)state;
     struct cluster cluster = {0};
     struct paxos_rig *rig = &cluster.rig;
+    struct paxos_ballot ballot = paxos_rig_ballot(1, 2);
     paxos_rig_make(rig);
-    for (uint32_t seat = 1; seat < 3; seat++) {
-        cluster.replies[seat].my_ballot = paxos_rig_ballot(1, seat);
-        cluster.replies[seat].happy = 1;
-    }
-    report(&cluster, 600 * MS, 600 * MS);
-    struct paxos_message prepare = paxos_rig_prepare(rig, paxos_rig_ballot(1, 1));
+    paxos_rig_step(
+        rig, &(struct paxos_event){.type = PAXOS_EVENT_TICK, .is_switched = is_switched});
+    cluster.replies[2] =
+        (struct paxos_heartbeat_reply){.my_ballot = ballot, .leader = ballot, .happy = 1};
+    report(&cluster, disk_us, disk_us);
+    bool has_promised = paxos_ballot_compare(rig->view.promised, ballot) == 0;
+    uint64_t token = rig->view.last_token;
+    struct paxos_message prepare = paxos_rig_prepare(rig, ballot);
     paxos_rig_receive(rig, &prepare);
-    assert_null(paxos_rig_sent_after_sync(rig, PAXOS_PROMISE, 1));
-    cluster.replies[2].happy = 0; // that candidate has given up
-    pass(&cluster, 60);
-    paxos_rig_receive(rig, &prepare);
-    assert_non_null(paxos_rig_sent_after_sync(rig, PAXOS_PROMISE, 1));
+    assert_non_null(paxos_rig_sent_after_sync(rig, PAXOS_PROMISE, 2));
+    assert_int_equal(rig->view.last_token, token + !has_promised);
     paxos_rig_fini(rig);
+    return has_promised;
+}
+
+static void a_promise_is_stored_while_the_prepare_waits_for_a_slow_disk(void **state)
+{
+    (void)state;
+    assert_true(anticipates(true, 600 * MS));
+    assert_false(anticipates(true, FAST_US));
+    assert_false(anticipates(false, 600 * MS));
+}
+
+/* Seats 1 and 2 are unhappy, and never take over. */
+static uint32_t measure_takeover_ms(uint64_t sync_ms)
+{
+    struct cluster cluster = {0};
+    uint32_t ms = 0;
+    paxos_rig_make(&cluster.rig);
+    finish_sync(&cluster, sync_ms);
+    while (cluster.rig.view.role != PAXOS_PREPARING && ms < STALL_MS) {
+        pass(&cluster, 1);
+        ms++;
+    }
+    paxos_rig_fini(&cluster.rig);
+    return ms;
+}
+
+static void on_slow_disks_higher_seats_get_a_head_start(void **state)
+{
+    (void)state;
+    assert_in_range(measure_takeover_ms(1), 1, 60);
+    assert_in_range(measure_takeover_ms(600), 200, 400);
 }
 
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
@@ -243,7 +274,8 @@ int main(void)
         TEST(a_leader_stays_if_the_others_were_as_slow_a_moment_ago),
         TEST(a_stuck_leader_hands_over_even_to_a_slow_idle_node),
         TEST(a_slow_disk_is_worth_a_warning_until_it_is_fast_or_idle),
-        cmocka_unit_test(a_prepare_is_ignored_while_a_larger_one_waits_for_its_disk),
+        cmocka_unit_test(a_promise_is_stored_while_the_prepare_waits_for_a_slow_disk),
+        cmocka_unit_test(on_slow_disks_higher_seats_get_a_head_start),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
