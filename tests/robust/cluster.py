@@ -110,10 +110,12 @@ class Cluster:
                 self.start(node)
 
     def stall(self, command, subject, seconds):
-        """Runs a command of links.py, and returns when the stall is over."""
+        """Gives links.py a command."""
         self.stalled_until = now() + seconds
         print(command, subject, seconds, file=self.links.stdin, flush=True)
-        time.sleep(seconds)
+
+    def await_end_of_stall(self):
+        time.sleep(max(0, self.stalled_until + .3 - now()))
 
     def logs(self):
         text = ""

@@ -4,14 +4,14 @@ import threading
 import time
 
 from cluster import NODES
-import lockers
+from lockers import PREFIX
 
-NAMES = "stall kill leader term pause hold killall snapshot member wipe handover mass".split()
+NAMES = "retry stall kill leader term pause hold killall snapshot member wipe handover mass".split()
 
 
 class Faults:
-    def __init__(self, load, dice):
-        self.load, self.cluster, self.dice = load, load.cluster, dice
+    def __init__(self, load, lockers, dice):
+        self.load, self.cluster, self.lockers, self.dice = load, load.cluster, lockers, dice
 
     def victim(self):
         return self.dice.choice(self.cluster.members + [self.cluster.leader()])
@@ -32,16 +32,21 @@ class Faults:
         if self.dice.random() < .6:
             self.restart(self.dice.choice([[self.cluster.leader()], [self.dice.choice(members)], list(members)]))
 
+    def retry(self):
+        """A client repeats calls whose writes stall. The relay cannot find them in a secure cluster's connections."""
+        self.lockers.repeat_stalled_calls(self.dice)
+
     def stall(self):
         """One connection between two nodes stalls just as it carries a write of a lock. A secure cluster's is any."""
-        subject = "MESSAGE" if self.cluster.tls else lockers.PREFIX.decode()
+        subject = "MESSAGE" if self.cluster.tls else PREFIX.decode()
         for _ in range(3):
             self.cluster.stall("trap", subject, self.dice.choice([.8, .8, 1.5]))
-            time.sleep(.4)
+            self.cluster.await_end_of_stall()
 
     def hold(self):
         """A node receives nothing from its peers."""
         self.cluster.stall("hold", self.cluster.link_ports[self.victim()], self.dice.choice([.3, 1, 4, 6]))
+        self.cluster.await_end_of_stall()
 
     def kill(self):
         self.restart([self.victim()])

@@ -12,6 +12,8 @@ import grpc
 
 PREFIX = b"x/"
 NAMES = [(PREFIX + b"a", "lock"), (PREFIX + b"b", "campaign"), (PREFIX + b"c", "lock")]
+STALLED_NAME = PREFIX + b"s"
+STALL_SECONDS = 1.5
 TTL_SECONDS = 3600
 PATIENCE_SECONDS = 120  # for a call that must succeed in the end
 UNDO_SECONDS = 30  # for a healthy node to remove a dead waiter
@@ -35,9 +37,9 @@ class Lockers:
         self.violations = []
         self.counts = collections.Counter()
 
-    def call(self, dice, kind, request, timeout, lease=None):
+    def call(self, dice, kind, request, timeout, lease=None, node=None):
         """Returns the response or None, and the outcome."""
-        node, sent = dice.choice(self.cluster.members), now()
+        node, sent = node or dice.choice(self.cluster.members), now()
         try:
             return self.cluster.call(node, kind, request, timeout), "ok"
         except grpc.RpcError as error:
@@ -63,11 +65,12 @@ class Lockers:
     # ---- one client ----
 
     def grant(self, dice, name):
-        while not self.load.is_stopping:
+        end = now() + PATIENCE_SECONDS
+        while now() < end:
             lease = Lease(next(self.numbers), name)
             if self.call(dice, "grant", dict(id=lease.number, ttl=TTL_SECONDS), 2)[1] == "ok":
                 return lease
-        return None
+        raise TimeoutError(f"grant has failed for {PATIENCE_SECONDS} s")
 
     def acquire(self, dice, kind, lease):
         """Returns the response and the value, or None if the client gives up."""
@@ -83,11 +86,13 @@ class Lockers:
                 return None
         return None
 
-    def hold(self, dice, lease, value):
+    def hold(self, dice, lease, value, meanwhile=None):
         """Outlasts a stall, so that the late writes of earlier calls arrive meanwhile."""
         began = now()
         time.sleep(dice.choice([0, .01, .1, .4]))
-        time.sleep(max(0, self.cluster.stalled_until + .2 - now()))
+        self.cluster.await_end_of_stall()
+        if meanwhile:
+            meanwhile()
         first = self.lineup(dice, prefix(lease.name + b"/"))[:1]
         # A call of the same lease that a paused node serves late may still set its value.
         self.holds.append(Hold(lease.name, lease.key, None if lease.doubts else value, began, now(), first))
@@ -96,15 +101,15 @@ class Lockers:
         lease = None
         while not self.load.is_stopping:
             lease = lease or self.grant(dice, name)
-            granted = lease and self.acquire(dice, kind, lease)
+            granted = self.acquire(dice, kind, lease)
             if granted:
                 self.hold(dice, lease, granted[1])
             if granted and kind == "campaign":
                 self.call(dice, "proclaim", dict(leader=granted[0].leader, value=self.load.value()), .3, lease)
                 self.insist(dice, "resign", dict(leader=granted[0].leader))
-            elif lease:
+            else:
                 self.insist(dice, "unlock", dict(key=lease.key))
-            if lease and (dice.random() < .6 or self.load.is_stopping):
+            if dice.random() < .6:
                 self.retired.append(lease)
                 lease = None
             time.sleep(dice.choice([0, 0, .05]))
@@ -112,6 +117,37 @@ class Lockers:
 
     def clients(self):
         return [lambda dice, name=name, kind=kind: self.run_client(dice, name, kind) for name, kind in NAMES * 2]
+
+    # ---- calls whose write stalls ----
+
+    def call_in_vain(self, dice, kind, request, lease):
+        """The connection that forwards the write to the leader stalls. Returns the leader."""
+        leader = self.cluster.leader()
+        self.cluster.stall("trap", lease.key.decode(), STALL_SECONDS)
+        self.call(dice, kind, request, .4, lease, dice.choice([node for node in self.cluster.members if node != leader]))
+        return leader
+
+    def contend(self, dice, rival):
+        if self.call(dice, "lock", dict(name=rival.name, lease=rival.number), .2, rival)[1] == "ok":
+            self.holds.append(Hold(rival.name, rival.key, None, now(), now(), self.lineup(dice, dict(key=rival.key))))
+        self.insist(dice, "unlock", dict(key=rival.key))
+
+    def repeat_stalled_calls(self, dice):
+        """The late write is that of a Lock or Campaign, then of an Unlock, and then of a call that is not repeated."""
+        lease, rival = self.grant(dice, STALLED_NAME), self.grant(dice, STALLED_NAME)
+        kind = dice.choice(["lock", "campaign"])
+        request, release = dict(name=lease.name, lease=lease.number), dict(key=lease.key)
+        for stalled in (kind, request), ("unlock", release):
+            leader = self.call_in_vain(dice, *stalled, lease)
+            if self.call(dice, kind, request, 3, lease, leader)[1] == "ok":
+                self.counts["granted during a stall"] += now() < self.cluster.stalled_until
+                self.hold(dice, lease, None, lambda: self.contend(dice, rival))
+            self.cluster.await_end_of_stall()
+        self.insist(dice, "unlock", release)
+        self.call_in_vain(dice, kind, request, lease)
+        self.insist(dice, "unlock", release)
+        self.cluster.await_end_of_stall()
+        self.retired += [lease, rival]
 
     # ---- dead waiters ----
 

@@ -83,7 +83,7 @@ class Run:
             planned = planned or dice.sample(others, len(others)) + [first]
             name = planned.pop()
             print(f"{time.strftime('%T')} {name}, members {cluster.members}, revision {self.load.top}", flush=True)
-            getattr(faults.Faults(self.load, random.Random(dice.random())), name)()
+            getattr(faults.Faults(self.load, self.lockers, random.Random(dice.random())), name)()
             self.inflicted[name] += 1
             if cluster.await_ready():
                 self.lockers.sweep(self.dice)
