@@ -213,6 +213,16 @@ static bool is_pending(const struct undo *undo, const struct undo_write *write)
            waiters_find(&undo->responder->waiters, write->request_id) != NULL;
 }
 
+/* This node has applied all marked writes, so a key that has changed since needs no delete. */
+static bool is_superseded(const struct undo *undo, const struct undo_entry *entry)
+{
+    struct kv_item item = {0};
+    (void)kv_get(replica_state(undo->replica), view_of(entry->key, entry->key_bytes),
+                 &item);
+    return entry->lease == 0 && entry->marked.request_id == 0 &&
+           item.modified_revision != entry->revision;
+}
+
 /* The node deletes in its own name: the caller's token may have been revoked. */
 static void submit_removal(struct undo *undo, struct undo_entry *entry)
 {
@@ -238,6 +248,11 @@ void undo_flush(struct undo *undo)
         schedule_later(undo, entry);
         // A marked write whose request is pending may be submitted again, after the removal.
         if (is_pending(undo, &entry->marked) || is_pending(undo, &entry->removal)) {
+            continue;
+        }
+        if (is_superseded(undo, entry)) {
+            maybe_respond(undo, entry, CS_OK);
+            forget(undo, entry);
             continue;
         }
         if (is_retry) {

@@ -7,7 +7,7 @@ etcd_cluster 3
 is "three nodes are ready" 0 $?
 
 call() { curl -s -m "${4:-30}" "http://$(etcd_address "$1")/v3/$2" -d "$3"; } # node, path, body, seconds
-lock() { call "$1" lock/lock "{\"name\": \"bQ==\", \"lease\": $2}"; }        # node, lease; the name is m
+lock() { call "$1" lock/lock "{\"name\": \"bQ==\", \"lease\": $2}" "${3:-30}"; } # node, lease; the name is m
 unlock() { call "$1" lock/unlock "{\"key\": \"$(printf 'm/%s' "$2" | base64)\"}" "${3:-30}"; }
 keys() { get_until "$1" m/ | xargs; }
 has_keys() { [ "$(keys "$1")" = "$2" ]; }
@@ -55,6 +55,15 @@ kill -CONT "${pids[node]}"
 until_true 30 all_ready
 for _ in 1 2 3; do put_until "$node" later 1 >/dev/null; done # these follow the late call
 is "the late Unlock leaves the lock alone" /m/1 "$(keys "$node")"
+
+kill -STOP "${pids[node]}"
+is "a paused node does not lock" "" "$(lock "$node" 1 0.3)"
+like "the client gives up for good" '^\{"header"' "$(unlock $other 1)"
+kill -CONT "${pids[node]}"
+until_true 30 all_ready
+for _ in 1 2 3; do put_until "$node" later 1 >/dev/null; done
+until_true 20 has_keys "$node" ""
+is "the late Lock leaves no key" 0 $?
 
 acquire() { insist "$(url "$1")/native?ttl=1s" -i -XPUT -H 'If-None-Match: *' -H 'Idempotency-Key: "K"' -d me; }
 has_expired() { [ "$(code "$(url 0)/native")" = 404 ]; }

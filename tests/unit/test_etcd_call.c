@@ -173,6 +173,30 @@ static void an_unknown_outcome_never_looks_like_a_refusal(void **state)
     }
 }
 
+static void a_waiter_goes_with_its_token(void **state)
+{
+    (void)state;
+    static const uint8_t root_hash[CREDENTIAL_BYTES] = {'h'};
+    const struct request removal = {
+        .ticket = ++etcd_rig.nodes->last_ticket,
+        .command.op = {.number = OP_TOKEN_RM, .key = view_of_text("ann")},
+        .caller = {.kind = CREDENTIAL_HASH,
+                   .credential = view_of(root_hash, sizeof root_hash)},
+        .timeout_ms = 100};
+    const struct kv *kv = replica_state(etcd_rig.nodes->node[etcd_rig.seat].replica);
+    add_ann();
+    etcd_rig.caller.token = view_of_text(ANN);
+    ASK("/lease/grant", "'ID':1,'TTL':60", "*");
+    ASK("/lock/lock", "'name':<a>", "*");
+    struct etcd_rig_call *waiter = etcd_rig_open("/lock/lock");
+    etcd_rig_send(waiter, "{'name':<a>,'lease':1}");
+    etcd_rig_run(100);
+    assert_int_equal(kv_item_count(kv), 2);
+    nodes_request(etcd_rig.nodes, etcd_rig.seat, &removal);
+    etcd_rig_expect(waiter, BAD_TOKEN);
+    assert_int_equal(kv_item_count(kv), 1);
+}
+
 static void a_call_may_end_at_any_time(void **state)
 {
     (void)state;
@@ -389,6 +413,7 @@ int main(void)
         ETCD_TEST(a_secure_node_refuses_with_the_errors_that_clients_know),
         ETCD_TEST(other_nodes_ignore_the_credentials_that_they_do_not_need),
         ETCD_TEST(an_unknown_outcome_never_looks_like_a_refusal),
+        ETCD_TEST(a_waiter_goes_with_its_token),
         ETCD_TEST(a_call_may_end_at_any_time),
         ETCD_TEST(calls_wait_for_a_leader_unless_they_demand_one),
         ETCD_TEST(streams_share_the_renewals_in_flight),

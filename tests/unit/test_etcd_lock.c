@@ -80,8 +80,12 @@ static void a_waiter_whose_key_is_deleted_fails_at_once(void **state)
     grant_leases();
     etcd_rig_ask("/election/campaign", "{'name':<e>,'lease':1}", "*e/1*");
     struct etcd_rig_call *second = start("/election/campaign", "{'name':<e>,'lease':2}");
+    uint64_t applied = replica_stats_of(etcd_rig.nodes->node[0].replica)->writes_applied;
     etcd_rig_ask("/lease/revoke", "{'ID':2}", "*");
     etcd_rig_expect(second, "error 2: election: not leader");
+    // It writes nothing, which a full disk would refuse.
+    assert_int_equal(replica_stats_of(etcd_rig.nodes->node[0].replica)->writes_applied,
+                     applied + 1);
     struct etcd_rig_call *third = start("/lock/lock", "{'name':<e>,'lease':3}");
     etcd_rig_ask("/lock/unlock", "{'key':<e/3>}", "*");
     etcd_rig_expect(third, "error 2: mutex: session is expired");

@@ -22,7 +22,7 @@ enum {
     CALLS_MAX = 2, // that a client has open at once
     STEPS = 120,
     LONG_WAITS_MAX = 2,
-    LONG_WAIT_MS = 5200, // above the timeout of a native request
+    LONG_WAIT_MS = ETCD_TIMEOUT_MS + 200,
     TEXT_BYTES = 96,
 };
 
