@@ -158,7 +158,7 @@ enum paxos_trouble { // why a member cannot be relied on to store writes (Z12)
     PAXOS_TROUBLE_REPAIRING, // its state machine waits for lost data (P4, S7)
     PAXOS_TROUBLE_SNAPSHOT,  // its log cannot continue without one (S6)
     PAXOS_TROUBLE_STOPPING,
-    // The others find these.
+    // The others find these. A member reports STUCK, too, if its sync is (E10).
     PAXOS_TROUBLE_UNNAMED,  // its release reports that it is unfit, but not why
     PAXOS_TROUBLE_STUCK,    // its log lacks decided slots and does not grow
     PAXOS_TROUBLE_LAGGING,  // its log grows, but is seconds behind

@@ -26,6 +26,7 @@ static void send_promise(struct paxos_core *core, const struct paxos_message *me
 {
     // Sent after the newest record is synced, which covers all that the promise claims.
     struct paxos_message *out = core_send_after_sync(core, PAXOS_PROMISE, message->from);
+    core->fetch.promise_token = core->last_token;
     out->ballot = message->ballot;
     out->promise.decided = core->log.decided;
     out->promise.decided_chain = log_chain_at(&core->log, core->log.decided);

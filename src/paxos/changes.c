@@ -202,13 +202,15 @@ static bool maybe_admit(struct paxos_core *core, uint32_t seat)
 static void maybe_promote(struct paxos_core *core)
 {
     uint32_t ready = 0;
+    uint32_t acked = 1u << core->settings.seat; // this ballot: it has tested their disks
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
+        acked |= (uint32_t)core->peers[seat].has_acked << seat;
         bool is_ready = mask_has(core->config.learners, seat) &&
                         has_caught_up(core, seat) && find_unreached(core, seat) == 0;
         ready |= (uint32_t)is_ready << seat;
     }
     uint32_t voters = paxos_config_voters(&core->config) | ready;
-    if (ready != 0 && paxos_count_tolerated(core, voters, voters) > 0) {
+    if (ready != 0 && paxos_count_tolerated(core, voters, acked) > 0) {
         promote(core, lowest(ready));
     }
 }

@@ -61,6 +61,11 @@ static bool is_stuck(const struct disk *disk)
            disk->in_flight_us >= STUCK_TIMES_USUAL * median_us(disk);
 }
 
+bool disks_is_stuck(const struct paxos_core *core)
+{
+    return is_stuck(&core->disk);
+}
+
 void disks_note_running(struct paxos_core *core, uint64_t sync_us)
 {
     core->disk.in_flight_us = sync_us;
@@ -171,7 +176,7 @@ bool disks_is_slow(const struct paxos_core *core, uint32_t seat)
     return peak_us(core, seat) > SLOW_FLOOR_US;
 }
 
-/* A stuck disk becomes late before it can report LATE_US, so such a peak is a finished sync. */
+/* Beside fast disks a stuck one is late before it reports LATE_US, so that is a finished sync. */
 uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat)
 {
     uint64_t sync_us = peak_us(core, seat);

@@ -290,7 +290,10 @@ void fetch_tick(struct paxos_core *core)
 {
     struct election *election = &core->election;
     uint32_t best = furthest_peer(core);
-    bool is_behind = best != NO_SEAT && core->log.decided == election->lag_decided;
+    // Fetched entries void a Promise that waits for the disk. On a slow one, none would ever leave.
+    bool is_promising = core->durable_token < core->fetch.promise_token;
+    bool is_behind =
+        best != NO_SEAT && core->log.decided == election->lag_decided && !is_promising;
     election->lag_rounds = is_behind ? election->lag_rounds + 1 : 0;
     election->lag_decided = core->log.decided;
     if (election->lag_rounds == 1) {

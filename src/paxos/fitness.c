@@ -23,6 +23,7 @@ static uint32_t find_own_trouble(const struct paxos_core *core)
     return core->election.is_resigning ? PAXOS_TROUBLE_STOPPING
            : core->pull.slot != 0      ? PAXOS_TROUBLE_SNAPSHOT
            : core->disk.is_full        ? PAXOS_TROUBLE_FULL
+           : disks_is_stuck(core)      ? PAXOS_TROUBLE_STUCK
            : core->is_behind           ? PAXOS_TROUBLE_REPAIRING
            : core->is_too_small        ? PAXOS_TROUBLE_SMALL
                                        : PAXOS_TROUBLE_NONE;
@@ -158,7 +159,7 @@ enum fitness fitness_of(const struct paxos_core *core, uint32_t seat)
     uint32_t reported = find_reported(core, seat);
     if (!fitness_is_voting(core, seat) || is_stuck(core, seat) ||
         is_lagging(core, seat) || reported == PAXOS_TROUBLE_STOPPING ||
-        reported == PAXOS_TROUBLE_SNAPSHOT) {
+        reported == PAXOS_TROUBLE_SNAPSHOT || reported == PAXOS_TROUBLE_STUCK) {
         return FITNESS_NONE;
     }
     return reported == PAXOS_TROUBLE_NONE    ? FITNESS_WHOLE
@@ -217,11 +218,15 @@ uint32_t fitness_probe(struct paxos_core *core)
     }
     if (!is_probing(core)) {
         probe->slot = core->log.length + 1;
+        probe->round = core->election.round + 1;
     }
     probe->until_ms = core->now_ms + PROBE_KEPT_MS;
     uint32_t passed = (uint32_t)(core->log.durable >= probe->slot) << core->settings.seat;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
-        passed |= (uint32_t)(core->peers[seat].acked >= probe->slot) << seat;
+        // An older heartbeat may not show yet that the member is stopping or full.
+        const struct peer *peer = &core->peers[seat];
+        bool has_passed = peer->acked >= probe->slot && peer->reply.round >= probe->round;
+        passed |= (uint32_t)has_passed << seat;
     }
     return passed;
 }

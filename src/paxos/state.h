@@ -235,6 +235,7 @@ struct wish { // the change of members for which a leader took this ballot (Z4)
 
 struct probe { // a slot that is newer than a request, and so tests the disks (Z12)
     cs_slot slot;
+    uint64_t round;    // of the first heartbeats after the request
     uint64_t until_ms; // unless the request is repeated
 };
 
@@ -271,6 +272,7 @@ struct fetch {
     cs_slot goal;
     uint32_t streak;        // in-order replies from a distant peer
     uint32_t piece_entries; // per Fetch, if several are in flight
+    uint64_t promise_token; // the last Promise is sent once this record is durable
     cs_slot asked;          // last slot of the pipelined requests; 0: none
     uint64_t sent_ms;
 };

@@ -429,9 +429,7 @@ void replica_flush_background(struct replica *replica, bool is_busy)
     saves_flush(replica, is_busy);
     space_flush(replica);
     reports_flush(replica);
-    if (!mask_has(replica->view.voters, replica->settings.core.seat)) {
-        log_repair_notify_core(replica); // before the leader promotes this node
-    }
+    log_repair_notify_core(replica); // before the next heartbeat reports this node as fit
 }
 
 uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)

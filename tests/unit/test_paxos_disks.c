@@ -1,6 +1,7 @@
 /* Slow disks: how long a node waits (E10), and when a leader's disk is slow alone (E6). */
 #include "paxos/disks.h"
 
+#include "paxos/core.h"
 #include "unit/support/paxos_rig.h"
 
 #include <setjmp.h>
@@ -99,6 +100,21 @@ static void the_stall_time_follows_the_quorum_and_not_one_disk(void **state)
     assert_int_equal(paxos_member_stall_ms(cluster->rig.core, 2), 16000);
     report(cluster, 500 * MS, 2000 * MS);
     assert_int_equal(paxos_stall_ms(cluster->rig.core), 4000);
+}
+
+/* A new stream would discard each of its acknowledgements, so it could never pass a probe (Z12). */
+static void a_follower_that_is_slow_alone_keeps_its_stream(void **state)
+{
+    struct cluster *cluster = *state;
+    struct peer *peer = &cluster->rig.core->peers[1];
+    peer->link.drained_ms = UINT64_MAX; // nothing is in flight on the link (A11)
+    report(cluster, 2000 * MS, FAST_US);
+    assert_int_not_equal(paxos_rig_propose(&cluster->rig), 0);
+    report(cluster, UINT32_MAX, FAST_US); // its next sync is late
+    pass(cluster, 2000);
+    assert_true(peer->is_streaming);
+    pass(cluster, 10000); // it was stuck after all
+    assert_false(peer->is_streaming);
 }
 
 static void the_stall_time_returns_to_normal_within_ten_seconds(void **state)
@@ -266,6 +282,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(the_stall_time_follows_the_quorum_and_not_one_disk),
+        TEST(a_follower_that_is_slow_alone_keeps_its_stream),
         TEST(the_stall_time_returns_to_normal_within_ten_seconds),
         TEST(stuck_disks_extend_no_wait),
         TEST(a_leader_stays_when_all_disks_become_slow_at_once),

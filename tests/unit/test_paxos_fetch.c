@@ -178,29 +178,49 @@ static void two_values_both_said_decided_halt(void **state)
     paxos_rig_fini(&rig);
 }
 
+/* Returns the Fetch that follows within 300 ms, or NULL. */
+static const struct paxos_message *hear_of_decisions(struct paxos_rig *rig)
+{
+    const struct paxos_message *asked = NULL;
+    for (int i = 0; i < 300 && asked == NULL; i++) {
+        paxos_rig_wait(rig, 1);
+        const struct paxos_message *heartbeat =
+            paxos_rig_sent_now(rig, PAXOS_HEARTBEAT, 2);
+        asked = paxos_rig_sent_now(rig, PAXOS_FETCH, 2);
+        if (heartbeat != NULL && asked == NULL) {
+            struct paxos_message message =
+                paxos_rig_message(PAXOS_HEARTBEAT_REPLY, 2, rig);
+            message.heartbeat_reply.round = heartbeat->heartbeat.round;
+            message.heartbeat_reply.decided = 40;
+            message.heartbeat_reply.happy = 1; // no reason to take over
+            paxos_rig_receive(rig, &message);
+        }
+    }
+    return asked;
+}
+
 static void node_that_hears_of_decisions_and_does_not_move_asks(void **state)
 {
     (void)state;
     struct paxos_rig rig;
     paxos_rig_make(&rig);
-    const struct paxos_message *asked = NULL;
-    for (int i = 0; i < 300 && asked == NULL; i++) {
-        paxos_rig_wait(&rig, 1);
-        const struct paxos_message *heartbeat =
-            paxos_rig_sent_now(&rig, PAXOS_HEARTBEAT, 2);
-        asked = paxos_rig_sent_now(&rig, PAXOS_FETCH, 2);
-        if (heartbeat != NULL && asked == NULL) {
-            struct paxos_message message =
-                paxos_rig_message(PAXOS_HEARTBEAT_REPLY, 2, &rig);
-            message.heartbeat_reply.round = heartbeat->heartbeat.round;
-            message.heartbeat_reply.decided = 40;
-            message.heartbeat_reply.happy = 1; // no reason to take over
-            paxos_rig_receive(&rig, &message);
-        }
-    }
+    const struct paxos_message *asked = hear_of_decisions(&rig);
     assert_non_null(asked);
     assert_int_equal(asked->fetch.first, 1);
     assert_int_equal(asked->fetch.last, 40);
+    paxos_rig_fini(&rig);
+}
+
+static void no_fetch_begins_while_a_promise_waits_for_the_disk(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make(&rig);
+    struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(5, 1));
+    paxos_rig_receive(&rig, &prepare);
+    assert_null(hear_of_decisions(&rig));
+    paxos_rig_persisted(&rig);
+    assert_non_null(hear_of_decisions(&rig));
     paxos_rig_fini(&rig);
 }
 
@@ -348,6 +368,7 @@ int main(void)
         cmocka_unit_test(entries_that_do_not_connect_are_dropped),
         cmocka_unit_test(two_values_both_said_decided_halt),
         cmocka_unit_test(node_that_hears_of_decisions_and_does_not_move_asks),
+        cmocka_unit_test(no_fetch_begins_while_a_promise_waits_for_the_disk),
         cmocka_unit_test(fetch_goes_on_until_its_goal),
         cmocka_unit_test(fetch_waits_for_the_own_disk),
         cmocka_unit_test(one_completion_may_stand_for_several_records),

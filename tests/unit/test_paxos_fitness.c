@@ -11,7 +11,7 @@
 
 #include <cmocka.h>
 
-enum { TIMEOUT_MS = 5000, PROMPT_MS = 200, IDLE_ROUND_MS = 300 };
+enum { TIMEOUT_MS = 5000, PROMPT_MS = 300, IDLE_ROUND_MS = 300 };
 
 static struct nodes *nodes;
 
@@ -117,7 +117,6 @@ static void only_the_unfit_voter_may_leave(void **state)
         start(3);
         struct paxos_ballot ballot = replica_view(replica_at(0))->promised;
         DEFECTS[i].begin();
-        nodes_run(nodes, IDLE_ROUND_MS);
         const char *words = DEFECTS[i].words;
         expect(order(1, OP_MEMBER_REMOVE, "n2"), TIMEOUT_MS, CS_CHANGE_REFUSED, words);
         expect(order(0, OP_MEMBER_DEMOTE, "n1"), PROMPT_MS, CS_CHANGE_REFUSED, words);
@@ -140,7 +139,6 @@ static void an_unfit_member_gets_no_vote(void **state)
         expect(order(0, OP_MEMBER_DEMOTE, "n3"), PROMPT_MS, CS_OK, "");
         nodes_run(nodes, 2000);
         DEFECTS[i].begin();
-        nodes_run(nodes, IDLE_ROUND_MS);
         expect(order(1, OP_MEMBER_PROMOTE, "n3"), TIMEOUT_MS, CS_CHANGE_REFUSED,
                DEFECTS[i].words + strlen("n3"));
         nodes_free(&nodes);
@@ -156,6 +154,21 @@ static void voters_leave_while_a_fit_quorum_remains(void **state)
     expect(order(1, OP_MEMBER_REMOVE, "n5"), PROMPT_MS, CS_OK, "");
     expect(order(1, OP_MEMBER_REMOVE, "n4"), TIMEOUT_MS, CS_CHANGE_REFUSED,
            "n3 has stopped");
+    nodes_free(&nodes);
+}
+
+static void a_learner_waits_beside_a_voter_whose_disk_hangs(void **state)
+{
+    (void)state;
+    start(3);
+    hold_disk();
+    nodes_join(nodes, 3, 1);
+    nodes_run(nodes, 2000);
+    assert_int_equal(replica_view(replica_at(0))->members, 15);
+    assert_int_equal(replica_view(replica_at(0))->voters, 7);
+    expect(order(0, OP_MEMBER_REMOVE, "n3"), PROMPT_MS, CS_OK, "");
+    nodes_run(nodes, 1000);
+    assert_int_equal(replica_view(replica_at(0))->voters, 11);
     nodes_free(&nodes);
 }
 
@@ -229,6 +242,7 @@ int main(void)
         cmocka_unit_test(only_the_unfit_voter_may_leave),
         cmocka_unit_test(an_unfit_member_gets_no_vote),
         cmocka_unit_test(voters_leave_while_a_fit_quorum_remains),
+        cmocka_unit_test(a_learner_waits_beside_a_voter_whose_disk_hangs),
         cmocka_unit_test(a_full_voter_stays_while_only_it_completes_the_quorum),
         cmocka_unit_test(an_unfit_voter_does_not_become_the_leader),
         cmocka_unit_test(a_log_that_grows_too_slowly_lags),
