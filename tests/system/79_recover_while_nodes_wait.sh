@@ -21,8 +21,8 @@ wait_for() { # node index, survivor, how
 has_heard() { has_said "$1" status '"role": ?"guest"' && has_said "$1" members '"membership"'; }
 tolerates_one() { [ "$(field "$1" failures_tolerated)" = 1 ]; }
 
-try() { # survivor, how the others join, force|restore
-    local survivor=$1 name="n$1 survives, join by $2, $3" i
+try() { # survivor, how the others join, force|restore [, seconds without the survivor]
+    local survivor=$1 name="n$1 survives, join by $2, $3${4:+ after $4 s}" i
     local lost=($(((survivor + 1) % 3)) $(((survivor + 2) % 3)))
     rm -rf d
     # The seats are n0, n2, n1: not those of the file.
@@ -41,6 +41,7 @@ try() { # survivor, how the others join, force|restore
     done
     for i in "${lost[@]}"; do until_true 20 has_heard "$i"; done
     kill_nine "$survivor"
+    sleep "${4:-0}"
     if [ "$3" = force ]; then
         "$consens" recover --force --config c.cfg --data d --node "n$survivor" >out
         begin "$survivor"
@@ -64,6 +65,9 @@ if [ "${FAULTS:-}" = all ]; then
             try "$kept" "$how" restore
         done
     done
+    # By then they have forgotten the members, and a new node would have given up.
+    try 1 url force 12
+    try 2 file restore 12
 else
     try 2 file force
 fi
