@@ -20,13 +20,17 @@ enum {
 
 static uint32_t find_own_trouble(const struct paxos_core *core)
 {
-    return core->election.is_resigning ? PAXOS_TROUBLE_STOPPING
-           : core->pull.slot != 0      ? PAXOS_TROUBLE_SNAPSHOT
-           : core->disk.is_full        ? PAXOS_TROUBLE_FULL
-           : disks_is_stuck(core)      ? PAXOS_TROUBLE_STUCK
-           : core->is_behind           ? PAXOS_TROUBLE_REPAIRING
-           : core->is_too_small        ? PAXOS_TROUBLE_SMALL
-                                       : PAXOS_TROUBLE_NONE;
+    if (core->election.is_resigning) {
+        return PAXOS_TROUBLE_STOPPING;
+    }
+    if (core->pull.slot != 0) {
+        return PAXOS_TROUBLE_SNAPSHOT;
+    }
+    return core->disk.is_full     ? PAXOS_TROUBLE_FULL
+           : disks_is_stuck(core) ? PAXOS_TROUBLE_STUCK
+           : core->is_behind      ? PAXOS_TROUBLE_REPAIRING
+           : core->is_too_small   ? PAXOS_TROUBLE_SMALL
+                                  : PAXOS_TROUBLE_NONE;
 }
 
 static bool knows_troubles(const struct paxos_core *core, uint32_t seat)
