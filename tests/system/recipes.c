@@ -4,6 +4,7 @@
  */
 #include <consens/client.h>
 #include <stdlib.h>
+#include <string.h>
 
 enum { BRIEF_MS = 50 };
 

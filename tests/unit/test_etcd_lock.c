@@ -136,6 +136,31 @@ static void a_late_write_leaves_the_lock_to_the_repetition(void **state)
     expect_keys("*m/1=@2/2/1+1 count:1");
 }
 
+static void a_late_undo_leaves_the_lock_to_the_repetition(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    struct etcd_rig_call *first = start("/lock/lock", LOCK_2);
+    stalls_begin(etcd_rig.nodes, etcd_rig.seat, STALL_FORWARDS);
+    etcd_rig_close(first);
+    etcd_rig_use_node(leader_seat());
+    etcd_rig_ask("/lock/unlock", "{'key':<m/1>}", "*");
+    etcd_rig_ask("/lock/lock", LOCK_2, "*m/2*");
+    end_stalls();
+    expect_keys("*m/2=* count:1");
+}
+
+static void a_holder_that_calls_again_and_gives_up_keeps_the_lock(void **state)
+{
+    (void)state;
+    grant_leases();
+    etcd_rig_ask("/lock/lock", LOCK_1, "*m/1*");
+    etcd_rig_close(start_stalled("/lock/lock", LOCK_1));
+    end_stalls();
+    expect_keys("*m/1=@2/3/2+1 count:1");
+}
+
 static void a_write_that_arrives_after_its_timeout_and_the_unlock_is_undone(void **state)
 {
     (void)state;
@@ -322,6 +347,8 @@ int main(void)
         ETCD_TEST(an_abandoned_call_does_not_release_the_lock_of_its_repetition),
         ETCD_TEST(a_waiter_whose_key_is_deleted_fails_at_once),
         ETCD_TEST(a_late_write_leaves_the_lock_to_the_repetition),
+        ETCD_TEST(a_late_undo_leaves_the_lock_to_the_repetition),
+        ETCD_TEST(a_holder_that_calls_again_and_gives_up_keeps_the_lock),
         ETCD_TEST(a_write_that_arrives_after_its_timeout_and_the_unlock_is_undone),
         ETCD_TEST(a_cancelled_repetition_leaves_the_lock_to_the_first_call),
         ETCD_TEST(a_waiter_joins_again_if_its_repetition_is_undone),

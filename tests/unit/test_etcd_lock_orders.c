@@ -221,14 +221,14 @@ static void act(struct client *client)
         abandon(attempt);
     } else if (choice < 4 && attempt->call != NULL) {
         attempt->call->is_stalled = !attempt->call->is_stalled;
-    } else if (choice < 5 || (choice < 8 && client->holds)) {
+    } else if (choice < 5 || (choice < 7 && client->holds)) {
         release(client);
     } else if (!client->holds) {
         acquire(client);
-    } else if (draw(4) == 0) { // a holder calls again, and gives up
+    } else { // a holder calls again, and gives up
         acquire(client);
         client->value[0] = '\0';
-        run(draw(4));
+        run(draw(8));
         abandon_all(client);
     }
 }
