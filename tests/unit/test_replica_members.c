@@ -301,6 +301,33 @@ static void forward_is_not_judged_again_after_the_seat_changed_hands(void **stat
     assert_int_equal(kv_revision(at(leader)->kv), 3);
 }
 
+/* The survivor of that cluster will call nobody after its recovery (Z10). */
+static void an_empty_node_keeps_its_addresses_when_a_cluster_ends(void **state)
+{
+    (void)state;
+    begin(3);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 1500);
+    struct paxos_message roster = tap.rosters[0];
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        nodes_kill(nodes, seat);
+    }
+    nodes_run(nodes, 10);
+    nodes_join(nodes, 2, 1);
+    nodes_run(nodes, 10);
+    roster.roster.config.generation = 1;
+    roster.roster.config.name[0] = card_name_digest("n2");
+    roster.roster.config.name[1] = card_name_digest("n1");
+    struct cs_buffer bytes = {0};
+    wire_pack_roster(&bytes, &roster, view_of_text(""));
+    nodes_deliver(nodes, 2, view_of_buffer(&bytes));
+    buffer_fini(&bytes);
+    assert_string_equal(nodes->node[2].routes[0], "n2");
+    nodes_run(nodes, SILENT_MS + 500);
+    assert_string_equal(nodes->node[2].routes[0], "n1");
+    assert_string_equal(nodes->node[2].routes[1], "n2");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -315,6 +342,8 @@ int main(void)
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
         cmocka_unit_test_teardown(
             forward_is_not_judged_again_after_the_seat_changed_hands, end),
+        cmocka_unit_test_teardown(an_empty_node_keeps_its_addresses_when_a_cluster_ends,
+                                  end),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
