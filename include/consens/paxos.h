@@ -17,7 +17,7 @@
  *               Once it and all earlier records are durable, step PAXOS_EVENT_PERSISTED with
  *               its token (one event may cover all tokens up to it).
  *   3. SEND     messages_now at any time; messages_after_sync once after_sync_token is durable
- *               (D1). Messages may be lost, duplicated or reordered. A ROSTER with is_reply
+ *               (D1). Messages may be lost, duplicated or reordered. If paxos_is_reply(), one
  *               goes to the sender of the event's message, whatever `to` is. Any other message
  *               goes to the address of paxos_route_of(to), if one is known.
  *   4. APPLY    entries up to `decided`, in slot order, each once.
@@ -131,7 +131,7 @@ enum paxos_halt {
     PAXOS_HALT_NONE = 0,
     PAXOS_HALT_DIVERGED,   // two decided prefixes differ
     PAXOS_HALT_AMNESIA,    // a peer remembers more of this node than its disk has (G2)
-    PAXOS_HALT_TWIN,       // two processes run on copies of one directory (G4)
+    PAXOS_HALT_TWIN,       // the member runs on another copy of this directory (G6)
     PAXOS_HALT_WIPED,      // empty, but peers know this node; `joins` is not set
     PAXOS_HALT_LOST,       // a slot that may have been chosen has no copy left (P4)
     PAXOS_HALT_UNREADABLE, // set by the caller: a decided payload cannot be decoded
@@ -249,6 +249,7 @@ struct paxos_settings {
     uint32_t message_entries; // per Accept or AcceptSync chunk; >= 1
     uint64_t message_bytes;   // the same in payload bytes; one entry always fits
     bool joins;               // --join: peers may fill an empty directory (M1)
+    bool has_moved;           // it last was a member at another address (G6)
     bool is_replica;          // --replica: it asks to be admitted without a vote (Z6)
     bool is_restored;         // the cluster began with a backup: it ignores calls (Z8)
     bool probes;      // the caller proposes an entry while view.wants_entry is set (Z12)
@@ -422,6 +423,9 @@ void paxos_stamp(const struct paxos_core *core,
                  uint32_t type,
                  uint32_t to,
                  struct paxos_message *out_message);
+
+/* True if the message goes back on the connection of the step's message (Z5, G6). */
+bool paxos_is_reply(const struct paxos_message *message);
 
 /* True if the message should overtake others on its link (E9): a heartbeat or its reply. */
 bool paxos_is_urgent(const struct paxos_message *message);

@@ -50,6 +50,16 @@ void book_store_put(struct book_store *store, const struct address_book *book)
     store->newest = packed;
 }
 
+void book_store_note_stop(struct book_store *store, uint64_t boot)
+{
+    struct address_book book;
+    if (store->newest.bytes > 0 &&
+        address_book_unpack(view_of_buffer(&store->newest), &book)) {
+        address_book_note_stop(&book, boot);
+        book_store_put(store, &book);
+    }
+}
+
 static void start_write(struct book_store *store)
 {
     if (store->task == NULL) {

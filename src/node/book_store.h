@@ -25,6 +25,8 @@ void book_store_load(struct book_store *store,
                      const struct files *files,
                      struct address_book *out_book);
 void book_store_put(struct book_store *store, const struct address_book *book);
+/* Records that the run with this boot number ends with a clean stop. */
+void book_store_note_stop(struct book_store *store, uint64_t boot);
 /* Starts and finishes writes without blocking. Call it after each turn. */
 void book_store_tick(struct book_store *store, uint64_t now_ms);
 /* Waits until the newest book is written, or that has failed. Call it before closing the files. */

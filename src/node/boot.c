@@ -298,6 +298,7 @@ static void fill_core_settings(const struct engine *engine,
         .message_entries = LIMIT_MESSAGE_ENTRIES,
         .message_bytes = LIMIT_MESSAGE_BYTES,
         .joins = seating->joins,
+        .has_moved = seating->home.has_moved,
         .is_replica = settings->is_replica,
         .adopts = engine->recovery.is_adopted,
     };
@@ -423,6 +424,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
 {
     struct replica_settings settings = {
         .book = &engine->membership.seating.book,
+        .stopped = engine->membership.seating.home.stopped,
         .requests_waiting_max = LIMIT_REQUESTS_WAITING,
         .request_bytes_waiting_max = LIMIT_REQUEST_BYTES_WAITING,
         .batch_commands_max = LIMIT_BATCH_COMMANDS,

@@ -136,6 +136,10 @@ int engine_close(struct engine **engine_slot)
     if (engine == NULL) {
         return ENGINE_EXIT_OK;
     }
+    if (engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
+        atomic_load(&engine->is_stop_requested)) {
+        book_store_note_stop(&engine->book_store, engine->recovery.boot);
+    }
     book_store_fini(&engine->book_store);
     snapshot_thread_stop(&engine->snapshot_thread);
     enum wal_status status = wal_thread_stop(&engine->wal_thread);
@@ -444,6 +448,8 @@ static void halt(struct engine *engine)
     uint32_t reason = replica_halt(engine->replica);
     bool is_removed = reason == PAXOS_HALT_REMOVED;
     bool is_reseated = reason == PAXOS_HALT_RESEATED;
+    bool is_clone =
+        reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
     explain_halt(engine, &why);
     log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
              "event=halt reason=%s", paxos_halt_name(reason));
@@ -453,10 +459,11 @@ static void halt(struct engine *engine)
     }
     routers_leave(engine);
     engine->exit_code = is_removed ? ENGINE_EXIT_REMOVED
-                        : is_reseated || paxos_halt_is_stale(reason)
+                        : is_reseated || (paxos_halt_is_stale(reason) && !is_clone)
                             ? ENGINE_EXIT_AGAIN
                             : ENGINE_EXIT_DAMAGED;
-    int error = must_stay_halted(reason) ? halted_write(&engine->files, why.text) : 0;
+    int error =
+        must_stay_halted(reason) || is_clone ? halted_write(&engine->files, why.text) : 0;
     if (error != 0) {
         log_line(LOG_LEVEL_ERROR, "event=halt_not_stored error=\"%s\"",
                  files_strerror(error).text);

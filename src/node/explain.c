@@ -194,6 +194,20 @@ explain_stale(const struct engine *engine, const char *peer, struct error *out)
         peer, own, engine->settings->data_directory, why, own);
 }
 
+void explain_clone(const struct engine *engine, struct error *out)
+{
+    const struct address_book *stored = &engine->membership.sources.stored;
+    const char *own = own_name(engine);
+    (void)error_set(
+        out,
+        "the data directory %s is a clone: the member %s, last at %s, is still running. "
+        "This node stops, and the cluster is not affected. To run clones as a separate "
+        "cluster, list all of them with their new addresses in their configuration "
+        "file. To move %s here, stop the original first, and start with an empty "
+        "directory and --join=URL",
+        engine->settings->data_directory, own, stored->cards[stored->own_seat].peer, own);
+}
+
 static void explain_lost(const struct engine *engine, struct error *out)
 {
     const char *own = own_name(engine);
@@ -252,8 +266,14 @@ void explain_halt(const struct engine *engine, struct error *out)
     case PAXOS_HALT_WIPED:
         explain_wiped(engine, peer, out);
         break;
-    case PAXOS_HALT_AMNESIA:
     case PAXOS_HALT_TWIN:
+        if (engine->membership.seating.home.has_moved) {
+            explain_clone(engine, out);
+        } else {
+            explain_stale(engine, peer, out);
+        }
+        break;
+    case PAXOS_HALT_AMNESIA:
     case PAXOS_HALT_REPLACED:
         explain_stale(engine, peer, out);
         break;

@@ -26,6 +26,8 @@ void explain_unreadable(const struct engine *engine, cs_slot slot, struct error 
 
 /* Logs a warning if the node starts with a stale directory (M1). */
 void explain_stale_start(const struct engine *engine);
+/* Describes why a node at a new address stops while its member runs at the old one (G6). */
+void explain_clone(const struct engine *engine, struct error *out);
 /* Describes why the replica has halted. */
 void explain_halt(const struct engine *engine, struct error *out);
 

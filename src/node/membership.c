@@ -7,10 +7,15 @@
 #include "node/join.h"
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "wal/halted.h"
 
 #include <poll.h>
 
-enum { ASK_AGAIN_MS = 100 };
+enum {
+    ASK_AGAIN_MS = 100,
+    CLONE_PATIENCE_MS =
+        5000, // the members report a stopped node as running for 2 s at most
+};
 
 void membership_add_names(const struct address_book *book,
                           uint32_t seats,
@@ -242,6 +247,21 @@ explain_obstacle(const struct engine *engine, uint32_t obstacle, struct error *o
     }
 }
 
+/* A copy that waited beside its original would take the seat at its next restart (G6). */
+static enum engine_exit halt_as_clone(struct engine *engine)
+{
+    struct error why = {0};
+    explain_clone(engine, &why);
+    log_line(LOG_LEVEL_ERROR, "event=halt reason=%s", paxos_halt_name(PAXOS_HALT_TWIN));
+    log_message("%s", why.text);
+    int error = halted_write(&engine->files, why.text);
+    if (error != 0) {
+        log_line(LOG_LEVEL_ERROR, "event=halt_not_stored error=\"%s\"",
+                 files_strerror(error).text);
+    }
+    return ENGINE_EXIT_DAMAGED;
+}
+
 enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
 {
     struct membership *membership = &engine->membership;
@@ -256,6 +276,10 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
     if (may_give_up && !replica_view(engine->replica)->is_switched) {
         standing = (struct paxos_standing){.obstacle = OBSTACLE_SILENCE,
                                            .since_ms = membership->started_ms};
+    }
+    if (standing.obstacle == PAXOS_OBSTACLE_NAME && membership->seating.home.has_moved &&
+        membership->seating.joins && now_ms >= standing.since_ms + CLONE_PATIENCE_MS) {
+        return halt_as_clone(engine);
     }
     if (standing.obstacle == PAXOS_OBSTACLE_NONE ||
         standing.obstacle == membership->logged_obstacle ||

@@ -4,6 +4,7 @@
 #include "base/error.h"
 #include "base/log.h"
 #include "service/advice.h"
+#include "service/clones.h"
 #include "service/health.h"
 
 #include <stdio.h>
@@ -161,6 +162,32 @@ log_advice(struct operator_log *logged, const struct replica *replica, uint64_t 
     logged->advice_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
+/* Logs the warning unless it is empty or was logged last. */
+static void log_once(const char *event, const struct error *warning, uint64_t *logged)
+{
+    size_t bytes = strlen(warning->text);
+    uint64_t digest = bytes > 0 ? digest_128(warning->text, bytes, 0).low : 0;
+    if (digest != 0 && digest != *logged) {
+        log_line(LOG_LEVEL_WARN, "event=%s text=\"%s\"", event, warning->text);
+    }
+    *logged = digest;
+}
+
+static void
+log_clones(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+{
+    if (now_ms < logged->clones_next_ms) {
+        return;
+    }
+    struct error running = {0};
+    struct error refused = {0};
+    (void)clones_add_running(replica, &running);
+    (void)clones_add_refused(replica, &refused);
+    log_once("clone_heard", &running, &logged->clones);
+    log_once("address_refused", &refused, &logged->refused);
+    logged->clones_next_ms = now_ms + ADVICE_EVERY_MS;
+}
+
 void operator_log_update(struct operator_log *logged,
                          const struct replica *replica,
                          const struct settings *settings,
@@ -168,6 +195,7 @@ void operator_log_update(struct operator_log *logged,
 {
     log_quorum(logged, replica, now_ms);
     log_advice(logged, replica, now_ms);
+    log_clones(logged, replica, now_ms);
     log_replaced_entries(logged, replica);
     log_other_release(logged, replica);
     log_snapshots(logged, replica, now_ms);

@@ -252,6 +252,12 @@ bool seating_choose(const struct seating_sources *sources, struct seating *out)
         is_seated = name_from_config(sources, out);
     }
     fill_own(sources, out);
+    if (config->member_count > 0) {
+        out->home = address_book_find_home(&sources->stored,
+                                           &out->book.cards[out->book.own_seat]);
+        out->joins =
+            out->joins || out->home.is_here; // a copy may have taken its seat (Z9)
+    }
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         if (out->names[seat] != 0) {
             out->members |= 1u << seat;

@@ -27,6 +27,7 @@ struct seating {
     uint64_t names[PAXOS_MEMBERS_MAX]; // for paxos_settings, like the next two
     uint32_t member_count;
     bool joins;
+    struct home home;
     uint32_t members; // mask, as far as the sources show
 };
 

@@ -388,14 +388,15 @@ static void receive_message(struct paxos_core *core, const struct paxos_message 
         return;
     }
     if (message->type == PAXOS_ROSTER) {
-        if (ballots_are_sound(core, message)) {
+        if (ballots_are_sound(core, message) && rivals_admit(core, message)) {
             roster_receive(core, message);
         }
         return;
     }
     roster_answer_stranger(core, message);
-    if (!is_sound(core, message) || receive_identity(core, message) ||
-        !core->is_start_durable || !gate_admit(core, message)) {
+    if (!is_sound(core, message) || !rivals_admit(core, message) ||
+        receive_identity(core, message) || !core->is_start_durable ||
+        !gate_admit(core, message)) {
         return;
     }
     if (!receive_without_vote(core, message) && core->role >= PAXOS_FOLLOWER) {

@@ -225,13 +225,32 @@ void gate_tick(struct paxos_core *core);
 /* False if this directory is the only voter: no other node can vouch for it. */
 bool gate_is_needed(const struct paxos_core *core);
 bool gate_is_vouched(const struct paxos_core *core);
+void gate_send_hello(struct paxos_core *core, uint32_t seat);
+/* Sends the response to a Hello to this member, and returns it. */
+struct paxos_hello_reply *
+gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t to);
 void gate_receive_hello(struct paxos_core *core, const struct paxos_message *message);
 void gate_receive_hello_reply(struct paxos_core *core,
                               const struct paxos_message *message);
-/* False: the sender is not a member (G1), or the message is from an earlier boot (G4). */
+/* False: the sender is not a member (G1). */
 bool gate_admit(struct paxos_core *core, const struct paxos_message *message);
 /* Records the values that a member has reported of itself (G3). */
 void gate_note(struct paxos_core *core, uint32_t seat, struct paxos_watermark shown);
+
+/* ---- rivals.c ---- */
+/* True if this process has a contact's incarnation, but not its known boot number (G5). */
+bool rivals_is_one(const struct paxos_core *core,
+                   uint32_t seat,
+                   struct paxos_id incarnation,
+                   uint64_t boot);
+/* False: the sender is a rival that has not responded at the member's address. */
+bool rivals_admit(struct paxos_core *core, const struct paxos_message *message);
+/* Sends Hello to the member's address. The response shows which process is there. */
+void rivals_greet(struct paxos_core *core, uint32_t seat);
+/* A learner with an old Config of this cluster asks for the sender's index. */
+void rivals_note_copy(struct paxos_core *core, const struct paxos_message *message);
+/* Two processes run for this index, which may be this node's own (G6). */
+void rivals_note_clone(struct paxos_core *core, uint32_t seat);
 
 /* ---- members.c ---- */
 /* True once a learner has been appointed at any index (M2). */

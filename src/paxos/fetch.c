@@ -274,7 +274,10 @@ static uint32_t furthest_peer(const struct paxos_core *core)
     uint32_t best = NO_SEAT;
     for (uint32_t seat = 0; seat < core->seat_count; seat++) {
         const struct peer *peer = &core->peers[seat];
-        if (peer->has_replied && peer->reply.decided > core->log.decided &&
+        // A new learner may have joined with entries that a cluster of clones has decided (G7).
+        bool is_checked =
+            mask_has(contacts_voters(core), seat) || peer->reply.abstains == 0;
+        if (peer->has_replied && is_checked && peer->reply.decided > core->log.decided &&
             (best == NO_SEAT || peer->reply.decided > core->peers[best].reply.decided)) {
             best = seat;
         }

@@ -14,8 +14,9 @@ static struct paxos_watermark own_watermark(const struct paxos_core *core)
     return own;
 }
 
-static void fill_hello(const struct paxos_core *core, struct paxos_hello *hello)
+void gate_send_hello(struct paxos_core *core, uint32_t seat)
 {
+    struct paxos_hello *hello = &core_send_now(core, PAXOS_HELLO, seat)->hello;
     struct paxos_watermark own = own_watermark(core);
     hello->author = core->settings.seat;
     hello->incarnation = core->settings.incarnation;
@@ -43,7 +44,7 @@ void gate_tick(struct paxos_core *core)
             members_ask(core, seat);
         }
         if (mask_has(peers, seat) && (!is_unnamed || members_hears_its_name(core))) {
-            fill_hello(core, &core_send_now(core, PAXOS_HELLO, seat)->hello);
+            rivals_greet(core, seat);
         }
     }
     forming_tick(core);
@@ -101,7 +102,7 @@ static void note_appointee(struct peer *peer,
 }
 
 /*
- * Records the author's two latest processes. Processes on copies of one directory have the same
+ * Records the author's process. Processes on copies of one directory have the same
  * incarnation and possibly the same boot number, but never the same nonce (G4). A wiped directory
  * has a different incarnation and is not a copy.
  */
@@ -113,51 +114,42 @@ static void note_nonce(struct paxos_core *core, const struct paxos_hello *hello)
         return;
     }
     bool is_new_directory = !id_equal(hello->incarnation, peer->nonce_incarnation);
-    if (is_new_directory || hello->boot > peer->nonce_boot) {
+    bool is_gone = hello->boot == peer->nonce_boot &&
+                   core->now_ms - peer->nonce_heard_ms > TWIN_ALIVE_MS;
+    if (is_new_directory || is_gone || hello->boot > peer->nonce_boot) {
         peer->nonce_incarnation = hello->incarnation;
         peer->nonce_boot = hello->boot;
         peer->nonce = hello->nonce;
-        peer->other_nonce = 0;
     }
-    if (hello->boot != peer->nonce_boot) {
-        return;
-    }
-    if (hello->nonce == peer->nonce) {
+    if (hello->boot == peer->nonce_boot && hello->nonce == peer->nonce) {
         peer->nonce_heard_ms = core->now_ms;
-    } else {
-        peer->other_nonce = hello->nonce;
-        peer->other_nonce_heard_ms = core->now_ms;
     }
 }
 
-/* The nonce of a second live process of the author, or 0. */
+/* The nonce of a live process that was heard first with the author's boot number, or 0. */
 static uint64_t living_twin(const struct paxos_core *core,
                             const struct paxos_hello *hello)
 {
     const struct peer *peer = &core->peers[hello->author];
     bool is_same_directory = id_equal(hello->incarnation, peer->nonce_incarnation);
-    if (!is_same_directory || hello->boot != peer->nonce_boot || peer->other_nonce == 0) {
+    if (!is_same_directory || hello->boot != peer->nonce_boot ||
+        hello->nonce == peer->nonce) {
         return 0;
     }
-    bool asks_first = hello->nonce == peer->nonce;
-    uint64_t heard_ms = asks_first ? peer->other_nonce_heard_ms : peer->nonce_heard_ms;
-    uint64_t twin = asks_first ? peer->other_nonce : peer->nonce;
-    return core->now_ms - heard_ms <= TWIN_ALIVE_MS ? twin : 0;
+    return core->now_ms - peer->nonce_heard_ms <= TWIN_ALIVE_MS ? peer->nonce : 0;
 }
 
-static void answer_hello(struct paxos_core *core, const struct paxos_message *message)
+struct paxos_hello_reply *
+gate_answer(struct paxos_core *core, const struct paxos_hello *hello, uint32_t to)
 {
-    const struct paxos_hello *hello = &message->hello;
     const struct peer *peer = &core->peers[hello->author];
-    struct paxos_message *message_out =
-        core_send_now(core, PAXOS_HELLO_REPLY, message->from);
-    struct paxos_hello_reply *reply = &message_out->hello_reply;
+    struct paxos_hello_reply *reply =
+        &core_send_now(core, PAXOS_HELLO_REPLY, to)->hello_reply;
     reply->author = core->settings.seat;
     reply->about = hello->author;
     reply->author_incarnation = core->settings.incarnation;
     reply->about_boot = hello->boot;
     reply->about_nonce = hello->nonce;
-    reply->twin_nonce = living_twin(core, hello);
     reply->author_cluster_id = forming_shown_id(core);
     // A learner may remember too little of the author, so it vouches for no node (M1).
     if (core->config_is_durable && core->config.is_guest == 0) {
@@ -172,6 +164,7 @@ static void answer_hello(struct paxos_core *core, const struct paxos_message *me
                core->config.is_guest == 0) {
         reply->seen = peer->appointee_seen;
     }
+    return reply;
 }
 
 static void relay_hello(struct paxos_core *core, const struct paxos_message *message)
@@ -205,14 +198,36 @@ static bool hello_is_sound(const struct paxos_core *core,
                                : hello->author == message->from;
 }
 
+/*
+ * A contact relays a Hello only if its author has responded at the member's address. That counts
+ * unless this node hears another process directly (G5).
+ */
+static bool confirms_rival(const struct paxos_core *core,
+                           const struct paxos_message *message)
+{
+    const struct peer *peer = &core->peers[message->hello.author];
+    uint32_t relay = message->from;
+    return config_lists(contacts_at(core, relay), relay, message->from_incarnation) &&
+           message->hello.boot > peer->seen.boot && core->now_ms >= peer->direct_until_ms;
+}
+
 void gate_receive_hello(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_hello *hello = &message->hello;
     if (!hello_is_sound(core, message)) {
         return;
     }
+    struct paxos_hello_reply *reply = gate_answer(core, hello, message->from);
+    if (rivals_is_one(core, hello->author, hello->incarnation, hello->boot) &&
+        !confirms_rival(core, message)) {
+        return;
+    }
     note_nonce(core, hello);
-    answer_hello(core, message);
+    reply->twin_nonce = living_twin(core, hello);
+    if (reply->twin_nonce != 0) {
+        rivals_note_clone(core, hello->author);
+        return;
+    }
     struct paxos_watermark shown = {.boot = hello->boot,
                                     .block = hello->block,
                                     .promised = hello->promised};
@@ -320,6 +335,19 @@ static void meet(struct paxos_core *core, const struct paxos_hello_reply *reply)
     forming_tick(core); // Config can be created now if this was the last peer
 }
 
+/*
+ * The author hears another process as this member (G6). A node that votes at its old address stays,
+ * because the author may be the clone, unless peers cannot tell the two processes apart (G4).
+ */
+static void hear_of_twin(struct paxos_core *core, const struct paxos_hello_reply *reply)
+{
+    rivals_note_clone(core, core->settings.seat);
+    if (core->role < PAXOS_FOLLOWER || core->settings.has_moved ||
+        reply->seen.boot == core->settings.boot) {
+        core_halt(core, PAXOS_HALT_TWIN, reply->author);
+    }
+}
+
 static void hear_reply(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_hello_reply *reply = &message->hello_reply;
@@ -352,7 +380,7 @@ static void hear_reply(struct paxos_core *core, const struct paxos_message *mess
             members_ask(core, reply->author);
         }
     } else if (reply->twin_nonce != 0) {
-        core_halt(core, PAXOS_HALT_TWIN, reply->author);
+        hear_of_twin(core, reply);
     } else if (remembers_more(core, &reply->seen)) {
         core_halt(core, PAXOS_HALT_AMNESIA, reply->author);
     } else {
@@ -387,11 +415,12 @@ bool gate_admit(struct paxos_core *core, const struct paxos_message *message)
     if (!is_named || message->epoch != core->config.epoch) {
         return false;
     }
-    struct peer *peer = &core->peers[message->from];
-    if (message->boot < peer->seen.boot) {
-        return false; // delayed from an earlier boot (G4)
+    if (rivals_is_one(core, message->from, message->from_incarnation, message->boot)) {
+        return true; // a Fetch, whose response goes to the member's address (G5)
     }
+    struct peer *peer = &core->peers[message->from];
     struct paxos_watermark shown = {.boot = message->boot};
+    peer->direct_until_ms = core->now_ms + core->settings.stall_ms;
     gate_note(core, message->from, shown);
     peer->heard_ms = core->now_ms;
     return true;

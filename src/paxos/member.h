@@ -36,6 +36,8 @@ struct paxos_member {
     cs_slot decided;        // as far as it knew
     bool has_behind;        // a leader has reported its decided slot
     cs_slot behind;         // how many decided slots it lacked then
+    bool has_clone;    // a second process has run on a copy of its directory (G6) ...
+    uint64_t clone_ms; // ... last at this time
 };
 
 /* Also works for this node's own index. */
@@ -53,6 +55,20 @@ struct paxos_sight {
 };
 
 struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat);
+
+/* False for a ROSTER of a rival (G5), and of a stranger while this node hears a quorum (G7). */
+bool paxos_trusts_roster(const struct paxos_core *core,
+                         const struct paxos_message *message);
+
+struct paxos_move {   // the conditions for trying another address of a member (Z9)
+    bool is_silent;   // no node has heard it for 3 seconds
+    bool is_minority; // it has no vote, or the voters that do not answer are no quorum
+};
+
+struct paxos_move paxos_move_of(const struct paxos_core *core, uint32_t seat);
+/* True if the sender of this ROSTER hears a quorum, or has a ballot that is unknown here. */
+bool paxos_has_other_quorum(const struct paxos_core *core,
+                            const struct paxos_message *message);
 
 enum paxos_obstacle { // to the admission of a learner that is no member yet (Z6)
     PAXOS_OBSTACLE_NONE = 0,

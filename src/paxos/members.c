@@ -77,6 +77,7 @@ static void forget_predecessors(struct paxos_core *core,
         if (!id_equal(before->incarnation[seat], core->config.incarnation[seat])) {
             struct peer *peer = &core->peers[seat];
             peer->seen = core->watermarks[seat] = (struct paxos_watermark){0};
+            peer->direct_until_ms = 0;
             peer->has_replied = peer->vouched = false;
             peer->heard_ms = core->now_ms;
             peer->reply.round = 0;    // the reply was its predecessor's

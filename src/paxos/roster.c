@@ -349,13 +349,16 @@ void roster_receive(struct paxos_core *core, const struct paxos_message *message
         hear_foreign(core, message);
         return;
     }
-    if (!is_learner &&
+    if (!is_learner && paxos_trusts_roster(core, message) &&
         (!id_is_none(core->config.cluster_id) || may_enter(core, message))) {
         core->roster.is_switched = core->roster.is_called = true;
         hear_config(core, message);
     }
     if (config->is_guest != 0) {
         changes_note_applicant(core, message);
+    }
+    if (config->is_guest != 0 && has_config) {
+        rivals_note_copy(core, message);
     }
     note_name(core, message);
     if (is_contact(core, message)) {

@@ -129,6 +129,17 @@ struct applicant { // a directory that asks the leader for a member index (Z6)
     bool is_replica;
 };
 
+struct rival { // a process with a contact's incarnation and another boot number (G5)
+    struct paxos_hello hello;
+    uint64_t round;          // of the election, at its first Hello
+    uint64_t until_ms;       // it counts as running until then
+    uint64_t greet_again_ms; // of the next Hello that another message may cause
+    uint64_t copy_since_ms;  // a learner with the member's name has called since then ...
+    uint64_t copy_until_ms;  // ... and counts as running until then
+    bool is_clone;           // two processes have run at once for this index (G6) ...
+    uint64_t clone_ms;       // ... last at this time
+};
+
 /* This node's state for one peer. */
 struct peer {
     struct peer_link link;
@@ -136,14 +147,14 @@ struct peer {
     struct peer_pace pace;      // also kept for this node itself
     // identity and startup check
     struct paxos_watermark seen;
+    struct rival rival;
+    uint64_t direct_until_ms; // the process with seen.boot counts as connected until then
     struct paxos_id appointee; // G2: appointed here by a Config that is only heard of
     struct paxos_watermark appointee_seen; // of its Hellos; not persisted
     struct paxos_id nonce_incarnation;     // G4: the directory of these processes
     uint64_t nonce;
     uint64_t nonce_boot;
     uint64_t nonce_heard_ms;
-    uint64_t other_nonce; // of a second process with the same boot number
-    uint64_t other_nonce_heard_ms;
     uint64_t relayed_nonce; // of the process whose Hello was relayed last (G2)
     uint64_t relayed_ms;    // when it was relayed
     bool has_met;           // C8, C9: it replied to Hello and can form with us

@@ -137,6 +137,8 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
         .decided = peer->reply.decided,
         .has_behind = leads || election->is_told,
         .behind = newest > held ? newest - held : 0,
+        .has_clone = peer->rival.is_clone,
+        .clone_ms = peer->rival.clone_ms,
     };
     if (is_self) {
         member.abstains = members_abstains(core);

@@ -30,6 +30,8 @@ struct replica_settings {
     // Read only during replica_new(). It has this node's card, which gets core.incarnation and
     // core.boot. A digest in core.names that is 0 is taken from the card of its seat.
     const struct address_book *book;
+    // With core.has_moved: its card of the last run, if that ended with a clean stop (Z9).
+    struct card stopped;
     // Limit the node's own requests, and separately the writes that peers have forwarded.
     uint32_t requests_waiting_max;
     uint64_t request_bytes_waiting_max;
@@ -55,6 +57,8 @@ const struct replica_settings *replica_settings_of(const struct replica *replica
 /* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
 const struct card *replica_card(const struct replica *replica, uint32_t seat);
 const struct address_book *replica_book(const struct replica *replica);
+/* The address from which a silent member calls, if this node refuses to dial it (Z9); or NULL. */
+const char *replica_refused_address(const struct replica *replica, uint32_t seat);
 /* The name on that card, or "?". */
 const char *replica_name(const struct replica *replica, uint32_t seat);
 const char *replica_own_name(const struct replica *replica);

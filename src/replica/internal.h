@@ -430,11 +430,33 @@ void output_note_watermarks(struct replica *replica);
 
 /* ---- members.c: names and addresses (Z9) ---- */
 
+enum trial_ground { // for dialing an address that a process has stated
+    TRIAL_KNOWN,    // the process is the member, or the address is the stored one
+    TRIAL_PROVEN,   // the member is silent, and has stopped cleanly or is listed there
+    TRIAL_SILENT,   // the member is silent, and the silent voters are no quorum
+};
+
+struct trial {
+    struct card card; // without a name: the trial is over
+    enum trial_ground ground;
+    uint64_t until_ms; // of the trial, then of the pause after it
+};
+
+struct refusal { // of the address that a process has stated for a silent member
+    char address[CARD_ADDRESS_BYTES];
+    uint64_t since_ms;
+    uint64_t until_ms;
+};
+
 struct contact {
     struct paxos_route route;  // as last seen in the core
     struct paxos_id directory; // of the member, which an applicant does not change
     struct card applicant;     // of the last one for this seat
     uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
+    struct trial trial;
+    struct refusal refusal;
+    uint64_t
+        outage_until_ms; // the member was silent with a quorum, and may still be starting
     struct paxos_trace admission; // it waits for the member's card; all zero: none does
     // As last passed to the route callback; "": closed.
     char name[CARD_NAME_BYTES];
@@ -458,8 +480,10 @@ void members_fini(struct members *members);
 uint32_t members_note_step(struct replica *replica, const struct paxos_event *event);
 /* Passes a trace on. That of an admission waits until the new member's name is known. */
 void members_trace(struct replica *replica, const struct paxos_trace *trace);
-/* The cards for a ROSTER. They are valid until the next call. */
-struct cs_view members_pack_cards(struct replica *replica);
+/* The cards for a ROSTER to this seat. They are valid until the next call. */
+struct cs_view members_pack_cards(struct replica *replica, uint32_t to);
+/* True while the seat's frames go to an address that the book does not have yet. */
+bool members_is_on_trial(const struct replica *replica, uint32_t seat);
 
 /* ---- the replica ---- */
 

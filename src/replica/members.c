@@ -2,7 +2,8 @@
  * members.c - the address book, and the routes that follow from it (Z9).
  *
  * The core knows a member by the digest of its name and by its incarnation. Cards give these a name
- * and addresses. They are hints: a wrong one delays messages, and decides nothing.
+ * and addresses. The process that responds at a member's address is taken for that member (G5), so
+ * a stated address is only tried, and enters the book once the member takes part from there.
  */
 #include "replica/internal.h"
 #include "wal/fields.h"
@@ -10,7 +11,15 @@
 
 #include <stdio.h>
 
-enum { FAREWELL_MS = 3000 }; // a removed node is told so at its address (Z7)
+enum {
+    FAREWELL_MS = 3000, // a removed node is told so at its address (Z7)
+    TRIAL_MS = 3000,    // for a lookup, a handshake and the first responses
+    TRIAL_PAUSE_MS =
+        1000, // the stored address is dialed before the same process is tried again
+    OUTAGE_MS =
+        3000, // members that stopped together start within this time of each other
+    REFUSAL_MS = 3000, // a process states its address at least once a second
+};
 
 void members_init(struct replica *replica)
 {
@@ -74,29 +83,211 @@ static void put_card(struct members *members, uint32_t seat, const struct card *
     members->is_stored = false;
 }
 
+/* ---- moves ---- */
+
+static bool is_on_trial(const struct contact *contact)
+{
+    return contact->trial.card.name[0] != '\0';
+}
+
+bool members_is_on_trial(const struct replica *replica, uint32_t seat)
+{
+    return is_on_trial(&replica->members.contacts[seat]);
+}
+
+static void end_trial(struct trial *trial, uint64_t now_ms)
+{
+    trial->card.name[0] = '\0';
+    trial->until_ms = now_ms + TRIAL_PAUSE_MS;
+}
+
+/* A trial that rests on the member's silence ends with that silence. */
+static bool
+may_try(const struct replica *replica, uint32_t seat, enum trial_ground ground)
+{
+    struct paxos_move move = paxos_move_of(replica->core, seat);
+    return ground == TRIAL_KNOWN ||
+           (move.is_silent && (move.is_minority || ground == TRIAL_PROVEN));
+}
+
+/* Returns true if the seat's address may have changed. */
+static bool review_trial(struct replica *replica, uint32_t seat)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    struct trial *trial = &contact->trial;
+    if (!is_on_trial(contact)) {
+        return false;
+    }
+    struct paxos_member member = paxos_member_of(replica->core, seat);
+    bool is_member = field_same_id(trial->card.incarnation, contact->directory);
+    bool is_there = is_member && member.boot == trial->card.boot;
+    if (is_there && member.is_answering) {
+        trial->until_ms = replica->now_ms + TRIAL_MS;
+        if (member.is_gated) {
+            return false;
+        }
+        put_card(&replica->members, seat, &trial->card);
+    } else if (is_member && replica->now_ms < trial->until_ms &&
+               (is_there || may_try(replica, seat, trial->ground))) {
+        return false;
+    }
+    end_trial(trial, replica->now_ms);
+    return true;
+}
+
+struct claim { // the first card of a ROSTER, and what speaks for it
+    const struct card *card;
+    uint64_t stopped_boot; // of its directory's last run, if that ended cleanly; or 0
+    bool has_other_quorum;
+};
+
+static enum trial_ground
+find_ground(const struct replica *replica, uint32_t seat, const struct claim *claim)
+{
+    const struct address_book *book = &replica->members.book;
+    const char *dialed = book->dialed[seat];
+    uint64_t boot = paxos_member_of(replica->core, seat).boot;
+    if (claim->card->boot == boot || dialed[0] == '\0' ||
+        strcmp(choose_address(book, seat, claim->card), dialed) == 0) {
+        return TRIAL_KNOWN;
+    }
+    bool is_last_run = claim->stopped_boot != 0 && claim->stopped_boot >= boot &&
+                       claim->stopped_boot == book->cards[seat].boot;
+    bool is_listed = strcmp(claim->card->peer, book->listed[seat]) == 0;
+    return is_last_run || is_listed ? TRIAL_PROVEN : TRIAL_SILENT;
+}
+
+static void
+note_refusal(struct refusal *refusal, const struct card *card, uint64_t now_ms)
+{
+    refusal->since_ms = now_ms >= refusal->until_ms ? now_ms : refusal->since_ms;
+    refusal->until_ms = now_ms + REFUSAL_MS;
+    memcpy(refusal->address, card->peer, CARD_ADDRESS_BYTES);
+}
+
+/* A process with the member's incarnation calls from an address that this node does not dial. */
+static void hear_claim(struct replica *replica, uint32_t seat, const struct claim *claim)
+{
+    const struct address_book *book = &replica->members.book;
+    struct contact *contact = &replica->members.contacts[seat];
+    struct trial *trial = &contact->trial;
+    const struct card *card = claim->card;
+    enum trial_ground ground = find_ground(replica, seat, claim);
+    struct paxos_move move = paxos_move_of(replica->core, seat);
+    if (!move.is_minority) {
+        contact->outage_until_ms = replica->now_ms + OUTAGE_MS;
+    }
+    bool is_doubtful =
+        claim->has_other_quorum || replica->now_ms < contact->outage_until_ms;
+    if (!may_try(replica, seat, ground) || (ground == TRIAL_SILENT && is_doubtful)) {
+        if (move.is_silent) {
+            note_refusal(&contact->refusal, card, replica->now_ms);
+        }
+        return;
+    }
+    // The stored address takes precedence over another trial.
+    bool is_stored = strcmp(choose_address(book, seat, card), book->dialed[seat]) == 0;
+    bool is_free =
+        is_on_trial(contact)
+            ? is_stored && !paxos_member_of(replica->core, seat).is_answering
+            : card->boot != trial->card.boot || replica->now_ms >= trial->until_ms;
+    if (is_free) {
+        *trial = (struct trial){*card, ground, replica->now_ms + TRIAL_MS};
+    }
+}
+
+const char *replica_refused_address(const struct replica *replica, uint32_t seat)
+{
+    const struct refusal *refusal = &replica->members.contacts[seat].refusal;
+    bool lasts = replica->now_ms < refusal->until_ms &&
+                 refusal->until_ms > refusal->since_ms + REFUSAL_MS + TRIAL_PAUSE_MS;
+    return lasts && paxos_move_of(replica->core, seat).is_silent ? refusal->address
+                                                                 : NULL;
+}
+
+/* ---- cards of other nodes ---- */
+
+/* True if a card of the member's directory, from a trusted node, replaces the stored one. */
+static bool
+is_newer(const struct replica *replica, uint32_t seat, const struct card *card)
+{
+    const struct contact *contact = &replica->members.contacts[seat];
+    const struct card *held = &replica->members.book.cards[seat];
+    if (is_on_trial(contact)) {
+        return false;
+    }
+    if (!is_authentic(held, &contact->route)) {
+        return true;
+    }
+    if (card->boot == paxos_member_of(replica->core, seat).boot) {
+        return card->boot != held->boot;
+    }
+    return card->boot > held->boot && paxos_move_of(replica->core, seat).is_silent;
+}
+
 /*
  * Another cluster may use the same names. So a card that is not the member's own must come from
  * this cluster, and only fills a gap.
  */
-static void offer_card(struct members *members,
+static void offer_card(struct replica *replica,
                        uint32_t seat,
                        const struct card *card,
                        bool is_of_cluster)
 {
+    struct members *members = &replica->members;
     struct contact *contact = &members->contacts[seat];
     const struct paxos_route *route = &contact->route;
-    const struct card *held =
-        route->is_applicant ? &contact->applicant : &members->book.cards[seat];
-    bool is_better = is_authentic(card, route)
-                         ? !is_authentic(held, route) || card->boot > held->boot
-                         : is_of_cluster && !route->is_applicant &&
-                               has_name(card, route->name) &&
-                               !has_name(held, route->name);
-    if (is_better && route->is_applicant) {
-        contact->applicant = *card;
-    } else if (is_better) {
+    if (route->is_applicant) {
+        bool is_better =
+            is_authentic(card, route) && (!is_authentic(&contact->applicant, route) ||
+                                          card->boot > contact->applicant.boot);
+        if (is_better) {
+            contact->applicant = *card;
+        }
+    } else if (is_authentic(card, route)
+                   ? is_newer(replica, seat, card)
+                   : is_of_cluster && has_name(card, route->name) &&
+                         !has_name(&members->book.cards[seat], route->name)) {
         put_card(members, seat, card);
     }
+}
+
+/* The boot number on the sender's earlier card, which follows its own after a clean stop; or 0. */
+static uint64_t find_stopped_boot(struct reader reader, const struct card *own)
+{
+    struct card card = {0};
+    if (!reader_end(&reader)) {
+        card_take(&reader, &card);
+    }
+    return field_same_id(card.incarnation, own->incarnation) ? card.boot : 0;
+}
+
+/* Returns false if the card is a claim, which the book does not get yet. */
+static bool screen_own_card(struct replica *replica,
+                            const struct paxos_message *message,
+                            const struct card *card,
+                            const struct reader *rest)
+{
+    uint32_t seat = message->from;
+    const struct contact *contact = &replica->members.contacts[seat];
+    if (id_is_none(contact->directory) ||
+        !field_same_id(card->incarnation, contact->directory)) {
+        return true;
+    }
+    const struct address_book *book = &replica->members.book;
+    bool is_trusted = paxos_trusts_roster(replica->core, message);
+    bool is_dialed = strcmp(choose_address(book, seat, card), contact->address) == 0;
+    bool is_first = !field_same_id(book->cards[seat].incarnation, card->incarnation);
+    if (is_trusted &&
+        (is_dialed || is_first || paxos_member_of(replica->core, seat).is_answering)) {
+        return true;
+    }
+    if (!is_dialed) {
+        const struct claim claim = {card, find_stopped_boot(*rest, card),
+                                    paxos_has_other_quorum(replica->core, message)};
+        hear_claim(replica, seat, &claim);
+    }
+    return false;
 }
 
 static void take_cards(struct replica *replica, const struct paxos_message *message)
@@ -104,26 +295,42 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
     struct paxos_id cluster_id = paxos_latest_of(replica->core)->cluster_id;
     bool is_of_cluster = !id_is_none(cluster_id) &&
                          field_same_id(message->roster.config.cluster_id, cluster_id);
+    // The book of a clone may hold the cards of other clones.
+    bool may_forward = paxos_trusts_roster(replica->core, message) &&
+                       message->roster.config.is_guest == 0 &&
+                       !members_is_on_trial(replica, message->from);
     struct reader reader = reader_over(replica->frame.cards, true);
-    while (!reader.has_failed && !reader_end(&reader)) {
+    for (uint32_t i = 0;
+         (i == 0 || may_forward) && !reader.has_failed && !reader_end(&reader); i++) {
         struct card card;
         card_take(&reader, &card);
+        if (i == 0 && !screen_own_card(replica, message, &card, &reader)) {
+            return;
+        }
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
             if (seat != replica->settings.core.seat) {
-                offer_card(&replica->members, seat, &card, is_of_cluster);
+                offer_card(replica, seat, &card, is_of_cluster);
             }
         }
     }
 }
 
-struct cs_view members_pack_cards(struct replica *replica)
+struct cs_view members_pack_cards(struct replica *replica, uint32_t to)
 {
     struct members *members = &replica->members;
     const struct address_book *book = &members->book;
+    uint32_t seats = replica->view.peers;
     members->cards.bytes = 0;
     card_pack(&members->cards, &book->cards[book->own_seat]);
+    if (replica->settings.stopped.name[0] != '\0') {
+        card_pack(&members->cards, &replica->settings.stopped);
+        // A ROSTER has room for one card a seat.
+        if (mask_count(seats) == PAXOS_MEMBERS_MAX - 1) {
+            seats &= mask_has(seats, to) ? ~(1u << to) : seats - 1;
+        }
+    }
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (mask_has(replica->view.peers, seat) && book->cards[seat].name[0] != '\0') {
+        if (mask_has(seats, seat) && book->cards[seat].name[0] != '\0') {
             card_pack(&members->cards, &book->cards[seat]);
         }
     }
@@ -175,7 +382,7 @@ static bool follow_core(struct replica *replica, uint32_t seat)
     if (id_is_none(paxos_config_of(replica->core)->cluster_id)) {
         recall_card(&replica->members, seat, route.name);
     }
-    offer_card(&replica->members, seat, &contact->applicant, false); // it may be admitted
+    offer_card(replica, seat, &contact->applicant, false); // it may be admitted
     return true;
 }
 
@@ -186,7 +393,10 @@ static void announce_route(struct replica *replica, uint32_t seat)
     const struct paxos_route *route = &contact->route;
     const struct card *card = &book->cards[seat];
     const char *address = "";
-    if (route->is_applicant && is_authentic(&contact->applicant, route)) {
+    if (is_on_trial(contact)) {
+        card = &contact->trial.card;
+        address = choose_address(book, seat, card);
+    } else if (route->is_applicant && is_authentic(&contact->applicant, route)) {
         card = &contact->applicant;
         address = choose_address(book, seat, card);
     } else if (has_name(card, route->name)) {
@@ -259,6 +469,7 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
             changed |= 1u << seat;
             left |= (uint32_t)has_left(&members->contacts[seat]) << seat;
         }
+        changed |= (uint32_t)review_trial(replica, seat) << seat;
     }
     if (event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ROSTER) {
         take_cards(replica, event->message);
@@ -270,7 +481,11 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
             retry_admission(replica, seat);
         }
     }
-    if (!members->is_stored && replica->view.is_switched &&
+    // The stored book keeps the address at which this directory last was a member (Z9).
+    bool is_at_home = !replica->settings.core.has_moved ||
+                      (replica->view.role >= PAXOS_FOLLOWER &&
+                       paxos_config_of(replica->core)->is_guest == 0);
+    if (!members->is_stored && replica->view.is_switched && is_at_home &&
         replica->callbacks.store_book != NULL) {
         members->is_stored = true;
         replica->callbacks.store_book(replica->callbacks.context, &members->book);

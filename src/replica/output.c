@@ -81,29 +81,25 @@ pack(struct replica *replica, const struct paxos_message *message, struct cs_buf
     wire_pack_core(out, message, output->entries, output->views);
 }
 
-static void send_roster(struct replica *replica, const struct paxos_message *message)
-{
-    const struct replica_callbacks *callbacks = &replica->callbacks;
-    struct cs_buffer *frame = &replica->output.frame;
-    wire_pack_roster(frame, message, members_pack_cards(replica));
-    if (message->roster.is_reply == 0) {
-        output_send_frame(replica, message->to);
-    } else if (callbacks->reply_peer != NULL) {
-        callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
-    }
-}
-
 void output_send(struct replica *replica, const struct paxos_message *message)
 {
     const struct replica_callbacks *callbacks = &replica->callbacks;
-    if (message->type == PAXOS_ROSTER) {
-        send_roster(replica, message);
+    struct cs_buffer *frame = &replica->output.frame;
+    // A process that proves stale on trial must not be reached there as a learner (Z9).
+    if (message->type == PAXOS_MEMBERS && members_is_on_trial(replica, message->to)) {
         return;
     }
-    pack(replica, message, &replica->output.frame);
-    if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
-        callbacks->send_urgent(callbacks->context, message->to,
-                               view_of_buffer(&replica->output.frame));
+    if (message->type == PAXOS_ROSTER) {
+        wire_pack_roster(frame, message, members_pack_cards(replica, message->to));
+    } else {
+        pack(replica, message, frame);
+    }
+    if (paxos_is_reply(message)) {
+        if (callbacks->reply_peer != NULL) {
+            callbacks->reply_peer(callbacks->context, view_of_buffer(frame));
+        }
+    } else if (paxos_is_urgent(message) && callbacks->send_urgent != NULL) {
+        callbacks->send_urgent(callbacks->context, message->to, view_of_buffer(frame));
     } else {
         output_send_frame(replica, message->to);
     }

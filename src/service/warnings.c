@@ -5,6 +5,7 @@
 #include "paxos/fitness.h"
 #include "paxos/member.h"
 #include "service/advice.h"
+#include "service/clones.h"
 #include "service/errors.h"
 #include "service/health.h"
 #include "service/seats.h"
@@ -134,8 +135,9 @@ static void warn(struct list *list, const char *text)
 static void warn_of_cluster(const struct replica *replica, struct list *list)
 {
     static bool (*const ADD[])(const struct replica *, struct error *) = {
-        add_unreachable, add_learners,  add_stuck,         health_add_delay,
-        add_slow_disk,   add_slow_link, errors_add_repair, advice_add,
+        add_unreachable,    add_learners,       add_stuck,         health_add_delay,
+        add_slow_disk,      add_slow_link,      errors_add_repair, advice_add,
+        clones_add_running, clones_add_refused,
     };
     for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
         warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);

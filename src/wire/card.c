@@ -39,6 +39,29 @@ void address_book_list(struct address_book *book,
     memcpy(book->listed[seat], card.peer, sizeof card.peer);
 }
 
+struct home address_book_find_home(const struct address_book *stored,
+                                   const struct card *own)
+{
+    const struct card *last = &stored->cards[stored->own_seat];
+    struct home home = {0};
+    if (last->boot != 0 && strcmp(last->name, own->name) == 0) {
+        home.is_here = strcmp(last->peer, own->peer) == 0;
+        home.has_moved = !home.is_here;
+    }
+    if (home.has_moved && last->peer[0] != '\0' &&
+        stored->dialed[stored->own_seat][0] == '\0') {
+        home.stopped = *last;
+    }
+    return home;
+}
+
+void address_book_note_stop(struct address_book *stored, uint64_t boot)
+{
+    if (stored->cards[stored->own_seat].boot == boot) {
+        memset(stored->dialed[stored->own_seat], 0, CARD_ADDRESS_BYTES);
+    }
+}
+
 static bool is_plain(struct cs_view text)
 {
     for (size_t i = 0; i < text.bytes; i++) {

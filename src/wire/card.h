@@ -31,6 +31,7 @@ struct address_book { // the content of the file `members`
     uint32_t own_seat;
     struct card cards[PAXOS_MEMBERS_MAX]; // by seat
     // The peer address that this node dials, and the one that its settings last gave ("": none).
+    // The node's own entry in `dialed` is cleared at a clean stop.
     char dialed[PAXOS_MEMBERS_MAX][CARD_ADDRESS_BYTES];
     char listed[PAXOS_MEMBERS_MAX][CARD_ADDRESS_BYTES];
 };
@@ -43,6 +44,20 @@ void address_book_list(struct address_book *book,
                        uint32_t seat,
                        const char *name,
                        const char *peer);
+
+struct
+    home { // what a stored book says about the last run of its directory as a member (Z9)
+    bool is_here;   // it had the address that the node has now
+    bool has_moved; // it had another one
+    struct card
+        stopped; // then its card, if it ended with a clean stop; otherwise all zero
+};
+
+/* `own` is the node's present card. */
+struct home address_book_find_home(const struct address_book *stored,
+                                   const struct card *own);
+/* Records a clean stop, if the run with this boot number has stored the book. */
+void address_book_note_stop(struct address_book *stored, uint64_t boot);
 
 /* Appends the card to `out`. */
 void card_pack(struct cs_buffer *out, const struct card *card);

@@ -175,3 +175,44 @@ all_is_well() {
     until_true 10 nothing_set_aside
     is "no old directory is left" 0 $?
 }
+
+# clone_into DATA NODE...: copies that cannot tell that they are copies, like those of a volume snapshot. One start with
+# --adopt, out of everybody's reach, has that effect.
+clone_into() {
+    local i
+    for i in 0 1 2; do pause $i; done
+    cp -a "$work/d" "$work/$1"
+    for i in 0 1 2; do go_on $i; done
+    config clones.cfg 3 4 5
+    for i in "${@:2}"; do
+        rm -f "$work/node-$((i + 3)).log"
+        run $((i + 3)) clones.cfg "$1" --adopt
+        until_true 20 grep -qs event=recovered "$work/node-$((i + 3)).log"
+        kill_nine $((i + 3))
+        rm "$work/node-$((i + 3)).log"
+    done
+}
+
+# elsewhere NODE DATA [OPTION...]: node 3, 4 or 5, with a file in which only its own address is new.
+elsewhere() {
+    local nodes=(0 1 2)
+    nodes[$1 % 3]=$1
+    config "elsewhere-$1.cfg" "${nodes[@]}"
+    run "$1" "elsewhere-$1.cfg" "${@:2}"
+}
+
+warns() { field "$1" warnings | grep -q -- "$2"; }
+halts_as_clone() {
+    until_true 20 has_ended "$1" && wait "${pids[$1]}"
+    is "node $1 halts" 65 $?
+    like "it says why" "is a clone: the member n$(($1 % 3))" "$(cat "$work/node-$1.log")"
+}
+
+# no_trace_of_clones: no member has stored the peer address of node 3, 4 or 5.
+is_free_of_clones() {
+    ! grep -qaE ":($((ports[3] + 10000))|$((ports[4] + 10000))|$((ports[5] + 10000)))" "$work"/d/n?/members
+}
+no_trace_of_clones() {
+    until_true 10 is_free_of_clones
+    is "no address of a clone is stored" 0 $?
+}

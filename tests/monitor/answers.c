@@ -131,8 +131,18 @@ static void judge_hello_reply(struct monitor *monitor, const struct sent *sent)
     const struct paxos_hello_reply *reply = &sent->message->hello_reply;
     const struct paxos_event *event = monitor->step->event;
     uint32_t asked = event->type == PAXOS_EVENT_MESSAGE ? event->message->type : 0;
-    if (asked == PAXOS_HELLO && reply->author == monitor->settings.seat) {
+    bool is_own = reply->author == monitor->settings.seat;
+    if (is_own && asked == PAXOS_HELLO &&
+        reply->about_nonce == event->message->hello.nonce) {
         judge_hello_answer(monitor, sent);
+        return;
+    }
+    if (is_own) { // G5: the answer to a rival is repeated before each Hello
+        EXPECT(monitor, RULE_G2,
+               sent->message->to == reply->about && reply->twin_nonce == 0 &&
+                   (monitor->step->config->is_guest != 0 ||
+                    reply->seen.boot != reply->about_boot),
+               "HelloRep about n%u that no rival has asked for", reply->about);
         return;
     }
     bool is_passed_on = asked == PAXOS_HELLO_REPLY && sent->message->to == reply->about &&

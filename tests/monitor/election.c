@@ -53,6 +53,9 @@ static uint64_t round_begun(const struct monitor *monitor)
 
 void spec_election_forget(struct monitor *monitor, uint32_t seat)
 {
+    if (monitor->view.peers == 0) { // the rounds of a node alone were not seen
+        monitor->election.unhappy_most++;
+    }
     // A take-over at a round's end counts the answers first, and takes the new members then (M3).
     if (!spec_election_takes_over(monitor) || round_begun(monitor) == 0) {
         monitor->election.heard &= ~(1u << seat);

@@ -41,9 +41,44 @@ see(struct monitor *monitor, uint32_t seat, const struct paxos_watermark *shown)
     seen->promised = ballot_larger(seen->promised, shown->promised);
 }
 
+/* G5: it has the seat's incarnation, but not the boot that this node knows. */
+static bool
+is_rival(const struct monitor *monitor, uint32_t seat, struct paxos_id id, uint64_t boot)
+{
+    return monitor->disk.is_formed && is_of_seat(monitor, seat, id) &&
+           monitor->identity.boots[seat] != 0 && boot != monitor->identity.boots[seat];
+}
+
+/* G5: false if the message is a rival's, and does not count. */
+static bool screen_rival(struct monitor *monitor, const struct paxos_message *message)
+{
+    const struct paxos_hello_reply *reply = &message->hello_reply;
+    if (!is_rival(monitor, message->from, message->from_incarnation, message->boot)) {
+        return true;
+    }
+    if (message->type == PAXOS_HELLO_REPLY && reply->author == message->from &&
+        reply->about == monitor->settings.seat &&
+        reply->about_nonce == monitor->settings.nonce) {
+        see(monitor, message->from, &(struct paxos_watermark){.boot = message->boot});
+        return true;
+    }
+    if (message->type == PAXOS_HELLO) {
+        monitor->identity.asker = monitor->identity.seen[message->from];
+    }
+    return message->type == PAXOS_FETCH && message->ballot.round == 0 &&
+           message->boot > monitor->identity.boots[message->from];
+}
+
 /*
  * ---- Hello: the gate
  */
+
+static bool tells_of_twin(const struct monitor *monitor)
+{
+    const struct paxos_effects *effects = monitor->step->effects;
+    return effects->now_count > 0 && effects->messages_now[0].type == PAXOS_HELLO_REPLY &&
+           effects->messages_now[0].hello_reply.twin_nonce != 0;
+}
 
 /* A Hello that a stranger relays may be dropped. */
 static bool answers_hello(const struct monitor *monitor)
@@ -71,6 +106,15 @@ static bool receive_hello(struct monitor *monitor, const struct paxos_message *m
                                               .block = hello->block,
                                               .promised = hello->promised};
         monitor->identity.asker = monitor->identity.seen[hello->author];
+        bool is_ignored =
+            is_rival(monitor, hello->author, hello->incarnation, hello->boot) &&
+            (!is_of_seat(monitor, message->from, message->from_incarnation) ||
+             hello->boot < monitor->identity.boots[hello->author] ||
+             monitor->step->event->now_ms <
+                 monitor->identity.direct_until_ms[hello->author]);
+        if (is_ignored || tells_of_twin(monitor)) {
+            return true;
+        }
         spec_members_hear(monitor, hello->author);
         see(monitor, hello->author, &shown);
     }
@@ -271,10 +315,14 @@ static bool is_of_member(const struct monitor *monitor,
 bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *message)
 {
     if (message->type == PAXOS_ROSTER) {
-        return message->from < PAXOS_MEMBERS_MAX; // of anybody (Z5)
+        return message->from < PAXOS_MEMBERS_MAX && // of anybody but a rival (Z5)
+               (message->roster.is_reply != 0 || screen_rival(monitor, message));
     }
     if (message->to != monitor->settings.seat || message->from == message->to) {
         return false; // for a node that once had this address
+    }
+    if (!screen_rival(monitor, message)) {
+        return false;
     }
     if (message->type == PAXOS_HELLO) {
         return receive_hello(monitor, message);
@@ -295,6 +343,9 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
     if (!is_of_member(monitor, message)) {
         return false;
     }
+    if (is_rival(monitor, message->from, message->from_incarnation, message->boot)) {
+        return true;
+    }
     struct paxos_watermark shown = {.boot = message->boot};
     if (message->type == PAXOS_HEARTBEAT_REPLY) {
         shown.block = message->heartbeat_reply.block;
@@ -303,6 +354,8 @@ bool spec_identity_receive(struct monitor *monitor, const struct paxos_message *
     // Before START these messages are dropped (C8).
     if (monitor->view.role != PAXOS_FORMING) {
         see(monitor, message->from, &shown);
+        monitor->identity.direct_until_ms[message->from] =
+            monitor->step->event->now_ms + monitor->settings.stall_ms;
     }
     spec_members_hear(monitor, message->from);
     return true;
@@ -375,6 +428,7 @@ static void judge_halt(struct monitor *monitor)
            "halts for lost slots, and none are unknown");
     bool is_reply =
         event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_HELLO_REPLY;
+    is_reply = is_reply && monitor->message != NULL;
     if (is_reply && meets_us(monitor, event->message)) {
         bool is_rolled_back = shows_amnesia(monitor, event->message);
         EXPECT(monitor, RULE_G2,
@@ -390,16 +444,19 @@ static void judge_halt(struct monitor *monitor)
         const struct paxos_hello_reply *reply = &event->message->hello_reply;
         bool is_ours = reply->about_nonce == monitor->settings.nonce;
         bool is_rolled_back = shows_amnesia(monitor, event->message);
+        bool must_yield = !spec_identity_votes(&monitor->view) ||
+                          monitor->settings.has_moved ||
+                          reply->seen.boot == monitor->settings.boot;
         EXPECT(monitor, RULE_G2,
                halt == PAXOS_HALT_AMNESIA || !is_rolled_back || !is_ours ||
-                   (halt == PAXOS_HALT_TWIN && reply->twin_nonce != 0),
+                   reply->twin_nonce != 0,
                "goes on although a peer remembers a later state of it");
         EXPECT(monitor, RULE_G2, halt != PAXOS_HALT_AMNESIA || is_rolled_back,
                "halts for amnesia that nobody showed");
         EXPECT(monitor, RULE_G4,
-               halt == PAXOS_HALT_TWIN || halt == PAXOS_HALT_AMNESIA || !is_ours ||
-                   reply->twin_nonce == 0,
-               "goes on although a peer hears a twin");
+               (halt == PAXOS_HALT_TWIN) ==
+                   (is_ours && reply->twin_nonce != 0 && must_yield),
+               "goes on although a peer hears a twin, or yields its place to one (G6)");
     } else if (monitor->message == NULL || monitor->message->type != PAXOS_ROSTER) {
         EXPECT(monitor, RULE_G2, halt != PAXOS_HALT_AMNESIA,
                "halts for amnesia that nobody showed");

@@ -288,6 +288,7 @@ static void forget_replaced(struct monitor *monitor)
         identity->seen[seat] =
             id_equal(after, own) ? *hidden : (struct paxos_watermark){0};
         identity->boots[seat] = identity->seen[seat].boot;
+        identity->direct_until_ms[seat] = 0;
         spec_election_forget(monitor, seat);
         spec_members_hear(monitor, seat);
     }

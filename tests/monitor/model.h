@@ -80,7 +80,8 @@ struct model_records { // queue
 struct model_identity {
     uint64_t boots[PAXOS_MEMBERS_MAX];              // highest seen of each seat
     struct paxos_watermark seen[PAXOS_MEMBERS_MAX]; // at least this, past forming (G3)
-    struct paxos_watermark asker;                   // of the Hello's author, before it
+    uint64_t direct_until_ms[PAXOS_MEMBERS_MAX]; // its process counts as connected (G5)
+    struct paxos_watermark asker;                // of the Hello's author, before it
     uint32_t hello_authors; // mask: voters that answered this life's Hello
     uint32_t formed_seats;  // first seat: mask of those that wrote its Config
     struct paxos_life lives[PAXOS_LIVES_MAX]; // of its own disk

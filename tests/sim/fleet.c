@@ -19,7 +19,7 @@ fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t se
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
         struct machine *machine = &fleet->machines.at[i];
         const struct host *host = &fleet->hosts[i];
-        if (host->is_used && !host->is_stale &&
+        if (host->is_used && !host->is_stale && !host->is_clone &&
             configs_seats_of(config, machine->incarnation) == 1u << seat) {
             return machine;
         }
@@ -50,6 +50,30 @@ bool fleet_bears(struct fleet *fleet, const struct machine *without)
                 configs_is_quorum(config, fleet_intact(fleet, config) & ~lost);
     }
     return bears;
+}
+
+static bool knows(const struct machine *caller, const struct machine *called)
+{
+    return caller->routes[called->seat] == called->address && caller->book.bytes == 0 &&
+           replica_card(caller->replica, called->seat)->boot != 0;
+}
+
+bool fleet_knows_addresses(struct fleet *fleet)
+{
+    const struct paxos_config *config = &fleet->world->judge.settled;
+    uint32_t members = paxos_config_members(config);
+    bool are_known = true;
+    for (uint32_t from = 0; from < config->member_count; from++) {
+        for (uint32_t to = 0; to < config->member_count; to++) {
+            const struct machine *caller = fleet_member(fleet, config, from);
+            const struct machine *called = fleet_member(fleet, config, to);
+            bool is_pair = from != to && (members >> from & members >> to & 1u) != 0;
+            are_known =
+                are_known &&
+                (!is_pair || (caller != NULL && called != NULL && knows(caller, called)));
+        }
+    }
+    return are_known;
 }
 
 static bool is_running(struct fleet *fleet, const struct machine *machine)

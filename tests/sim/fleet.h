@@ -4,6 +4,7 @@
  *   members.c      a seed; the operator and the faults of its first phase
  *   fleet.c        what an operator can do to machines; time, clients and requests for changes
  *   fleet_judge.c  what must hold at each step, commit, halt and answer
+ *   fleet_clones.c images of members' disks run beside them
  *   fleet_calm.c   the second phase: the cluster must recover, and then change without a pause
  *
  * Thread: any one at a time.
@@ -19,6 +20,7 @@ struct host {         // what the operator knows of a machine
     bool is_used;     // it has a name and a directory
     bool has_left;    // it has said that it was removed
     bool is_stray;    // its directory is that of another cluster (Z8)
+    bool is_clone;    // it is a stray on an image of a running member's disk (G5)
     bool is_heir;     // it has the newest directory of the only node (Z8)
     bool is_stale;    // its directory is a copy or empty, and has not been started since
     bool is_mistyped; // it advertises an address at which nobody listens
@@ -79,6 +81,8 @@ fleet_member(struct fleet *fleet, const struct paxos_config *config, uint32_t se
 uint32_t fleet_intact(struct fleet *fleet, const struct paxos_config *config);
 /* True if each Config that may still count has a quorum of directories without this machine's. */
 bool fleet_bears(struct fleet *fleet, const struct machine *without);
+/* True if each member runs and dials all others at their addresses: then one may move (Z9). */
+bool fleet_knows_addresses(struct fleet *fleet);
 /* The one that leads the last settled ballot; or NULL. */
 struct machine *fleet_leader(struct fleet *fleet);
 /* Any running machine of the cluster; or NULL. */
@@ -105,6 +109,11 @@ void fleet_turn(struct fleet *fleet);
 struct machine_hooks fleet_hooks(struct fleet *fleet);
 /* The state has each acknowledged write, once, and no refused one (I9, I15). */
 void fleet_judge_state(struct fleet *fleet, const struct machine *machine);
+
+/* ---- fleet_clones.c ---- */
+
+/* All members must run, and know each other's addresses. */
+void fleet_drill(struct fleet *fleet);
 
 /* ---- fleet_calm.c ---- */
 

@@ -5,7 +5,7 @@
  */
 #include "sim/fleet.h"
 
-enum { CHANGES = 3, BUSY_PERMILLE = 150 };
+enum { CHANGES = 3, BUSY_PERMILLE = 150, DRILL_PERMILLE = 400, DRILL_CALL_PERMILLE = 20 };
 
 #define RECOVER_US                                                                       \
     (15 * SECOND) // a seat must fall silent, and a hearsay Config be forgotten
@@ -149,6 +149,24 @@ static void edit_learners(struct fleet *fleet)
     }
 }
 
+/* The operator follows the warning about a moved member whose address is refused (Z9). */
+static void list_refused(struct fleet *fleet)
+{
+    for (uint32_t i = 0; i < MACHINES_MAX; i++) {
+        struct machine *machine = &fleet->machines.at[i];
+        for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX && machine->replica != NULL;
+             seat++) {
+            const struct machine *moved = fleet_member(fleet, settled_of(fleet), seat);
+            if (moved != NULL &&
+                replica_refused_address(machine->replica, seat) != NULL) {
+                FLEET_SAW(fleet, LISTED);
+                machine_crash(machine, 100 * MS);
+                wiring_list_peer(machine, moved, seat);
+            }
+        }
+    }
+}
+
 /* Lets time pass until nothing is left to happen. False: the seed ends. */
 static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
 {
@@ -158,6 +176,7 @@ static bool settle(struct fleet *fleet, uint64_t bound_us, const char *when)
     while (lack != NULL && fleet->world->now_us < end_us && !has_failed(fleet)) {
         pass(fleet, 100 * MS);
         edit_learners(fleet);
+        list_refused(fleet);
         const struct machine *leader = fleet_leader(fleet);
         label = "the cluster";
         lack = leader == NULL                                ? "has no leader"
@@ -468,6 +487,13 @@ void fleet_calm(struct fleet *fleet)
     remove_dead(fleet);
     for (uint32_t i = 0; i < CHANGES && !has_failed(fleet); i++) {
         change(fleet);
+    }
+    if (!has_failed(fleet) && random_permille(&fleet->random, DRILL_PERMILLE) &&
+        fleet_knows_addresses(fleet)) {
+        fleet->call_permille = DRILL_CALL_PERMILLE;
+        fleet_drill(fleet);
+        pass(fleet, ROUND_US);
+        (void)settle(fleet, CHANGE_US, "after a drill with clones");
     }
     if (!has_failed(fleet) && configs_count(paxos_config_voters(settled_of(fleet))) > 2) {
         impair_voter(fleet);

@@ -144,7 +144,7 @@ static void judge_verdict(struct fleet *fleet, const struct paxos_change *answer
 static bool has_stray_voter(const struct fleet *fleet, const struct paxos_config *config)
 {
     for (uint32_t i = 0; i < MACHINES_MAX; i++) {
-        if (fleet->hosts[i].is_stray &&
+        if (fleet->hosts[i].is_stray && !fleet->hosts[i].is_clone &&
             (configs_seats_of(config, fleet->machines.at[i].incarnation) &
              paxos_config_voters(config)) != 0) {
             return true;
@@ -245,6 +245,13 @@ static bool judge_halt(void *context, struct machine *machine, uint32_t halt)
 {
     struct fleet *fleet = context;
     struct host *host = fleet_host(fleet, machine);
+    if (host->is_clone && halt != PAXOS_HALT_NONE) {
+        if (halt == PAXOS_HALT_TWIN) {
+            FLEET_SAW(fleet, CLONED);
+        }
+        machine->start_at_us = NEVER;
+        return true;
+    }
     if (halt == PAXOS_HALT_CALLED && (host->is_stray || !host->is_member)) {
         FLEET_SAW(fleet, CALLED);
         fleet_wipe(fleet, machine, SECOND);

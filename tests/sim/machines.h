@@ -51,6 +51,7 @@ struct machine {
     uint32_t level_max; // of its release; 0: this one
     uint32_t seat;      // of its last start
     uint32_t next_seat; // after PAXOS_HALT_RESEATED; otherwise PAXOS_MEMBERS_MAX
+    struct home home;   // of its last start
     uint64_t life;      // rises with each start
     struct paxos_id incarnation;        // of its last start
     uint32_t routes[PAXOS_MEMBERS_MAX]; // addresses, by seat; 0: none
@@ -138,6 +139,10 @@ void wiring_list_founders(struct machine *machine, uint32_t seat);
 void wiring_list_members(struct machine *machine, const struct machine *known);
 /* If its settings list the other machine, they get its present address. */
 void wiring_edit_settings(struct machine *machine, const struct machine *moved);
+/* Its settings list the other machine at this seat, whether or not they did before. */
+void wiring_list_peer(struct machine *machine, const struct machine *peer, uint32_t seat);
+/* The running machine records a clean stop in its book. */
+void wiring_note_stop(struct machine *machine);
 /* Sets the address that it tells the others. */
 void wiring_advertise(struct machine *machine, uint32_t address);
 /* A start: sets the seat and the book, by disk and settings. Returns settings.member_count. */

@@ -116,37 +116,15 @@ static void request(struct fleet *fleet, const struct machine *via, uint32_t kin
     (void)fleet_request(fleet, via, kind, name);
 }
 
-static bool knows(const struct machine *caller, const struct machine *called)
-{
-    return caller->routes[called->seat] == called->address && caller->book.bytes == 0 &&
-           replica_card(caller->replica, called->seat)->boot != 0;
-}
-
-/* True if each member runs and dials all others at their addresses: then one may move (Z9). */
-static bool are_addresses_known(struct fleet *fleet)
-{
-    const struct paxos_config *config = &fleet->world->judge.settled;
-    uint32_t members = paxos_config_members(config);
-    bool are_known = true;
-    for (uint32_t from = 0; from < config->member_count; from++) {
-        for (uint32_t to = 0; to < config->member_count; to++) {
-            const struct machine *caller = fleet_member(fleet, config, from);
-            const struct machine *called = fleet_member(fleet, config, to);
-            bool is_pair = from != to && (members >> from & members >> to & 1u) != 0;
-            are_known =
-                are_known &&
-                (!is_pair || (caller != NULL && called != NULL && knows(caller, called)));
-        }
-    }
-    return are_known;
-}
-
 static void move(struct fleet *fleet, struct machine *machine)
 {
     bool is_member =
         configs_seats_of(&fleet->world->judge.settled, machine->incarnation) != 0;
-    if (is_member && are_addresses_known(fleet)) {
+    if (is_member && fleet_knows_addresses(fleet)) {
         TRACE(fleet->world, NULL, "%s moves", machine_label(machine));
+        if (random_permille(&fleet->random, 500)) {
+            wiring_note_stop(machine);
+        }
         machine_crash(machine, 100 * MS);
         fleet_move(fleet, machine);
         for (uint32_t i = 0; i < MACHINES_MAX; i++) {
@@ -160,7 +138,7 @@ static void move(struct fleet *fleet, struct machine *machine)
 /* Until then a member may be the only link between the moved one and the others (Z9). */
 static bool is_move_unknown(struct fleet *fleet)
 {
-    fleet->has_moved = fleet->has_moved && !are_addresses_known(fleet);
+    fleet->has_moved = fleet->has_moved && !fleet_knows_addresses(fleet);
     return fleet->has_moved;
 }
 

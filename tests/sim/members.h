@@ -25,6 +25,8 @@ struct world;
     X(SPARED, "spared", "must", "a voter, as another one was lagging, full or stuck")    \
     X(SHRUNK, "shrunk", "must", "a cluster that could do without such a voter")          \
     X(MOVED, "moved", "must", "a member, to another address")                            \
+    X(LISTED, "listed", "may", "an operator, the address of a moved member")             \
+    X(CLONED, "cloned", "must", "a clone halted beside its original")                    \
     X(ALONE, "alone", "must", "a stale only voter went on")                              \
     X(CALLED, "called", "may", "a cluster of one halted")                                \
     X(UPGRADED, "upgraded", "must", "after a learner was appointed")                     \

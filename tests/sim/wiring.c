@@ -80,14 +80,33 @@ void wiring_list_members(struct machine *machine, const struct machine *known)
     machine->joins = true;
 }
 
-/* An edited address replaces the stored one if the founder is unheard, or its card agrees (Z9). */
+void wiring_list_peer(struct machine *machine, const struct machine *peer, uint32_t seat)
+{
+    if (seat != machine->settings.own_seat && peer != machine) {
+        list(&machine->settings, seat, peer->name, peer->address);
+    }
+}
+
+void wiring_note_stop(struct machine *machine)
+{
+    static struct address_book book; // large
+    struct cs_buffer bytes = {0};
+    if (members_file_read(&machine->files, &bytes)) {
+        CHECK(address_book_unpack(view_of_buffer(&bytes), &book));
+        address_book_note_stop(&book, replica_settings_of(machine->replica)->core.boot);
+        address_book_pack(&bytes, &book);
+        CHECK(members_file_write(&machine->files, view_of_buffer(&bytes)) == 0);
+    }
+    buffer_fini(&bytes);
+}
+
+/* An edited address replaces the stored one (Z9). */
 static void take_edits(const struct address_book *settings, struct address_book *book)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         const char *listed = settings->listed[seat];
-        if (listed[0] != '\0' && book->listed[seat][0] != '\0' &&
-            (book->cards[seat].boot == 0 ||
-             strcmp(listed, book->cards[seat].peer) == 0) &&
+        if (listed[0] != '\0' &&
+            strcmp(settings->cards[seat].name, book->cards[seat].name) == 0 &&
             strcmp(listed, book->listed[seat]) != 0) {
             memcpy(book->listed[seat], listed, CARD_ADDRESS_BYTES);
             memcpy(book->dialed[seat], listed, CARD_ADDRESS_BYTES);
@@ -101,10 +120,13 @@ uint32_t wiring_open_book(struct machine *machine,
 {
     const struct address_book *settings = &machine->settings;
     struct cs_buffer bytes = {0};
+    machine->home = (struct home){0};
     if (config->member_count == 0 || !members_file_read(&machine->files, &bytes)) {
         *out_book = *settings;
     } else {
         CHECK(address_book_unpack(view_of_buffer(&bytes), out_book));
+        machine->home =
+            address_book_find_home(out_book, &settings->cards[settings->own_seat]);
         take_edits(settings, out_book);
     }
     buffer_fini(&bytes);

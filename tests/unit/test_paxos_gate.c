@@ -263,7 +263,7 @@ static void two_nonces_alive_under_one_boot_are_twins(void **state)
     assert_int_equal(twin_told(&rig), 501);
     message.hello.nonce = 501;
     paxos_rig_receive(&rig, &message);
-    assert_int_equal(twin_told(&rig), 777);
+    assert_int_equal(twin_told(&rig), 0); // the first process stays
     paxos_rig_fini(&rig);
 }
 
@@ -288,6 +288,7 @@ static void node_that_hears_of_its_twin_halts(void **state)
     paxos_rig_make(&rig);
     struct paxos_message message = paxos_rig_hello_reply(&rig, 1);
     message.hello_reply.twin_nonce = 777;
+    message.hello_reply.seen.boot = rig.settings.boot;
     paxos_rig_must_halt(&rig, &message, PAXOS_HALT_TWIN);
     struct paxos_event tick = {.type = PAXOS_EVENT_TICK};
     rig.now_ms += 1000;
@@ -311,6 +312,9 @@ static void hello_is_answered_with_what_is_remembered_and_relayed_once(void **st
     assert_int_equal(answer->hello_reply.seen.boot, 4); // before this Hello
     assert_int_equal(answer->hello_reply.seen.block, 30);
     assert_int_equal(answer->hello_reply.about_nonce, message.hello.nonce);
+    struct paxos_message reply = paxos_rig_hello_reply(&rig, 1); // at its address (G5)
+    paxos_rig_receive(&rig, &reply);
+    paxos_rig_receive(&rig, &message);
     const struct paxos_message *relayed = paxos_rig_sent_now(&rig, PAXOS_HELLO, 2);
     assert_non_null(relayed);
     assert_int_equal(relayed->hello.author, 1);
@@ -374,9 +378,11 @@ static void messages_of_strangers_and_of_the_past_are_dropped(void **state)
     message.type = PAXOS_MESSAGE_TYPES;
     paxos_rig_receive(&rig, &message);
     struct paxos_message later = paxos_rig_hello(&rig, 1);
-    later.hello.boot = later.boot = 9;
     paxos_rig_receive(&rig, &later);
-    paxos_rig_receive(&rig, &prepare); // of boot 5: an old queue (G4)
+    later = paxos_rig_hello_reply(&rig, 1);
+    later.boot = 9;
+    paxos_rig_receive(&rig, &later);
+    paxos_rig_receive(&rig, &prepare); // of boot 5: an old queue (G5)
     assert_int_equal(rig.view.promised.round, 0);
     prepare.boot = 9;
     paxos_rig_receive(&rig, &prepare);

@@ -169,6 +169,16 @@ static void show_card(const struct card *card)
     buffer_fini(&bytes);
 }
 
+static void fall_silent(uint32_t seats)
+{
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        if (mask_has(seats, seat)) {
+            nodes_kill(nodes, seat);
+        }
+    }
+    nodes_run(nodes, SILENT_MS + 100);
+}
+
 static void route_follows_only_a_newer_card_of_the_member(void **state)
 {
     (void)state;
@@ -186,11 +196,38 @@ static void route_follows_only_a_newer_card_of_the_member(void **state)
     assert_string_equal(route, "n3");
     assert_int_equal(nodes->node[0].books_stored, stored);
     card.incarnation.high--;
+    show_card(&card); // the member still answers at its address
+    assert_string_equal(route, "n3");
+    fall_silent(1u << 2);
+    card.boot -= 2;
+    show_card(&card);
+    assert_string_equal(route, "n3");
+    card.boot += 2;
     show_card(&card);
     assert_string_equal(route, "moved");
     assert_int_equal(nodes->node[0].books_stored, stored + 1);
     nodes_run(nodes, 1100); // the others still forward the older card
     assert_string_equal(route, "moved");
+}
+
+/* A later process of the seat calls seat 0. `stopped`: its card of a run that it ended cleanly. */
+static void call_from(uint32_t seat, const char *address, const struct card *stopped)
+{
+    struct paxos_message roster = tap.rosters[seat];
+    struct card card = *replica_card(at(0), seat);
+    struct cs_buffer cards = {0};
+    struct cs_buffer bytes = {0};
+    (void)snprintf(card.peer, sizeof card.peer, "%s", address);
+    roster.boot = card.boot += 1 + strlen(address);
+    roster.roster.answering = roster.roster.is_reply = 0;
+    card_pack(&cards, &card);
+    if (stopped != NULL) {
+        card_pack(&cards, stopped);
+    }
+    wire_pack_roster(&bytes, &roster, view_of_buffer(&cards));
+    nodes_deliver(nodes, 0, view_of_buffer(&bytes));
+    buffer_fini(&cards);
+    buffer_fini(&bytes);
 }
 
 static void address_of_the_settings_stays_until_the_node_moves(void **state)
@@ -206,15 +243,70 @@ static void address_of_the_settings_stays_until_the_node_moves(void **state)
     assert_string_equal(replica_card(at(0), 1)->peer, "inner");
     assert_string_equal(nodes->node[0].routes[1], "n2");
     assert_string_equal(nodes->node[0].routes[2], "inner");
-    struct card card = *replica_card(at(0), 1);
-    card.boot++;
-    show_card(&card);
+    fall_silent(1u << 1);
+    call_from(1, "inner", NULL);
     assert_string_equal(nodes->node[0].routes[1], "n2");
-    card.boot++;
-    (void)snprintf(card.peer, sizeof card.peer, "moved");
-    show_card(&card);
+    call_from(1, "moved", replica_card(at(0), 1));
     assert_string_equal(nodes->node[0].routes[1], "moved");
     assert_string_equal(replica_book(at(0))->listed[1], "n2");
+}
+
+static const char *begin_with_cards(void)
+{
+    begin(3);
+    (void)nodes_run_until_led(nodes);
+    nodes_run(nodes, 1100);
+    return nodes->node[0].routes[2];
+}
+
+static void stated_address_is_only_tried_and_only_for_a_silent_member(void **state)
+{
+    (void)state;
+    const char *route = begin_with_cards();
+    uint32_t stored = nodes->node[0].books_stored;
+    call_from(2, "clone", NULL);
+    assert_string_equal(route, "n3");
+    fall_silent(1u << 2);
+    call_from(2, "clone", NULL);
+    assert_string_equal(route, "clone");
+    call_from(2, "n3", NULL); // the member is back
+    assert_string_equal(route, "n3");
+    nodes_run(nodes, (uint64_t)2 * SILENT_MS);
+    call_from(2, "clone", NULL);
+    assert_string_equal(route, "clone");
+    nodes_run(nodes, SILENT_MS + 300); // nobody responds there
+    assert_string_equal(route, "n3");
+    assert_int_equal(nodes->node[0].books_stored, stored);
+}
+
+static void caller_with_another_quorum_is_not_tried(void **state)
+{
+    (void)state;
+    const char *route = begin_with_cards();
+    fall_silent(1u << 2);
+    tap.rosters[2].ballot.round += 10;
+    call_from(2, "clone", NULL);
+    assert_string_equal(route, "n3");
+}
+
+static void silent_quorum_moves_only_after_a_clean_stop(void **state)
+{
+    (void)state;
+    const char *route = begin_with_cards();
+    struct card last = *replica_card(at(0), 2);
+    fall_silent(1u << 1 | 1u << 2);
+    for (int i = 0; i < 3; i++) {
+        call_from(2, "clone", NULL);
+        nodes_run(nodes, 600);
+    }
+    assert_string_equal(route, "n3");
+    assert_string_equal(replica_refused_address(at(0), 2), "clone");
+    last.boot++; // a run that this node does not know
+    call_from(2, "moved", &last);
+    assert_string_equal(route, "n3");
+    last.boot--;
+    call_from(2, "moved", &last);
+    assert_string_equal(route, "moved");
 }
 
 static void applicant_that_is_not_reached_leaves_no_trace(void **state)
@@ -337,6 +429,10 @@ int main(void)
         cmocka_unit_test_teardown(route_follows_only_a_newer_card_of_the_member, end),
         cmocka_unit_test_teardown(address_of_the_settings_stays_until_the_node_moves,
                                   end),
+        cmocka_unit_test_teardown(
+            stated_address_is_only_tried_and_only_for_a_silent_member, end),
+        cmocka_unit_test_teardown(caller_with_another_quorum_is_not_tried, end),
+        cmocka_unit_test_teardown(silent_quorum_moves_only_after_a_clean_stop, end),
         cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
         cmocka_unit_test_teardown(new_member_never_has_the_name_of_its_predecessor, end),
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),
