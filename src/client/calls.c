@@ -27,8 +27,6 @@
 #include <stdlib.h>
 
 enum {
-    MARGIN_SHARE = 8, // the node's timeout ends this much before ours
-    MARGIN_MAX_MS = 200,
     BACKOFF_MS = 20, // pause after all nodes have refused, doubled each time
     BACKOFF_DOUBLINGS_MAX = 4,
     // With less time left, a refused write is not retried: the try could still be in flight at the
@@ -274,22 +272,16 @@ static void try_send(struct calls *calls, struct consens_future *future, uint64_
     if (!future_mark_sent(future)) {
         return; // it was cancelled, and the next scan drops it
     }
-    uint64_t hold_ms = call->hold_until_ms > now_ms ? call->hold_until_ms - now_ms : 0;
-    uint64_t wait_ms = future->deadline_ms - now_ms - hold_ms;
-    if (request_is_repeatable(future->request) && wait_ms > failover_ms) {
-        wait_ms = failover_ms;
-    }
-    uint64_t margin_ms = wait_ms / MARGIN_SHARE;
-    margin_ms = margin_ms < MARGIN_MAX_MS ? margin_ms : MARGIN_MAX_MS;
+    struct try_times times = tries_plan(future, failover_ms, now_ms);
     calls->discovery.is_busy = true;
     call->try_count++;
     call->link = index;
     call->state = CALL_SENT;
     call->sent_ms = now_ms;
-    call->due_ms = now_ms + hold_ms + wait_ms;
-    call->is_held = hold_ms > 0;
+    call->due_ms = now_ms + times.hold_ms + times.wait_ms;
+    call->is_held = times.hold_ms > 0;
     struct try_message message;
-    tries_describe(&calls->tries, future, wait_ms - margin_ms, hold_ms, &message);
+    tries_describe(&calls->tries, future, times.timeout_ms, times.hold_ms, &message);
     transmit(calls, future, &message.request, now_ms);
 }
 

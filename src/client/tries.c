@@ -158,6 +158,39 @@ struct consens_future *tries_find(const struct tries *tries, uint64_t id)
     return is_it ? future : NULL;
 }
 
+enum {
+    MARGIN_SHARE = 8, // the node's timeout ends this much before ours
+    MARGIN_MAX_MS = 200,
+};
+
+/*
+ * True if an earlier try may be in the log. A timely refusal then changes nothing, while on slow
+ * disks only a late result can complete the call.
+ */
+static bool may_be_logged(const struct consens_future *future)
+{
+    const struct call *call = &future->call;
+    return call->is_in_doubt ||
+           (request_op(future->request) == OP_SESSION && outcome_is_set(&call->outcome) &&
+            call->outcome.answer.applied == CONSENS_APPLIED_UNKNOWN);
+}
+
+struct try_times
+tries_plan(const struct consens_future *future, uint64_t failover_ms, uint64_t now_ms)
+{
+    const struct call *call = &future->call;
+    uint64_t hold_ms = call->hold_until_ms > now_ms ? call->hold_until_ms - now_ms : 0;
+    uint64_t left_ms = future->deadline_ms - now_ms - hold_ms;
+    bool fails_over = request_is_repeatable(future->request) && left_ms > failover_ms;
+    uint64_t wait_ms = fails_over ? failover_ms : left_ms;
+    uint64_t margin_ms = wait_ms / MARGIN_SHARE;
+    margin_ms = margin_ms < MARGIN_MAX_MS ? margin_ms : MARGIN_MAX_MS;
+    bool stays_open = fails_over && may_be_logged(future);
+    return (struct try_times){.hold_ms = hold_ms,
+                              .wait_ms = wait_ms,
+                              .timeout_ms = stays_open ? left_ms : wait_ms - margin_ms};
+}
+
 void tries_describe(const struct tries *tries,
                     const struct consens_future *future,
                     uint64_t timeout_ms,

@@ -65,6 +65,16 @@ bool tries_has_number(const struct tries *tries);
 /* Sets the call's session and sequence number. Returns false if all windows are full. */
 bool tries_give_number(struct tries *tries, struct call *call);
 
+struct try_times {
+    uint64_t hold_ms;    // for which the node may hold the try
+    uint64_t wait_ms;    // after that, until the client gives it up
+    uint64_t timeout_ms; // after that, until the node gives it up
+};
+
+/* For a try that is sent now, before the call's deadline. */
+struct try_times
+tries_plan(const struct consens_future *future, uint64_t failover_ms, uint64_t now_ms);
+
 struct try_message {
     struct request request;
     struct slot_key once; // backs a view of the request

@@ -17,8 +17,10 @@ enum {
     SEGMENT_BYTES = 4 * 1024 * 1024, // holds all blocks of a seed
     FAST_US = 1000,
     FAILOVER_SYNCS = 15,
-    START_SYNCS = 30, // a new cluster also writes its Config and START
-    READ_MS = 100,    // a read needs no disk
+    SILENCE_MS = 700,    // until an idle cluster has noticed a frozen leader
+    ELECTION_SYNCS = 11, // after that; together more than FAILOVER_SYNCS only at 100 ms
+    START_SYNCS = 30,    // a new cluster also writes its Config and START
+    READ_MS = 100,       // a read needs no disk
     RAMP_MS = 4000,
     HANDOVER_MS = 1500,  // from a sync that does not end to the next write, on fast disks
     UNREADY_MS = 4000,   // from syncs that do not end
@@ -249,6 +251,8 @@ static void strike(struct slow *self, enum fault fault)
     uint32_t leader = find_leader(self);
     uint32_t takeovers = self->takeovers;
     uint64_t bound_us = FAILOVER_SYNCS * self->sync_us;
+    uint64_t frozen_us = SILENCE_MS * MS + ELECTION_SYNCS * self->sync_us;
+    bound_us = fault == FREEZE && frozen_us > bound_us ? frozen_us : bound_us;
     TRACE(self->world, NULL, "fault: %s", FAULT_NAMES[fault]);
     self->gone = fault <= STOP ? 1u << leader : 0;
     if (fault == STICK_ALL) {

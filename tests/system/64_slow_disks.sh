@@ -64,6 +64,8 @@ for i in 0 1 2; do
     is "node $i writes within the default timeout" 0 $?
     is '... and another one reads that' "slow$i" "$(get $(((i + 1) % 3)) key)"
 done
+"$consens" put --endpoints "$(url "$follower")" --timeout "$((sync_ms >= 1000 ? 15 : 5))s" other value >/dev/null
+is 'libconsens opens a session and writes' 0 $?
 touch "$work/done"
 wait "$prober"
 is '/-/ready and /health always say 200' 200 "$(sort -u "$work/readiness")"

@@ -56,6 +56,25 @@ static void a_request_that_waits_stays_with_a_node_that_is_ready(void **state)
     assert_end(future, CONSENS_CREATED, CONSENS_APPLIED_YES);
 }
 
+/* Each commit takes longer than the client waits for one node. */
+static void a_write_in_doubt_stays_open_at_a_slow_node_until_the_deadline(void **state)
+{
+    struct client_hand *hand = *state;
+    consens_request_t *request = consens_request_incr("n", 1, 1);
+    consens_request_set_timeout(request, 5000);
+    consens_future_t *future = client_hand_send(hand, request);
+    struct request first = client_hand_take(hand, 0);
+    assert_in_range(first.timeout_ms, 1, 999);
+    client_hand_pass(hand, 1000);
+    struct request second = client_hand_take(hand, 1);
+    assert_in_range(second.timeout_ms, 3900, 4000);
+    client_hand_pass(hand, 1000);
+    client_hand_pass(hand, 100);
+    (void)client_hand_take(hand, 0); // it still fails over
+    client_hand_say(hand, 1, &second, CS_UPDATED);
+    assert_end(future, CONSENS_UPDATED, CONSENS_APPLIED_YES);
+}
+
 /* The lock moves to node 1. Its idempotency key is copied to *out_once. */
 static struct request move(struct client_hand *hand, struct cs_buffer *out_once)
 {
@@ -253,6 +272,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         CLIENT_HAND_TEST(a_request_that_waits_stays_with_a_node_that_is_ready),
+        CLIENT_HAND_TEST(a_write_in_doubt_stays_open_at_a_slow_node_until_the_deadline),
         CLIENT_HAND_TEST(a_node_that_is_not_ready_loses_what_it_holds),
         CLIENT_HAND_TEST(a_failure_that_others_may_outlive_is_settled_by_one_more_try),
         CLIENT_HAND_TEST(the_answer_to_its_own_cancel_does_not_end_a_waiting_read),
