@@ -195,7 +195,7 @@ static bool maybe_refuse(struct stream *stream)
 {
     const struct etcd_method *method = stream->fields.method;
     if (!stream->is_unserved || count_unsent(stream) > 0 || method == NULL ||
-        method->takes_stream || method->is_lasting) {
+        method->takes_stream) {
         return false;
     }
     state_drain(stream->session);
