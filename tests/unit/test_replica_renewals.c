@@ -91,7 +91,7 @@ static void fill_window(void)
 static void every_kind_of_renewal_outlasts_syncs_longer_than_its_ttl(void **state)
 {
     (void)state;
-    enum { TTL_MS = 900 };
+    enum { TTL_MS = 800 };
     const struct command touch = on_key(OP_TOUCH, "lock", 0);
     const struct command put = on_key(OP_PUT, "lock", TTL_MS);
     const struct command grant = {
@@ -101,9 +101,11 @@ static void every_kind_of_renewal_outlasts_syncs_longer_than_its_ttl(void **stat
                                        {put, put},
                                        {put, txn_of(&touch.op)},
                                        {grant, renew}};
-    for (size_t kind = 0; kind < sizeof kinds / sizeof kinds[0]; kind++) {
-        start(3);
-        uint32_t follower = (leader + 1) % 3;
+    // Of three nodes each leader hands over, because these disks report fast syncs.
+    for (size_t turn = 0; turn < 2 * (sizeof kinds / sizeof kinds[0]); turn++) {
+        size_t kind = turn / 2;
+        start(turn % 2 == 0 ? 1 : 3);
+        uint32_t follower = (leader + 1) % nodes->count;
         sync_ms = SYNC_MS;
         assert_int_equal(await(submit(follower, kinds[kind][0])), CS_CREATED);
         for (int i = 0; i < 4; i++) {
