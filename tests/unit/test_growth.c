@@ -190,7 +190,8 @@ static void a_txn_needs_room_for_its_values(void **state)
     assert_int_equal(put_with_life(nodes, other, "c"), CS_MEMORY_FULL);
     assert_int_equal(put_with_life(nodes, other, "a"), CS_UPDATED);
     replica_on_space(nodes->node[leader].replica, "it is full");
-    assert_int_equal(put_with_life(nodes, other, "a"), CS_DISK_FULL);
+    assert_int_equal(put_with_life(nodes, other, "c"), CS_DISK_FULL);
+    assert_int_equal(put_with_life(nodes, other, "a"), CS_UPDATED); // a renewal
     struct request touch = {
         .ticket = ++nodes->last_ticket,
         .command = {.op.number = OP_TOUCH, .op.key = view_of_text("a")},

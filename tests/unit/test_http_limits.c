@@ -33,6 +33,7 @@ static const char *const inner[] = {
     "unread_bytes_max",
     "client_frame_bytes",
     "client_inbox_messages",
+    "client_inbox_bytes",
     "value_default_bytes",
     // Only until all nodes run release 0.4.0.
     "cases_old_bytes",
