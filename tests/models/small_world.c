@@ -215,6 +215,11 @@ static void step(struct small_world *world, uint32_t at, struct paxos_event even
 static void
 receive(struct small_world *world, uint32_t at, const struct paxos_message *message)
 {
+    // There are no clones here: a restarted node has responded at its address by now (G5).
+    struct paxos_core *core = world_core(&world->nodes[at]);
+    if (rivals_is_one(core, message->from, message->from_incarnation, message->boot)) {
+        gate_note(core, message->from, (struct paxos_watermark){.boot = message->boot});
+    }
     step(world, at,
          (struct paxos_event){.type = PAXOS_EVENT_MESSAGE, .message = message});
 }
@@ -430,6 +435,7 @@ static void name_guest(struct small_world *world, uint32_t at, uint32_t guest)
         message.members.config = *paxos_config_of(world_core(node));
         message.members.config.is_guest = others[i] == guest;
         message.members.answers = node->boot;
+        message.boot = world->nodes[others[i]].boot;
         message.from_incarnation = world->nodes[others[i]].incarnation;
         receive(world, at, &message);
     }
