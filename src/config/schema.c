@@ -40,6 +40,7 @@ static const char NODE_SHOWN[] = "cluster/node/NAME";
 // documents the keys.
 static const struct schema_key KEYS[] = {
     {"cluster/name", AT(cluster_name), {VALUE_TEXT, 0, NAME_MAX_BYTES, 0}, "consens"},
+    {"cluster/realm", AT(realm), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
     {"cluster/secret", AT(secret), PATH, ""},
     {"cluster/insecure", AT(is_insecure), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"cluster/node/*/http", AT_NODE(http), ADDRESS, "127.0.0.1:3000"},

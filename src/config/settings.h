@@ -53,8 +53,9 @@ struct settings_node {
 
 struct settings {
     char cluster_name[SETTINGS_NAME_BYTES];
-    bool is_insecure;    // other machines may connect without a credential
-    uint32_t node_count; // 1..SETTINGS_NODES_MAX
+    char realm[SETTINGS_TEXT_BYTES]; // "": none
+    bool is_insecure;                // other machines may connect without a credential
+    uint32_t node_count;             // 1..SETTINGS_NODES_MAX
     uint32_t node_index; // this node, < node_count. It is the seat only of a founder
     struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
     struct settings_node own_written;   // this node before its host names were resolved

@@ -18,6 +18,7 @@
 #include "node/founding.h"
 #include "node/membership.h"
 #include "node/operator_log.h"
+#include "node/realm.h"
 #include "node/security.h"
 #include "node/step_trace.h"
 #include "peers/peers.h"
@@ -71,6 +72,7 @@ struct engine {
     atomic_bool is_stop_requested;
     struct operator_log operator_log;
     struct security security;
+    struct realm realm;
     int exit_code; // 0 while the loop runs
 };
 

@@ -1,26 +1,34 @@
 /* callbacks.c - performs the I/O that the replica and the service request. */
 #include "node/boot.h"
 
+#include "base/clock.h"
 #include "base/log.h"
 #include "base/socket.h"
 #include "node/routers.h"
 
+static uint32_t level_of(const struct engine *engine)
+{
+    return kv_level(replica_state(engine->replica));
+}
+
 static void send_peer(void *context, uint32_t seat, struct cs_buffer *frame)
 {
     struct engine *engine = context;
+    realm_label(&engine->realm, level_of(engine), frame);
     peers_send_buffer(engine->peers, seat, frame);
 }
 
 static void send_urgent(void *context, uint32_t seat, struct cs_view frame)
 {
     struct engine *engine = context;
-    peers_send_urgent(engine->peers, seat, frame);
+    peers_send_urgent(engine->peers, seat,
+                      realm_label_copy(&engine->realm, level_of(engine), frame));
 }
 
 static void reply_peer(void *context, struct cs_view frame)
 {
     struct engine *engine = context;
-    peers_reply(engine->peers, frame);
+    peers_reply(engine->peers, realm_label_copy(&engine->realm, level_of(engine), frame));
 }
 
 static void route(void *context, uint32_t seat, const char *name, const char *address)
@@ -173,6 +181,8 @@ static void describe(void *engine, struct security_figures *out)
 {
     security_describe(engine, out);
     founding_describe(engine, out);
+    const struct engine *own = engine;
+    realm_explain(&own->realm, clock_now_ms(), &out->warnings[FIGURES_WARNING_REALM]);
 }
 
 struct service_callbacks callbacks_of_service(struct engine *engine)

@@ -59,6 +59,7 @@ struct engine *engine_open(const struct settings *settings,
     CHECK(engine != NULL);
     engine->settings = settings;
     engine->progress = progress;
+    realm_init(&engine->realm, settings->realm);
     atomic_store(&progress->is_catching_up, true);
     engine->wake_fd = eventfd(0, EFD_NONBLOCK | EFD_CLOEXEC);
     CHECK(engine->wake_fd >= 0);
@@ -159,6 +160,7 @@ int engine_close(struct engine **engine_slot)
     }
     routers_close(engine);
     peers_close(&engine->peers);
+    realm_fini(&engine->realm);
     zap_close(&engine->zap);
     service_destroy(&engine->service);
     replica_destroy(&engine->replica);
@@ -309,7 +311,9 @@ static void drain_frames(struct engine *engine)
         }
         bytes += frame.bytes;
         struct shared *owner = peers_share_frame(engine->peers);
-        replica_on_frame(engine->replica, frame, owner, now_ms);
+        if (realm_admit(&engine->realm, &frame, now_ms)) {
+            replica_on_frame(engine->replica, frame, owner, now_ms);
+        }
         shared_release(&owner);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
@@ -338,7 +342,9 @@ static void drain_replies(struct engine *engine)
 {
     struct cs_view frame = {0};
     while (peers_receive_reply(engine->peers, &frame)) {
-        replica_on_frame(engine->replica, frame, NULL, clock_now_ms());
+        if (realm_admit(&engine->realm, &frame, clock_now_ms())) {
+            replica_on_frame(engine->replica, frame, NULL, clock_now_ms());
+        }
     }
 }
 

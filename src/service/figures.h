@@ -21,6 +21,7 @@ enum figures_warning {
     FIGURES_WARNING_ETCD,        // the data directory is also etcd's
     FIGURES_WARNING_UNUSED,      // the cluster was founded beside unused data
     FIGURES_WARNING_ALONE,       // the settings would found a new cluster
+    FIGURES_WARNING_REALM,       // a node of another realm has called
     FIGURES_WARNINGS,
 };
 

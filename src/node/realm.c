@@ -1,0 +1,77 @@
+#include "node/realm.h"
+
+#include "base/digest.h"
+#include "base/log.h"
+
+#include <string.h>
+
+#define REALM_MARK UINT64_C(0x216d6c6165722d63) // "c-realm!"
+
+enum { LABEL_LEVEL = 6 }; // the first cluster level at which all members read labels
+
+void realm_init(struct realm *realm, const char *name)
+{
+    *realm = (struct realm){.name = name, .digest = digest_64(name, strlen(name), 0)};
+}
+
+void realm_fini(struct realm *realm)
+{
+    buffer_fini(&realm->frame);
+}
+
+static bool has_label(const struct realm *realm, uint32_t level)
+{
+    return realm->name[0] != '\0' && level >= LABEL_LEVEL;
+}
+
+void realm_label(const struct realm *realm, uint32_t level, struct cs_buffer *frame)
+{
+    if (has_label(realm, level)) {
+        uint8_t *label = buffer_extend(frame, REALM_LABEL_BYTES);
+        store_u64(label, realm->digest);
+        store_u64(label + sizeof realm->digest, REALM_MARK);
+    }
+}
+
+struct cs_view realm_label_copy(struct realm *realm, uint32_t level, struct cs_view frame)
+{
+    if (!has_label(realm, level)) {
+        return frame;
+    }
+    realm->frame.bytes = 0;
+    buffer_append(&realm->frame, frame.data, frame.bytes);
+    realm_label(realm, level, &realm->frame);
+    return view_of_buffer(&realm->frame);
+}
+
+bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
+{
+    if (frame->bytes < REALM_LABEL_BYTES ||
+        load_u64(frame->data + frame->bytes - sizeof(uint64_t)) != REALM_MARK) {
+        return true;
+    }
+    frame->bytes -= REALM_LABEL_BYTES;
+    if (realm->name[0] == '\0' || load_u64(frame->data + frame->bytes) == realm->digest) {
+        return true;
+    }
+    bool is_new = now_ms >= realm->warn_until_ms;
+    realm->warn_until_ms = now_ms + REALM_WARNING_MS;
+    if (is_new) {
+        struct error why = {0};
+        realm_explain(realm, now_ms, &why);
+        log_line(LOG_LEVEL_WARN, "event=realm_differs");
+        log_message("%s", why.text);
+    }
+    return false;
+}
+
+void realm_explain(const struct realm *realm, uint64_t now_ms, struct error *out)
+{
+    if (now_ms < realm->warn_until_ms) {
+        error_add(out,
+                  "a node with another cluster/realm than %s has called within the last "
+                  "minute, and was ignored. If it is a member, give all members the same "
+                  "realm. Otherwise cut it off from this node's peer port",
+                  realm->name);
+    }
+}

@@ -1,0 +1,40 @@
+/*
+ * realm.h - keeps nodes with different values of cluster/realm apart (G8). The setting is never
+ * stored, so a clone of a data directory does not inherit it.
+ *
+ * A node with a realm appends a label to each frame: the realm's XXH3-64, then REALM_MARK, both
+ * little endian. A frame ends with its checksum otherwise.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_NODE_REALM_H
+#define CONSENS_NODE_REALM_H
+
+#include "base/bytes.h"
+#include "base/error.h"
+
+enum { REALM_LABEL_BYTES = 16, REALM_WARNING_MS = 60 * 1000 };
+
+struct realm {
+    const char *name; // "": this node has none, and accepts any frame
+    uint64_t digest;
+    uint64_t warn_until_ms; // a frame of another realm was dropped
+    struct cs_buffer frame; // scratch
+};
+
+/* `name` must outlive the realm. */
+void realm_init(struct realm *realm, const char *name);
+void realm_fini(struct realm *realm);
+
+/* Both add the label, unless the cluster level is too low: earlier releases cannot read it. */
+void realm_label(const struct realm *realm, uint32_t level, struct cs_buffer *frame);
+/* The result is valid until the next call. */
+struct cs_view
+realm_label_copy(struct realm *realm, uint32_t level, struct cs_view frame);
+
+/* Removes the label, if there is one. False: the sender has another realm, which is logged. */
+bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms);
+/* Appends a warning if such a frame has arrived lately. */
+void realm_explain(const struct realm *realm, uint64_t now_ms, struct error *out);
+
+#endif
