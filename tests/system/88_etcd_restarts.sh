@@ -52,9 +52,10 @@ stop 0
 start 0 CHAOS_CONTROL="$work/control" LD_PRELOAD="$PWD/build/release/chaos-preload.so"
 until_true 30 all_ready
 printf '\377' | dd of="$work/control" bs=1 seek=15 conv=notrunc status=none # syncs take an hour
-for i in 1 2 3; do last=$(call 1 kv/put '{"key": "aw=="}' | jq -r .header.revision); done
+# One write only: the leader soon stops streaming to a follower that acknowledges nothing.
+last=$(call 1 kv/put '{"key": "aw=="}' | jq -r .header.revision)
 until_true 10 has_shown 0 "$last"
-is 'a node shows writes that are not on its disk' 0 $?
+is 'a node shows a write that is not on its disk' 0 $?
 kill_nine 0
 kill -STOP "${pids[1]}" "${pids[2]}"
 start 0
