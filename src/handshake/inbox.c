@@ -64,7 +64,8 @@ struct connection {
     struct routing_id routing_id;
     bool is_replaced;    // a later connection has its routing id
     uint64_t frame_cost; // of the incomplete frame; 0: none, or it is free
-    bool is_frame_paid;
+    uint64_t frame_paid; // all of that, unless the frame waits for room or has stalled
+    uint64_t read_bytes; // since the last review
     uint64_t paid;       // ZMTP 1 and 2: for the incomplete message
     bool ends_message;   // the same: the last frame does
     uint32_t handshakes; // frames of the handshake that are still to come
@@ -254,6 +255,17 @@ doom(struct inbox *inbox, struct account *account, int socket, uint64_t now_ms)
     }
 }
 
+/* A stalled frame keeps only the bytes that have arrived. It pays for the rest when it goes on. */
+static void release_missing(struct inbox *inbox, struct account *account)
+{
+    struct connection *connection = &account->connection;
+    uint64_t arrived = connection->frame_cost - connection->frames.left_bytes;
+    if (connection->frame_cost > 0 && connection->frame_paid > arrived) {
+        release(inbox, &account->held, connection->frame_paid - arrived);
+        connection->frame_paid = arrived;
+    }
+}
+
 /* It works on a duplicate, because libzmq may close the descriptor at any time. */
 static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
 {
@@ -272,7 +284,11 @@ static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
         release_heartbeats(inbox, account, socket);
     }
     bool is_stalled = !connection->is_closed && !account->has_delivered &&
+                      connection->read_bytes < INBOX_STALLED_BYTES &&
                       atomic_load(&account->held) > INBOX_OWN_BYTES;
+    if (is_stalled) {
+        release_missing(inbox, account);
+    }
     connection->stalled_reviews = is_stalled ? connection->stalled_reviews + 1 : 0;
     if (connection->stalled_reviews >= INBOX_STALLED_REVIEWS &&
         (connection->is_paused ||
@@ -298,6 +314,7 @@ static void review_account(struct inbox *inbox, int descriptor, uint64_t now_ms)
         connection->stalled_reviews = 0;
     }
     account->has_delivered = false;
+    connection->read_bytes = 0;
 }
 
 /*
@@ -412,21 +429,21 @@ static uint64_t count_free(const struct inbox *inbox)
 static bool has_room(const struct inbox *inbox, const struct account *account)
 {
     const struct connection *connection = &account->connection;
+    uint64_t unpaid = connection->frame_cost - connection->frame_paid;
     uint64_t held = atomic_load(&account->held);
     held += connection->frames.version < 3 ? atomic_load(&inbox->unnamed) : 0;
-    return (connection->frame_cost > 0 && connection->is_frame_paid) ||
-           held + connection->frame_cost <= INBOX_OWN_BYTES ||
-           held * INBOX_SHARES < count_free(inbox);
+    uint64_t earlier = held > connection->frame_paid ? held - connection->frame_paid : 0;
+    return (connection->frame_cost > 0 && unpaid == 0) ||
+           held + unpaid <= INBOX_OWN_BYTES || earlier * INBOX_SHARES < count_free(inbox);
 }
 
 static void pay_frame(struct inbox *inbox, struct account *account)
 {
     struct connection *connection = &account->connection;
-    if (!connection->is_frame_paid && connection->frame_cost > 0) {
-        charge(inbox, &account->held, connection->frame_cost);
-        connection->paid += connection->frame_cost;
+    if (connection->frame_paid < connection->frame_cost) {
+        charge(inbox, &account->held, connection->frame_cost - connection->frame_paid);
+        connection->frame_paid = connection->frame_cost;
     }
-    connection->is_frame_paid = true;
 }
 
 /*
@@ -479,7 +496,8 @@ static void finish_frame(struct inbox *inbox, struct account *account)
 {
     struct connection *connection = &account->connection;
     pay_frame(inbox, account);
-    connection->frame_cost = 0;
+    connection->paid += connection->frame_cost;
+    connection->frame_cost = connection->frame_paid = 0;
     if (connection->frames.version < 3 && connection->ends_message) {
         charge(inbox, &inbox->unnamed, connection->paid);
         release(inbox, &account->held, connection->paid);
@@ -498,7 +516,6 @@ begin_frame(const struct inbox *inbox, struct connection *connection, struct fra
     uint64_t body_bytes = frame.bytes > overhead ? frame.bytes - overhead : 0;
     connection->handshakes -= is_handshake;
     connection->frame_cost = is_free ? 0 : cost_of(body_bytes);
-    connection->is_frame_paid = false;
     connection->ends_message = !is_free && !frame.has_more;
     return frame.bytes <= (is_handshake ? INBOX_HANDSHAKE_BYTES_MAX : FRAME_BYTES_MAX);
 }
@@ -547,11 +564,11 @@ bool inbox_note_read(int descriptor, struct cs_view bytes)
     struct account *account = &accounts[descriptor];
     struct connection *connection = &account->connection;
     int error = 0;
+    connection->read_bytes += bytes.bytes;
     if (bytes.bytes > 0 && connection->is_replaced) {
         error = EAGAIN;
     } else if (bytes.bytes == 0 || !take_frames(inbox, account, bytes)) {
-        release(inbox, &account->held,
-                connection->is_frame_paid ? connection->frame_cost : 0);
+        release(inbox, &account->held, connection->frame_paid);
         note_closed(connection);
         error = bytes.bytes > 0 ? ECONNRESET : 0;
     } else if (inbox->has_handover && routing_id_feed(&connection->routing_id, bytes)) {

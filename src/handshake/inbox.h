@@ -23,9 +23,10 @@ enum {
     INBOX_OWN_BYTES = 8 * 1024,
     INBOX_HANDSHAKE_BYTES_MAX = 4096, // of a frame; a larger one closes the connection
     INBOX_REVIEW_MS = 100,
-    // A connection that completes no message for so many reviews is closed if it is past its share,
-    // or if the inbox is more than half full.
-    INBOX_STALLED_REVIEWS = 100,
+    // A connection has stalled if it completes no message between two reviews, and sends less
+    // than this. After so many reviews it is closed if it waits for room or the inbox is half full.
+    INBOX_STALLED_BYTES = 4096,
+    INBOX_STALLED_REVIEWS = 20,
 };
 
 struct inbox_settings {

@@ -104,13 +104,18 @@ static int tear_down(void **state)
 
 /* ---- the engine ---- */
 
+static bool has_message(const struct world *world, long wait_ms)
+{
+    zmq_pollitem_t item = {.socket = world->router, .events = ZMQ_POLLIN};
+    return zmq_poll(&item, 1, wait_ms) > 0;
+}
+
 /* Reads all messages, and lets the time between two reviews pass. */
 static void turn(struct world *world)
 {
     zmq_msg_t message;
     (void)zmq_msg_init(&message);
-    (void)zmq_poll(&(zmq_pollitem_t){.socket = world->router, .events = ZMQ_POLLIN}, 1,
-                   1);
+    (void)has_message(world, 1);
     while (zmq_msg_recv(&message, world->router, ZMQ_DONTWAIT) >= 0) {
         while (zmq_msg_more(&message) != 0) {
             assert_true(inbox_receive(world->inbox, world->router, &message));
@@ -302,7 +307,27 @@ static void a_slow_large_message_arrives_while_there_is_room(void **state)
     assert_int_equal(held(world), 0);
 }
 
-static void a_stalled_frame_that_fills_the_inbox_delays_only_large_ones(void **state)
+static void a_frame_that_fills_the_inbox_delays_only_large_ones(void **state)
+{
+    struct world *world = *state;
+    int stalled = start_client(world);
+    send_header(stalled, 0, CAPACITY_BYTES + SHARE_BYTES);
+    send_zeros(stalled, CAPACITY_BYTES);
+    UNTIL(held(world) > CAPACITY_BYTES, poll(NULL, 0, 1));
+    int large = start_client(world);
+    send_header(large, 0, 4 * INBOX_OWN_BYTES);
+    send_zeros(large, (size_t)4 * INBOX_OWN_BYTES);
+    send_all(start_client(world), BYTES("\0\x01m"));
+    assert_true(has_message(world, PATIENCE_MS));
+    turn(world);
+    assert_false(has_message(world, QUIET_MS));
+    assert_int_equal(world->received_count, 1);
+    UNTIL(world->received_count == 2, turn(world));
+    assert_true(is_closed(stalled));
+    assert_false(is_closed(large));
+}
+
+static void a_stalled_frame_keeps_only_what_has_arrived(void **state)
 {
     struct world *world = *state;
     int stalled = start_client(world);
@@ -312,15 +337,12 @@ static void a_stalled_frame_that_fills_the_inbox_delays_only_large_ones(void **s
     int large = start_client(world);
     send_header(large, 0, 4 * INBOX_OWN_BYTES);
     send_zeros(large, (size_t)4 * INBOX_OWN_BYTES);
-    send_all(start_client(world), BYTES("\0\x01m"));
-    zmq_pollitem_t item = {.socket = world->router, .events = ZMQ_POLLIN};
-    UNTIL(zmq_poll(&item, 1, 10) > 0, (void)0);
+    UNTIL(world->received_count == 1, turn(world));
+    UNTIL(held(world) < (uint64_t)2 * SHARE_BYTES, turn(world));
+    send_zeros(stalled, CAPACITY_BYTES - SHARE_BYTES);
+    assert_true(has_message(world, PATIENCE_MS));
     turn(world);
-    assert_int_equal(zmq_poll(&item, 1, QUIET_MS), 0);
-    assert_int_equal(world->received_count, 1);
-    UNTIL(world->received_count == 2, turn(world));
-    assert_true(is_closed(stalled));
-    assert_false(is_closed(large));
+    assert_int_equal(held(world), 0);
 }
 
 static void a_new_connection_does_not_inherit_a_charge(void **state)
@@ -333,8 +355,7 @@ static void a_new_connection_does_not_inherit_a_charge(void **state)
     UNTIL(is_closed(first), poll(NULL, 0, 1));
     reset_last(world);
     send_all(start_client(world), BYTES("\0\x01m"));
-    zmq_pollitem_t item = {.socket = world->router, .events = ZMQ_POLLIN};
-    UNTIL(zmq_poll(&item, 1, 10) > 0, (void)0);
+    assert_true(has_message(world, PATIENCE_MS));
     assert_true(held(world) > SHARE_BYTES / 2);
     UNTIL(held(world) == 0, turn(world));
 }
@@ -422,7 +443,8 @@ int main(void)
         PLAIN(plain_heartbeats_are_free),
         PLAIN(an_endless_message_is_stopped_and_then_closed),
         PLAIN(a_slow_large_message_arrives_while_there_is_room),
-        PLAIN(a_stalled_frame_that_fills_the_inbox_delays_only_large_ones),
+        PLAIN(a_frame_that_fills_the_inbox_delays_only_large_ones),
+        PLAIN(a_stalled_frame_keeps_only_what_has_arrived),
         PLAIN(a_new_connection_does_not_inherit_a_charge),
         PLAIN(a_replaced_connection_is_closed_when_its_client_leaves),
         PLAIN(a_large_handshake_is_refused),
