@@ -82,7 +82,7 @@ def main():
     event = "sync"
     while event == "sync":
         event = msgpack.unpackb(watcher.recv())[7]["event"]
-    check("the watch has lasted", "put", event)
+    check("the watch has lasted", "changes", event)
 
 
 main()
