@@ -45,7 +45,7 @@ static bool may_change(const struct paxos_core *core)
 {
     return changes_is_settled(core) && core->roster.is_switched &&
            core->proposer.handover_target == NO_SEAT && !core->election.is_resigning &&
-           core->now_ms >= core->roster.change_again_ms &&
+           core->election.is_happy && core->now_ms >= core->roster.change_again_ms &&
            core->effects->persist.kind == PAXOS_PERSIST_NONE;
 }
 

@@ -229,6 +229,20 @@ static void an_applicant_replaces_only_a_silent_member_and_not_its_vote(void **s
     paxos_rig_fini(&rig);
 }
 
+static void a_leader_without_a_quorum_begins_no_change(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    lead(&rig, "vvv", ALL);
+    talk(&rig, 0, 2 * (uint64_t)SILENT_MS);
+    apply(&rig, 3, true);
+    talk(&rig, 0, 4 * (uint64_t)TALK_MS);
+    assert_int_equal(rig.view.role, PAXOS_LEADER);
+    talk(&rig, ALL, 8 * (uint64_t)TALK_MS);
+    assert_int_equal(rig.view.role, PAXOS_PREPARING);
+    paxos_rig_fini(&rig);
+}
+
 static void a_stale_directory_may_have_forgotten_a_former_founder(void **state)
 {
     (void)state;
@@ -362,6 +376,7 @@ int main(void)
         cmocka_unit_test(a_founder_has_the_name_that_it_states),
         cmocka_unit_test(an_applicant_is_admitted_once_it_is_reached),
         cmocka_unit_test(an_applicant_replaces_only_a_silent_member_and_not_its_vote),
+        cmocka_unit_test(a_leader_without_a_quorum_begins_no_change),
         cmocka_unit_test(a_stale_directory_may_have_forgotten_a_former_founder),
         cmocka_unit_test(only_an_empty_directory_can_ask_to_be_a_replica),
         cmocka_unit_test(a_learner_is_promoted_once_it_has_caught_up),
