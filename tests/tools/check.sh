@@ -88,6 +88,8 @@ tier_check_release() {
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
     step kubernetes counts "${make[@]}" kubernetes
     step upgrade-at-work counts tests/kubernetes/upgrade.sh
+    step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/64_slow_disks.sh
+    step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
     step mistakes counts "${make[@]}" TRIES=10 mistakes
     step flood counts "${make[@]}" FLOOD_SECONDS=60 flood
 
