@@ -120,6 +120,12 @@ static bool has_old_member(const struct replica *replica)
     return false;
 }
 
+/* A node that joins or catches up has not yet applied the slots that raised the level. */
+static bool is_level_too_low(const struct replica *replica)
+{
+    return !has_level(replica) && replica_lag_ms(replica) <= ANNOUNCER_RETRY_MS;
+}
+
 /* CS_OK while waiting makes sense. A new cluster raises its level only after it has formed. */
 static enum cs_status find_refusal(const struct announcer *announcer)
 {
@@ -127,7 +133,7 @@ static enum cs_status find_refusal(const struct announcer *announcer)
     if (replica_is_stopping(replica)) {
         return CS_STOPPING;
     }
-    if (!has_level(replica) && has_old_member(replica)) {
+    if (is_level_too_low(replica) && has_old_member(replica)) {
         return CS_OLD_RELEASE;
     }
     return CS_OK;
@@ -152,8 +158,7 @@ static enum cs_status status_at_deadline(const struct announcer *announcer)
     if (view->leader_seat == NO_SEAT) {
         return view->quorum_heard ? CS_NO_LEADER : CS_NO_QUORUM;
     }
-    bool is_up_to_date = replica_lag_ms(replica) <= ANNOUNCER_RETRY_MS;
-    return !has_level(replica) && is_up_to_date ? CS_OLD_RELEASE : CS_TIMED_OUT;
+    return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
 }
 
 /* The caller has not been identified yet, so a secure node treats it as a stranger. */

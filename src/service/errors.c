@@ -139,6 +139,14 @@ static void add_starting(const struct replica *replica, struct error *out)
     if (errors_add_repair(replica, out)) {
         return;
     }
+    if (replica_view(replica)->role == PAXOS_FOLLOWER &&
+        replica_view(replica)->leader_seat != NO_SEAT) {
+        error_add(out,
+                  "%s has not yet caught up with the leader. Nothing was applied; retry, "
+                  "or use another node",
+                  own);
+        return;
+    }
     if (replica_view(replica)->role == PAXOS_FORMING) {
         error_add(out,
                   "%s is waiting for the cluster to form: all %u nodes must be running "

@@ -174,7 +174,10 @@ uint64_t
 write_path_add(struct write_path *writes, uint64_t client, const struct request *request)
 {
     if (!replica_supports(writes->replica, &request->command)) {
-        responder_refuse(writes->responder, client, request->ticket, CS_OLD_RELEASE);
+        // Until the node has caught up, its state may show a lower level than the cluster has.
+        bool is_known = replica_lag_ms(writes->replica) != RESPONSE_LAG_UNKNOWN;
+        responder_refuse(writes->responder, client, request->ticket,
+                         is_known ? CS_OLD_RELEASE : CS_STARTING);
         return 0;
     }
     enum cs_status refusal =

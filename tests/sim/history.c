@@ -1,6 +1,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "sim/forms.h"
 
 #include <stdlib.h>
@@ -345,7 +346,9 @@ is_so(const struct world *world, const struct node *node, enum cs_status status)
     }
     if (status == CS_STARTING) {
         // Or it has no state, or needs a peer's: its own may lag far behind.
-        return replica_view(node->replica)->role < PAXOS_FOLLOWER ||
+        bool may_lack_level = kv_level(replica_state(node->replica)) < LEVEL_OWN &&
+                              replica_lag_ms(node->replica) == RESPONSE_LAG_UNKNOWN;
+        return replica_view(node->replica)->role < PAXOS_FOLLOWER || may_lack_level ||
                node->pulled_life == node->life ||
                replica_applied(node->replica) < node->beginning.base.slot;
     }

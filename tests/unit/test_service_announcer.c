@@ -120,6 +120,30 @@ static void an_earlier_release_keeps_the_port_closed(void **state)
     secure_expect(etcd(NULL, OP_GET, "k"), CS_NOT_FOUND, "");
 }
 
+/* Its state has no level yet, and its peers have not shown theirs. */
+static void a_node_that_has_not_caught_up_does_not_blame_a_release(void **state)
+{
+    (void)state;
+    struct replica *replica = replica_of(secure.follower);
+    struct request put = secure_request("web", OP_PUT, "web/k");
+    struct request get = etcd("web", OP_GET, "web/k");
+    put.command.op.ttl_ms = 5000;
+    get.timeout_ms = 100;
+    secure_cut_follower(true);
+    nodes_run(secure.nodes, 1500);
+    set_url(secure.follower, "http://joins:1");
+    replica->kv->level = LEVEL_PLAIN;
+    replica->view.is_switched = false;
+    replica->core->peers[secure.leader].asked_round = 0;
+    replica->core->election.is_told = false;
+    replica->freshness = (struct freshness){0};
+    secure_await(secure_send(secure.follower, put), CS_STARTING, "");
+    uint64_t ticket = secure_send(secure.follower, get);
+    assert_null(nodes_answer_to(secure.nodes, ticket));
+    assert_int_not_equal(nodes_await(secure.nodes, ticket, 200)->reply.result.status,
+                         CS_OLD_RELEASE);
+}
+
 /* The follower begins a run, with a state that lacks the last write. Returns that revision. */
 static uint64_t start_follower_behind(void)
 {
@@ -334,6 +358,7 @@ int main(void)
         FRESH_TEST(a_new_cluster_serves_from_revision_1_and_then_stays_idle),
         FRESH_TEST(without_a_quorum_only_a_node_that_is_listed_serves),
         FRESH_TEST(an_earlier_release_keeps_the_port_closed),
+        SECURE_TEST(a_node_that_has_not_caught_up_does_not_blame_a_release),
         SECURE_TEST(a_started_node_shows_nothing_until_it_has_caught_up),
         SECURE_TEST(after_an_orderly_stop_local_reads_need_no_leader),
         SECURE_TEST(all_nodes_name_one_cluster_and_a_term_that_rises),
