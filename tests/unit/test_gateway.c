@@ -55,6 +55,14 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 
 static int loading_checks; // after this many, the node has loaded its data
 
+static bool is_ending;
+
+bool etcd_is_ending(const struct etcd *etcd)
+{
+    (void)etcd;
+    return is_ending;
+}
+
 bool etcd_is_loading(const struct etcd *etcd)
 {
     (void)etcd;
@@ -199,6 +207,7 @@ static int set_up(void **state)
     fields[0] = (struct http_field){view_of_text("Host"), view_of_text("localhost")};
     fields[1] = (struct http_field){0};
     is_stopping = false;
+    is_ending = false;
     only_link.next = NULL;
     last_call = (struct etcd_call){0};
     gateway = gateway_new(NULL, &settings);
@@ -348,6 +357,17 @@ static void a_lock_gets_a_late_plain_reply_also_when_the_server_stops(void **sta
     assert_int_equal(ask("/v3/put", "{}", NULL)->status, 503);
 }
 
+static void a_call_that_the_engine_may_not_read_is_refused_as_stopped(void **state)
+{
+    (void)state;
+    is_ending = true;
+    is_stopping = true;
+    check_reply(ask("/v3/put", "{}", NULL), 503,
+                "{\"error\":\"etcdserver: server stopped\","
+                "\"message\":\"etcdserver: server stopped\",\"code\":14}");
+    assert_null(last_call.sink);
+}
+
 static void pages_of_other_sites_make_no_call(void **state)
 {
     (void)state;
@@ -399,6 +419,7 @@ int main(void)
         TEST(an_error_sets_the_status_unless_a_response_came_first),
         TEST(calls_and_streams_wait_while_the_node_loads_its_data),
         TEST(a_client_whose_certificate_expires_gets_no_further_event),
+        TEST(a_call_that_the_engine_may_not_read_is_refused_as_stopped),
         TEST(a_lock_gets_a_late_plain_reply_also_when_the_server_stops),
         TEST(pages_of_other_sites_make_no_call),
         TEST(a_stranger_gets_no_admission_and_no_link),

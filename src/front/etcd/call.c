@@ -53,6 +53,11 @@ bool etcd_is_loading(const struct etcd *etcd)
     return !atomic_load(&etcd->progress->is_over);
 }
 
+bool etcd_is_ending(const struct etcd *etcd)
+{
+    return atomic_load(&etcd->progress->is_ending);
+}
+
 /* ---- output ---- */
 
 void call_send(struct etcd_call *call, const ProtobufCMessage *message)

@@ -48,6 +48,8 @@ struct etcd *etcd_new(void *zmq_context,
 void etcd_destroy(struct etcd **etcd);
 /* True until `progress` is over. A transport should let its calls wait meanwhile. */
 bool etcd_is_loading(const struct etcd *etcd);
+/* True once the engine may end before it reads the request of a new call. */
+bool etcd_is_ending(const struct etcd *etcd);
 
 /* ---- methods ---- */
 

@@ -97,6 +97,9 @@ static bool open_call(struct worker *worker, uint64_t timeout_ms)
     struct exchange *exchange = &worker->exchange;
     struct etcd_caller caller = exchange->caller;
     caller.timeout_ms = timeout_ms;
+    if (etcd_is_ending(worker->gateway->etcd)) { // later, the outcome would be unknown
+        return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
+    }
     if (worker->link == NULL) {
         worker->link = etcd_link_open(worker->gateway->etcd, false);
     }
@@ -142,11 +145,12 @@ static void run_until(struct exchange *exchange, bool (*is_done)(const struct re
     struct pollfd polled = {.fd = etcd_link_descriptor(relay->link), .events = POLLIN};
     uint64_t deadline_ms = clock_now_ms() + CALL_MS;
     while (!is_done(relay)) {
+        // Read first: the engine has sent its last response before this is set.
+        bool is_stopping = atomic_load(exchange->request->is_stopping);
         if (relay_advance(relay)) {
             continue;
         }
-        if (clock_now_ms() >= deadline_ms ||
-            atomic_load(exchange->request->is_stopping)) {
+        if (clock_now_ms() >= deadline_ms || is_stopping) {
             relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
         } else {
             (void)poll(&polled, 1, SLICE_MS);
