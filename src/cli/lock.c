@@ -1,8 +1,9 @@
 /*
- * lock.c - `consens lock NAME -- COMMAND`. The lock is a key with a TTL, renewed after a third of
- * the TTL. If no renewal succeeds, the job (job.h) receives SIGTERM after two thirds and SIGKILL
- * after five sixths. It therefore exits before the key expires and another process can acquire the
- * lock (K8). The key is also watched, because another client may delete it.
+ * lock.c - `consens lock NAME -- COMMAND`. The lock is a key with a TTL, renewed six times per
+ * TTL. If no renewal succeeds, the job (job.h) receives SIGTERM after two thirds and SIGKILL after
+ * five sixths. It therefore exits before the key expires and another process can acquire the lock
+ * (K8). Renewals overlap, so each may take up to half of the TTL. The key is also watched, because
+ * another client may delete it.
  *
  * Deadlines count from the time a request was sent, since no node can have applied it earlier.
  */
@@ -29,10 +30,19 @@ enum {
     LOST_GRACE_MS = 2000, // until SIGKILL, if the next holder may be running
     WATCH_MS = 1500,      // the watch abandons a hung node after this time
     WITHDRAW_MS = 2000,   // how long an unresponsive cluster may delay the exit
-    HOST_BYTES = 256,     // the POSIX limit
+    RELEASE_MS_MIN = 5000,
+    RELEASE_MS_MAX = 15000, // a session and a delete take two slow syncs each
+    RENEWALS_PER_TTL = 6,
+    RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
+    HOST_BYTES = 256, // the POSIX limit
 };
 
 enum state { HELD, UNRENEWED, LOST, DENIED }; // DENIED: the token is no longer accepted
+
+struct renewal {
+    consens_future_t *future; // NULL: none
+    uint64_t sent_ms;
+};
 
 struct lock {
     const struct remote *remote;
@@ -44,8 +54,9 @@ struct lock {
     uint64_t created;    // the key's creation revision: the fencing token
     uint64_t renewed_ms; // send time of the last request that restarted the TTL
     uint64_t retry_ms;   // earliest time of the next renewal
-    consens_future_t *renewal;
-    uint64_t renewal_sent_ms;
+    uint64_t sent_ms;    // of the last renewal, or of the acquisition
+    bool has_renewed;
+    struct renewal renewals[RENEWALS_MAX];
     consens_future_t *watch;
     atomic_bool is_deleted;    // set by the watch
     atomic_bool needs_renewal; // a write may have changed the TTL
@@ -150,6 +161,7 @@ static int acquire(struct lock *lock, uint64_t wait_ms)
     for (;;) {
         now_ms = clock_boot_ms();
         lock->renewed_ms = now_ms;
+        lock->sent_ms = now_ms;
         consens_request_t *request =
             request_lock(lock, now_ms < end_ms ? end_ms - now_ms : 0);
         if (!remote_set_options(lock->remote, request)) {
@@ -258,7 +270,10 @@ static bool release(struct lock *lock)
 {
     char text[128];
     consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
+    uint64_t wait_ms = lock->ttl_ms < RELEASE_MS_MAX ? lock->ttl_ms : RELEASE_MS_MAX;
     set_fence(lock, request);
+    consens_request_set_timeout(request, wait_ms > RELEASE_MS_MIN ? (uint32_t)wait_ms
+                                                                  : RELEASE_MS_MIN);
     consens_future_t *future = call(lock, &request);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_lost = indicates_loss(answer);
@@ -323,26 +338,30 @@ static int poll_ms_of(const struct lock *lock)
     return lock->ttl_ms / 20 < POLL_MAX_MS ? (int)(lock->ttl_ms / 20) : POLL_MAX_MS;
 }
 
-static void send_renewal(struct lock *lock)
+static void send_renewal(struct lock *lock, struct renewal *renewal)
 {
-    uint64_t third_ms = lock->ttl_ms / 3;
+    uint64_t useful_ms = lock->ttl_ms * 2 / 3;
     consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
     set_fence(lock, request);
     consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
-    consens_request_set_timeout(request, third_ms < CONSENS_TIMEOUT_MAX_MS
-                                             ? (uint32_t)third_ms
+    consens_request_set_timeout(request, useful_ms < CONSENS_TIMEOUT_MAX_MS
+                                             ? (uint32_t)useful_ms
                                              : CONSENS_TIMEOUT_MAX_MS);
-    lock->renewal_sent_ms = clock_boot_ms();
-    lock->renewal = consens_send(lock->client, request);
-    consens_future_then(lock->renewal, wake, NULL);
+    lock->sent_ms = clock_boot_ms();
+    renewal->sent_ms = lock->sent_ms;
+    renewal->future = consens_send(lock->client, request);
+    consens_future_then(renewal->future, wake, NULL);
     consens_request_destroy(&request);
 }
 
-static void finish_renewal(struct lock *lock)
+static void finish_renewal(struct lock *lock, struct renewal *renewal)
 {
-    const struct consens_answer *answer = consens_future_get(lock->renewal);
+    const struct consens_answer *answer = consens_future_get(renewal->future);
     if (answer->code == CONSENS_OK) {
-        lock->renewed_ms = lock->renewal_sent_ms;
+        if (renewal->sent_ms > lock->renewed_ms) { // responses come in any order
+            lock->renewed_ms = renewal->sent_ms;
+        }
+        lock->has_renewed = true;
         set_deadline(lock);
         watch_key(lock);
     } else if (indicates_loss(answer)) {
@@ -356,27 +375,32 @@ static void finish_renewal(struct lock *lock)
         atomic_store(&lock->needs_renewal, true);
         lock->retry_ms = clock_boot_ms() + (uint64_t)poll_ms_of(lock);
     }
-    consens_future_destroy(&lock->renewal);
+    consens_future_destroy(&renewal->future);
 }
 
 static bool is_due(const struct lock *lock, uint64_t now_ms)
 {
-    return now_ms >= lock->renewed_ms + lock->ttl_ms / 3;
+    return now_ms >= lock->sent_ms + lock->ttl_ms / RENEWALS_PER_TTL;
 }
 
-/* Processes the last renewal and the watch's findings, and sends a renewal when one is due. */
+/* Processes finished renewals and the watch's findings, and sends a renewal when one is due. */
 static void renew(struct lock *lock)
 {
     uint64_t now_ms = clock_boot_ms();
-    if (lock->renewal != NULL && consens_future_is_done(lock->renewal)) {
-        finish_renewal(lock);
+    struct renewal *unused = NULL;
+    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+        struct renewal *renewal = &lock->renewals[i];
+        if (renewal->future != NULL && consens_future_is_done(renewal->future)) {
+            finish_renewal(lock, renewal);
+        }
+        unused = renewal->future == NULL ? renewal : unused;
     }
     if (atomic_load(&lock->is_deleted)) {
         lock->state = LOST;
     }
-    if (lock->renewal == NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
+    if (unused != NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
         (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
-        send_renewal(lock);
+        send_renewal(lock, unused);
     }
 }
 
@@ -444,6 +468,13 @@ static int hold(struct lock *lock)
     return lock->state == DENIED ? CLI_DENIED : CLI_CONFLICT;
 }
 
+/* True if the next renewal has time to succeed. After a slow renewal, it is already in flight. */
+static bool may_start(const struct lock *lock)
+{
+    uint64_t age_ms = clock_boot_ms() - lock->renewed_ms;
+    return age_ms < (lock->has_renewed ? lock->ttl_ms / 2 : lock->ttl_ms / 3);
+}
+
 /* After a long wait, little of the TTL may be known to remain. The lock is then renewed before the
  * command starts. */
 static int run(struct lock *lock, char *const *child_argv)
@@ -453,7 +484,7 @@ static int run(struct lock *lock, char *const *child_argv)
     for (int poll_ms = 0; lock->job.signal == 0; poll_ms = poll_ms_of(lock)) {
         (void)job_wait(&lock->job, -1, 0, poll_ms);
         renew(lock);
-        if (lock->state == HELD && !is_due(lock, clock_boot_ms())) {
+        if (lock->state == HELD && may_start(lock)) {
             break;
         }
         if (lock->state == DENIED) {
@@ -544,7 +575,9 @@ int cli_run_lock(int argc, char **argv)
     code = inherit_fences(&lock, may_be_foreign);
     code = code == CLI_OK ? acquire(&lock, wait_ms) : code;
     code = code == CLI_OK ? run(&lock, child_argv) : code;
-    consens_future_destroy(&lock.renewal);
+    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+        consens_future_destroy(&lock.renewals[i].future);
+    }
     consens_future_destroy(&lock.watch);
     if (lock.created != 0 && lock.state == HELD && !release(&lock)) {
         code = CLI_CONFLICT;

@@ -17,6 +17,8 @@
 #include <cmocka.h>
 
 enum { TTL_MS = 1000, HOUR_MS = 3600 * 1000, WORDS_MAX = 15, CREATED = 41 };
+// A touch then takes more than a third of the TTL.
+enum { SLOW_TTL_MS = 6000, SLOW_TOUCH_MS = 2050, SLOW_TOUCHES_MAX = 64 };
 
 struct locking {
     struct fake_node node;
@@ -27,6 +29,13 @@ struct locking {
     enum cs_status touch; // what a touch is answered
     uint32_t touches_max; // after so many the node is silent
     uint32_t touches;
+    bool is_slow;
+    struct slow_touch {
+        struct fake_call call;
+        uint64_t due_ms;
+    } slow[SLOW_TOUCHES_MAX];
+    uint32_t slow_count;
+    uint32_t slow_answered;
     enum watch_event event; // the watch gets it at once; with CHANGES the key is deleted
     bool is_gone_at_release;
     bool is_interrupted; // a SIGTERM comes in place of the grant
@@ -95,8 +104,9 @@ static void serve(struct locking *locking, const struct fake_call *call)
             assert_int_equal(kill(getpid(), SIGTERM), 0);
             return;
         }
-        assert_int_equal(call->request.command.op.ttl_ms,
-                         locking->is_long ? HOUR_MS : TTL_MS);
+        assert_int_equal(call->request.command.op.ttl_ms, locking->is_long   ? HOUR_MS
+                                                          : locking->is_slow ? SLOW_TTL_MS
+                                                                             : TTL_MS);
         reply.result.status = CS_CREATED;
         reply.result.created_revision = CREATED;
         locking->touched_ms = clock_now_ms();
@@ -120,6 +130,29 @@ static void serve(struct locking *locking, const struct fake_call *call)
     fake_node_answer(&locking->node, call, &reply);
 }
 
+static void take_call(struct locking *locking)
+{
+    struct fake_call call = fake_node_take(&locking->node);
+    if (locking->is_slow && call.request.command.op.number == OP_TOUCH) {
+        assert_true(locking->slow_count < SLOW_TOUCHES_MAX);
+        locking->slow[locking->slow_count++] =
+            (struct slow_touch){call, clock_now_ms() + SLOW_TOUCH_MS};
+        return;
+    }
+    serve(locking, &call);
+    fake_call_fini(&call);
+}
+
+static void answer_slow_touches(struct locking *locking)
+{
+    while (locking->slow_answered < locking->slow_count &&
+           locking->slow[locking->slow_answered].due_ms <= clock_now_ms()) {
+        struct fake_call *call = &locking->slow[locking->slow_answered++].call;
+        serve(locking, call);
+        fake_call_fini(call);
+    }
+}
+
 /* Runs `consens lock l -- sh -c SCRIPT`. Returns how long after the last touch it ended. */
 static uint64_t hold(struct locking *locking, const char *script)
 {
@@ -128,19 +161,21 @@ static uint64_t hold(struct locking *locking, const char *script)
     const char *const words[] = {"consens",     "lock", "l",  "--ttl", "1s",
                                  "--endpoints", "",     "--", "sh",    "-c"};
     memcpy(locking->words, words, sizeof words);
-    locking->words[4] = locking->is_long ? "1h" : "1s";
+    locking->words[4] = locking->is_long ? "1h" : locking->is_slow ? "6s" : "1s";
     locking->words[6] = locking->node.endpoint;
     locking->words[10] = script;
     assert_int_equal(pthread_create(&thread, NULL, run, locking), 0);
     while (!atomic_load(&locking->is_over)) {
         if (!fake_node_is_quiet(&locking->node, 5)) {
-            struct fake_call call = fake_node_take(&locking->node);
-            serve(locking, &call);
-            fake_call_fini(&call);
+            take_call(locking);
         }
+        answer_slow_touches(locking);
     }
     uint64_t ended_ms = clock_now_ms();
     assert_int_equal(pthread_join(thread, NULL), 0);
+    for (uint32_t i = locking->slow_answered; i < locking->slow_count; i++) {
+        fake_call_fini(&locking->slow[i].call);
+    }
     fake_node_close(&locking->node);
     return ended_ms - locking->touched_ms;
 }
@@ -156,7 +191,16 @@ static void the_command_has_the_lock_as_its_fence(void **state)
     assert_string_equal(locking.run.out, "l=41\n");
     assert_int_equal(locking.run.code, 7);
     assert_int_equal(locking.deletes, 1);
-    assert_in_range(locking.touches, 1, 3);
+    assert_in_range(locking.touches, 1, 6);
+}
+
+static void renewals_that_take_a_third_of_the_ttl_keep_the_lock(void **state)
+{
+    (void)state;
+    struct locking locking = {.is_slow = true, .touch = CS_OK, .touches_max = UINT32_MAX};
+    (void)hold(&locking, "sleep 5.5");
+    assert_string_equal(locking.run.err, "");
+    assert_int_equal(locking.run.code, 0);
 }
 
 static void a_command_ends_before_its_lock_does(void **state)
@@ -245,6 +289,7 @@ int main(void)
     (void)pthread_sigmask(SIG_BLOCK, &all, NULL);
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_command_has_the_lock_as_its_fence),
+        cmocka_unit_test(renewals_that_take_a_third_of_the_ttl_keep_the_lock),
         cmocka_unit_test(a_command_ends_before_its_lock_does),
         cmocka_unit_test(a_revoked_token_ends_the_command_with_exit_code_6),
         cmocka_unit_test(a_lock_that_is_gone_ends_its_command),
