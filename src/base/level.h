@@ -42,6 +42,8 @@ enum {
     LEVEL_MEMBERS = 5,
     // A peer that supports this level reads troubles in replies (Z12), at any level of the cluster.
     LEVEL_TROUBLES = 6,
+    // Likewise, it reads the results of its renewals (T6).
+    LEVEL_RENEWED = 6,
 };
 
 /*

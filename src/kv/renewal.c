@@ -43,3 +43,18 @@ struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *comma
     }
     return renewal;
 }
+
+bool kv_only_renews(const struct kv *kv, const struct command *command)
+{
+    struct branches branches;
+    if (!state_decode(kv, command, &branches)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < branches.total.operation_count; i++) {
+        uint32_t number = branches.operations[i].number;
+        if (number != OP_TOUCH && number != OP_LEASE_RENEW) {
+            return false;
+        }
+    }
+    return branches.total.operation_count > 0;
+}

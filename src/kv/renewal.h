@@ -24,4 +24,7 @@ static inline bool kv_may_renew(const struct operation *operation)
 
 struct kv_renewal kv_renewal_of(const struct kv *kv, const struct command *command);
 
+/* True if all its operations are touches or lease renewals, which change no value or revision. */
+bool kv_only_renews(const struct kv *kv, const struct command *command);
+
 #endif

@@ -171,6 +171,13 @@ enum fitness fitness_of(const struct paxos_core *core, uint32_t seat)
                                              : FITNESS_FOR_NOW;
 }
 
+bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot)
+{
+    const struct peer *peer = &core->peers[seat];
+    return peer->is_streaming && !peer->is_syncing && peer->sent >= slot &&
+           fitness_of(core, seat) >= FITNESS_LASTING;
+}
+
 uint32_t fitness_find(const struct paxos_core *core, enum fitness least)
 {
     uint32_t mask = 0;

@@ -12,6 +12,12 @@
 /* The member's most telling trouble (enum paxos_trouble). Also works for this node's own index. */
 uint32_t paxos_trouble_of(const struct paxos_core *core, uint32_t seat);
 
+/*
+ * On a leader: true if the member has been sent this decided slot, and has no trouble that could
+ * keep it from applying the slot (T6).
+ */
+bool paxos_will_apply(const struct paxos_core *core, uint32_t seat, cs_slot slot);
+
 /* Mask of the members that store writes and can go on doing so. */
 uint32_t paxos_fit_members(const struct paxos_core *core);
 

@@ -76,6 +76,9 @@ static void note_command(struct replica *replica, struct slot_run *run)
     replica->backlog.work -= WORK_OF_STEP + (int64_t)(bytes / WORK_COPIED_BYTES);
     replica->stats.writes_applied++;
     bool is_own = run->origin->seat == self->seat && run->origin->boot == self->boot;
+    if (!is_own) {
+        renewed_maybe_send(replica, run);
+    }
     replica->observer.command_applied(replica->observer.context, run->command,
                                       &run->response,
                                       is_own ? run->origin->request_id : 0);

@@ -62,6 +62,12 @@ void forward_receive_refusal(struct replica *replica, const struct wire_refused 
 void forward_refuse_all(struct replica *replica);
 void forward_refuse_orphans(struct replica *replica);
 
+/* ---- renewed.c: results of renewals for followers that cannot apply them (T6) ---- */
+
+/* Call for each command of another process, after it has been applied. */
+void renewed_maybe_send(struct replica *replica, const struct slot_run *run);
+void renewed_receive(struct replica *replica, const struct wire_renewed *renewed);
+
 /* ---- log_repair.c: decided slots that the disk has lost; paxos/repair.c has the others ---- */
 
 #define LOG_REPAIR_COOKIE UINT64_MAX // of its reads of the log; serve.c counts from 1

@@ -212,6 +212,7 @@ void replica_on_frame(struct replica *replica,
     }
     const struct wire_forward *forward = &frame->forward;
     const struct wire_refused *refused = &frame->refused;
+    const struct wire_renewed *renewed = &frame->renewed;
     const struct wire_snapshot_ask *ask = &frame->snapshot_ask;
     const struct wire_snapshot_part *part = &frame->snapshot_part;
     const struct wire_report *report = &frame->report;
@@ -221,6 +222,9 @@ void replica_on_frame(struct replica *replica,
     } else if (frame->kind == WIRE_REFUSED &&
                is_for_us(replica, refused->from, refused->to, refused->cluster_id)) {
         forward_receive_refusal(replica, refused);
+    } else if (frame->kind == WIRE_RENEWED &&
+               is_for_us(replica, renewed->from, renewed->to, renewed->cluster_id)) {
+        renewed_receive(replica, renewed);
     } else if (frame->kind == WIRE_SNAPSHOT_ASK &&
                is_for_us(replica, ask->from, ask->to, ask->cluster_id)) {
         sender_take_ask(replica, ask);

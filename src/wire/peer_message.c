@@ -69,6 +69,14 @@ static const struct field REFUSED[] = {
 };
 
 #undef OWNER
+#define OWNER struct wire_renewed
+
+static const struct field RENEWED[] = {
+    SEAT(from), SEAT(to), PAIR(cluster_id), U64(boot), U64(request_id), U64(revision),
+    U64(branch),
+};
+
+#undef OWNER
 #define OWNER struct wire_snapshot_ask
 
 static const struct field SNAPSHOT_ASK[] = {
@@ -95,6 +103,7 @@ static const struct field REPORT[] = {
 
 static const struct fields FORWARD_FIELDS = FIELDS_OF(FORWARD);
 static const struct fields REFUSED_FIELDS = FIELDS_OF(REFUSED);
+static const struct fields RENEWED_FIELDS = FIELDS_OF(RENEWED);
 static const struct fields SNAPSHOT_ASK_FIELDS = FIELDS_OF(SNAPSHOT_ASK);
 static const struct fields SNAPSHOT_PART_FIELDS = FIELDS_OF(SNAPSHOT_PART);
 static const struct fields REPORT_FIELDS = FIELDS_OF(REPORT);
@@ -221,6 +230,12 @@ void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward
 {
     CHECK(forward->batch.bytes <= LIMIT_ENTRY_BYTES);
     pack_fields(out, WIRE_FORWARD, FORWARD_FIELDS, forward, &forward->batch);
+}
+
+void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed)
+{
+    CHECK(renewed->result.bytes <= WIRE_RESULT_BYTES_MAX);
+    pack_fields(out, WIRE_RENEWED, RENEWED_FIELDS, renewed, &renewed->result);
 }
 
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask)
@@ -381,6 +396,17 @@ unpack_refused(struct reader *reader, size_t left, struct wire_refused *refused)
     return status_applied(refused->status) == CS_APPLIED_NO ? WIRE_OK : WIRE_MALFORMED;
 }
 
+static enum wire_status
+unpack_renewed(struct reader *reader, size_t left, struct wire_renewed *renewed)
+{
+    if (left != RENEWED_FIELDS.count + 1) {
+        return WIRE_MALFORMED;
+    }
+    fields_take(reader, RENEWED_FIELDS, renewed);
+    renewed->result = reader_take_bytes(reader, WIRE_RESULT_BYTES_MAX);
+    return WIRE_OK;
+}
+
 /* Unpacks a frame that consists of `fields` alone. */
 static enum wire_status
 unpack_fields(struct reader *reader, size_t left, struct fields fields, void *out_body)
@@ -427,6 +453,9 @@ static enum wire_status unpack_array(struct reader *reader, struct wire_frame *f
     case WIRE_REFUSED:
         frame->kind = WIRE_REFUSED;
         return unpack_refused(reader, left, &frame->refused);
+    case WIRE_RENEWED:
+        frame->kind = WIRE_RENEWED;
+        return unpack_renewed(reader, left, &frame->renewed);
     case WIRE_SNAPSHOT_ASK:
         frame->kind = WIRE_SNAPSHOT_ASK;
         return unpack_fields(reader, left, SNAPSHOT_ASK_FIELDS, &frame->snapshot_ask);

@@ -9,7 +9,7 @@
  * CORE carries one paxos_message with its entries and their payloads. FORWARD carries clients'
  * commands to the leader. REFUSED lists forwarded requests that were certainly not proposed.
  * SNAPSHOT_ASK and SNAPSHOT_PART transfer a snapshot. REPORT carries a node's state digest and its
- * size limit.
+ * size limit. RENEWED carries the result of a forwarded renewal.
  *
  * Thread: any.
  */
@@ -28,6 +28,7 @@ enum {
     WIRE_VERSION = 1,
     WIRE_FORWARD_COMMANDS_MAX = LIMIT_BATCH_COMMANDS,
     WIRE_SNAPSHOT_BYTES_MAX = 1024 * 1024, // in one frame
+    WIRE_RESULT_BYTES_MAX = 1024,          // of a RENEWED
 };
 
 enum wire_status {
@@ -48,6 +49,7 @@ enum wire_kind {
     WIRE_SNAPSHOT_PART,
     WIRE_REPORT,
     WIRE_CORE_CHANGED, // a CORE whose Config has a generation above 0; it unpacks as CORE
+    WIRE_RENEWED,      // only to a peer that supports LEVEL_RENEWED
 };
 
 /*
@@ -78,6 +80,18 @@ struct wire_refused {
     enum cs_status status;
     uint32_t request_count;
     uint64_t request_ids[WIRE_FORWARD_COMMANDS_MAX];
+};
+
+/* A renewal that the leader has applied, for the node that forwarded it (T6). */
+struct wire_renewed {
+    uint32_t from;
+    uint32_t to;
+    struct paxos_id cluster_id;
+    uint64_t boot; // of the origin
+    uint64_t request_id;
+    uint64_t revision;     // of the leader's state
+    uint64_t branch;       // that was applied, from 1; 0: none
+    struct cs_view result; // key_result_pack() of the command, then of each operation
 };
 
 /* Requests the bytes of a snapshot from `offset` on (S6). */
@@ -119,6 +133,7 @@ struct wire_frame {
     struct cs_view cards; // of a ROSTER, for card_take(): the sender's own comes first
     struct wire_forward forward;
     struct wire_refused refused;
+    struct wire_renewed renewed;
     struct wire_snapshot_ask snapshot_ask;
     struct wire_snapshot_part snapshot_part;
     struct wire_report report;
@@ -138,6 +153,7 @@ void wire_pack_roster(struct cs_buffer *out,
                       struct cs_view cards);
 void wire_pack_forward(struct cs_buffer *out, const struct wire_forward *forward);
 void wire_pack_refused(struct cs_buffer *out, const struct wire_refused *refused);
+void wire_pack_renewed(struct cs_buffer *out, const struct wire_renewed *renewed);
 void wire_pack_snapshot_ask(struct cs_buffer *out, const struct wire_snapshot_ask *ask);
 void wire_pack_snapshot_part(struct cs_buffer *out,
                              const struct wire_snapshot_part *part);

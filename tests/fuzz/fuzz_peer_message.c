@@ -37,6 +37,9 @@ static void pack_again(struct cs_buffer *out)
     case WIRE_REFUSED:
         wire_pack_refused(out, &frame.refused);
         return;
+    case WIRE_RENEWED:
+        wire_pack_renewed(out, &frame.renewed);
+        return;
     case WIRE_SNAPSHOT_ASK:
         wire_pack_snapshot_ask(out, &frame.snapshot_ask);
         return;

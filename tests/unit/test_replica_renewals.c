@@ -1,4 +1,6 @@
-/* TTLs on slow and full disks: renewed keys stay, and all others expire (T5). */
+/* TTLs on slow and full disks: renewed keys stay, and all others expire (T5, T6). */
+#include "base/level.h"
+#include "paxos/core.h"
 #include "replica/internal.h"
 #include "unit/support/nodes.h"
 #include "wire/branches.h"
@@ -195,6 +197,134 @@ static void time_stands_while_the_log_is_reserved_for_deletes(void **state)
     nodes_free(&nodes);
 }
 
+/* ---- one disk stores nothing (T6) ---- */
+
+static struct cs_buffer last_result; // a RENEWED frame
+static bool drops_results;
+
+static bool note_result(void *context, const struct nodes_frame *frame)
+{
+    (void)context;
+    if (frame->kind != WIRE_RENEWED) {
+        return true;
+    }
+    last_result.bytes = 0;
+    buffer_append(&last_result, frame->bytes.data, frame->bytes.bytes);
+    return !drops_results;
+}
+
+static const struct command RENEW = {.op = {.number = OP_LEASE_RENEW, .lease = LEASE}};
+
+static void start_with_lease(uint64_t ttl_ms)
+{
+    const struct command grant = {
+        .op = {.number = OP_LEASE_GRANT, .lease = LEASE, .amount = (int64_t)ttl_ms}};
+    start(3);
+    nodes->filter = note_result;
+    drops_results = false;
+    buffer_fini(&last_result);
+    assert_int_equal(await(submit(leader, grant)), CS_CREATED);
+    assert_int_equal(await(submit(leader, on_key(OP_PUT, "lock", ttl_ms))), CS_CREATED);
+}
+
+static void a_node_whose_disk_stores_nothing_still_renews(void **state)
+{
+    (void)state;
+    enum { TTL_MS = 3000, ROUNDS = 12, PROMPT_MS = 200 };
+    for (uint32_t turn = 0; turn < 2; turn++) {
+        start_with_lease(TTL_MS);
+        uint32_t stuck = (leader + 1 - turn) % 3;
+        assert_int_equal(await(submit((leader + 1) % 3, RENEW)), CS_OK);
+        assert_int_equal(last_result.bytes, 0); // a healthy follower applies it itself
+        nodes->node[stuck].is_disk_held = true;
+        if (stuck == leader) {
+            replica_on_space(nodes->node[stuck].replica, "the disk is full");
+        }
+        for (int round = 0; round < ROUNDS; round++) {
+            nodes_run(nodes, TTL_MS / 3);
+            const struct key_result *result =
+                &nodes_await(nodes, submit(stuck, RENEW), PROMPT_MS)->reply.result;
+            assert_true(result->status == CS_OK && result->ttl_ms == TTL_MS);
+            uint64_t touch = submit(stuck, on_key(OP_TOUCH, "lock", 0));
+            result = &nodes_await(nodes, touch, PROMPT_MS)->reply.result;
+            assert_true(result->status == CS_OK && view_is_text(result->value, "3000"));
+        }
+        leader = (stuck + 1) % 3;
+        assert_true(has_key("lock"));
+        assert_true(replica_applied(nodes->node[stuck].replica) <
+                    replica_applied(nodes->node[leader].replica));
+        nodes_free(&nodes);
+    }
+}
+
+/* Returns a follower that no longer gets entries. */
+static uint32_t start_with_stuck_follower(void)
+{
+    start_with_lease(TIMEOUT_MS);
+    uint32_t stuck = (leader + 1) % 3;
+    nodes->node[stuck].is_disk_held = true;
+    nodes_run(nodes, 6000);
+    return stuck;
+}
+
+static void only_a_decided_and_successful_renewal_is_acknowledged(void **state)
+{
+    (void)state;
+    uint32_t stuck = start_with_stuck_follower();
+    uint64_t missing = submit(stuck, on_key(OP_TOUCH, "missing", 0));
+    uint64_t put = submit(stuck, on_key(OP_PUT, "lock", TIMEOUT_MS));
+    nodes_run(nodes, 100);
+    nodes->node[leader].is_disk_held = true;
+    uint64_t ticket = submit(stuck, RENEW);
+    nodes_run(nodes, 300);
+    assert_int_equal(last_result.bytes, 0);
+    nodes->node[leader].is_disk_held = false;
+    assert_int_equal(nodes_await(nodes, ticket, 100)->reply.result.status, CS_OK);
+    nodes_deliver(nodes, stuck, view_of_buffer(&last_result)); // a duplicate
+    const struct command touch = on_key(OP_TOUCH, "lock", 0);
+    const struct response *txn =
+        &nodes_await(nodes, submit(stuck, txn_of(&touch.op)), 100)->reply;
+    assert_true(txn->result.status == CS_OK && txn->results.bytes > 0 &&
+                txn->branch.bytes > 0);
+    assert_null(nodes_answer_to(nodes, put));
+    assert_int_equal(await(missing), CS_NOT_FOUND);
+    nodes_free(&nodes);
+}
+
+static void a_result_for_another_run_is_ignored(void **state)
+{
+    (void)state;
+    static struct wire_frame frame;
+    struct cs_buffer other = {0};
+    uint32_t stuck = start_with_stuck_follower();
+    drops_results = true;
+    uint64_t ticket = submit(stuck, RENEW);
+    nodes_run(nodes, 100);
+    assert_int_equal(wire_unpack(view_of_buffer(&last_result), &frame), WIRE_OK);
+    frame.renewed.boot++;
+    wire_pack_renewed(&other, &frame.renewed);
+    nodes_deliver(nodes, stuck, view_of_buffer(&other));
+    assert_null(nodes_answer_to(nodes, ticket));
+    nodes_deliver(nodes, stuck, view_of_buffer(&last_result));
+    assert_int_equal(nodes_status_of(nodes, ticket), CS_OK);
+    buffer_fini(&other);
+    nodes_free(&nodes);
+}
+
+static void an_earlier_release_gets_no_result(void **state)
+{
+    (void)state;
+    uint32_t stuck = start_with_stuck_follower();
+    nodes->node[leader].replica->core->peers[stuck].asked_round =
+        PAXOS_ROUND_OF_LEVEL(LEVEL_MEMBERS);
+    nodes->node[stuck].replica->core->election.round =
+        PAXOS_ROUND_OF_LEVEL(LEVEL_MEMBERS);
+    (void)submit(stuck, RENEW);
+    nodes_run(nodes, 100);
+    assert_int_equal(last_result.bytes, 0);
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -204,6 +334,10 @@ int main(void)
             an_abandoned_key_expires_beside_renewals_contenders_and_a_full_window),
         cmocka_unit_test(a_full_disk_takes_a_rewrite_that_only_renews),
         cmocka_unit_test(time_stands_while_the_log_is_reserved_for_deletes),
+        cmocka_unit_test(a_node_whose_disk_stores_nothing_still_renews),
+        cmocka_unit_test(only_a_decided_and_successful_renewal_is_acknowledged),
+        cmocka_unit_test(a_result_for_another_run_is_ignored),
+        cmocka_unit_test(an_earlier_release_gets_no_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
