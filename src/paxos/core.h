@@ -317,7 +317,11 @@ void disks_note_report(struct paxos_core *core, uint32_t seat, uint32_t disk_us)
 /* True if the member's syncs have lately taken long enough for a needless one to matter. */
 bool disks_is_slow(const struct paxos_core *core, uint32_t seat);
 bool disks_is_stuck(const struct paxos_core *core);
-/* How long this member's disk may take for a new ballot, also if it alone is slow (Z12). */
+/* True if this node's disk is stuck or full, so that a record may never reach it. */
+bool disks_is_blocked(const struct paxos_core *core);
+/* How long this member's disk may take for a new ballot, also if it alone is slow. */
+uint64_t disks_longest_wait_ms(const struct paxos_core *core, uint32_t seat);
+/* The same, but 0 if that disk may be stuck (Z12). */
 uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat);
 /* True if the sync in flight is stuck, or takes far longer than those of a quorum (E5). */
 bool disks_is_late(const struct paxos_core *core);

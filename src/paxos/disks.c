@@ -176,6 +176,16 @@ bool disks_is_slow(const struct paxos_core *core, uint32_t seat)
     return peak_us(core, seat) > SLOW_FLOOR_US;
 }
 
+bool disks_is_blocked(const struct paxos_core *core)
+{
+    return is_stuck(&core->disk) || core->disk.is_full;
+}
+
+uint64_t disks_longest_wait_ms(const struct paxos_core *core, uint32_t seat)
+{
+    return STALL_SYNCS * peak_us(core, seat) / 1000;
+}
+
 /* Beside fast disks a stuck one is late before it reports LATE_US, so that is a finished sync. */
 uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat)
 {
@@ -184,7 +194,7 @@ uint64_t disks_excuse_ms(const struct paxos_core *core, uint32_t seat)
         seat == core->settings.seat
             ? !is_stuck(&core->disk)
             : core->peers[seat].reply.disk_us != UINT32_MAX || sync_us >= LATE_US;
-    return is_excused ? STALL_SYNCS * sync_us / 1000 : 0;
+    return is_excused ? disks_longest_wait_ms(core, seat) : 0;
 }
 
 /* ---- a disk that is slow alone (E5, E6) ---- */

@@ -407,7 +407,7 @@ static void repeat_or_restart(struct paxos_core *core, uint32_t seat)
     bool is_behind = !peer->has_acked || peer->acked < peer->sent;
     bool is_due = core->now_ms >= peer->sent_ms + resend_ms;
     // A slow disk delays the ack, and would delay the new promise as well (E10).
-    uint64_t disk_ms = disks_excuse_ms(core, seat);
+    uint64_t disk_ms = disks_longest_wait_ms(core, seat);
     disk_ms = disk_ms > core->settings.stall_ms ? disk_ms - core->settings.stall_ms : 0;
     if (is_behind &&
         links_is_overdue(core, seat,

@@ -117,6 +117,18 @@ static void a_follower_that_is_slow_alone_keeps_its_stream(void **state)
     assert_false(peer->is_streaming);
 }
 
+static void a_follower_keeps_its_stream_during_its_first_slow_sync(void **state)
+{
+    struct cluster *cluster = *state;
+    struct peer *peer = &cluster->rig.core->peers[1];
+    peer->link.drained_ms = UINT64_MAX;
+    assert_int_not_equal(paxos_rig_propose(&cluster->rig), 0);
+    report(cluster, 800 * MS, FAST_US);
+    report(cluster, UINT32_MAX, FAST_US);
+    pass(cluster, 3000);
+    assert_true(peer->is_streaming);
+}
+
 static void the_stall_time_returns_to_normal_within_ten_seconds(void **state)
 {
     struct cluster *cluster = *state;
@@ -283,6 +295,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         TEST(the_stall_time_follows_the_quorum_and_not_one_disk),
         TEST(a_follower_that_is_slow_alone_keeps_its_stream),
+        TEST(a_follower_keeps_its_stream_during_its_first_slow_sync),
         TEST(the_stall_time_returns_to_normal_within_ten_seconds),
         TEST(stuck_disks_extend_no_wait),
         TEST(a_leader_stays_when_all_disks_become_slow_at_once),

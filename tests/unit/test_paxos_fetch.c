@@ -224,6 +224,19 @@ static void no_fetch_begins_while_a_promise_waits_for_the_disk(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void a_node_with_a_stuck_disk_fetches_all_the_same(void **state)
+{
+    (void)state;
+    struct paxos_rig rig;
+    paxos_rig_make(&rig);
+    struct paxos_message prepare = paxos_rig_prepare(&rig, paxos_rig_ballot(5, 1));
+    struct paxos_event stuck = {.type = PAXOS_EVENT_DISK_SLOW, .sync_us = 3000000};
+    paxos_rig_receive(&rig, &prepare);
+    paxos_rig_step(&rig, &stuck);
+    assert_non_null(hear_of_decisions(&rig));
+    paxos_rig_fini(&rig);
+}
+
 /* An AcceptSync that begins where the own log, which is empty, does not reach. */
 static void begin_fetch_of_20(struct paxos_rig *rig)
 {
@@ -369,6 +382,7 @@ int main(void)
         cmocka_unit_test(two_values_both_said_decided_halt),
         cmocka_unit_test(node_that_hears_of_decisions_and_does_not_move_asks),
         cmocka_unit_test(no_fetch_begins_while_a_promise_waits_for_the_disk),
+        cmocka_unit_test(a_node_with_a_stuck_disk_fetches_all_the_same),
         cmocka_unit_test(fetch_goes_on_until_its_goal),
         cmocka_unit_test(fetch_waits_for_the_own_disk),
         cmocka_unit_test(one_completion_may_stand_for_several_records),
