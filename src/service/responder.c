@@ -14,8 +14,13 @@ static void deliver(struct responder *responder,
         return;
     }
     // A replay repeats the revision of the first response, even if that is 0.
+    uint64_t own_revision = kv_revision(replica_state(responder->replica));
     if (response->revision == 0 && !response->is_replay) {
-        response->revision = kv_revision(replica_state(responder->replica));
+        response->revision = own_revision;
+    }
+    // A renewal may have the leader's revision (T6), which a later local read would go back from.
+    if (identity->is_etcd && response->revision > own_revision) {
+        response->revision = own_revision;
     }
     response->leader = view_of_text(replica_leader_name(responder->replica));
     response->lag_ms = replica_lag_ms(responder->replica);

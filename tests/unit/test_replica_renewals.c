@@ -2,6 +2,7 @@
 #include "base/level.h"
 #include "paxos/core.h"
 #include "replica/internal.h"
+#include "service/state.h"
 #include "unit/support/nodes.h"
 #include "wire/branches.h"
 
@@ -311,6 +312,29 @@ static void a_result_for_another_run_is_ignored(void **state)
     nodes_free(&nodes);
 }
 
+static void etcds_clients_see_no_revision_that_their_node_lacks(void **state)
+{
+    (void)state;
+    start_with_lease(TIMEOUT_MS);
+    uint32_t stuck = (leader + 1) % 3;
+    struct request request = {.ticket = ++nodes->last_ticket,
+                              .timeout_ms = TIMEOUT_MS,
+                              .command = RENEW,
+                              .is_etcd = true};
+    nodes->node[stuck].service->settings.etcd_url = "http://a:1";
+    nodes_request(nodes, stuck, &request);
+    assert_int_equal(await(request.ticket), CS_OK);
+    nodes->node[stuck].is_disk_held = true;
+    nodes_run(nodes, 6000);
+    (void)nodes_await(nodes, submit(leader, on_key(OP_PUT, "later", 0)), 100);
+    request.ticket = ++nodes->last_ticket;
+    nodes_request(nodes, stuck, &request);
+    uint64_t shown = nodes_await(nodes, request.ticket, 100)->reply.revision;
+    assert_int_equal(shown, kv_revision(nodes->node[stuck].replica->kv));
+    assert_true(shown < kv_revision(nodes->node[leader].replica->kv));
+    nodes_free(&nodes);
+}
+
 static void an_earlier_release_gets_no_result(void **state)
 {
     (void)state;
@@ -337,6 +361,7 @@ int main(void)
         cmocka_unit_test(a_node_whose_disk_stores_nothing_still_renews),
         cmocka_unit_test(only_a_decided_and_successful_renewal_is_acknowledged),
         cmocka_unit_test(a_result_for_another_run_is_ignored),
+        cmocka_unit_test(etcds_clients_see_no_revision_that_their_node_lacks),
         cmocka_unit_test(an_earlier_release_gets_no_result),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
