@@ -1,8 +1,8 @@
 /*
- * inbox.c - the inbox does not see libzmq's close(), and recognizes a connection by its inode. A
+ * inbox.c - the inbox does not see libzmq's close(), and asks the kernel whose a descriptor is. A
  * message names only its descriptor, so none is used again while it has a charge.
  */
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): struct tcp_info
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): SO_COOKIE
 #include "handshake/inbox.h"
 
 #include "base/check.h"
@@ -59,7 +59,7 @@ struct inbox {
 };
 
 struct connection {
-    ino_t inode;
+    uint64_t identity;
     struct frames frames;
     struct routing_id routing_id;
     bool is_replaced;    // a later connection has its routing id
@@ -86,7 +86,7 @@ struct account { // of a descriptor
 };
 
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // of inboxes and connections
-static LIST_HEAD(, inbox) inboxes;
+static LIST_HEAD(inbox_list, inbox) inboxes;
 static struct account accounts[INBOX_DESCRIPTORS];
 
 /* For a PING, that is the size of its encrypted PONG. */
@@ -111,11 +111,15 @@ static void release(struct inbox *inbox, _Atomic uint64_t *held, uint64_t cost)
     atomic_fetch_sub(&inbox->held, part);
 }
 
-static ino_t inode_of(int descriptor)
+/* The kernel's cookie, or the inode where there is none. 0: the descriptor is no socket. */
+static uint64_t identity_of(int descriptor)
 {
+    uint64_t cookie = 0;
+    socklen_t bytes = sizeof cookie;
     struct stat status = {0};
-    return fstat(descriptor, &status) == 0 && S_ISSOCK(status.st_mode) ? status.st_ino
-                                                                       : 0;
+    bool has_none = getsockopt(descriptor, SOL_SOCKET, SO_COOKIE, &cookie, &bytes) != 0 &&
+                    errno == ENOPROTOOPT;
+    return has_none && fstat(descriptor, &status) == 0 ? status.st_ino : cookie;
 }
 
 static void note_closed(struct connection *connection)
@@ -278,7 +282,7 @@ static void review_open(struct inbox *inbox, int descriptor, uint64_t now_ms)
         }
         return;
     }
-    if (inode_of(socket) != connection->inode) {
+    if (identity_of(socket) != connection->identity) {
         note_closed(connection);
     } else if (inbox->is_curve) {
         release_heartbeats(inbox, account, socket);
@@ -381,7 +385,7 @@ static int open_account(struct inbox *inbox, int accepted)
     }
     routing_id_fini(&accounts[descriptor].connection.routing_id);
     accounts[descriptor].connection =
-        (struct connection){.inode = inode_of(descriptor),
+        (struct connection){.identity = identity_of(descriptor),
                             .handshakes = inbox->is_curve ? 2 : 1};
     atomic_store(&accounts[descriptor].inbox, inbox);
     inbox->highest = descriptor > inbox->highest ? descriptor : inbox->highest;
@@ -469,7 +473,7 @@ bool inbox_allow_read(int descriptor, size_t *bytes)
     struct connection *connection = &account->connection;
     int error = 0;
     bool is_idle = false;
-    if (inode_of(descriptor) != connection->inode) {
+    if (identity_of(descriptor) != connection->identity) {
         note_closed(connection);
     } else if (connection->is_doomed) {
         note_closed(connection);

@@ -8,6 +8,7 @@
 #include "base/limits.h"
 #include "front/zmq/calls.h"
 #include "handshake/inbox.h"
+#include "net/seam.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
@@ -70,6 +71,7 @@ static int set_up(void **state)
                                        .value_bytes_max = LIMIT_VALUE_BYTES};
     assert_non_null(world);
     (void)signal(SIGPIPE, SIG_IGN);
+    seam_replace_recv(NULL, NULL); // links the override of recv()
     world->context = zmq_ctx_new();
     world->port = router_open(world->context, &settings, error, sizeof error);
     assert_non_null(world->port);
