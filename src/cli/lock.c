@@ -270,10 +270,10 @@ static bool release(struct lock *lock)
 {
     char text[128];
     consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
-    uint64_t wait_ms = lock->ttl_ms < RELEASE_MS_MAX ? lock->ttl_ms : RELEASE_MS_MAX;
+    uint64_t wait_ms = lock->ttl_ms > RELEASE_MS_MIN ? lock->ttl_ms : RELEASE_MS_MIN;
     set_fence(lock, request);
-    consens_request_set_timeout(request, wait_ms > RELEASE_MS_MIN ? (uint32_t)wait_ms
-                                                                  : RELEASE_MS_MIN);
+    consens_request_set_timeout(
+        request, (uint32_t)(wait_ms < RELEASE_MS_MAX ? wait_ms : RELEASE_MS_MAX));
     consens_future_t *future = call(lock, &request);
     const struct consens_answer *answer = consens_future_get(future);
     bool is_lost = indicates_loss(answer);

@@ -45,8 +45,9 @@ static const char *next_match(DIR *listing, const char *pattern, uint32_t *budge
 {
     while (listing != NULL && *budget > 0) {
         (*budget)--;
-        // No other thread has this listing. NOLINTNEXTLINE(concurrency-mt-unsafe)
-        const struct dirent *entry = readdir(listing);
+        // No other thread has this listing, so readdir() is safe.
+        // cppcheck-suppress readdirCalled
+        const struct dirent *entry = readdir(listing); // NOLINT(concurrency-mt-unsafe)
         if (entry == NULL) {
             break;
         }

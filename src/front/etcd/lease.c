@@ -79,7 +79,7 @@ struct renewal {
 };
 
 struct renewals {
-    STAILQ_HEAD(, renewal) pending; // valid while count > 0
+    STAILQ_HEAD(renewal_queue, renewal) pending; // valid while count > 0
     uint32_t count;
     bool has_all_requests;
 };
