@@ -41,6 +41,7 @@ bool etcd_may_lack(const struct world *world,
 /* ---- writes ---- */
 
 static void judge_write(struct world *world,
+                        const struct node *node,
                         const struct etcd_call *call,
                         const struct response *response)
 {
@@ -57,7 +58,10 @@ static void judge_write(struct world *world,
         etcd->wanted.bytes = 0;
         buffer_append(&etcd->wanted, etcd->ledger.texts.data + write->text_at,
                       write->text_bytes);
-        if (state->revision == response->revision &&
+        // Only a renewal is answered before its node has applied it, with the node's revision (T6).
+        uint64_t own = kv_revision(replica_state(node->replica));
+        bool is_early = operation == OP_LEASE_RENEW && own < state->revision;
+        if ((is_early ? own : state->revision) == response->revision &&
             view_compare(view_of_buffer(&etcd->got), view_of_buffer(&etcd->wanted)) ==
                 0) {
             etcd->acked_state =
@@ -316,7 +320,7 @@ void etcd_take_response(struct world *world,
     }
     model_describe(&call->request.command, response, &etcd->got);
     if (call->is_logged) {
-        judge_write(world, call, response);
+        judge_write(world, node, call, response);
     } else {
         judge_read(world, node, call, response);
     }
