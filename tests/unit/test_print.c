@@ -73,6 +73,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "# Node NAME keeps its data in DATA/NAME.\n"
               "cluster\n"
               "    name = \"consens\"\n"
+              "    realm = \"\"\n"
               "    secret = \"\"\n"
               "    insecure = 0\n"
               "    node\n"
