@@ -46,6 +46,12 @@ def masked(value, masks_numbers):
     return "#" if masks_numbers and type(value) in (int, float) else value
 
 
+def without(value, names):
+    if isinstance(value, dict):
+        return {name: without(part, names) for name, part in value.items() if name not in names}
+    return [without(part, names) for part in value] if isinstance(value, list) else value
+
+
 def parsed(data):
     """Output as data. JSON is parsed, so that a new field is an addition; its layout is kept, too."""
     text = data.decode(errors="backslashreplace")
@@ -78,6 +84,10 @@ class Session:
         self.nodes = {}
         self.port = ports[0]
         self.socket = None
+        self.ignored = []
+
+    def ignore(self, names):
+        self.ignored = names.split()
 
     def start(self, line):
         name, *options = shlex.split(os.path.expandvars(line))
@@ -184,7 +194,7 @@ def run(session, lines):
             counts[line] += 1
             name = line if counts[line] == 1 else f"{line} ({counts[line]})"
             results[name] = {part: value if part in ("exit", "status") else masked(value, line[0] == "~")
-                             for part, value in result.items()}
+                             for part, value in without(result, session.ignored).items()}
     return results
 
 
