@@ -464,8 +464,9 @@ claims_judge(struct world *world, struct node *node, uint32_t to, struct cs_view
         report_fail(world, "wire", node, 0, NO_BALLOT, "a frame it sends cannot be read");
         return 0;
     }
-    uint32_t type = frame->kind == WIRE_CORE
-                        ? frame->core.type
+    uint32_t type = frame->kind == WIRE_CORE ? frame->core.type
+                    : frame->kind == WIRE_RENEWED
+                        ? FRAME_RENEWED
                         : FRAME_FORWARD + (frame->kind - (uint32_t)WIRE_FORWARD);
     world->stats->messages[type]++;
     if (frame->kind != WIRE_CORE) {

@@ -107,8 +107,8 @@ void network_deliver(struct network *network,
 
 const char *network_type_name(uint32_t type)
 {
-    static const char *const names[] = {"FORWARD", "REFUSED", "SNAPSHOT_ASK",
-                                        "SNAPSHOT_PART", "REPORT"};
+    static const char *const names[] = {"FORWARD",       "REFUSED", "SNAPSHOT_ASK",
+                                        "SNAPSHOT_PART", "REPORT",  "RENEWED"};
     return type < FRAME_FORWARD ? paxos_message_name(type) : names[type - FRAME_FORWARD];
 }
 
