@@ -133,7 +133,9 @@ static void judge_hello_reply(struct monitor *monitor, const struct sent *sent)
     uint32_t asked = event->type == PAXOS_EVENT_MESSAGE ? event->message->type : 0;
     bool is_own = reply->author == monitor->settings.seat;
     if (is_own && asked == PAXOS_HELLO &&
-        reply->about_nonce == event->message->hello.nonce) {
+        reply->about_nonce == event->message->hello.nonce &&
+        (sent->message->to == event->message->from ||
+         sent->message->to != reply->about)) {
         judge_hello_answer(monitor, sent);
         return;
     }
