@@ -222,7 +222,10 @@ is_newer(const struct replica *replica, uint32_t seat, const struct card *card)
     if (card->boot == paxos_member_of(replica->core, seat).boot) {
         return card->boot != held->boot;
     }
-    return card->boot > held->boot && paxos_move_of(replica->core, seat).is_silent;
+    // The card may come from a stranger among clones. A learner has no vote to lose to them.
+    enum trial_ground ground =
+        paxos_config_of(replica->core)->is_guest != 0 ? TRIAL_PROVEN : TRIAL_SILENT;
+    return card->boot > held->boot && may_try(replica, seat, ground);
 }
 
 /*

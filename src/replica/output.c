@@ -199,6 +199,18 @@ void replica_note_decided(struct replica *replica)
     }
 }
 
+/* After a restart, a member without a watermark could not be told from its clone (G5). */
+static bool has_first_boot(const struct noted_watermarks *noted,
+                           const struct paxos_watermark *now)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (noted->seats[seat].boot == 0 && now[seat].boot != 0) {
+            return true;
+        }
+    }
+    return false;
+}
+
 void output_note_watermarks(struct replica *replica)
 {
     static const struct paxos_persist RECORD = {.kind = PAXOS_PERSIST_NOTE};
@@ -207,8 +219,9 @@ void output_note_watermarks(struct replica *replica)
     // A disk that went back in time has lost blocks that peers remember (G2). Nothing is written
     // before the startup check has passed, or peers would mistake new blocks for the lost ones.
     bool is_open = replica->view.role >= PAXOS_FOLLOWER;
-    if (!is_open || replica->now_ms < noted->at_ms + NOTE_EVERY_MS ||
-        memcmp(now, noted->seats, sizeof noted->seats) == 0) {
+    bool is_due =
+        replica->now_ms >= noted->at_ms + NOTE_EVERY_MS || has_first_boot(noted, now);
+    if (!is_open || !is_due || memcmp(now, noted->seats, sizeof noted->seats) == 0) {
         return;
     }
     noted->at_ms = replica->now_ms;
