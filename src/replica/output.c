@@ -200,11 +200,11 @@ void replica_note_decided(struct replica *replica)
 }
 
 /* After a restart, a member without a watermark could not be told from its clone (G5). */
-static bool has_first_boot(const struct noted_watermarks *noted,
-                           const struct paxos_watermark *now)
+static bool has_new_boot(const struct noted_watermarks *noted,
+                         const struct paxos_watermark *now)
 {
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
-        if (noted->seats[seat].boot == 0 && now[seat].boot != 0) {
+        if (noted->seats[seat].boot != now[seat].boot) {
             return true;
         }
     }
@@ -220,7 +220,7 @@ void output_note_watermarks(struct replica *replica)
     // before the startup check has passed, or peers would mistake new blocks for the lost ones.
     bool is_open = replica->view.role >= PAXOS_FOLLOWER;
     bool is_due =
-        replica->now_ms >= noted->at_ms + NOTE_EVERY_MS || has_first_boot(noted, now);
+        replica->now_ms >= noted->at_ms + NOTE_EVERY_MS || has_new_boot(noted, now);
     if (!is_open || !is_due || memcmp(now, noted->seats, sizeof noted->seats) == 0) {
         return;
     }

@@ -413,14 +413,14 @@ static void what_peers_have_shown_reaches_the_log_now_and_then(void **state)
     nodes_free(&nodes);
 }
 
-static void a_first_boot_number_reaches_the_log_at_once(void **state)
+static void a_new_boot_number_reaches_the_log_at_once(void **state)
 {
     (void)state;
     struct nodes *nodes = nodes_new(3);
     uint32_t leader = nodes_run_until_led(nodes);
     nodes_run(nodes, 500);
     uint32_t before = nodes->node[leader].notes;
-    nodes->node[leader].replica->output.noted.seats[(leader + 1) % 3].boot = 0;
+    nodes->node[leader].replica->output.noted.seats[(leader + 1) % 3].boot--;
     nodes_run(nodes, 500);
     assert_int_equal(nodes->node[leader].notes, before + 1);
     nodes_free(&nodes);
@@ -464,7 +464,7 @@ int main(void)
         cmocka_unit_test(decided_commands_that_do_not_decode_end_the_node_that_mends),
         cmocka_unit_test(nothing_is_noted_behind_the_gate),
         cmocka_unit_test(what_peers_have_shown_reaches_the_log_now_and_then),
-        cmocka_unit_test(a_first_boot_number_reaches_the_log_at_once),
+        cmocka_unit_test(a_new_boot_number_reaches_the_log_at_once),
         cmocka_unit_test(idle_nodes_stop_writing),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
