@@ -4,6 +4,11 @@
 #include "front/grpc/grpc.h"
 #include "net/listen.h"
 
+#include <poll.h>
+
+// Calls from before GOAWAY reach the engine meanwhile. Some clients repeat no refused stream.
+enum { DRAIN_MS = 50 };
+
 bool etcd_port_start(struct etcd_port *port,
                      void *zmq_context,
                      const struct settings *settings,
@@ -33,6 +38,7 @@ void etcd_port_drain(const struct etcd_port *port)
 {
     if (port->grpc != NULL) {
         grpc_drain(port->grpc);
+        (void)poll(NULL, 0, DRAIN_MS);
     }
 }
 

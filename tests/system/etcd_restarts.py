@@ -1,7 +1,8 @@
 """Long-lived gRPC clients during restarts: etcd_restarts.py STOP_FILE ADDRESS...
 
-Until STOP_FILE exists, writers spread their puts over all nodes and repeat none, like Go's client,
-and a reader follows each node's revision. Prints the errors and the falling revisions.
+Until STOP_FILE exists, writers spread their puts over all nodes, and a reader follows each node's
+revision. Like Go's client, they repeat only a stream that was refused, and only once.
+Prints the errors and the falling revisions.
 """
 
 import concurrent.futures
@@ -14,6 +15,7 @@ from etcd_watch import Message, pack
 
 WRITERS = 4
 RUN_S = 120
+REFUSED_STREAM = "Received RST_STREAM with error code 7"
 OPTIONS = [
     ("grpc.lb_policy_name", "round_robin"),
     ("grpc.enable_http_proxy", 0),
@@ -22,13 +24,22 @@ OPTIONS = [
 ]
 
 
+def send(call, request):
+    try:
+        return call(request, timeout=30, wait_for_ready=True)
+    except grpc.RpcError as error:
+        if error.details() != REFUSED_STREAM:
+            raise
+    return call(request, timeout=30, wait_for_ready=True)
+
+
 def results_of(channel, method, request):
     """Yields the revision or the error of each call."""
     call = channel.unary_unary(f"/etcdserverpb.KV/{method}", pack, Message)
     deadline = time.monotonic() + RUN_S
     while not os.path.exists(sys.argv[1]) and time.monotonic() < deadline:
         try:
-            yield call(request, timeout=30, wait_for_ready=True).revision
+            yield send(call, request).revision
         except grpc.RpcError as error:
             yield error.details()
         time.sleep(0.002)
