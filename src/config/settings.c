@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "config/address.h"
 #include "config/cgroup.h"
 #include "config/machine.h"
@@ -271,8 +272,11 @@ static void choose_memory(struct settings *settings)
 {
     uint64_t limit = settings->limit_memory;
     bool is_share = limit <= VALUE_SHARE_MAX;
+    uint64_t machine_bytes = cgroup_memory_bytes("");
     settings->limit_memory_bytes =
-        is_share ? cgroup_memory_bytes("") / VALUE_SHARE_MAX * limit : limit;
+        is_share ? machine_bytes / VALUE_SHARE_MAX * limit : limit;
+    settings->budget_bytes =
+        memory_budget_for(settings->limit_memory_bytes, machine_bytes);
 }
 
 // Any node's etcd port counts, so that all nodes of one file accept the same values.

@@ -88,6 +88,7 @@ struct settings {
     uint64_t limit_history_bytes;
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
+    uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise
     uint32_t heartbeat_ms;
     uint32_t log_level;                // enum log_level
     char step_trace[1024];             // file that traces the steps of the core, or ""

@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "base/spare.h"
 #include "config/members.h"
 #include "config/outgoing.h"
@@ -319,6 +320,7 @@ static int serve(struct settings *settings, const char *version)
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
     resources_tune_allocator();
+    memory_set_budget(settings->budget_bytes);
     void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {

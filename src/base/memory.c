@@ -1,0 +1,90 @@
+#include "base/memory.h"
+
+#include "base/check.h"
+
+#include <stdatomic.h>
+
+enum {
+    DATA_FIFTHS = 3,   // of the budget
+    RESERVE_SHARE = 4, // a quarter of the clients' memory is for transfers alone
+};
+
+static _Atomic uint64_t budget_bytes;
+static _Atomic uint64_t used_bytes[MEMORY_PARTS];
+
+uint64_t memory_budget_for(uint64_t limit_bytes, uint64_t machine_bytes)
+{
+    if (limit_bytes == 0) {
+        return 0;
+    }
+    uint64_t bytes = limit_bytes / DATA_FIFTHS * 5;
+    bytes = bytes < MEMORY_BUDGET_MIN_BYTES ? MEMORY_BUDGET_MIN_BYTES : bytes;
+    return machine_bytes != 0 && machine_bytes < bytes ? machine_bytes : bytes;
+}
+
+void memory_set_budget(uint64_t bytes)
+{
+    atomic_store_explicit(&budget_bytes, bytes, memory_order_relaxed);
+}
+
+uint64_t memory_budget(void)
+{
+    return atomic_load_explicit(&budget_bytes, memory_order_relaxed);
+}
+
+void memory_set(enum memory_part part, uint64_t bytes)
+{
+    atomic_store_explicit(&used_bytes[part], bytes, memory_order_relaxed);
+}
+
+void memory_count(enum memory_part part, uint64_t *counted_bytes, uint64_t bytes)
+{
+    if (bytes != *counted_bytes) {
+        // The unsigned difference wraps around, and so subtracts.
+        (void)atomic_fetch_add_explicit(&used_bytes[part], bytes - *counted_bytes,
+                                        memory_order_relaxed);
+        *counted_bytes = bytes;
+    }
+}
+
+uint64_t memory_used(enum memory_part part)
+{
+    return atomic_load_explicit(&used_bytes[part], memory_order_relaxed);
+}
+
+static uint64_t less(uint64_t bytes, uint64_t taken_bytes)
+{
+    return bytes > taken_bytes ? bytes - taken_bytes : 0;
+}
+
+uint64_t memory_for_clients(void)
+{
+    uint64_t budget = memory_budget();
+    if (budget == 0) {
+        return UINT64_MAX;
+    }
+    uint64_t bytes = less(budget, MEMORY_FIXED_BYTES + memory_used(MEMORY_DATA) +
+                                      memory_used(MEMORY_HISTORY));
+    return bytes < MEMORY_CLIENTS_MIN_BYTES ? MEMORY_CLIENTS_MIN_BYTES : bytes;
+}
+
+static uint64_t lasting_bytes(void)
+{
+    return memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
+}
+
+uint64_t memory_room(enum memory_part part)
+{
+    CHECK(part >= MEMORY_TRANSFERS && part < MEMORY_PARTS);
+    uint64_t bytes = memory_for_clients();
+    if (part == MEMORY_TRANSFERS) {
+        return less(bytes, lasting_bytes() + memory_used(MEMORY_TRANSFERS));
+    }
+    // Transfers end soon, and must not make a watch or a connection fail meanwhile.
+    return less(bytes - bytes / RESERVE_SHARE, lasting_bytes());
+}
+
+uint64_t memory_excess(void)
+{
+    return less(lasting_bytes() + memory_used(MEMORY_TRANSFERS), memory_for_clients());
+}

@@ -1,0 +1,60 @@
+/*
+ * memory.h - the one memory budget of a node's process.
+ *
+ * Data and history have limits of their own, and only report their size. Clients share the rest:
+ * each owner counts its bytes here, and asks before it admits more. Watches and connections last,
+ * so they must leave a reserve for requests and responses. When data or history grow into memory
+ * that clients hold, memory_excess() tells the owners how much to shed.
+ *
+ * Until memory_set_budget() is called there is no limit, as in the simulator and the commands.
+ *
+ * Thread: any. Two threads may both be granted the last bytes; MEMORY_FIXED_BYTES allows for that.
+ */
+#ifndef CONSENS_BASE_MEMORY_H
+#define CONSENS_BASE_MEMORY_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+enum {
+    // The program, thread stacks, and the buffers of the log, of snapshots and of peers.
+    MEMORY_FIXED_BYTES = 48 * 1024 * 1024,
+    // Clients get this much even if the data's limit leaves less.
+    MEMORY_CLIENTS_MIN_BYTES = 32 * 1024 * 1024,
+    // A small explicit limits/memory does not shrink the budget below this.
+    MEMORY_BUDGET_MIN_BYTES = 512 * 1024 * 1024,
+};
+
+enum memory_part {
+    MEMORY_DATA, // with its indexes and the allocator's free cells
+    MEMORY_HISTORY,
+    MEMORY_TRANSFERS, // requests, responses and events on their way
+    MEMORY_WATCHES,
+    MEMORY_CONNECTIONS, // with their streams
+    MEMORY_PARTS,
+};
+
+/* The budget for this limits/memory on a machine of this size. For all three, 0 means unknown. */
+uint64_t memory_budget_for(uint64_t limit_bytes, uint64_t machine_bytes);
+
+/* 0: no limit. */
+void memory_set_budget(uint64_t bytes);
+uint64_t memory_budget(void);
+
+/* For a part with a single owner. */
+void memory_set(enum memory_part part, uint64_t bytes);
+/*
+ * Counts `bytes` for an owner whose earlier figure is *counted_bytes, and updates that. It starts
+ * at 0, and must end at 0. A change costs an atomic addition, so count once in a turn where you can.
+ */
+void memory_count(enum memory_part part, uint64_t *counted_bytes, uint64_t bytes);
+uint64_t memory_used(enum memory_part part);
+
+/* The memory that data and history currently leave to clients, used or not. */
+uint64_t memory_for_clients(void);
+/* The bytes by which one of the clients' parts may still grow. */
+uint64_t memory_room(enum memory_part part);
+/* The bytes by which the clients' parts exceed memory_for_clients(). */
+uint64_t memory_excess(void);
+
+#endif
