@@ -26,6 +26,7 @@ enum {
 
 struct header {
     uint64_t revision;
+    uint64_t time_ms;
     uint64_t old_created;
     uint64_t old_modified; // of a creation: the revision of the key's tombstone
     uint64_t old_version;  // 0: the key was created
@@ -219,6 +220,7 @@ size_t history_append(struct history *history, const struct history_change *chan
     uint8_t *to = allocate(history, bytes);
     *(struct header *)(void *)to = (struct header){
         .revision = change->revision,
+        .time_ms = change->time_ms,
         .old_created = old->created_revision,
         .old_modified =
             old->version > 0 ? old->modified_revision : change->deleted_revision,
@@ -320,6 +322,7 @@ struct history_record history_read(const struct history *history, uint64_t posit
     const struct header *header = header_of(history, position);
     const uint8_t *at = (const uint8_t *)(header + 1);
     struct history_record record = {.revision = header->revision,
+                                    .time_ms = header->time_ms,
                                     .reason = (enum change_reason)header->reason,
                                     .item.key = take_view(&at, header->key_bytes)};
     if (record.reason == REASON_WRITTEN) {
@@ -353,4 +356,21 @@ struct history_record history_read(const struct history *history, uint64_t posit
         }
     }
     return record;
+}
+
+struct history_record history_read_old(const struct history *history, uint64_t position)
+{
+    return history_read(history, position);
+}
+
+uint64_t history_bytes(const struct history *history)
+{
+    return history->ring_bytes + history->values_bytes +
+           history->index_count * sizeof *history->index;
+}
+
+uint64_t history_oldest_ms(const struct history *history)
+{
+    return history->first == history->end ? 0
+                                          : header_of(history, history->first)->time_ms;
 }

@@ -17,7 +17,14 @@
 
 #include "kv/kv.h"
 
+struct history_hold {
+    uint64_t revision; // 0: none
+    uint64_t extra_bytes;
+};
+
 struct history {
+    struct history_limits limits;
+    struct history_hold hold;
     uint64_t floor; // the oldest revision that can be watched from
     uint64_t first; // the position of the oldest record
     uint64_t end;   // the position that the next record will get
@@ -37,6 +44,7 @@ struct history {
 /* Views are valid until the next apply or sweep. Items have no deadline. */
 struct history_record {
     uint64_t revision;
+    uint64_t time_ms; // log time
     enum change_reason reason;
     struct kv_item item;    // the new item; of a deleted one, only the key
     struct kv_item old;     // the item before the change; all 0 if the key was created
@@ -46,9 +54,13 @@ struct history_record {
     enum change_reason deleted_reason;
 };
 
-/* The input of history_append(). The fields are those of a record, with the items borrowed. */
+/*
+ * The input of history_append(). The fields are those of a record, with the items borrowed. Of
+ * `item` it needs the key, the TTL and value.bytes.
+ */
 struct history_change {
     uint64_t revision;
+    uint64_t time_ms;
     const struct kv_item *item;
     const struct kv_item *old;
     uint64_t deleted_revision;
@@ -70,12 +82,18 @@ void history_forget(struct history *history, uint64_t revision);
  */
 size_t history_append(struct history *history, const struct history_change *change);
 
+/* The memory that it holds. */
+uint64_t history_bytes(const struct history *history);
+/* The log time of the oldest record; 0: there is none. */
+uint64_t history_oldest_ms(const struct history *history);
 /* The oldest revision after which the history has all changes and their old values. */
 uint64_t history_oldest_readable(const struct history *history);
 /* The position of the first record above a revision that is not below the floor; `end`: none. */
 uint64_t history_find_after(const struct history *history, uint64_t revision);
 /* These take a position from `first` up to and excluding `end`. */
 struct history_record history_read(const struct history *history, uint64_t position);
+/* Cheaper: of the new item it yields only the key, the revisions, the TTL and value.bytes. */
+struct history_record history_read_old(const struct history *history, uint64_t position);
 uint64_t history_revision(const struct history *history, uint64_t position);
 struct cs_view history_key(const struct history *history, uint64_t position);
 

@@ -59,9 +59,15 @@ void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms)
     kv->sessions.idle_ms = idle_ms;
 }
 
-void kv_keep_history(struct kv *kv, uint64_t bytes)
+void kv_keep_history(struct kv *kv, struct history_limits limits)
 {
-    history_resize(&kv->history, bytes, kv->revision);
+    kv->history.limits = limits;
+    history_resize(&kv->history, limits.bytes_max, kv->revision);
+}
+
+void kv_hold_history(struct kv *kv, uint64_t revision, uint64_t extra_bytes)
+{
+    kv->history.hold = (struct history_hold){revision, extra_bytes};
 }
 
 const struct history *kv_history(const struct kv *kv)
@@ -238,6 +244,7 @@ void kv_apply(struct kv *kv,
 {
     CHECK(kv_marked_count(kv) == 0);
     *out_response = (struct response){0};
+    kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);
     // This comes first, because a stored response may contain values (U4).
     if (command->user != 0 && users_find_id(&kv->users, command->user) == NULL) {
@@ -268,6 +275,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
     struct expiry *expiry = NULL;
     struct expiry *passed = NULL;
     CHECK(kv_marked_count(kv) == 0);
+    kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);
     idempotency_expire(&kv->idempotency, time_ms);
     // This bounds the time of one entry; the remaining keys expire with the next.

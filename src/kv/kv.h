@@ -52,8 +52,19 @@ void kv_destroy(struct kv **kv);
  */
 void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms);
 
-/* Starts a history (history.h) of this size at the current revision. A new state has none. */
-void kv_keep_history(struct kv *kv, uint64_t bytes);
+struct history_limits {
+    uint64_t bytes_max;
+    uint64_t bytes_min; // above this size, revisions older than the retention are dropped
+    uint64_t retention_ms; // in log time; 0: only bytes_max drops revisions
+};
+
+/* Starts a history (history.h) at the current revision. A new state has none. */
+void kv_keep_history(struct kv *kv, struct history_limits limits);
+/*
+ * Keeps `revision` readable, as long as the history exceeds its cap by at most extra_bytes. It
+ * replaces the previous hold. Revision 0: no hold.
+ */
+void kv_hold_history(struct kv *kv, uint64_t revision, uint64_t extra_bytes);
 const struct history *kv_history(const struct kv *kv);
 
 /*

@@ -31,8 +31,9 @@ static void count_work(struct kv *kv, size_t bytes)
 }
 
 /* Call it before the change, as the old item must be intact. */
-static void remember(struct kv *kv, const struct history_change *change)
+static void remember(struct kv *kv, struct history_change *change)
 {
+    change->time_ms = kv->time_ms;
     if (!LIST_EMPTY(&kv->scratch->scans)) {
         kv->work += page_note_change(kv, change->old);
     }

@@ -37,6 +37,7 @@ struct kv {
     struct urls urls;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     struct history history;
+    uint64_t time_ms; // of the last command or expiry, for the history
     struct scratch *scratch;
     uint32_t level;          // of the cluster (K3)
     struct save *save;       // NULL: the state is not being saved

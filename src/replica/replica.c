@@ -39,8 +39,20 @@ static void make_core(struct replica *replica, const struct paxos_recovered *rec
 
 static void keep_history(struct replica *replica)
 {
-    uint64_t bytes = replica->settings.history_bytes;
-    kv_keep_history(replica->kv, bytes > 0 ? bytes : LIMIT_HISTORY_BYTES);
+    const struct replica_settings *settings = &replica->settings;
+    const struct history_limits limits = {.bytes_max = settings->history_bytes > 0
+                                                           ? settings->history_bytes
+                                                           : LIMIT_HISTORY_BYTES,
+                                          .bytes_min = settings->history_min_bytes,
+                                          .retention_ms = settings->history_retention_ms};
+    kv_keep_history(replica->kv, limits);
+}
+
+void replica_hold_history(struct replica *replica,
+                          uint64_t revision,
+                          uint64_t extra_bytes)
+{
+    kv_hold_history(replica->kv, revision, extra_bytes);
 }
 
 struct replica *replica_new(const struct replica_settings *settings,

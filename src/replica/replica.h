@@ -105,6 +105,10 @@ struct replica *replica_new(const struct replica_settings *settings,
 /* All writes must have been destroyed. */
 void replica_destroy(struct replica **replica);
 void replica_observe(struct replica *replica, const struct replica_observer *observer);
+/* See kv_hold_history(). Loading a snapshot ends the hold. */
+void replica_hold_history(struct replica *replica,
+                          uint64_t revision,
+                          uint64_t extra_bytes);
 
 /*
  * Takes the state of the snapshot recovery.base. Without this call the replica requests a snapshot

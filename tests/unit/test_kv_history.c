@@ -270,7 +270,7 @@ static void run(uint64_t seed, uint64_t ring_bytes)
     world.seed = seed;
     world.next_position = 1;
     kv_raise_level(world.kv, LEVEL_OWN);
-    kv_keep_history(world.kv, ring_bytes);
+    kv_keep_history(world.kv, (struct history_limits){.bytes_max = ring_bytes});
     kv_observe(world.kv, check_change, NULL);
     kv_apply(world.kv, &grant, CASES_RIG_NOW_MS, &response);
     assert_int_equal(response.result.status, CS_CREATED);
@@ -312,11 +312,11 @@ static void pages_of_the_past_equal_the_recorded_states(void **state)
     run(3, 16000);
 }
 
-static struct kv *new_state(uint64_t history_bytes)
+static struct kv *new_state(uint64_t bytes)
 {
     struct kv *kv = kv_new();
     kv_raise_level(kv, LEVEL_OWN);
-    kv_keep_history(kv, history_bytes);
+    kv_keep_history(kv, (struct history_limits){.bytes_max = bytes});
     return kv;
 }
 

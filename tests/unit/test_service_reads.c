@@ -31,7 +31,7 @@ static int start(void **state)
     (void)state;
     nodes = nodes_new(1);
     replica = nodes->node[nodes_run_until_led(nodes)].replica;
-    kv_keep_history(replica->kv, RING_BYTES);
+    kv_keep_history(replica->kv, (struct history_limits){.bytes_max = RING_BYTES});
     nodes_run(nodes, 100);
     return 0;
 }
