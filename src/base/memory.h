@@ -45,7 +45,7 @@ uint64_t memory_budget(void);
 void memory_set(enum memory_part part, uint64_t bytes);
 /*
  * Counts `bytes` for an owner whose earlier figure is *counted_bytes, and updates that. It starts
- * at 0, and must end at 0. A change costs an atomic addition, so count once in a turn where you can.
+ * at 0, and must end at 0. A change costs an atomic addition, so count once a turn if you can.
  */
 void memory_count(enum memory_part part, uint64_t *counted_bytes, uint64_t bytes);
 uint64_t memory_used(enum memory_part part);
