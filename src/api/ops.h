@@ -313,6 +313,13 @@ static inline bool op_is_step(uint32_t number)
     return number == OP_GET || number == OP_LIST || op_effect(number) != EFFECT_NONE;
 }
 
+/* Whether it may create its key, which limits/key then bounds. */
+static inline bool op_stores_key(uint32_t number)
+{
+    return op_is_write(number) &&
+           (op_takes(number, TAKES_VALUE) || op_takes(number, TAKES_AMOUNT));
+}
+
 /* The bytes that the operation adds to the given key; they count toward LIMIT_KEY_BYTES. */
 static inline size_t op_suffix_bytes(uint32_t number)
 {

@@ -135,6 +135,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
       CLI("must-exist", NULL, 0, "fail with no_key if the key does not exist"))          \
     X(LEASE, "lease", TAKES_LEASE, FORM_NUMBER, 1, UINT64_MAX,                           \
       NUMBER(command.op.lease), NO_HTTP, NO_CLI)                                         \
+    X(LONG_KEYS, "long_keys", TAKES_NOTHING, FORM_FLAG, 0, 0,                            \
+      BOOL(wants_long_keys), NO_HTTP, NO_CLI)                                            \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 

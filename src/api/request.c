@@ -8,6 +8,18 @@ bool operation_is_leased(const struct operation *operation)
            op_takes(operation->number, TAKES_VALUE);
 }
 
+size_t operation_longest_key(const struct operation *operation)
+{
+    const size_t others[] = {operation->owner.bytes, operation->end.bytes,
+                             operation->listing.after.bytes,
+                             operation->listing.owner.bytes};
+    size_t longest = operation->key.bytes + op_suffix_bytes(operation->number);
+    for (size_t i = 0; i < sizeof others / sizeof others[0]; i++) {
+        longest = others[i] > longest ? others[i] : longest;
+    }
+    return longest;
+}
+
 bool operation_fits_lease(const struct operation *operation)
 {
     return operation->lease == 0 ||

@@ -112,6 +112,9 @@ struct request {
     struct watching watching;
     // It comes from etcd's API: README.md lists the effects.
     bool is_etcd;
+    // The client takes long keys in responses. Otherwise the port sets the second flag.
+    bool wants_long_keys;
+    bool needs_short_keys;
     // The port applies these options to the response.
     bool has_unless_revision;
     uint64_t unless_revision;
@@ -120,6 +123,9 @@ struct request {
 
 /* True if it stores a value with a TTL or an owner. With a condition, that takes a lock. */
 bool operation_is_leased(const struct operation *operation);
+
+/* The length of the longest key that it names: as its own, an owner or a bound. */
+size_t operation_longest_key(const struct operation *operation);
 
 /* A key with a lease of etcd's API has neither a TTL nor an owner. */
 bool operation_fits_lease(const struct operation *operation);

@@ -35,11 +35,23 @@ uint32_t txn_operation_level(const struct operation *operation)
         (operation->flags & ~(uint64_t)(OPERATION_KEEPS | OPERATION_PREV)) != 0 ||
         operation->value.bytes > LIMIT_VALUE_DEFAULT_BYTES;
     uint32_t level = is_newer ? LEVEL_RANGES : LEVEL_FIRST;
+    if (operation_longest_key(operation) > LIMIT_SHORT_KEY_BYTES) {
+        level = LEVEL_LONG_KEYS;
+    }
     return row->level > level ? row->level : level;
+}
+
+bool condition_has_long_key(const struct condition *condition)
+{
+    return condition->key.bytes > LIMIT_SHORT_KEY_BYTES ||
+           condition->end.bytes > LIMIT_SHORT_KEY_BYTES;
 }
 
 uint32_t txn_condition_level(const struct condition *condition)
 {
+    if (condition_has_long_key(condition)) {
+        return LEVEL_LONG_KEYS;
+    }
     bool is_newer = condition->what > CONDITION_OWNER || condition->end.bytes > 0 ||
                     condition->text.bytes > LIMIT_VALUE_DEFAULT_BYTES;
     return is_newer ? LEVEL_RANGES : LEVEL_FIRST;

@@ -44,6 +44,8 @@ enum {
     LEVEL_TROUBLES = 6,
     // Likewise, it reads the results of its renewals (T6).
     LEVEL_RENEWED = 6,
+    // Keys above LIMIT_SHORT_KEY_BYTES, and transactions above LIMIT_CASES_SHORT_BYTES.
+    LEVEL_LONG_KEYS = 6,
 };
 
 /*

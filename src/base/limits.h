@@ -8,22 +8,27 @@
 
 enum {
     /* ---- commands, slots, messages between nodes ---- */
-    LIMIT_KEY_BYTES = 1024,
+    LIMIT_KEY_BYTES = 8192, // the maximum of limits/key
+    // A longer key is a long key. It needs a higher limits/key, LEVEL_LONG_KEYS, and a client
+    // that asks for long keys.
+    LIMIT_SHORT_KEY_BYTES = 1024,
     LIMIT_VALUE_BYTES =
         1536 * 1024, // the maximum of limits/value: etcd's largest request
     // The default of limits/value, and the maximum below LEVEL_RANGES.
     LIMIT_VALUE_DEFAULT_BYTES = 1024 * 1024,
-    // Conditions and operations of one request: the largest value, and 32 bytes for each of
-    // LIMIT_CASE_PARTS operations, whose log form is longer than etcd's.
-    LIMIT_CASES_BYTES = LIMIT_VALUE_BYTES + 32 * 1024,
+    // Conditions and operations of one request below LEVEL_LONG_KEYS: the largest value, and 32
+    // bytes for each of LIMIT_CASE_PARTS operations, whose log form is longer than etcd's.
+    LIMIT_CASES_SHORT_BYTES = LIMIT_VALUE_BYTES + 32 * 1024,
+    // From that level on, also the keys that a PUT can name: its own twice, an owner and a fence.
+    LIMIT_CASES_BYTES = LIMIT_CASES_SHORT_BYTES + 4 * LIMIT_KEY_BYTES,
     // The same below LEVEL_RANGES: the largest value plus the keys a PUT can name.
-    LIMIT_CASES_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 6 * LIMIT_KEY_BYTES,
+    LIMIT_CASES_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 6 * LIMIT_SHORT_KEY_BYTES,
     // 256 bytes for the other fields of a command and for its origin.
     LIMIT_COMMAND_BYTES = LIMIT_CASES_BYTES + 256,
     // The payload of one slot, a batch of commands. The largest command fits.
     LIMIT_ENTRY_BYTES = LIMIT_COMMAND_BYTES + 64,
     // Earlier releases reject larger batches. Only commands they cannot read exceed this.
-    LIMIT_BATCH_BYTES = LIMIT_VALUE_DEFAULT_BYTES + LIMIT_KEY_BYTES + 256 + 64,
+    LIMIT_BATCH_BYTES = LIMIT_VALUE_DEFAULT_BYTES + LIMIT_SHORT_KEY_BYTES + 256 + 64,
     LIMIT_LIST_KEYS = 10000,        // per page; 1,000 if the client sets no limit
     LIMIT_LIST_BYTES = 1024 * 1024, // per page, approximately
     // Branches per transaction: bounds the time needed to apply it.
@@ -98,6 +103,7 @@ enum {
     /* ---- users ---- */
     LIMIT_USER_NAME_BYTES = 64, // the longest CN of a certificate
     LIMIT_USER_GRANTS = 32,     // prefixes of one user; each request compares them all
+    LIMIT_USER_PREFIX_BYTES = LIMIT_SHORT_KEY_BYTES, // it covers longer keys, too
     // A save copies all users at once, and `tokens` lists them in one response of under 4 MiB.
     LIMIT_USERS = 4096,
     LIMIT_USERS_TEXT_BYTES = 512 * 1024, // of all their names and prefixes

@@ -16,8 +16,9 @@
 
 enum {
     STATE_RECORD_HEAD_BYTES = 8,
-    // The largest key, owner and value, and 256 bytes for all other fields.
-    STATE_RECORD_BYTES_MAX = LIMIT_VALUE_BYTES + 2 * LIMIT_KEY_BYTES + 256,
+    // The largest key, owner and value, or a stored response with the most names of added keys.
+    // Only long keys take a record more than 2,304 bytes beyond the value, where 0.5.0 stops.
+    STATE_RECORD_BYTES_MAX = LIMIT_VALUE_BYTES + 128 * 1024,
 };
 
 struct state_record { // points into the parsed bytes

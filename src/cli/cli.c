@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/options.h"
+#include "client/request.h"
 #include "config/names.h"
 
 #include <fcntl.h>
@@ -172,6 +173,7 @@ int cli_main(int argc, char **argv)
     static char help[] = "help";
     static char version[] = "version";
     occupy_closed_streams();
+    requests_ask_for_long_keys();
     if (argc < 2) {
         print_overview(stderr);
         return CLI_USAGE;

@@ -17,7 +17,7 @@
 #include <consens/client.h>
 
 struct fence {
-    uint8_t key[CONSENS_KEY_BYTES_MAX];
+    uint8_t key[CONSENS_LONG_KEY_BYTES_MAX];
     size_t key_bytes;
     uint64_t created; // the key's creation revision
 };

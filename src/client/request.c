@@ -8,7 +8,8 @@
 #include <stdio.h>
 #include <stdlib.h>
 
-_Static_assert((int)CONSENS_KEY_BYTES_MAX == (int)LIMIT_KEY_BYTES, "client.h");
+_Static_assert((int)CONSENS_KEY_BYTES_MAX == (int)LIMIT_SHORT_KEY_BYTES, "client.h");
+_Static_assert((int)CONSENS_LONG_KEY_BYTES_MAX == (int)LIMIT_KEY_BYTES, "client.h");
 _Static_assert((int)CONSENS_VALUE_BYTES_MAX == (int)LIMIT_VALUE_BYTES, "client.h");
 _Static_assert((int)CONSENS_TIMEOUT_MS == (int)CLIENT_TIMEOUT_DEFAULT_MS, "protocol.md");
 _Static_assert((int)CONSENS_TIMEOUT_MAX_MS == (int)CLIENT_TIMEOUT_MAX_MS, "protocol.md");
@@ -30,6 +31,51 @@ void request_refuse(struct consens_request *request,
         request->reason = strdup(reason);
         CHECK(request->reason != NULL);
     }
+}
+
+/* ---- long keys: the request may ask for them after it has named one ---- */
+
+static bool all_want_long_keys;
+
+void requests_ask_for_long_keys(void)
+{
+    all_want_long_keys = true;
+}
+
+void consens_request_set_long_keys(consens_request_t *request)
+{
+    request->base.wants_long_keys = true;
+}
+
+struct long_key request_find_long_key(const struct consens_request *request)
+{
+    const struct command *command = &request->base.command;
+    size_t limit = LIMIT_SHORT_KEY_BYTES - op_suffix_bytes(command->op.number);
+    if (command->op.key.bytes > limit) {
+        return (struct long_key){command->op.key.bytes, limit, CONSENS_KEY_TOO_LONG};
+    }
+    size_t bytes = operation_longest_key(&command->op);
+    bytes = command->fence.bytes > bytes ? command->fence.bytes : bytes;
+    return bytes > LIMIT_SHORT_KEY_BYTES
+               ? (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED}
+               : request->in_parts;
+}
+
+/* Its refusal is CONSENS_OK if the request is valid or has another defect. */
+static struct long_key find_unwanted_key(const struct consens_request *request)
+{
+    return request->base.wants_long_keys || request->refusal != CONSENS_OK
+               ? (struct long_key){0}
+               : request_find_long_key(request);
+}
+
+bool request_may_get_long_keys(const struct consens_request *request)
+{
+    uint32_t op = request_op(request);
+    return request->base.wants_long_keys &&
+           (op == OP_GET || op == OP_HEAD || op == OP_LIST || op == OP_WATCH ||
+            request->has_reads ||
+            (request->base.command.op.flags & OPERATION_PREV_ITEM) != 0);
 }
 
 /* ---- creating ------------------------------------------------------------------------- */
@@ -73,13 +119,13 @@ static void set_key(struct consens_request *request, struct cs_view key)
         request->base.command.op.key = key;
     } else if (key.bytes == 0) {
         request_refuse(request, CONSENS_MALFORMED,
-                       "the key is empty: a key has 1 to 1024 bytes");
+                       "the key is empty: a key has 1 to 8192 bytes");
     } else {
         request_refuse(request, CONSENS_KEY_TOO_LONG,
                        op_suffix_bytes(request_op(request)) > 0
-                           ? "the key is too long: a key has 1 to 1024 bytes, including "
+                           ? "the key is too long: a key has 1 to 8192 bytes, including "
                              "the generated suffix"
-                           : "the key is too long: a key has 1 to 1024 bytes");
+                           : "the key is too long: a key has 1 to 8192 bytes");
         request->limit = LIMIT_KEY_BYTES - op_suffix_bytes(request_op(request));
         request->actual = key.bytes;
     }
@@ -107,6 +153,7 @@ struct consens_request *request_of(uint32_t operation,
     CHECK(request != NULL);
     request->base.command.op.number = operation;
     request->base.timeout_ms = CONSENS_TIMEOUT_MS;
+    request->base.wants_long_keys = all_want_long_keys;
     if (op_takes(operation, TAKES_KEY)) {
         set_key(request, view_of(key, key_bytes));
     }
@@ -176,7 +223,7 @@ void request_set_option(struct consens_request *request,
     if (!option_set(id, value, &request->base)) {
         bool is_fence = option_row_of(id)->form == FORM_FENCE;
         (void)snprintf(reason, sizeof reason, "%s must be %s", word,
-                       is_fence ? "a key of 1 to 1024 bytes"
+                       is_fence ? "a key of 1 to 8192 bytes"
                                 : option_hint(id, false).text);
         request_refuse(request, CONSENS_MALFORMED, reason);
         return;
@@ -242,12 +289,15 @@ uint64_t request_failover_ms(const struct consens_request *request)
 
 enum consens_code consens_request_check(const consens_request_t *request)
 {
-    return request->refusal;
+    return request->refusal != CONSENS_OK ? request->refusal
+                                          : find_unwanted_key(request).refusal;
 }
 
 const void *consens_request_key(const consens_request_t *request, size_t *out_bytes)
 {
-    *out_bytes = request->base.command.op.key.bytes;
+    size_t bytes = request->base.command.op.key.bytes;
+    bool is_wanted = request->base.wants_long_keys || bytes <= CONSENS_KEY_BYTES_MAX;
+    *out_bytes = is_wanted ? bytes : 0;
     return *out_bytes > 0 ? request->base.command.op.key.data : NULL;
 }
 
@@ -386,11 +436,20 @@ void request_init_copy(struct consens_request *copy,
     memset(&copy->bytes, 0, sizeof *copy - offsetof(struct consens_request, bytes));
     copy->delivery = request->delivery;
     copy->has_write = request->has_write;
+    copy->has_reads = request->has_reads;
     copy->has_special_option = request->has_special_option;
     copy->limit = request->limit;
     copy->actual = request->actual;
     if (request->refusal != CONSENS_OK) {
         request_refuse(copy, request->refusal, request->reason);
+    }
+    const struct long_key unwanted = find_unwanted_key(request);
+    if (unwanted.refusal != CONSENS_OK) {
+        request_refuse(copy, unwanted.refusal,
+                       "a key is too long: it has 1 to 1024 bytes, or up to 8192 with "
+                       "consens_request_set_long_keys()");
+        copy->limit = unwanted.limit;
+        copy->actual = unwanted.bytes;
     }
     move_arguments(&copy->base.command.op, storage);
     for (enum request_text index = 0; index < REQUEST_CONDITIONS; index++) {

@@ -27,6 +27,12 @@ enum request_text { // buffers besides the key and the value
     REQUEST_TEXTS,
 };
 
+struct long_key { // one that a request names
+    size_t bytes; // 0: there is none
+    size_t limit;
+    enum consens_code refusal; // unless the request asks for long keys
+};
+
 struct consens_request {
     struct request base;    // its views point into the buffers
     struct cs_buffer bytes; // the key, then the value; in a copy the packed transaction
@@ -38,8 +44,10 @@ struct consens_request {
     uint32_t condition_count; // this and the next two: of a transaction
     uint32_t operation_count;
     uint32_t other_count;
-    bool has_write;          // in any branch
-    bool has_special_option; // one that keeps it out of batches (batches.c)
+    bool has_write;           // in any branch
+    bool has_reads;           // likewise: a get, a list or prev_item
+    struct long_key in_parts; // the first one of a transaction
+    bool has_special_option;  // one that keeps it out of batches (batches.c)
     struct cs_buffer texts[REQUEST_TEXTS];
 };
 
@@ -49,6 +57,11 @@ struct consens_request *request_of(uint32_t operation,
                                    size_t key_bytes,
                                    const void *value,
                                    size_t value_bytes);
+/* From now on all new requests of the process ask for long keys. Call it before any thread. */
+void requests_ask_for_long_keys(void);
+struct long_key request_find_long_key(const struct consens_request *request);
+/* True if it asks for long keys, and its response can have a key that it does not name. */
+bool request_may_get_long_keys(const struct consens_request *request);
 /* Marks the request as invalid, and copies the message. Only the first call counts. */
 void request_refuse(struct consens_request *request,
                     enum consens_code code,

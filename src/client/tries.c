@@ -191,6 +191,21 @@ tries_plan(const struct consens_future *future, uint64_t failover_ms, uint64_t n
                               .timeout_ms = stays_open ? left_ms : wait_ms - margin_ms};
 }
 
+static bool sends_long_keys(const struct consens_future *future)
+{
+    uint32_t op = request_op(future->request);
+    return request_may_get_long_keys(future->request) &&
+           future->call.flips_long_keys == (op == OP_GET || op == OP_HEAD);
+}
+
+bool tries_must_flip_long_keys(const struct consens_future *future, enum cs_status status)
+{
+    return sends_long_keys(future)
+               ? status == CS_MALFORMED
+               : status == CS_KEY_TOO_LONG && !request_is_write(future->request) &&
+                     request_may_get_long_keys(future->request);
+}
+
 void tries_describe(const struct tries *tries,
                     const struct consens_future *future,
                     uint64_t timeout_ms,
@@ -205,6 +220,7 @@ void tries_describe(const struct tries *tries,
     wire->wait_ms = op_takes(wire->command.op.number, TAKES_WAIT) ? hold_ms : 0;
     wire->watching = call->position;
     wire->past.preferred = call->omits_preference ? 0 : wire->past.preferred;
+    wire->wants_long_keys = sends_long_keys(future);
     if (request_needs_once(future->request)) {
         struct slot_key *once = &out_message->once;
         *once = slot_key_of(tries->client_id, (uint16_t)call->slot, call->once_number);

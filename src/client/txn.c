@@ -55,9 +55,15 @@ void request_add_condition(struct consens_request *txn, const struct condition *
         condition->key.bytes > LIMIT_KEY_BYTES ||
         condition->end.bytes > LIMIT_KEY_BYTES) {
         request_refuse(txn, CONSENS_MALFORMED,
-                       "a condition has a property, a relation and a key of 1 to 1024 "
+                       "a condition has a property, a relation and a key of 1 to 8192 "
                        "bytes; only VALUE and OWNER are compared with bytes");
         return;
+    }
+    if (condition_has_long_key(condition) && txn->in_parts.bytes == 0) {
+        size_t bytes = condition->key.bytes > condition->end.bytes ? condition->key.bytes
+                                                                   : condition->end.bytes;
+        txn->in_parts =
+            (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED};
     }
     txn_condition_pack(&txn->texts[REQUEST_CONDITIONS], condition);
     txn->condition_count++;
@@ -178,6 +184,11 @@ static bool may_join(struct consens_request *txn, const struct consens_request *
             "consistency of its own");
     }
     txn->has_write = txn->has_write || request_is_write(part);
+    txn->has_reads = txn->has_reads || part->has_reads || is_read ||
+                     (part->base.command.op.flags & OPERATION_PREV_ITEM) != 0;
+    if (txn->in_parts.bytes == 0) {
+        txn->in_parts = request_find_long_key(part);
+    }
     return txn->refusal == CONSENS_OK;
 }
 

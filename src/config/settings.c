@@ -279,15 +279,20 @@ static void choose_memory(struct settings *settings)
         memory_budget_for(settings->limit_memory_bytes, machine_bytes);
 }
 
-// Any node's etcd port counts, so that all nodes of one file accept the same values.
+// Any node's etcd port counts, so that all nodes of one file accept the same writes.
 static void
 choose_limits(uint64_t value_bytes, uint64_t history_bytes, struct settings *settings)
 {
+    uint64_t key_bytes = LIMIT_SHORT_KEY_BYTES;
     for (uint32_t i = 0; i < settings->node_count; i++) {
         if (settings->nodes[i].etcd[0] != '\0') {
+            key_bytes = LIMIT_KEY_BYTES;
             value_bytes = LIMIT_VALUE_BYTES;
             history_bytes = ETCD_HISTORY_BYTES;
         }
+    }
+    if (settings->limit_key_bytes == 0) {
+        settings->limit_key_bytes = key_bytes;
     }
     if (settings->limit_value_bytes == 0) {
         settings->limit_value_bytes = value_bytes;
@@ -305,6 +310,7 @@ static bool load(const struct settings_source *source,
     // These defaults depend on the members.
     uint64_t value_bytes = settings->limit_value_bytes;
     uint64_t history_bytes = settings->limit_history_bytes;
+    settings->limit_key_bytes = 0;
     settings->limit_value_bytes = 0;
     settings->limit_history_bytes = 0;
     settings->data[0] = '\0';

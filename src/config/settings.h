@@ -84,6 +84,7 @@ struct settings {
     uint32_t log_durability; // enum settings_durability
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;
+    uint64_t limit_key_bytes;
     uint64_t limit_value_bytes;
     uint64_t limit_history_bytes;
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory

@@ -63,7 +63,10 @@ static struct cs_view name_further(const struct kv *kv,
                                    uint32_t rank,
                                    struct cs_buffer *names)
 {
-    if (kv->level < LEVEL_SEVERAL_ADDS || first.bytes + SUFFIX_BYTES > LIMIT_KEY_BYTES) {
+    // A suffix never makes a key long: the request has not asked for that.
+    size_t bytes_max =
+        first.bytes > LIMIT_SHORT_KEY_BYTES ? LIMIT_KEY_BYTES : LIMIT_SHORT_KEY_BYTES;
+    if (kv->level < LEVEL_SEVERAL_ADDS || first.bytes + SUFFIX_BYTES > bytes_max) {
         return first;
     }
     char suffix[SUFFIX_BYTES + 1];
@@ -95,9 +98,11 @@ void added_name_keys(const struct kv *kv,
 {
     struct add adds[LIMIT_CASE_PARTS];
     uint32_t add_count = 0;
+    size_t names_bytes = 0;
     for (uint32_t i = 0; i < count; i++) {
         if (op_effect(operations[i].number) == EFFECT_CREATES) {
             adds[add_count++] = (struct add){.prefix = operations[i].key, .index = i};
+            names_bytes += operations[i].key.bytes + ADDED_NAME_BYTES + SUFFIX_BYTES;
         }
     }
     if (add_count == 0) {
@@ -106,7 +111,7 @@ void added_name_keys(const struct kv *kv,
     qsort(adds, add_count, sizeof *adds, compare_adds);
     // The views must not move while more names follow.
     names->bytes = 0;
-    (void)buffer_extend(names, (size_t)add_count * LIMIT_KEY_BYTES);
+    (void)buffer_extend(names, names_bytes);
     names->bytes = 0;
     uint32_t first = 0; // of the ADDs to one prefix
     for (uint32_t i = 0; i < add_count; i++) {

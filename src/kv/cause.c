@@ -36,7 +36,8 @@ static const struct {
                              "names the same key, or clears it"},
     [CAUSE_ADDED_TWICE] = {CS_WRITTEN_TWICE,
                            "several adds to one prefix need a prefix of at most 999 "
-                           "bytes, and all nodes on release 0.2.0 or later"},
+                           "bytes, or of 1005 to 8167, and all nodes on release 0.2.0 "
+                           "or later"},
     [CAUSE_VALUE_TOO_LARGE] = {CS_TOO_LARGE, "the new value would exceed 1.5 MiB"},
     [CAUSE_NAME_IN_USE] =
         {CS_PRECONDITION,

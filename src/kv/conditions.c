@@ -272,7 +272,7 @@ void kv_explain(const struct kv *kv, const struct command *command, struct cs_bu
         // cppcheck-suppress variableScope
         char digits[COUNT_TEXT_BYTES];
         bool has_space = out->bytes - at < LIMIT_RESULTS_OLD_BYTES / 2;
-        describe_found(kv, condition, item, has_space ? LIMIT_KEY_BYTES : 0, digits,
+        describe_found(kv, condition, item, has_space ? LIMIT_SHORT_KEY_BYTES : 0, digits,
                        &result);
         key_result_pack(out, &result);
     }

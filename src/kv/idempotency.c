@@ -277,16 +277,34 @@ enum idempotency_verdict idempotency_find(const struct idempotency *table,
     return IDEMPOTENCY_REPLAY;
 }
 
+static bool is_long_name(const struct key_result *result)
+{
+    return result->status == CS_CREATED && result->value.bytes > LIMIT_SHORT_KEY_BYTES;
+}
+
+/* The names of added keys are always stored. Long ones leave room only for counters. */
+static size_t find_value_limit(struct cs_view results)
+{
+    enum { COUNTER_BYTES_MAX = 20 };
+    struct key_result result;
+    while (key_result_take(&results, &result)) {
+        if (is_long_name(&result)) {
+            return COUNTER_BYTES_MAX;
+        }
+    }
+    return LIMIT_ONCE_VALUE_BYTES;
+}
+
 /* A few large values would fill the table. Together the rest fits into one record (J3). */
 static void leave_out_values(struct cs_view results, struct cs_buffer *out)
 {
     struct key_result result;
+    size_t bytes_max = find_value_limit(results);
     while (key_result_take(&results, &result)) {
-        if (result.value.bytes + result.items.bytes + result.owner.bytes >
-            LIMIT_ONCE_VALUE_BYTES) {
+        if (result.value.bytes + result.items.bytes + result.owner.bytes > bytes_max) {
             key_result_drop_reads(&result);
         }
-        if (result.value.bytes > LIMIT_ONCE_VALUE_BYTES) {
+        if (result.value.bytes > bytes_max && result.status != CS_CREATED) {
             result.has_value = false;
             result.value = view_of(NULL, 0);
         }

@@ -42,14 +42,19 @@ static uint64_t bytes_of(const struct item *item, bool has_value)
            (has_value ? view.value.bytes : 0);
 }
 
-/* An upper bound for the item that a write stores. It may keep an owner of any length. */
+/* An upper bound for the item that a write stores. It may keep its present owner. */
 static uint64_t
 bytes_after(const struct kv *kv, const struct operation *store, bool has_value)
 {
     bool may_keep = op_row_of(store->number)->ownership == OWNER_KEPT ||
                     (store->flags & OPERATION_KEEPS) != 0;
-    return ITEM_OVERHEAD_BYTES + store->key.bytes +
-           (may_keep ? LIMIT_KEY_BYTES : store->owner.bytes) +
+    const struct item *old = may_keep ? items_find(&kv->items, store->key) : NULL;
+    size_t owner_bytes = old != NULL ? item_view(old).owner.bytes : 0;
+    owner_bytes = store->owner.bytes > owner_bytes ? store->owner.bytes : owner_bytes;
+    if (may_keep && owner_bytes < LIMIT_SHORT_KEY_BYTES) {
+        owner_bytes = LIMIT_SHORT_KEY_BYTES; // as earlier releases count it (K3)
+    }
+    return ITEM_OVERHEAD_BYTES + store->key.bytes + owner_bytes +
            (has_value ? operation_value_bytes(kv, store) : 0);
 }
 

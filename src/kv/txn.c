@@ -210,6 +210,9 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
         (void)state_decode(kv, command, &branches);
         return branches.level;
     }
+    if (command->fence.bytes > LIMIT_SHORT_KEY_BYTES) {
+        return LEVEL_LONG_KEYS;
+    }
     uint32_t level = txn_operation_level(&command->op);
     return level == LEVEL_FIRST && command_is_plain(command) ? LEVEL_PLAIN : level;
 }

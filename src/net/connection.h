@@ -15,7 +15,7 @@
 
 enum {
     // A head that does not fit is 400, so this exceeds our limit, for which we reply 414 or 431.
-    CONNECTION_HEAD_BYTES_MAX = 2 * HTTP_HEAD_BYTES_MAX,
+    CONNECTION_HEAD_BYTES_MAX = HTTP_HEAD_BYTES_MAX + HTTP_FIELDS_BYTES_MAX,
     CONNECTION_READ_PAUSE_MS = 5000, // the longest silence within a body
     CONNECTION_WRITE_PAUSE_MS = 6000,
 };

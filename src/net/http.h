@@ -15,13 +15,16 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "base/limits.h"
 #include "base/validity.h"
 #include "config/settings.h"
 
 #include <stdatomic.h>
 
 enum {
-    HTTP_HEAD_BYTES_MAX = 16384,
+    HTTP_FIELDS_BYTES_MAX = 16384,
+    // Those fields, and four of the longest keys in percent-encoding.
+    HTTP_HEAD_BYTES_MAX = HTTP_FIELDS_BYTES_MAX + 4 * 3 * LIMIT_KEY_BYTES,
     HTTP_KEPT_BYTES_MAX = 64 * 1024, // a worker frees larger buffers after each request
     HTTP_STRANGER_BODY_BYTES_MAX =
         128 * 1024,              // fits a socket at the default net.core.wmem_max

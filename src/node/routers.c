@@ -42,6 +42,7 @@ static bool open_router(struct engine *engine,
     if (own.endpoint[0] == '\0') {
         return true;
     }
+    own.key_bytes_max = settings->limit_key_bytes;
     own.value_bytes_max = settings->limit_value_bytes;
     own.durability = settings_durability_word(settings->log_durability);
     own.files_reserved = settings_count_files(settings);

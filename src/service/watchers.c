@@ -136,6 +136,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     watcher->keys_only = request->command.op.listing.keys_only;
     watcher->wants_previous = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;
     watcher->is_etcd = request->is_etcd;
+    watcher->needs_short_keys = request->needs_short_keys;
     watcher->watching.is_every |= request->is_etcd;
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;
@@ -205,7 +206,9 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher)
     const struct kv *kv = replica_state(watches->replica);
     struct response response = {.result.status = CS_CHANGES_LOST,
                                 .detail = view_of_text(status_text(CS_CHANGES_LOST))};
-    if (watcher->is_etcd) {
+    if (watcher->long_key_bytes > 0) {
+        response_refuse_long_key(&response, watcher->long_key_bytes);
+    } else if (watcher->is_etcd) {
         uint64_t oldest =
             1 + (watcher->wants_previous ? history_oldest_readable(kv_history(kv))
                                          : kv_history(kv)->floor);
@@ -288,7 +291,7 @@ struct response_item watch_item_of(const struct kv_item *item)
 }
 
 bool watches_send(struct watches *watches,
-                  const struct watcher *watcher,
+                  struct watcher *watcher,
                   enum watch_event event,
                   uint64_t revision)
 {
@@ -307,6 +310,14 @@ bool watches_send(struct watches *watches,
     watches->message.bytes = 0;
     watches->message_items = 0;
     watches->is_message_full = false;
+    size_t long_key_bytes = watcher->needs_short_keys
+                                ? response_items_find_long_key(response.result.value)
+                                : 0;
+    if (long_key_bytes > 0) {
+        watcher->long_key_bytes = (uint16_t)long_key_bytes;
+        watcher->is_lost = true;
+        return false;
+    }
     return watches->responder->callbacks.send_event(watches->responder->callbacks.context,
                                                     watcher->client, &response);
 }

@@ -35,8 +35,10 @@ struct watcher {
     bool keys_only;
     bool wants_previous;
     bool is_etcd;
-    bool is_progress;       // a `progress` request, not a watch
-    uint64_t bare_revision; // its changes go without previous items; 0: none
+    bool needs_short_keys;
+    uint16_t long_key_bytes; // of the key that has therefore ended it, as if it were lost
+    bool is_progress;        // a `progress` request, not a watch
+    uint64_t bare_revision;  // its changes go without previous items; 0: none
     bool has_begun;
     bool is_lost;                     // it needs every change, and one is lost
     struct subscription subscription; // to its key, or to the common prefix of its range
@@ -209,7 +211,7 @@ void watches_add_item(struct watches *watches,
                       struct response_item *item);
 /* Returns false if the client has too many unread messages. Always clears the message. */
 bool watches_send(struct watches *watches,
-                  const struct watcher *watcher,
+                  struct watcher *watcher,
                   enum watch_event event,
                   uint64_t revision);
 

@@ -11,6 +11,7 @@
  *   amount     zigzag: 0, -1, 1, -2, ... become 0, 1, 2, 3, ...
  *
  * An end, extras, a read, and a flag or a condition that release 0.3.0 lacks need LEVEL_RANGES.
+ * A long key needs LEVEL_LONG_KEYS.
  *
  * Valid iff a strict reader takes all of it, no byte follows, each number is within its range and
  * each key and value within its limit.
@@ -301,7 +302,7 @@ static void take_operation(struct unpacking *unpacking)
         fail_as_unknown(unpacking, "a flag is unknown");
     }
     if (!op_accepts_key(operation->number, operation->key.bytes)) {
-        fail(unpacking, "a key has 1 to 1024 bytes");
+        fail(unpacking, "a key has 1 to 8192 bytes");
     }
     if (!operation_fits_lease(operation)) {
         fail(unpacking, OPERATION_LEASE_CONFLICT);
@@ -344,6 +345,9 @@ bool branches_unpack(struct cs_view bytes,
     out_branches->level = unpacking.is_unknown ? LEVEL_OWN + 1 : txn_level(out_branches);
     if (bytes.bytes > LIMIT_CASES_OLD_BYTES && out_branches->level < LEVEL_RANGES) {
         out_branches->level = LEVEL_RANGES;
+    }
+    if (bytes.bytes > LIMIT_CASES_SHORT_BYTES && out_branches->level < LEVEL_LONG_KEYS) {
+        out_branches->level = LEVEL_LONG_KEYS;
     }
     *out_reason =
         unpacking.reason == NULL

@@ -178,7 +178,7 @@ static bool take_request(struct reader *reader, struct request *out, char *out_r
     }
     take_operand(reader, takes, command);
     if (reader->has_failed) {
-        return fail(out_reason, "key and value are bin or str, and a key has 1 to 1024 "
+        return fail(out_reason, "key and value are bin or str, and a key has 1 to 8192 "
                                 "bytes; an amount is an integer, a txn a map");
     }
     if (op_changes_users(command->op.number) && !check_user(&command->op, out_reason)) {

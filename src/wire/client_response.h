@@ -21,6 +21,10 @@ bool response_take(struct cs_view *rest, struct response *out_response);
 void response_item_pack(struct cs_buffer *out, const struct response_item *item);
 /* Takes the first item off `rest`. False: none is left, or it is malformed. */
 bool response_item_take(struct cs_view *rest, struct response_item *out_item);
+/* The length of the first key or owner above LIMIT_SHORT_KEY_BYTES in packed items; 0: none. */
+size_t response_items_find_long_key(struct cs_view items);
+/* Sets the error for a client that has not asked for long keys. */
+void response_refuse_long_key(struct response *response, size_t key_bytes);
 
 /* Appends a result to `results`, in the form that the state machine stores. */
 void key_result_pack(struct cs_buffer *out, const struct key_result *result);

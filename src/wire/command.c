@@ -39,8 +39,7 @@ enum {
     ELEMENT_FIELDS = 4,
     BATCH_HEAD_FORM = 0xdd, // array with a count of four bytes
     BATCH_HEAD_BYTES = 5,
-    // A condition and a fencing token repeat keys.
-    BRANCHES_OVERHEAD_BYTES_MAX = 192 + LIMIT_KEY_BYTES,
+    BRANCHES_OVERHEAD_BYTES_MAX = 192, // beside the key, which a condition repeats
     COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9,
 };
 
@@ -48,6 +47,9 @@ _Static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
 _Static_assert(COMMAND_OVERHEAD_BYTES_MAX + LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
                    LIMIT_COMMAND_BYTES,
                "the largest command is a legal one");
+_Static_assert(BRANCHES_OVERHEAD_BYTES_MAX + 4 * LIMIT_KEY_BYTES + LIMIT_VALUE_BYTES <=
+                   LIMIT_CASES_BYTES,
+               "likewise with a condition, an owner and a fencing token");
 _Static_assert(BATCH_HEAD_BYTES + BATCH_ELEMENT_HEAD_BYTES_MAX + LIMIT_COMMAND_BYTES <=
                    LIMIT_ENTRY_BYTES,
                "the largest command fits a batch of its own");
@@ -174,7 +176,7 @@ size_t command_bytes_max(const struct command *command)
     return COMMAND_OVERHEAD_BYTES_MAX + command->op.key.bytes + command->op.value.bytes +
            command->op.owner.bytes + command->op.end.bytes + command->fence.bytes +
            command->branches.bytes + command->once.bytes +
-           (has_branches ? BRANCHES_OVERHEAD_BYTES_MAX : 0);
+           (has_branches ? BRANCHES_OVERHEAD_BYTES_MAX + command->op.key.bytes : 0);
 }
 
 static void take_plain(struct reader *reader, uint32_t fields, struct command *out)

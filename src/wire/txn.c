@@ -45,14 +45,14 @@ static bool take_prefix(struct txn *txn, struct cs_view *out_key)
         return fail(txn, "a key is a string: put it in quotes");
     }
     return out_key->bytes <= LIMIT_KEY_BYTES ||
-           fail(txn, "the key is too long: a key has 1 to 1024 bytes");
+           fail(txn, "the key is too long: a key has 1 to 8192 bytes");
 }
 
 static bool take_key(struct txn *txn, struct cs_view *out_key)
 {
     return take_prefix(txn, out_key) &&
            (out_key->bytes > 0 ||
-            fail(txn, "the key is empty: a key has 1 to 1024 bytes"));
+            fail(txn, "the key is empty: a key has 1 to 8192 bytes"));
 }
 
 static bool take_value(struct txn *txn, struct cs_view *out_value)
@@ -152,7 +152,7 @@ static bool take_end(struct txn *txn, struct condition *out)
     out->end = reader_take_bytes(reader, LIMIT_KEY_BYTES);
     return (is_end && out->end.bytes > 0) ||
            fail(txn, "the fifth element of a condition is {\"end\": key}, and that key "
-                     "has 1 to 1024 bytes");
+                     "has 1 to 8192 bytes");
 }
 
 static bool take_condition(struct txn *txn)
@@ -244,7 +244,7 @@ static bool take_arguments(struct txn *txn, struct operation *operation)
         return false;
     }
     if (!op_accepts_key(number, operation->key.bytes)) {
-        return fail(txn, "the generated key would have more than 1024 bytes");
+        return fail(txn, "the generated key would have more than 8192 bytes");
     }
     if (op_takes(number, TAKES_AMOUNT)) {
         operation->amount = reader_take_i64(&txn->reader);

@@ -110,13 +110,13 @@ static bool take_grants(struct reader *reader,
     }
     for (uint32_t i = 0; i < count; i++) {
         struct grant *grant = &out->grants[out->grant_count++];
-        grant->prefix = reader_take_bytes(reader, LIMIT_KEY_BYTES);
+        grant->prefix = reader_take_bytes(reader, LIMIT_USER_PREFIX_BYTES);
         grant->may_write = field == FIELD_WRITE;
     }
     return !reader->has_failed ||
            error_set(out_error,
                      "\"%s\" must be an array of prefixes, each of at most %d bytes",
-                     WORDS[field], LIMIT_KEY_BYTES);
+                     WORDS[field], LIMIT_USER_PREFIX_BYTES);
 }
 
 static bool take_flag(struct reader *reader,

@@ -2,7 +2,7 @@
 
 #include "api/range.h"
 
-_Static_assert(LIMIT_KEY_BYTES == 1024 && LIMIT_CASE_PARTS == 1024, "as in the messages");
+_Static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_CASE_PARTS == 1024, "as in the messages");
 
 struct failure checks_range(const Pb__RangeRequest *range)
 {
@@ -27,7 +27,7 @@ struct failure checks_put(const Pb__PutRequest *put)
     }
     if (put->key.len > LIMIT_KEY_BYTES) {
         return OWN_FAILURE(INVALID_ARGUMENT,
-                           "the key is too long: a key has at most 1024 bytes");
+                           "the key is too long: a key has at most 8192 bytes");
     }
     return FAILURE_NONE;
 }

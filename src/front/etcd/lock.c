@@ -38,7 +38,6 @@ struct contender {
     bool has_effect;           // likewise, or it has granted a lease
     bool is_overwritten;       // another call has written the key since
     struct failure failure;    // to report once the writes are undone
-    char key[LIMIT_KEY_BYTES + 1];
 };
 
 /* ---- the end of a call ---- */
@@ -329,16 +328,17 @@ finish_grant(struct etcd_call *call, void *context, const struct response *respo
 }
 
 /* Go formats a negative id with a sign. */
-static void name_own_key(struct contender *contender)
+static void name_own_key(struct contender *contender, struct arena *arena)
 {
+    enum { ID_BYTES = sizeof "-8000000000000000" };
     struct cs_view prefix = contender->lineup.prefix;
     uint64_t id = (uint64_t)contender->lease;
-    memcpy(contender->key, prefix.data, prefix.bytes);
+    char *key = arena_alloc(arena, prefix.bytes + ID_BYTES);
+    memcpy(key, prefix.data, prefix.bytes);
     int bytes =
-        snprintf(contender->key + prefix.bytes, sizeof contender->key - prefix.bytes,
-                 "%s%llx", contender->lease < 0 ? "-" : "",
+        snprintf(key + prefix.bytes, ID_BYTES, "%s%llx", contender->lease < 0 ? "-" : "",
                  (unsigned long long)(contender->lease < 0 ? 0 - id : id));
-    contender->lineup.own_key = view_of(contender->key, prefix.bytes + (size_t)bytes);
+    contender->lineup.own_key = view_of(key, prefix.bytes + (size_t)bytes);
 }
 
 static void join(struct etcd_call *call, ProtobufCBinaryData name, int64_t lease)
@@ -351,7 +351,7 @@ static void join(struct etcd_call *call, ProtobufCBinaryData name, int64_t lease
     contender->name = name;
     contender->lease = lease != 0 ? lease : (int64_t)(entropy_draw_u64() >> 1 | 1);
     contender->undo_id = atomic_fetch_add(&call->etcd->last_undo_id, 1) + 1;
-    name_own_key(contender);
+    name_own_key(contender, &call->arena);
     if (lease != 0) {
         read_own_key(call);
         return;

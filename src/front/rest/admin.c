@@ -144,7 +144,7 @@ bool admin_serve_limits(struct exchange *exchange)
         const char *name;
         uint64_t value;
     } limits[] = {
-        {"key_bytes", LIMIT_KEY_BYTES},
+        {"key_bytes", settings->limit_key_bytes},
         {"value_bytes", settings->limit_value_bytes},
         {"memory_bytes", settings->limit_memory_bytes},
         {"history_bytes", settings->limit_history_bytes},

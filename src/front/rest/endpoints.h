@@ -31,7 +31,7 @@ bool ui_serve_redirect(struct exchange *exchange);
 bool ui_serve_asset(struct exchange *exchange);
 
 // Enough for the longest prefixes, with every byte as a JSON escape.
-enum { TOKENS_BODY_BYTES_MAX = 8 * LIMIT_USER_GRANTS * LIMIT_KEY_BYTES };
+enum { TOKENS_BODY_BYTES_MAX = 8 * LIMIT_USER_GRANTS * LIMIT_USER_PREFIX_BYTES };
 bool tokens_serve_add(struct exchange *exchange);
 bool tokens_serve_remove(struct exchange *exchange);
 

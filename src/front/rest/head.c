@@ -38,10 +38,12 @@ bool head_read(const struct http_request *request,
                struct refusal *refusal)
 {
     struct cs_view unknown = {0};
+    size_t bytes = 0; // of the fields, without the one that holds a key
     head->host = host_head_of(request);
     for (size_t i = 0; i < request->field_count; i++) {
         const struct http_field *field = &request->fields[i];
         int rule = find_rule(field->name);
+        bytes += rule == HEAD_CONSENS_FENCE ? 0 : field->name.bytes + field->value.bytes;
         if (rule == HEAD_FIELDS) {
             // Unknown fields are ignored, unless they may ask for a guarantee that we lack.
             unknown =
@@ -60,6 +62,13 @@ bool head_read(const struct http_request *request,
     if (request->refusal != NULL) {
         *refusal = *request->refusal;
         return false;
+    }
+    if (bytes > HTTP_FIELDS_BYTES_MAX) {
+        refusal->limit = HTTP_FIELDS_BYTES_MAX;
+        refusal->actual = bytes;
+        return refuse(refusal, CS_HEAD_TOO_LARGE,
+                      "the header fields have %zu bytes, more than the limit of %d",
+                      bytes, HTTP_FIELDS_BYTES_MAX);
     }
     if (unknown.data != NULL) {
         char shown[TEXT_SHOWN_BYTES];

@@ -270,7 +270,7 @@ static bool read_prefix(const struct parser *parser)
         return refuse_misplaced(parser, TABLE[PARAMETER_PREFIX].name);
     }
     return prefix.bytes <= LIMIT_KEY_BYTES ||
-           refuse_value(parser, PARAMETER_PREFIX, "a string of up to 1024 bytes");
+           refuse_value(parser, PARAMETER_PREFIX, "a string of up to 8192 bytes");
 }
 
 static bool read_to(const struct parser *parser)

@@ -46,10 +46,19 @@ void rest_destroy(struct rest **rest)
     *rest = NULL;
 }
 
+/* Only long keys touch the rest of its memory. */
+static void clear_exchange(struct exchange *exchange)
+{
+    memset(exchange, 0, offsetof(struct exchange, route.key));
+    memset(&exchange->options, 0, offsetof(struct options, text));
+}
+
 static void *open_worker(void *rest)
 {
-    struct worker *worker = calloc(1, sizeof *worker);
+    struct worker *worker = malloc(sizeof *worker);
     CHECK(worker != NULL);
+    memset(worker, 0, offsetof(struct worker, exchange));
+    clear_exchange(&worker->exchange);
     worker->shared = rest;
     return worker;
 }
@@ -91,7 +100,7 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
     struct worker *worker = state;
     struct exchange *exchange = &worker->exchange;
     const struct route *route = &exchange->route;
-    memset(exchange, 0, offsetof(struct exchange, options.text));
+    clear_exchange(exchange);
     exchange->worker = worker;
     exchange->request = request;
     exchange->labels = reply_node_labels(worker->shared->settings);

@@ -43,7 +43,6 @@ struct exchange { // one request and its reply
     struct worker *worker;
     const struct http_request *request;
     struct head head;
-    struct route route;
     struct credential credential;
     enum trust trust;
     struct refusal refusal;
@@ -59,7 +58,9 @@ struct exchange { // one request and its reply
         uint64_t offset; // of the next part
         char file_name[48];
     } backup;
-    struct options options; // last, so that its text need not be cleared
+    // Last, so that their keys and texts need not be cleared:
+    struct route route;
+    struct options options;
 };
 
 struct worker { // lives as long as its thread

@@ -10,6 +10,7 @@
 #include "base/socket.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
+#include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
 #include "wire/branches.h"
 #include "wire/caller.h"
@@ -53,12 +54,12 @@ static struct refusal find_refusal(struct router *router,
                                    const struct client *client,
                                    const struct command *command)
 {
-    size_t key_bytes = command->op.key.bytes + op_suffix_bytes(command->op.number);
+    struct refusal too_long = long_keys_check(router, &command->op);
     if (router_is_rebinding(router)) {
         return (struct refusal){.status = CS_STOPPING, .reason = ROUTER_KEY_CHANGES};
     }
-    if (key_bytes > LIMIT_KEY_BYTES) {
-        return (struct refusal){CS_KEY_TOO_LONG, "", LIMIT_KEY_BYTES, key_bytes};
+    if (too_long.status != CS_OK) {
+        return too_long;
     }
     if (command->op.value.bytes > router->settings.value_bytes_max) {
         return refuse_value(router, command->op.value.bytes);
@@ -79,7 +80,8 @@ static size_t find_largest(const struct branches *branches)
 }
 
 /* Converts a transaction to its log form. A refusal's reason may point to router->error. */
-static struct refusal convert_txn(struct router *router, struct request *request)
+static struct refusal
+convert_txn(struct router *router, struct request *request, struct part *part)
 {
     struct command *command = &request->command;
     const char *reason = router->error;
@@ -102,6 +104,11 @@ static struct refusal convert_txn(struct router *router, struct request *request
                 "and neither once, fence nor wait_ms"};
     }
     request->is_lock_txn = txn_takes_lock(&branches);
+    part->is_read_txn = is_read;
+    struct refusal too_long = long_keys_check_txn(router, &branches, request);
+    if (too_long.status != CS_OK) {
+        return too_long;
+    }
     size_t value_bytes = find_largest(&branches);
     if (value_bytes > router->settings.value_bytes_max) {
         return refuse_value(router, value_bytes);
@@ -185,8 +192,10 @@ static void submit(struct router *router,
     }
     struct refusal refusal = find_refusal(router, call->client, command);
     if (refusal.status == CS_OK && command->op.number == OP_TXN) {
-        refusal = convert_txn(router, request);
+        refusal = convert_txn(router, request, part);
     }
+    request->needs_short_keys = !long_keys_are_wanted(router, request);
+    part->needs_short_keys = request->needs_short_keys;
     request->caller = router->caller;
     bool may_wait = is_watch || request_needs_client(request);
     if (refusal.status == CS_OK && may_wait &&

@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "front/zmq/envelope.h"
 #include "front/zmq/internal.h"
+#include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
 #include "wire/client_response.h"
 
@@ -225,12 +226,13 @@ static void drop_value(struct key_result *result)
     result->has_more_items = true;
 }
 
-/* Like a stored response, this keeps small values, such as the key of an add (J3). */
+/* Like a stored response, this keeps small values, and the key of an add (J3). */
 static void maybe_drop_value(const struct router *router,
                              const struct call *call,
                              struct response *sent)
 {
     if (sent->result.value.bytes > LIMIT_ONCE_VALUE_BYTES &&
+        sent->result.status != CS_CREATED &&
         (exceeds_batch(call, sent) || exceeds_share(router, call, sent))) {
         drop_value(&sent->result);
     }
@@ -328,6 +330,9 @@ void router_respond(struct router *router, uint64_t client, struct response *res
         withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
     }
     maybe_drop_reads(router, call, response);
+    if (part->needs_short_keys) {
+        long_keys_withhold(router, part, response);
+    }
     finish_part(router, call, (uint32_t)response->id, response);
 }
 

@@ -45,9 +45,10 @@ struct router_curve {
 };
 
 struct router_settings {
-    uint32_t number;      // below ROUTERS_MAX; see router_number_of()
-    bool is_inner;        // for the HTTP workers: no shares and no queue limits
-    const char *endpoint; // to bind; must outlive the router
+    uint32_t number;        // below ROUTERS_MAX; see router_number_of()
+    bool is_inner;          // for the HTTP workers: no shares and no queue limits
+    const char *endpoint;   // to bind; must outlive the router
+    uint64_t key_bytes_max; // of a long key that a write stores
     uint64_t value_bytes_max;
     const char *durability;  // named in every response; NULL: sync, which is not named
     uint64_t files_reserved; // descriptors that connections must leave free

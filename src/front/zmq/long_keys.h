@@ -1,0 +1,32 @@
+/*
+ * long_keys.h - the port's rules for keys above LIMIT_SHORT_KEY_BYTES.
+ *
+ * limits/key bounds only the keys that a write stores, so every node can read and delete what
+ * another has accepted. A client may have buffers for short keys only. It gets a long key only if
+ * its request has the option `long_keys`, or names such a key itself.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_FRONT_ZMQ_LONG_KEYS_H
+#define CONSENS_FRONT_ZMQ_LONG_KEYS_H
+
+#include "front/zmq/internal.h"
+
+/* CS_OK, or CS_KEY_TOO_LONG with a reason in router->error. */
+struct refusal long_keys_check(struct router *router, const struct operation *operation);
+/* The same for each step. Sets wants_long_keys if a step or a condition names a long key. */
+struct refusal long_keys_check_txn(struct router *router,
+                                   const struct branches *branches,
+                                   struct request *request);
+
+bool long_keys_are_wanted(const struct router *router, const struct request *request);
+
+/*
+ * Removes the long keys from a response. A read becomes CS_KEY_TOO_LONG. A write has been applied,
+ * so it loses the reads that have such a key, which are marked as dropped (J3).
+ */
+void long_keys_withhold(struct router *router,
+                        const struct part *part,
+                        struct response *response);
+
+#endif
