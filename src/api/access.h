@@ -31,12 +31,27 @@ enum undo_step { // service/undo.h
     UNDO_NOW,
 };
 
+enum scan_flags {
+    SCAN_OMITS_VALUES = 1, // a list has only the sizes of its larger values
+    SCAN_HAS_BEGUN = 2,    // a compaction since the range's first page does not end it
+};
+
+// Of a large range of etcd's API, which takes many requests. With `cancel`: the range has ended.
+struct scan_step {
+    uint64_t id;         // of the range; 0: none
+    uint64_t revision;   // that it needs until its end
+    uint64_t held_bytes; // the memory that may be spent on keeping that revision
+    uint32_t page_bytes; // of a list; 0: LIMIT_LIST_BYTES
+    uint32_t flags;      // enum scan_flags
+};
+
 struct caller {
     uint32_t kind; // enum credential_kind
     struct cs_view credential;
     struct cs_view address; // the remote IP address as text, for the audit log
     uint32_t undo_step;     // enum undo_step
     uint64_t undo_id;       // names the call of etcd's API that the step belongs to
+    struct scan_step scan;
 };
 
 /* Both credentials of a token. Its secret cannot be computed from them. */

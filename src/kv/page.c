@@ -105,6 +105,10 @@ static struct response_item entry_of(const struct page_scan *scan,
     }
     struct response_item entry = response_item_of(item, !scan->query.listing.keys_only);
     entry.lease = scan->query.has_leases ? item->lease : 0;
+    if (scan->query.omits_values && entry.has_value &&
+        entry.value.bytes > PAGE_SMALL_VALUE_BYTES) {
+        entry.omitted_bytes = entry.value.bytes;
+    }
     return entry;
 }
 

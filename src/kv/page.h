@@ -12,11 +12,15 @@
 #include "api/range.h"
 #include "kv/kv.h"
 
+enum { PAGE_SMALL_VALUE_BYTES = 128 };
+
 struct page_query {
     struct key_range range;
     struct listing listing; // a limit of 0 yields no items, but has_more and the count
     uint64_t bytes_max;     // the page ends with the item that reaches this size
     bool has_leases;        // items have their lease ids
+    bool
+        omits_values; // an item has only the size of a value above PAGE_SMALL_VALUE_BYTES
 };
 
 struct page {

@@ -24,7 +24,9 @@ static struct read read_of(const struct request *request)
                          .branches = request->command.branches,
                          .past = past,
                          .user = request->command.user,
-                         .is_etcd = request->is_etcd};
+                         .is_etcd = request->is_etcd,
+                         .page_bytes = request->caller.scan.page_bytes,
+                         .scan_flags = request->caller.scan.flags};
 }
 
 /* Stored responses and waits are the log's business, so these transactions go there. */

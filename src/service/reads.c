@@ -38,7 +38,8 @@ void read_keep(struct read *read, struct cs_buffer *storage)
 static uint64_t find_oldest(const struct kv *kv, const struct read *read)
 {
     uint64_t oldest = history_oldest_readable(kv_history(kv));
-    uint64_t mark = read->is_etcd ? kv_compaction_mark(kv) : 0;
+    bool has_begun = (read->scan_flags & SCAN_HAS_BEGUN) != 0;
+    uint64_t mark = read->is_etcd && !has_begun ? kv_compaction_mark(kv) : 0;
     return mark > oldest ? mark : oldest;
 }
 
@@ -121,10 +122,12 @@ struct page_query read_query(const struct read *read)
 {
     const struct operation *op = &read->op;
     if (op->number == OP_LIST) {
-        return (struct page_query){.range = {op->key, op->end},
-                                   .listing = op->listing,
-                                   .bytes_max = LIMIT_LIST_BYTES,
-                                   .has_leases = read->is_etcd};
+        return (struct page_query){
+            .range = {op->key, op->end},
+            .listing = op->listing,
+            .bytes_max = read->page_bytes != 0 ? read->page_bytes : LIMIT_LIST_BYTES,
+            .has_leases = read->is_etcd,
+            .omits_values = (read->scan_flags & SCAN_OMITS_VALUES) != 0};
     }
     return (struct page_query){
         .range = {op->key, view_of(op->key.data, op->key.bytes + 1)},

@@ -17,6 +17,8 @@ struct read { // the part of a request that determines its result
     struct past past;
     uint64_t user;
     bool is_etcd;
+    uint32_t page_bytes; // these two: as in struct scan_step
+    uint32_t scan_flags;
 };
 
 struct read_memory { // backs the views of the latest response

@@ -1,6 +1,7 @@
 #include "wire/caller.h"
 
-enum { MARK = 0xc1, HEAD_BYTES = 2, HAS_UNDO = 0x80, UNDO_BYTES = 9 };
+enum { MARK = 0xc1, HEAD_BYTES = 2, UNDO_BYTES = 9 };
+enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, KIND_MASK = 0x3f };
 
 _Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
@@ -14,11 +15,14 @@ static void pack_field(struct cs_buffer *out, struct cs_view field)
 void caller_pack(struct cs_buffer *out, const struct caller *caller)
 {
     bool has_undo = caller->undo_step != UNDO_NONE;
-    if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo) {
+    bool has_scan = caller->scan.id != 0;
+    if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo &&
+        !has_scan) {
         return;
     }
     const uint8_t head[HEAD_BYTES] = {
-        MARK, (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0))};
+        MARK,
+        (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) | (has_scan ? HAS_SCAN : 0))};
     buffer_append(out, head, sizeof head);
     pack_field(out, caller->credential);
     pack_field(out, caller->address);
@@ -26,6 +30,9 @@ void caller_pack(struct cs_buffer *out, const struct caller *caller)
         uint8_t *undo = buffer_extend(out, UNDO_BYTES);
         undo[0] = (uint8_t)caller->undo_step;
         store_u64(undo + 1, caller->undo_id);
+    }
+    if (has_scan) {
+        buffer_append(out, &caller->scan, sizeof caller->scan);
     }
 }
 
@@ -51,17 +58,28 @@ static bool take_undo(struct cs_view *rest, struct caller *caller)
     return true;
 }
 
+static bool take_scan(struct cs_view *rest, struct scan_step *out_scan)
+{
+    if (rest->bytes < sizeof *out_scan) {
+        return false;
+    }
+    memcpy(out_scan, rest->data, sizeof *out_scan);
+    *rest = view_of(rest->data + sizeof *out_scan, rest->bytes - sizeof *out_scan);
+    return out_scan->id != 0;
+}
+
 struct caller caller_take(struct cs_view *message)
 {
     if (message->bytes < HEAD_BYTES || message->data[0] != MARK ||
-        (message->data[1] & ~HAS_UNDO) >= CREDENTIAL_KINDS) {
+        (message->data[1] & KIND_MASK) >= CREDENTIAL_KINDS) {
         return (struct caller){0};
     }
-    struct caller caller = {.kind = (uint32_t)(message->data[1] & ~HAS_UNDO)};
+    struct caller caller = {.kind = (uint32_t)(message->data[1] & KIND_MASK)};
     struct cs_view rest =
         view_of(message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);
     if (!take_field(&rest, &caller.credential) || !take_field(&rest, &caller.address) ||
-        ((message->data[1] & HAS_UNDO) != 0 && !take_undo(&rest, &caller))) {
+        ((message->data[1] & HAS_UNDO) != 0 && !take_undo(&rest, &caller)) ||
+        ((message->data[1] & HAS_SCAN) != 0 && !take_scan(&rest, &caller.scan))) {
         return (struct caller){0};
     }
     *message = rest;

@@ -259,7 +259,11 @@ void response_item_pack(struct cs_buffer *out, const struct response_item *item)
     if (item->is_prefix) {
         return;
     }
-    put_value(&packer, item->has_value, item->value);
+    if (item->omitted_bytes > 0) {
+        writer_put_u64(&packer, item->omitted_bytes);
+    } else {
+        put_value(&packer, item->has_value, item->value);
+    }
     writer_put_u64(&packer, item->modified_revision);
     writer_put_u64(&packer, item->created_revision);
     writer_put_u64(&packer, item->version);
@@ -291,7 +295,11 @@ bool response_item_take(struct cs_view *rest, struct response_item *out_item)
     if (fields == DELETED_ITEM_FIELDS || fields == DELETED_ITEM_FIELDS + 1) {
         out_item->reason = take_reason(&reader);
     } else if (fields > 1) {
-        out_item->has_value = take_value(&reader, &out_item->value);
+        if (reader_is_at_unsigned(&reader)) {
+            out_item->omitted_bytes = reader_take_u64(&reader, UINT32_MAX);
+        } else {
+            out_item->has_value = take_value(&reader, &out_item->value);
+        }
         out_item->modified_revision = reader_take_u64(&reader, UINT64_MAX);
         out_item->created_revision = reader_take_u64(&reader, UINT64_MAX);
         out_item->version = reader_take_u64(&reader, UINT64_MAX);

@@ -107,6 +107,12 @@ static inline bool reader_is_at_array(const struct reader *reader)
     return (first & 0xf0U) == 0x90 || first == 0xdc || first == 0xdd;
 }
 
+static inline bool reader_is_at_unsigned(const struct reader *reader)
+{
+    uint8_t first = reader_peek(reader);
+    return first <= 0x7f || (first >= 0xcc && first <= 0xcf);
+}
+
 /* Any integer in its range, or a float with that value. For lenient readers. */
 int64_t reader_take_i64(struct reader *reader);
 bool reader_take_bool(struct reader *reader);
