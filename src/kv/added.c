@@ -33,8 +33,9 @@ static uint64_t find_highest(const struct kv *kv, struct cs_view prefix)
 /* A name is also taken if it is the prefix of a key, which may be that name with a suffix. */
 static bool is_taken(const struct kv *kv, struct cs_view name)
 {
-    return kv->level >= LEVEL_SEVERAL_ADDS ? items_count(&kv->items, name, 1) > 0
-                                           : items_find(&kv->items, name) != NULL;
+    return kv->level >= LEVEL_SEVERAL_ADDS
+               ? items_count(&kv->items, (struct key_range){.key = name}) > 0
+               : items_find(&kv->items, name) != NULL;
 }
 
 static struct cs_view

@@ -16,14 +16,9 @@ static struct key_range range_of(const struct condition *condition)
 
 uint64_t conditions_count_keys(const struct kv *kv, struct key_range range, uint64_t most)
 {
-    uint64_t count = 0;
-    struct item *item = items_find_from(&kv->items, range.key);
-    while (item != NULL && count < most && range_reaches(range, item_key(item))) {
-        count += item_is_marked(item) ? 0 : 1;
-        kv->scratch->work += WORK_OF_VISIT;
-        item = items_next(item);
-    }
-    return count;
+    uint64_t count = items_count(&kv->items, range);
+    kv->scratch->work += 2 * WORK_OF_STEP;
+    return count < most ? count : most;
 }
 
 static bool relate(uint32_t relation, int order)
@@ -89,16 +84,14 @@ static enum cs_status test_range(const struct kv *kv,
 {
     bool is_empty = true;
     for (struct item *item = items_find_from(&kv->items, condition->key);
-         item != NULL && range_reaches(range_of(condition), item_key(item));
+         (item = items_skip_marked(&kv->items, item)) != NULL &&
+         range_reaches(range_of(condition), item_key(item));
          item = items_next(item)) {
         // Comparing a KiB takes about as long as a visit.
         size_t bytes = item->value_bytes < condition->text.bytes ? item->value_bytes
                                                                  : condition->text.bytes;
         uint64_t visits = 1 + bytes / 1024;
         kv->scratch->work += visits * WORK_OF_VISIT;
-        if (item_is_marked(item)) {
-            continue;
-        }
         is_empty = false;
         *visited += visits;
         if (*visited > LIMIT_VISITED_KEYS) {

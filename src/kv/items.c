@@ -1,5 +1,5 @@
 /*
- * Items form a red-black tree for ranges, and a hash index for single keys. An item is one
+ * Items form a tree for ranges and counts, and a hash index for single keys. An item is one
  * allocation with its key and value; when the value's length changes, a new one takes its place.
  *
  * The digest of an item is the XXH3-128 of these numbers, 8 bytes each, little endian:
@@ -15,7 +15,6 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/tree.h"
 
 enum {
     ALLOCATION_BYTES = 8, // for rounding (cells.c) or a header (malloc)
@@ -28,13 +27,12 @@ enum {
 
 _Static_assert(LIMIT_VALUE_BYTES <= UINT32_MAX, "value_bytes holds any");
 _Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX, "key_bytes holds any");
-
-KEY_TREE_DEFINE(item_tree, item, item_key);
+_Static_assert(ITEM_HEAD_BYTES == 64 || sizeof(void *) != 8, "as in every release");
 
 void items_init(struct items *items)
 {
     *items = (struct items){0};
-    RB_INIT(&items->tree);
+    item_tree_init(&items->tree);
     hash_index_init(&items->index);
     expiries_init(&items->expiries);
 }
@@ -66,18 +64,20 @@ static void release(struct items *items, struct item *item)
 /* Frees each item after its children, without rebalancing the tree. */
 void items_fini(struct items *items)
 {
-    struct item *item = RB_ROOT(&items->tree);
+    struct item *item = items->tree.root;
     while (item != NULL) {
+        struct item **children = item->links.children;
         struct item **child =
-            RB_LEFT(item, links) != NULL ? &RB_LEFT(item, links) : &RB_RIGHT(item, links);
+            &children[children[TREE_LEFT] != NULL ? TREE_LEFT : TREE_RIGHT];
         struct item *next = *child;
         *child = NULL;
         if (next == NULL) {
-            next = RB_PARENT(item, links);
+            next = item->links.parent;
             release(items, item);
         }
         item = next;
     }
+    item_tree_fini(&items->tree);
     expiries_fini(&items->expiries);
     leases_fini(&items->leases);
     cells_fini(&items->cells);
@@ -101,20 +101,20 @@ struct item *items_find_after(const struct items *items, struct cs_view key)
 
 struct item *items_find_before(const struct items *items, struct cs_view key)
 {
-    struct item_tree tree = items->tree;
     struct item *next = items_find_from(items, key);
-    return next != NULL ? RB_PREV(item_tree, &tree, next) : RB_MAX(item_tree, &tree);
+    return next != NULL ? item_tree_step(next, TREE_LEFT)
+                        : item_tree_find_end(&items->tree, TREE_RIGHT);
 }
 
 struct item *items_find_after_prefix(const struct items *items, struct cs_view prefix)
 {
-    struct item *item = RB_ROOT(&items->tree);
+    struct item *item = items->tree.root;
     struct item *best = NULL;
     while (item != NULL) {
         bool is_after =
             view_compare(prefix, item_key(item)) < 0 && !item_begins_with(item, prefix);
         best = is_after ? item : best;
-        item = is_after ? RB_LEFT(item, links) : RB_RIGHT(item, links);
+        item = item->links.children[is_after ? TREE_LEFT : TREE_RIGHT];
     }
     return best;
 }
@@ -129,20 +129,33 @@ bool item_begins_with(const struct item *item, struct cs_view prefix)
     return view_begins_with(item_key(item), prefix);
 }
 
-uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t most)
+uint64_t items_count(const struct items *items, struct key_range range)
 {
-    uint64_t count = 0;
-    struct item *item = items_find_from(items, prefix);
-    while (item != NULL && count < most && item_begins_with(item, prefix)) {
-        count += item_is_marked(item) ? 0 : 1;
-        item = items_next(item);
+    return items_count_from(items, items_find_from(items, range.key), range);
+}
+
+uint64_t items_count_from(const struct items *items,
+                          const struct item *first,
+                          struct key_range range)
+{
+    if (first == NULL || !range_reaches(range, item_key(first))) {
+        return 0;
     }
-    return count;
+    return item_tree_rank_after(&items->tree, range) -
+           item_tree_rank(&items->tree, first);
+}
+
+struct item *items_skip_marked(const struct items *items, struct item *item)
+{
+    if (item == NULL || !item_is_marked(item)) {
+        return item;
+    }
+    return item_tree_find_rank(&items->tree, item_tree_rank(&items->tree, item));
 }
 
 struct item *items_next(struct item *item)
 {
-    return RB_NEXT(item_tree, unused, item);
+    return item_tree_step(item, TREE_RIGHT);
 }
 
 /* ---- accounting: bytes, items and the sum of their digests ------------------------- */
@@ -296,8 +309,8 @@ static void unlink_expiry(struct items *items, struct item *item)
 struct item *items_create(struct items *items, const struct kv_item *item)
 {
     struct item *created = copy(items, item);
-    const struct item *twin = RB_INSERT(item_tree, &items->tree, created);
-    CHECK(twin == NULL); // the caller looked the key up
+    bool is_new = item_tree_insert(&items->tree, created);
+    CHECK(is_new); // the caller looked the key up
     link_expiry(items, created, item->owner);
     hash_index_add(&items->index, created);
     count_in(items, created, hash(item->key));
@@ -308,21 +321,7 @@ struct item *items_create(struct items *items, const struct kv_item *item)
 static void take_place(struct items *items, struct item *old, struct item *item)
 {
     hash_index_replace(&items->index, old, item);
-    item->links = old->links;
-    struct item *parent = RB_PARENT(old, links);
-    if (parent == NULL) {
-        RB_ROOT(&items->tree) = item;
-    } else if (RB_LEFT(parent, links) == old) {
-        RB_LEFT(parent, links) = item;
-    } else {
-        RB_RIGHT(parent, links) = item;
-    }
-    if (RB_LEFT(item, links) != NULL) {
-        RB_PARENT(RB_LEFT(item, links), links) = item;
-    }
-    if (RB_RIGHT(item, links) != NULL) {
-        RB_PARENT(RB_RIGHT(item, links), links) = item;
-    }
+    item_tree_replace(&items->tree, old, item);
     release(items, old);
 }
 
@@ -383,38 +382,27 @@ struct item *items_renew(struct items *items, struct item *item, const struct kv
     return item;
 }
 
+void items_mark(struct items *items, struct item *item, enum change_reason reason)
+{
+    CHECK(!item_is_marked(item) && reason != REASON_WRITTEN);
+    item->removal = (uint8_t)reason;
+    item_tree_note_marked(&items->tree, item);
+}
+
 void items_remove(struct items *items, struct item *item)
 {
     (void)count_out(items, item);
     unlink_expiry(items, item);
     hash_index_remove(&items->index, item);
-    (void)RB_REMOVE(item_tree, &items->tree, item);
+    item_tree_remove(&items->tree, item);
     release(items, item);
-}
-
-/* Inserts the item directly after `before`. False: it does not belong there. */
-static bool insert_after(struct items *items, struct item *item, struct item *before)
-{
-    struct item *after = before == NULL ? NULL : items_next(before);
-    if (before == NULL || item_tree_compare(item, before) <= 0 ||
-        (after != NULL && item_tree_compare(item, after) >= 0)) {
-        return false;
-    }
-    // Of two neighbours, one has no child on the side of the other.
-    bool is_free = RB_RIGHT(before, links) == NULL;
-    struct item *parent = is_free ? before : after;
-    CHECK(parent != NULL);
-    RB_SET(item, parent, links);
-    *(is_free ? &RB_RIGHT(parent, links) : &RB_LEFT(parent, links)) = item;
-    item_tree_RB_INSERT_COLOR(&items->tree, item);
-    return true;
 }
 
 bool items_load(struct items *items, const struct kv_item *item, struct item **last)
 {
     struct item *loaded = copy(items, item);
-    if (!insert_after(items, loaded, *last) &&
-        RB_INSERT(item_tree, &items->tree, loaded) != NULL) {
+    if ((*last == NULL || !item_tree_insert_after(&items->tree, loaded, *last)) &&
+        !item_tree_insert(&items->tree, loaded)) {
         release(items, loaded);
         return false;
     }
@@ -428,7 +416,7 @@ bool items_load(struct items *items, const struct kv_item *item, struct item **l
 void items_finish_load(struct items *items)
 {
     hash_index_reserve(&items->index, items->count);
-    for (struct item *item = RB_MIN(item_tree, &items->tree); item != NULL;
+    for (struct item *item = item_tree_find_end(&items->tree, TREE_LEFT); item != NULL;
          item = items_next(item)) {
         hash_index_add(&items->index, item);
     }

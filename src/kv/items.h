@@ -10,16 +10,15 @@
 #include "kv/cells.h"
 #include "kv/expiry.h"
 #include "kv/hash_index.h"
+#include "kv/item_tree.h"
 #include "kv/kv.h"
 #include "kv/leases.h"
-
-#include <bsd/sys/tree.h>
 
 struct item {
     uint64_t created_revision;
     uint64_t modified_revision;
     uint64_t version;
-    RB_ENTRY(item) links; // a search reads only from here on
+    struct item_links links; // a search reads only from here on
     struct item *next_in_bucket;
     uint32_t value_bytes;
     uint16_t key_bytes;
@@ -31,8 +30,6 @@ struct item {
 // An item's size without the index. kv_bytes() uses it, so that a state fits the same memory limit
 // in every release.
 enum { ITEM_HEAD_BYTES = sizeof(struct item) - sizeof(struct item *) };
-
-RB_HEAD(item_tree, item);
 
 struct items {
     struct item_tree tree;
@@ -103,8 +100,14 @@ struct item *items_find_after_prefix(const struct items *items, struct cs_view p
 /* The first item whose key is not less than `key`. */
 struct item *items_find_from(const struct items *items, struct cs_view key);
 bool item_begins_with(const struct item *item, struct cs_view prefix);
-/* Counts the unmarked keys with this prefix, up to `most`. */
-uint64_t items_count(const struct items *items, struct cs_view prefix, uint64_t most);
+/* The number of unmarked keys in the range. These three functions take O(log n). */
+uint64_t items_count(const struct items *items, struct key_range range);
+/* The same from `first` on, which does not precede the range. NULL: 0. */
+uint64_t items_count_from(const struct items *items,
+                          const struct item *first,
+                          struct key_range range);
+/* The first unmarked item from this one on, which may be NULL. */
+struct item *items_skip_marked(const struct items *items, struct item *item);
 /* The next item in key order. */
 struct item *items_next(struct item *item);
 
@@ -159,6 +162,8 @@ items_replace(struct items *items, struct item *old, const struct kv_item *to);
 /* Sets the TTL, which is not 0, and the deadline. The other fields of `to` must be unchanged. */
 struct item *
 items_renew(struct items *items, struct item *item, const struct kv_item *to);
+/* Hides an unmarked item from items_find() and from counts (pace.h). */
+void items_mark(struct items *items, struct item *item, enum change_reason reason);
 void items_remove(struct items *items, struct item *item);
 
 /*

@@ -357,11 +357,11 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
     return CS_OK;
 }
 
-static void walk(struct item *item, kv_visit *visit, void *context)
+static void walk(const struct kv *kv, struct item *item, kv_visit *visit, void *context)
 {
-    while (item != NULL) {
+    while ((item = items_skip_marked(&kv->items, item)) != NULL) {
         struct kv_item view = item_view(item);
-        if (!item_is_marked(item) && !visit(context, &view)) {
+        if (!visit(context, &view)) {
             return;
         }
         item = items_next(item);
@@ -370,7 +370,7 @@ static void walk(struct item *item, kv_visit *visit, void *context)
 
 void kv_walk_from(const struct kv *kv, struct cs_view key, kv_visit *visit, void *context)
 {
-    walk(items_find_from(&kv->items, key), visit, context);
+    walk(kv, items_find_from(&kv->items, key), visit, context);
 }
 
 void kv_walk_after(const struct kv *kv,
@@ -378,7 +378,7 @@ void kv_walk_after(const struct kv *kv,
                    kv_visit *visit,
                    void *context)
 {
-    walk(items_find_after(&kv->items, key), visit, context);
+    walk(kv, items_find_after(&kv->items, key), visit, context);
 }
 
 const struct user *kv_user_by_hash(const struct kv *kv, const uint8_t *hash)

@@ -203,7 +203,7 @@ static void add_old(struct page_scan *scan, const struct kv_item *item)
 {
     const struct response_item entry = entry_of(scan, item);
     note_lease(scan, item);
-    scan->page.count++;
+    scan->page.count += scan->query.listing.counts ? 1 : 0;
     struct old_entry *last = RB_MAX(old_tree, &scan->old);
     if (scan->page.has_more || is_covered(scan, entry.key) ||
         (last != NULL && has_spare_old(scan) &&
@@ -311,7 +311,7 @@ static void visit(struct page_scan *scan, const struct item *item)
         !is_wanted(scan, &view)) {
         return;
     }
-    scan->page.count++;
+    scan->page.count += scan->query.listing.counts ? 1 : 0;
     if (scan->page.has_more) {
         return;
     }
@@ -343,10 +343,17 @@ static struct item *seek(struct page_scan *scan)
     return items_find_after_prefix(items, scan->cursor.key);
 }
 
+/* At a past revision, the marked items still exist. */
+static struct item *skip_deleted(const struct page_scan *scan, struct item *item)
+{
+    bool is_current = scan->revision == scan->kv->revision;
+    return is_current ? items_skip_marked(&scan->kv->items, item) : item;
+}
+
 /* False: the work is spent, or more keys than allowed were visited. It visits at least one. */
 static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
-    struct item *item = seek(scan);
+    struct item *item = skip_deleted(scan, seek(scan));
     while (item != NULL && needs_more(scan) &&
            range_reaches(scan->query.range, item_key(item))) {
         const struct cs_view key = item_key(item);
@@ -359,7 +366,7 @@ static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_m
             scan->cursor.key = copy_key(scan->cursor_bytes, scan->cursor.key);
             return false;
         }
-        item = skips ? seek(scan) : items_next(item);
+        item = skip_deleted(scan, skips ? seek(scan) : items_next(item));
     }
     return true;
 }
@@ -446,6 +453,18 @@ static struct page_scan scan_of(const struct kv *kv,
                               .prefix_bytes = keys + LIMIT_KEY_BYTES};
 }
 
+/* Takes the count from the tree if it can. The walk then ends with the page. */
+static void maybe_count(struct page_scan *scan)
+{
+    struct listing *listing = &scan->query.listing;
+    if (listing->counts && listing->owner.bytes == 0 &&
+        scan->revision == scan->kv->revision) {
+        scan->page.count =
+            items_count_from(&scan->kv->items, seek(scan), scan->query.range);
+        listing->counts = false;
+    }
+}
+
 bool page_read(const struct kv *kv,
                const struct page_query *query,
                uint64_t visited_max,
@@ -454,6 +473,7 @@ bool page_read(const struct kv *kv,
 {
     uint8_t keys[2 * LIMIT_KEY_BYTES];
     struct page_scan scan = scan_of(kv, query, items, keys);
+    maybe_count(&scan);
     walk(&scan, UINT64_MAX, visited_max);
     *out_page = scan.page;
     return scan.page.visited_count <= visited_max;
@@ -471,6 +491,7 @@ struct page_scan *page_scan_new(const struct kv *kv,
     scan->revision = revision;
     scan->position = history_find_after(&kv->history, revision);
     scan->end_position = kv->history.end;
+    maybe_count(scan);
     LIST_INSERT_HEAD(&kv->scratch->scans, scan, links);
     return scan;
 }

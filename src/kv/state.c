@@ -121,7 +121,7 @@ void state_remove(struct kv *kv, struct item *item, enum change_reason reason)
         free_item(kv, item, reason);
         return;
     }
-    item->removal = (uint8_t)reason;
+    items_mark(&kv->items, item, reason);
     buffer_append(&kv->marked, (const void *)&item, sizeof(struct item *));
 }
 

@@ -166,7 +166,7 @@ struct response read_conclude(const struct replica *replica,
     return response;
 }
 
-/* The limits of a plain page of the current state bound its work, so it takes one step. */
+/* A page of the current state takes one step: its limits bound the work, also of its count. */
 static bool try_page(const struct replica *replica,
                      const struct read *read,
                      struct read_memory *memory,
@@ -176,8 +176,7 @@ static bool try_page(const struct replica *replica,
     const struct kv *kv = replica_state(replica);
     const struct page_query query = read_query(read);
     struct page page;
-    if (response->revision != kv_revision(kv) || query.listing.counts ||
-        query.listing.owner.bytes > 0) {
+    if (response->revision != kv_revision(kv) || query.listing.owner.bytes > 0) {
         return false;
     }
     (void)page_read(kv, &query, UINT64_MAX, &memory->page, &page);

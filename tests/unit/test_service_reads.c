@@ -136,27 +136,38 @@ static void a_get_reports_the_ttl_that_is_left(void **state)
     assert_in_range(result.ttl_left_ms, 8650, 8700);
 }
 
+static void fill_owned(uint32_t count)
+{
+    kv_mark_after(replica->kv, UINT32_MAX);
+    assert_int_equal(cases_rig_fill(replica->kv, OWNED("k", "o"), count), CS_OK);
+}
+
+#define OWNED_COUNT                                                                      \
+    .command.op.listing.counts = true, .command.op.listing.owner = view_of_text("o")
+
+/* Only the keys of a large owner are counted by a scan. */
 static void counts_are_exact_while_every_turn_overwrites_the_history(void **state)
 {
     (void)state;
-    enum { KEYS = 300, COUNTS = READ_SCANS_MAX + 3 };
+    enum { KEYS = 9000, COUNTS = READ_SCANS_MAX + 3 };
     uint64_t tickets[COUNTS];
-    fill("k", KEYS);
+    (void)put("o", "");
+    fill_owned(KEYS);
     const uint64_t named = kv_revision(replica->kv);
-    fill("k", 60);
-    replica->settings.turn_work = 8 * WORK_OF_STEP;
+    fill_owned(60);
+    replica->settings.turn_work = 240 * WORK_OF_STEP;
     const uint64_t exact = READ(GET, "k000059", .past.revision = named, LOCAL);
     const uint64_t preferred = READ(LIST, "k", .past.preferred = named, LOCAL);
     for (size_t i = 0; i < COUNTS; i++) {
-        tickets[i] = READ(LIST, "k", .command.op.listing.counts = true, LOCAL);
+        tickets[i] = READ(LIST, "k", OWNED_COUNT, LOCAL);
     }
     // A short scan does not wait for the long ones.
-    const uint64_t few = READ(LIST, "k000299", .command.op.listing.counts = true, LOCAL);
+    const uint64_t few = READ(LIST, "k008999", OWNED_COUNT, LOCAL);
     uint32_t turn_count = 0;
     while (nodes_answer_to(nodes, tickets[COUNTS - 1]) == NULL) {
         assert_true(nodes_answer_to(nodes, tickets[0]) == NULL ||
                     nodes_answer_to(nodes, few) != NULL);
-        fill("k", 100);
+        fill_owned(100);
         nodes_flush(nodes, 0);
         assert_in_range(++turn_count, 1, 2000);
     }
@@ -169,8 +180,7 @@ static void counts_are_exact_while_every_turn_overwrites_the_history(void **stat
     assert_int_equal(await(few).result.count, 1);
     assert_int_equal(await(exact).result.status, CS_CHANGES_LOST);
     assert_true(await(preferred).revision > named && await(preferred).list_count == 3);
-    const uint64_t late =
-        READ(LIST, "k", .command.op.listing.counts = true, .timeout_ms = 2);
+    const uint64_t late = READ(LIST, "k", OWNED_COUNT, .timeout_ms = 2);
     assert_int_equal(await(late).result.status, CS_TIMED_OUT);
     assert_non_null(strstr((const char *)await(late).detail.data, "could not scan"));
 }
