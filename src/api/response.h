@@ -92,9 +92,10 @@ struct response {
     struct cs_view leader;
     struct cs_view durability; // empty: sync
     uint64_t lag_ms; // since the node last had all that the leader reported as decided
-    bool sends_lag;  // true for local reads
-    uint64_t cluster_id; // this and the next: only for requests of etcd's API
-    uint64_t term;       // rises with the leader's ballot
+    bool knows_long_keys; // it has stored one; not sent
+    bool sends_lag;       // true for local reads
+    uint64_t cluster_id;  // this and the next: only for requests of etcd's API
+    uint64_t term;        // rises with the leader's ballot
 
     // Only response_unpack() sets these, as a later release may send an unknown status.
     bool is_retryable;

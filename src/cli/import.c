@@ -124,7 +124,7 @@ static void skip(struct import *import, const consens_request_t *put)
         console_clear_progress();
         log_message("consens import: \"%.*s\" is skipped: it cannot be attached to its "
                     "owner",
-                    (int)bytes, key);
+                    (int)(bytes < LOG_LINE_BYTES / 4 ? bytes : LOG_LINE_BYTES / 4), key);
     }
 }
 

@@ -35,6 +35,7 @@ enum {
     RENEWALS_PER_TTL = 6,
     RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
     HOST_BYTES = 256, // the POSIX limit
+    SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
 };
 
 enum state { HELD, UNRENEWED, LOST, DENIED }; // DENIED: the token is no longer accepted
@@ -96,7 +97,7 @@ static void report(const struct lock *lock, const char *text)
 {
     struct pollfd polled = {.fd = STDERR_FILENO, .events = POLLOUT};
     if (poll(&polled, 1, LOG_FLUSH_MS) > 0) {
-        log_message("consens lock: %s %s", lock->name, text);
+        log_message("consens lock: %.*s %s", SHOWN_NAME_BYTES, lock->name, text);
     }
 }
 
@@ -123,7 +124,7 @@ static void report_holder(struct lock *lock)
         (void)snprintf(holder, sizeof holder, " by %s", (const char *)answer->value);
         console_sanitize(holder);
     }
-    log_message("consens lock: %s is held%s", lock->name, holder);
+    log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name, holder);
     consens_future_destroy(&future);
 }
 

@@ -72,7 +72,9 @@ static struct long_key find_unwanted_key(const struct consens_request *request)
 bool request_may_get_long_keys(const struct consens_request *request)
 {
     uint32_t op = request_op(request);
-    return request->base.wants_long_keys &&
+    // A request that names one needs no option.
+    return request->base.wants_long_keys && request->in_parts.bytes == 0 &&
+           operation_longest_key(&request->base.command.op) <= LIMIT_SHORT_KEY_BYTES &&
            (op == OP_GET || op == OP_HEAD || op == OP_LIST || op == OP_WATCH ||
             request->has_reads ||
             (request->base.command.op.flags & OPERATION_PREV_ITEM) != 0);

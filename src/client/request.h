@@ -60,7 +60,7 @@ struct consens_request *request_of(uint32_t operation,
 /* From now on all new requests of the process ask for long keys. Call it before any thread. */
 void requests_ask_for_long_keys(void);
 struct long_key request_find_long_key(const struct consens_request *request);
-/* True if it asks for long keys, and its response can have a key that it does not name. */
+/* True if it asks for long keys, and a node may withhold one without the option `long_keys`. */
 bool request_may_get_long_keys(const struct consens_request *request);
 /* Marks the request as invalid, and copies the message. Only the first call counts. */
 void request_refuse(struct consens_request *request,

@@ -83,14 +83,17 @@ static enum cs_status test_range(const struct kv *kv,
                                  const struct item **out_failing)
 {
     bool is_empty = true;
+    const struct item *end =
+        items_skip_marked(&kv->items, items_find_end(&kv->items, range_of(condition)));
     for (struct item *item = items_find_from(&kv->items, condition->key);
-         (item = items_skip_marked(&kv->items, item)) != NULL &&
-         range_reaches(range_of(condition), item_key(item));
-         item = items_next(item)) {
+         (item = items_skip_marked(&kv->items, item)) != end; item = items_next(item)) {
         // Comparing a KiB takes about as long as a visit.
         size_t bytes = item->value_bytes < condition->text.bytes ? item->value_bytes
                                                                  : condition->text.bytes;
         uint64_t visits = 1 + bytes / 1024;
+        visits += condition->what == CONDITION_OWNER
+                      ? visits_of_long_key(item_view(item).owner.bytes)
+                      : 0;
         kv->scratch->work += visits * WORK_OF_VISIT;
         is_empty = false;
         *visited += visits;

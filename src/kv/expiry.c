@@ -18,7 +18,28 @@ static int compare_expiries(const struct expiry *left, const struct expiry *righ
 }
 
 TREE_DEFINE(expiry_tree, expiry, links, compare_expiries);
-KEY_TREE_DEFINE(owner_tree, owner, owner_key);
+
+/*
+ * Each deleted key is looked up among the owners, whose order is otherwise unused. Long keys tend
+ * to share a prefix, so their lengths and their ends are compared first.
+ */
+static int compare_names(struct cs_view left, struct cs_view right)
+{
+    enum { END_BYTES = 64 };
+    if (left.bytes != right.bytes) {
+        return left.bytes < right.bytes ? -1 : 1;
+    }
+    size_t at = left.bytes > END_BYTES ? left.bytes - END_BYTES : 0;
+    int order = memcmp(left.data + at, right.data + at, left.bytes - at);
+    return order != 0 || at == 0 ? order : memcmp(left.data, right.data, at);
+}
+
+static int compare_owners(const struct owner *left, const struct owner *right)
+{
+    return compare_names(owner_key(left), owner_key(right));
+}
+
+TREE_DEFINE(owner_tree, owner, links, compare_owners);
 
 void expiries_init(struct expiries *expiries)
 {
@@ -53,7 +74,12 @@ struct expiry *expiries_next(struct expiry *expiry)
 
 struct owner *expiries_find_owner(const struct expiries *expiries, struct cs_view key)
 {
-    return owner_tree_find(&expiries->owners, key);
+    struct owner *owner = RB_ROOT(&expiries->owners);
+    int order = 0;
+    while (owner != NULL && (order = compare_names(key, owner_key(owner))) != 0) {
+        owner = order < 0 ? RB_LEFT(owner, links) : RB_RIGHT(owner, links);
+    }
+    return owner;
 }
 
 static struct owner *add_owner(struct expiries *expiries, struct cs_view key)

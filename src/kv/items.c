@@ -124,6 +124,17 @@ struct item *items_find_from(const struct items *items, struct cs_view key)
     return item_tree_find_from(&items->tree, key);
 }
 
+struct item *items_find_end(const struct items *items, struct key_range range)
+{
+    if (range.end.bytes == 0) {
+        return items_find_after_prefix(items, range.key);
+    }
+    bool is_empty = view_compare(range.end, range.key) < 0;
+    return range_is_endless(range)
+               ? NULL
+               : items_find_from(items, is_empty ? range.key : range.end);
+}
+
 bool item_begins_with(const struct item *item, struct cs_view prefix)
 {
     return view_begins_with(item_key(item), prefix);
@@ -227,6 +238,7 @@ static void count_in(struct items *items, const struct item *item, struct cs_dig
 {
     digest_add(&items->sum, digest_quickly(item, key));
     items->count += 1;
+    items->has_had_long_key |= item->key_bytes > LIMIT_SHORT_KEY_BYTES;
     items->bytes += count_bytes(item);
 }
 

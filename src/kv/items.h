@@ -6,7 +6,10 @@
 #ifndef CONSENS_KV_ITEMS_H
 #define CONSENS_KV_ITEMS_H
 
+#include "api/range.h"
 #include "base/digest.h"
+#include "base/limits.h"
+#include "base/work.h"
 #include "kv/cells.h"
 #include "kv/expiry.h"
 #include "kv/hash_index.h"
@@ -37,6 +40,7 @@ struct items {
     uint64_t count;
     uint64_t bytes;       // memory of all items
     struct cs_digest sum; // of their digests
+    bool has_had_long_key;
     struct cells cells;
     struct expiries expiries;
     struct leases leases;
@@ -99,6 +103,8 @@ struct item *items_find_before(const struct items *items, struct cs_view key);
 struct item *items_find_after_prefix(const struct items *items, struct cs_view prefix);
 /* The first item whose key is not less than `key`. */
 struct item *items_find_from(const struct items *items, struct cs_view key);
+/* The item at which a walk of the range stops. Such a walk reads none of its keys. */
+struct item *items_find_end(const struct items *items, struct key_range range);
 bool item_begins_with(const struct item *item, struct cs_view prefix);
 /* The number of unmarked keys in the range. These three functions take O(log n). */
 uint64_t items_count(const struct items *items, struct key_range range);
@@ -110,6 +116,12 @@ uint64_t items_count_from(const struct items *items,
 struct item *items_skip_marked(const struct items *items, struct item *item);
 /* The next item in key order. */
 struct item *items_next(struct item *item);
+
+/* What a walk that reads a long key counts beside the visit itself, as work and against limits. */
+static inline uint64_t visits_of_long_key(size_t key_bytes)
+{
+    return key_bytes > LIMIT_SHORT_KEY_BYTES ? key_bytes / WORK_COPIED_BYTES : 0;
+}
 
 /* Valid until the item is changed or removed. */
 static inline struct kv_item item_view(const struct item *item)

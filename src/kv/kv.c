@@ -283,8 +283,10 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
            (expiry = find_first_expiry(kv, &passed)) != NULL &&
            expiry->deadline_ms <= time_ms) {
         kv->revision = revision;
+        uint64_t as_owner = visits_of_long_key(item_of_expiry(expiry)->key_bytes);
         state_remove(kv, item_of_expiry(expiry), REASON_EXPIRED);
-        count += 1 + state_remove_owned(kv);
+        uint64_t owned_count = state_remove_owned(kv);
+        count += 1 + owned_count + (owned_count > 0 ? as_owner : 0);
     }
     if (count < LIMIT_CLEARED_KEYS) {
         etcd_commands_expire(kv, time_ms, revision, LIMIT_CLEARED_KEYS - count);
@@ -419,6 +421,11 @@ uint64_t kv_user_removals(const struct kv *kv)
 uint64_t kv_revision(const struct kv *kv)
 {
     return kv->revision;
+}
+
+bool kv_has_had_long_key(const struct kv *kv)
+{
+    return kv->items.has_had_long_key;
 }
 
 uint64_t kv_item_count(const struct kv *kv)

@@ -211,6 +211,8 @@ uint64_t kv_compaction_mark(const struct kv *kv);
 uint64_t kv_revision(const struct kv *kv);
 bool kv_is_idempotency_nearly_full(const struct kv *kv);
 uint64_t kv_item_count(const struct kv *kv);
+/* Since it was created or loaded. This is no part of the replicated state. */
+bool kv_has_had_long_key(const struct kv *kv);
 uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // of items, leases and users, with bookkeeping
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()

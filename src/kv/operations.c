@@ -185,8 +185,9 @@ static enum cs_status apply_clear(struct kv *kv, struct change *change)
 {
     int64_t count = 0;
     struct item *item = items_find_from(&kv->items, change->operation->key);
-    while (item != NULL &&
-           range_reaches(operation_range(change->operation), item_key(item))) {
+    const struct item *end =
+        items_find_end(&kv->items, operation_range(change->operation));
+    while (item != end) {
         struct item *next = items_next(item);
         if (!item_is_marked(item)) { // by an earlier deletion of this request
             return_item(change, item);

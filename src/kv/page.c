@@ -284,8 +284,9 @@ static bool read_history(struct page_scan *scan, uint64_t work)
         if (scan->position < history->first) {
             return false;
         }
-        scan->page.work += WORK_OF_VISIT;
-        if (is_ahead(scan, history_key(history, scan->position))) {
+        const struct cs_view key = history_key(history, scan->position);
+        scan->page.work += WORK_OF_VISIT + visits_of_long_key(key.bytes);
+        if (is_ahead(scan, key)) {
             const struct history_record record = history_read(history, scan->position);
             if (record.is_old_value_lost &&
                 record.old.modified_revision <= scan->revision) {
@@ -304,7 +305,8 @@ static bool read_history(struct page_scan *scan, uint64_t work)
 static void visit(struct page_scan *scan, const struct item *item)
 {
     const struct kv_item view = item_view(item);
-    scan->page.work += WORK_OF_VISIT;
+    scan->page.work += WORK_OF_VISIT + visits_of_long_key(view.key.bytes) +
+                       visits_of_long_key(scan->query.listing.owner.bytes);
     scan->page.visited_count++;
     // A marked item was deleted in the current revision.
     if ((item_is_marked(item) && scan->revision == scan->kv->revision) ||

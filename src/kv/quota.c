@@ -115,6 +115,8 @@ static void count_owned(struct tally *tally, struct cs_view key)
     if (owner != NULL) {
         uint64_t count = owner->owned_count;
         tally->removed += count < LIMIT_OWNED_KEYS ? count : LIMIT_OWNED_KEYS;
+        // Its name is read several times. One owner is free, as in removes_too_many().
+        tally->visited += tally->removes_owner ? visits_of_long_key(key.bytes) : 0;
         tally->removes_owner = true;
     }
 }
@@ -138,18 +140,30 @@ static bool accounts_for(const struct quota_request *request,
                          const struct operation *operation,
                          struct cs_view key)
 {
-    return request->count == 1 || request->find(request->context, key) == operation;
+    return !request->has_overlaps || request->find(request->context, key) == operation;
 }
 
 static void count_cleared(struct tally *tally, const struct operation *clear)
 {
+    if (RB_EMPTY(&tally->kv->items.expiries.owners) && !tally->request->has_overlaps) {
+        uint64_t count = items_count(&tally->kv->items, operation_range(clear));
+        tally->visited += count;
+        tally->removed += count;
+        return;
+    }
     struct item *item = items_find_from(&tally->kv->items, clear->key);
-    while (item != NULL && range_reaches(operation_range(clear), item_key(item)) &&
-           tally->visited <= LIMIT_CLEARED_KEYS + 1) {
+    const struct item *end = items_find_end(&tally->kv->items, operation_range(clear));
+    const struct owner *last_owner = NULL;
+    bool is_last_removed = false;
+    while (item != end && tally->visited <= LIMIT_CLEARED_KEYS + 1) {
         tally->visited++;
         if (accounts_for(tally->request, clear, item_key(item))) {
             const struct owner *owner = owner_of(item);
-            tally->removed += is_removed(tally->request, owner) ? 0 : 1;
+            if (owner != last_owner) {
+                last_owner = owner;
+                is_last_removed = is_removed(tally->request, owner);
+            }
+            tally->removed += is_last_removed ? 0 : 1;
             count_owned(tally, item_view(item).key);
             count_gain(tally, owner, -1);
         }
@@ -184,7 +198,8 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
             count_owned(&tally, operation->key);
         }
     }
-    *work += tally.visited * WORK_OF_VISIT;
+    *work += (tally.visited < LIMIT_CLEARED_KEYS ? tally.visited : LIMIT_CLEARED_KEYS) *
+             WORK_OF_VISIT;
     if (removes_too_many(&tally)) {
         return CAUSE_REMOVES_TOO_MANY;
     }

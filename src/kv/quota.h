@@ -17,6 +17,7 @@ struct quota_request { // only its deletions may cover the same key
     // The operation that names a key or clears it, one of them if several do; NULL: none does.
     const struct operation *(*find)(const void *context, struct cs_view key);
     const void *context;
+    bool has_overlaps; // false: no two deletions cover the same key
 };
 
 /* Returns the limit that is exceeded, or CAUSE_NONE. Adds its work to *work (base/work.h). */

@@ -108,8 +108,10 @@ static void count_page(struct tally *tally, const struct operation *list)
         bool is_listed =
             is_wanted(item, listing) &&
             !written_is_before(tally->written, list, item_key(item), &cursor);
-        tally->visited += item_is_marked(item) ? 0 : 1;
-        tally->work += WORK_OF_VISIT;
+        uint64_t visits = 1 + visits_of_long_key(item->key_bytes) +
+                          visits_of_long_key(listing->owner.bytes);
+        tally->visited += item_is_marked(item) ? 0 : visits;
+        tally->work += visits * WORK_OF_VISIT;
         bool is_new = is_listed && view_compare(entry, last) != 0;
         if (is_new && left > 0) {
             tally->bytes += bytes_of(item, group.bytes == 0 && !listing->keys_only);
@@ -136,6 +138,7 @@ count_owned(struct tally *tally, const struct operation *list, const struct owne
         uint64_t bytes = range_has(operation_range(list), item_key(item))
                              ? bytes_of(item, !list->listing.keys_only)
                              : 0;
+        tally->visited += visits_of_long_key(item->key_bytes);
         sum += bytes;
         largest = bytes > largest ? bytes : largest;
     }

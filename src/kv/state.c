@@ -101,9 +101,11 @@ struct item *state_renew(struct kv *kv, struct item *item, const struct kv_item 
 
 static void free_item(struct kv *kv, struct item *item, enum change_reason reason)
 {
+    enum { TOMBSTONE_COMPARISONS = 10 };
     const struct kv_item deleted = {.key = item_key(item)};
     const struct kv_item old = item_view(item);
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
+    kv->work += TOMBSTONE_COMPARISONS * visits_of_long_key(item->key_bytes);
     save_before_change(kv, item);
     remember(kv, &(struct history_change){.revision = kv->revision,
                                           .reason = reason,

@@ -61,7 +61,8 @@ static struct txn_trace check_all(const struct kv *kv,
                                       .operation = (uint16_t)(i + 1)};
         }
     }
-    const struct quota_request request = {operations, count, written_find, &written};
+    const struct quota_request request = {operations, count, written_find, &written,
+                                          written.has_overlaps};
     enum kv_cause limit =
         has_quota ? quota_check(kv, &request, &scratch->work) : CAUSE_NONE;
     if (limit == CAUSE_NONE) {

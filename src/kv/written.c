@@ -56,6 +56,7 @@ struct txn_trace written_init(struct written *out,
                               uint32_t level)
 {
     out->count = 0;
+    out->has_overlaps = false;
     for (uint32_t i = 0; i < count; i++) {
         if (op_is_write(operations[i].number) &&
             covers(&operations[i], operations[i].key)) {
@@ -72,6 +73,7 @@ struct txn_trace written_init(struct written *out,
                          !operation_is_removal(next))) {
             return refuse_later(farthest, next, operations);
         }
+        out->has_overlaps = out->has_overlaps || overlaps;
         farthest = !overlaps || ends_later(next, farthest) ? next : farthest;
         out->farthest[i] = farthest;
     }

@@ -12,6 +12,7 @@
 
 struct written { // without reads and empty ranges
     uint32_t count;
+    bool has_overlaps; // of deletions
     const struct operation *sorted[LIMIT_CASE_PARTS];
     // For each place in `sorted`: the write up to that place that covers the highest key.
     const struct operation *farthest[LIMIT_CASE_PARTS];

@@ -24,6 +24,7 @@ static void deliver(struct responder *responder,
     }
     response->leader = view_of_text(replica_leader_name(responder->replica));
     response->lag_ms = replica_lag_ms(responder->replica);
+    response->knows_long_keys = kv_has_had_long_key(replica_state(responder->replica));
     identity_redact(identity, response);
     cluster_stamp(responder->replica, identity, response);
     responder->callbacks.respond(responder->callbacks.context, client, response);

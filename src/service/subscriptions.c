@@ -27,6 +27,7 @@ void subscriptions_fini(struct subscriptions *subscriptions)
 {
     CHECK(subscriptions->count == 0);
     free(subscriptions->buckets);
+    free(subscriptions->prefixes);
     *subscriptions = (struct subscriptions){0};
 }
 
@@ -58,6 +59,20 @@ static struct topic *make_topic(struct cs_view key, bool is_prefix)
     return topic;
 }
 
+static void count_prefix(struct subscriptions *subscriptions, uint32_t bytes)
+{
+    uint32_t count = subscriptions->length_count;
+    if (bytes >= count) {
+        uint32_t *prefixes =
+            realloc(subscriptions->prefixes, (bytes + 1) * sizeof *prefixes);
+        CHECK(prefixes != NULL);
+        memset(prefixes + count, 0, (bytes + 1 - count) * sizeof *prefixes);
+        subscriptions->prefixes = prefixes;
+        subscriptions->length_count = bytes + 1;
+    }
+    subscriptions->prefixes[bytes]++;
+}
+
 void subscriptions_add(struct subscriptions *subscriptions,
                        struct subscription *subscription,
                        struct cs_view key,
@@ -67,7 +82,9 @@ void subscriptions_add(struct subscriptions *subscriptions,
     CHECK(subscription->topic == NULL);
     if (*place == NULL) {
         *place = make_topic(key, is_prefix);
-        subscriptions->prefixes[key.bytes] += is_prefix ? 1 : 0;
+        if (is_prefix) {
+            count_prefix(subscriptions, (uint32_t)key.bytes);
+        }
     }
     subscription->topic = *place;
     TAILQ_INSERT_HEAD(&subscription->topic->list, subscription, links);
@@ -87,7 +104,9 @@ void subscriptions_remove(struct subscriptions *subscriptions,
     if (TAILQ_EMPTY(&topic->list)) {
         struct cs_view key = view_of(topic->key, topic->key_bytes);
         struct topic **place = find_place(subscriptions, key, topic->is_prefix);
-        subscriptions->prefixes[key.bytes] -= topic->is_prefix ? 1 : 0;
+        if (topic->is_prefix) {
+            subscriptions->prefixes[key.bytes]--;
+        }
         *place = topic->next;
         free(topic);
     }
@@ -128,6 +147,8 @@ struct subscription_list *subscriptions_find(const struct subscriptions *subscri
         bool is_prefix = *length != SUBSCRIPTION_KEY;
         uint32_t bytes = is_prefix ? *length - 1 : (uint32_t)key.bytes;
         *length = is_prefix ? *length - 1 : (uint32_t)key.bytes + 1;
+        *length =
+            *length < subscriptions->length_count ? *length : subscriptions->length_count;
         if (is_prefix && subscriptions->prefixes[bytes] == 0) {
             continue;
         }

@@ -27,8 +27,9 @@ struct subscription {
 TAILQ_HEAD(subscription_list, subscription);
 
 struct subscriptions {
-    struct topic **buckets;                 // BUCKETS of them
-    uint32_t prefixes[LIMIT_KEY_BYTES + 1]; // number of prefix topics, by length
+    struct topic **buckets; // BUCKETS of them
+    uint32_t *prefixes;     // number of prefix topics, by length
+    uint32_t length_count;  // above the longest prefix so far
     uint64_t count;
 };
 

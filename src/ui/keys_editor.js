@@ -12,7 +12,7 @@ import { covers } from './session.js';
 
 /** @typedef {import('./keys_requests.js').Item} Item */
 
-const KEY_BYTES_MAX = 1024;
+const KEY_BYTES_MAX = 8192; // the node reports a lower limit of its own
 
 /**
  * @param {string} label
@@ -51,7 +51,7 @@ export function openEditor({ key, item }, { rights, signal }, onSaved) {
   /** @param {string} idempotencyKey */
   function request(idempotencyKey) {
     const target = currentKey();
-    if (target.length === 0 || target.length > KEY_BYTES_MAX) throw new Error('A key has 1 to 1,024 bytes.');
+    if (target.length === 0 || target.length > KEY_BYTES_MAX) throw new Error('A key has 1 to 8,192 bytes.');
     if (!covers(rights.write, target)) {
       throw new Error(`This token may write only keys that start with ${rights.write.map(display).join(' or ')}`);
     }

@@ -30,7 +30,7 @@ static void check_same(const struct user *left, const struct user *right)
     CHECK(left->is_https_only == right->is_https_only);
     CHECK(left->grant_count == right->grant_count);
     for (uint32_t i = 0; i < left->grant_count; i++) {
-        CHECK(left->grants[i].prefix.bytes <= LIMIT_KEY_BYTES);
+        CHECK(left->grants[i].prefix.bytes <= LIMIT_USER_PREFIX_BYTES);
         CHECK(has_grant(right, &left->grants[i]) && has_grant(left, &right->grants[i]));
     }
 }

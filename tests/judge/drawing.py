@@ -4,8 +4,8 @@ import itertools
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 KEYS = [b"\0", b"\0\0", b"a", b"a\0", b"a/", b"a0", b"b", b"b\xff", b"b\xff\xff", b"c", b"\xff", b"\xff\xff",
-        b"-/status", "ü".encode(), b"k" * 1024] + [b"a/%d" % n for n in range(9)] + [b"c/%d/x" % n for n in range(4)]
-LONG_BOUNDS = [b"k" * 1024 + b"\0", b"k" * 1500]  # no key is that long, but a range may begin or end there
+        b"-/status", "ü".encode(), b"k" * 1024, b"k" * 8192] + [b"a/%d" % n for n in range(9)] + [b"c/%d/x" % n for n in range(4)]
+LONG_BOUNDS = [b"k" * 1500, b"k" * 8192 + b"\0", b"k" * 9000]  # no such key exists, but a range may begin or end there
 LEASES = [1, 2, 3, 2**40, 2**63 - 1, -1, -2**63]
 CASES_MAX = 16
 

@@ -7,6 +7,7 @@ from model import read_list
 
 KEYS = [b"a", b"b", b"h", b"n", b"d/1", b"d/2", b"d/e/3", b"d/e/4", b"e/", b"-/x", b"/z", b"..", b"x/../y",
         b"\x00\xff?%", b'a\x00"\\\n', "käse".encode()]
+LONG_KEYS = [b"d/" + b"l" * 1023, b"d/e/" + b"\xff" * 8188]
 OWNERS = [b"h", b"a", b"d/1", b"none"]
 VALUES = [b"", b"0", b"7", b"-3", b"9223372036854775807", b"-9223372036854775808", b"text", b"\xff\x00",
           b"1.5", b" 1", b"+1", "ä".encode(), b"long" * 300]
@@ -104,6 +105,8 @@ class Drawing:
         there = sorted(self.state.items)
         if self.chance(0.005):
             return b"q/%020d" % (self.state.revision + self.dice.randrange(20))
+        if self.chance(0.01):
+            return self.dice.choice(LONG_KEYS)
         return self.dice.choice(there if there and self.chance(0.5) else KEYS)
 
     def revision(self, key, field="modified"):

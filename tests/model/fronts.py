@@ -323,8 +323,7 @@ class ZeroMq:
                 (options[name],) = request[name]
         message = [0, request["op"]]
         message += [request[name] for name in ("key", "value", "amount", "txn") if name in request]
-        if options:
-            message.append(options)
+        message.append({**options, "long_keys": True})
         return until_served(lambda: self.ask_once(message, may_have_other_ttl(request)))
 
     def ask_once(self, message, omits_ttl):

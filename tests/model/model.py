@@ -253,7 +253,7 @@ def judge_key(state, what, key, relation, operand):
             compared = number_of(found)
         except Refused:
             compared = None
-    is_told = key in state.items and (what not in ("value", "number") or len(found) <= FOUND_BYTES)
+    is_told = key in state.items and (what not in ("value", "number", "owner") or len(found or b"") <= FOUND_BYTES)
     return compared is not None and RELATIONS[relation](compared, operand), found if is_told else None
 
 

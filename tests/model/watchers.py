@@ -110,7 +110,7 @@ class ZeroMqWatcher:
         self.dealer = self.sockets[self.number % len(self.sockets)]
         self.copy.has_previous = self.number % 2 == 1
         options = {"since": since, "prev_item": True} if self.copy.has_previous else {"since": since}
-        self.dealer.send(msgpack.packb([self.number, "watch", self.copy.prefix, options]))
+        self.dealer.send(msgpack.packb([self.number, "watch", self.copy.prefix, {**options, "long_keys": True}]))
 
     def move(self):
         """The copy stays, and what comes next follows it."""

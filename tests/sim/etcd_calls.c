@@ -328,6 +328,11 @@ void etcd_reset(struct world *world, uint64_t seed)
         return;
     }
     random_init(&etcd->random, seed, 17);
+    // A small history would have no room for a long key.
+    bool has_long_key = world->swarm.history_bytes == 0 && seed % 3 != 0;
+    model_lengthen_key(!has_long_key   ? 0
+                       : seed % 3 == 1 ? LIMIT_SHORT_KEY_BYTES + 1
+                                       : LIMIT_KEY_BYTES);
     ledger_reset(&etcd->ledger);
     etcd->call_count = 0;
     etcd->acked_state = 0;

@@ -7,7 +7,7 @@
 
 #include <stdlib.h>
 
-enum { DIGITS_MAX = 20 };
+enum { DIGITS_MAX = 20, LONG_KEY = 11 };
 
 static const char *const KEYS[MODEL_KEYS] = {
     "k0",  "k1",    "k2",    "k3",    "w",   "x/a",   "x/a/1", "x/a/2", "x/a/3",
@@ -15,8 +15,21 @@ static const char *const KEYS[MODEL_KEYS] = {
 
 static struct branches_storage storage;
 
+static char long_key[LIMIT_KEY_BYTES];
+static size_t long_key_bytes;
+
+void model_lengthen_key(size_t bytes)
+{
+    long_key_bytes = bytes;
+    memset(long_key, '.', bytes);
+    memcpy(long_key, KEYS[LONG_KEY], strlen(KEYS[LONG_KEY]));
+}
+
 struct cs_view model_key(uint32_t key)
 {
+    if (key == LONG_KEY && long_key_bytes > 0) {
+        return view_of(long_key, long_key_bytes);
+    }
     return view_of_text(KEYS[key]);
 }
 

@@ -46,6 +46,8 @@ struct model {
     struct model_lease leases[MODEL_LEASES + 1];
 };
 
+/* Pads one key to this length, which keeps the order; 0: none. Call it before a run. */
+void model_lengthen_key(size_t bytes);
 /* The keys are numbered in their order. */
 struct cs_view model_key(uint32_t key);
 /* MODEL_KEYS: the model has no such key. */

@@ -10,7 +10,7 @@ free_ports 3
 {
     printf 'cluster\n    node\n'
     for i in 0 1 2; do printf '        n%d\n            http = "127.0.0.1:%d"\n' $((i + 1)) "${ports[$i]}"; done
-    printf 'server\n    log\n        durability = none\n'
+    printf 'server\n    log\n        durability = none\n    limits\n        key = 8K\n'
 } >"$work/c.cfg"
 nodes=()
 for i in 0 1 2; do

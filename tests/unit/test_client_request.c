@@ -68,7 +68,7 @@ static void a_request_shows_what_it_is(void **state)
 static void assert_refused(consens_request_t *request, enum consens_code code)
 {
     assert_int_equal(consens_request_check(request), code);
-    assert_non_null(request->reason);
+    assert_true(request->reason != NULL || request_find_long_key(request).bytes > 0);
     consens_request_destroy(&request);
 }
 

@@ -230,7 +230,7 @@ static bool read_head_of(size_t bytes)
     return read_head(fields);
 }
 
-static void a_head_has_at_most_16_kib(void **state)
+static void a_head_has_at_most_112_kib(void **state)
 {
     (void)state;
     assert_true(read_head_of(HTTP_HEAD_BYTES_MAX));
@@ -306,7 +306,7 @@ int main(void)
         cmocka_unit_test(an_incomplete_head_is_refused),
         cmocka_unit_test(a_space_before_the_colon_is_refused),
         cmocka_unit_test(a_head_that_does_not_begin_the_buffer_is_refused),
-        cmocka_unit_test(a_head_has_at_most_16_kib),
+        cmocka_unit_test(a_head_has_at_most_112_kib),
         cmocka_unit_test(a_head_that_fills_the_buffer_is_not_read_past),
         cmocka_unit_test(a_line_ends_with_cr_lf_and_nothing_else),
         cmocka_unit_test(a_request_line_has_single_spaces),

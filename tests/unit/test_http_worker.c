@@ -202,20 +202,20 @@ static void bad_keys_are_refused(void **state)
     }
 }
 
-static void a_key_has_at_most_1024_bytes(void **state)
+static void a_stored_key_has_at_most_1024_bytes_by_default(void **state)
 {
     (void)state;
-    char key[LIMIT_KEY_BYTES + 2];
+    char key[LIMIT_SHORT_KEY_BYTES + 2];
     memset(key, 'k', sizeof(key));
     char text[2048];
     (void)snprintf(text, sizeof(text), "PUT /%.*s HTTP/1.1\r\nHost: x\r\n\r\n",
-                   LIMIT_KEY_BYTES, key);
+                   LIMIT_SHORT_KEY_BYTES, key);
     rig_ask(&rig, text, &response);
     assert_int_equal(response.status, 200);
-    assert_int_equal(rig_seen(&rig)->key.bytes, LIMIT_KEY_BYTES);
+    assert_int_equal(rig_seen(&rig)->key.bytes, LIMIT_SHORT_KEY_BYTES);
     (void)snprintf(text, sizeof(text),
                    "PUT /%.*s HTTP/1.1\r\nHost: x\r\nAccept: application/json\r\n\r\n",
-                   LIMIT_KEY_BYTES + 1, key);
+                   LIMIT_SHORT_KEY_BYTES + 1, key);
     expect_goes_on(send_refused(text, 414, "\"limit\":1024,\"actual\":1025"));
 }
 
@@ -340,7 +340,7 @@ static void the_64th_header_is_one_too_many(void **state)
     expect_closed(send_refused(text, 431, "more than 63"));
 }
 
-static void a_head_over_16_kib_is_told_the_limit_and_its_size(void **state)
+static void large_fields_or_a_large_path_are_told_the_limit(void **state)
 {
     (void)state;
     static char text[20000];
@@ -348,11 +348,11 @@ static void a_head_over_16_kib_is_told_the_limit_and_its_size(void **state)
     memset(filler, 'x', sizeof(filler) - 1);
     (void)snprintf(text, sizeof(text), "PUT /k HTTP/1.1\r\nHost: x\r\nX: %s\r\n\r\n",
                    filler);
-    expect_closed(send_refused(text, 431, "17032 bytes, more than the limit of 16384"));
+    expect_closed(send_refused(text, 431, "17005 bytes, more than the limit of 16384"));
     (void)snprintf(text, sizeof(text),
                    "PUT /%s HTTP/1.1\r\nHost: x\r\nAccept: application/json\r\n\r\n",
                    filler);
-    expect_closed(send_refused(text, 414, "\"limit\":16384,\"actual\":17052"));
+    expect_goes_on(send_refused(text, 414, "\"limit\":8192,\"actual\":16999"));
 }
 
 static void pipelined_requests_are_answered_in_turn(void **state)
@@ -502,12 +502,12 @@ int main(void)
         cmocka_unit_test(web_pages_come_under_known_names_only),
         cmocka_unit_test(tabs_are_white_space_in_fields),
         cmocka_unit_test(bad_keys_are_refused),
-        cmocka_unit_test(a_key_has_at_most_1024_bytes),
+        cmocka_unit_test(a_stored_key_has_at_most_1024_bytes_by_default),
         cmocka_unit_test(requests_that_could_be_two_are_refused_and_closed),
         cmocka_unit_test(what_civetweb_cannot_parse_is_refused_in_our_words),
         cmocka_unit_test(a_second_copy_of_the_head_is_not_guessed_at),
         cmocka_unit_test(the_64th_header_is_one_too_many),
-        cmocka_unit_test(a_head_over_16_kib_is_told_the_limit_and_its_size),
+        cmocka_unit_test(large_fields_or_a_large_path_are_told_the_limit),
         cmocka_unit_test(pipelined_requests_are_answered_in_turn),
         cmocka_unit_test(a_connection_ends_as_its_reply_says),
         cmocka_unit_test(an_absolute_target_is_served),

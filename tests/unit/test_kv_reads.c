@@ -295,7 +295,7 @@ static void forms_and_sizes_that_earlier_releases_lack_need_their_level(void **s
     assert_int_equal(kv_level_needed(kv, &put), LEVEL_PLAIN);
     const struct branch_size size = {.operation_count = 2};
     struct operation two[] = {put.op, put.op};
-    two[1].value.bytes = (size_t)6 * LIMIT_KEY_BYTES;
+    two[1].value.bytes = (size_t)6 * LIMIT_SHORT_KEY_BYTES;
     logged.bytes = 0;
     branches_pack(&logged,
                   &(struct branches){.count = 1, .sizes = &size, .operations = two});

@@ -189,9 +189,9 @@ static void the_number_of_users_is_limited(void **state)
 static void the_prefixes_of_all_users_are_limited(void **state)
 {
     (void)state;
-    static const uint8_t PREFIX[LIMIT_KEY_BYTES];
+    static const uint8_t PREFIX[LIMIT_USER_PREFIX_BYTES];
     const int fitting =
-        LIMIT_USERS_TEXT_BYTES / (LIMIT_USER_GRANTS * LIMIT_KEY_BYTES) - 1;
+        LIMIT_USERS_TEXT_BYTES / (LIMIT_USER_GRANTS * LIMIT_USER_PREFIX_BYTES) - 1;
     char name[16];
     for (int i = 0; i <= fitting; i++) {
         (void)snprintf(name, sizeof name, "u%d", i);

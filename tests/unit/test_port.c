@@ -146,7 +146,7 @@ static void too_long_a_key_or_value_refuses_only_its_own_request(void **state)
 {
     struct port_rig *rig = *state;
     enum { KEY_HEAD = 3, VALUE_HEAD = 5 };
-    static uint8_t key[KEY_HEAD + LIMIT_KEY_BYTES + 1] = "\xda\x04\x01";
+    static uint8_t key[KEY_HEAD + LIMIT_KEY_BYTES + 1] = "\xda\x20\x01";
     static uint8_t value[VALUE_HEAD + LIMIT_VALUE_BYTES + 1] = "\xc6\x00\x18\x00\x01";
     struct cs_buffer bytes = {0};
     buffer_append(&bytes, "\x93\x93\x01\xa3get", 7);

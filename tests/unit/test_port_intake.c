@@ -84,7 +84,10 @@ static void bytes_that_wait_are_shared_too(void **state)
 
 static void what_the_log_cannot_hold_is_refused(void **state)
 {
-    enum { PART_BYTES = 800 * 1024, KEY_BYTES = LIMIT_KEY_BYTES - ADDED_NAME_BYTES + 1 };
+    enum {
+        PART_BYTES = 800 * 1024,
+        KEY_BYTES = LIMIT_SHORT_KEY_BYTES - ADDED_NAME_BYTES + 1
+    };
     static const char TXN[] = "\x93\x01\xa3txn\x81\xa4then\x92";
     static const char PUT[] = "\x93\xa3put\xa1k\xc6\x00\x0c\x80\x00";
     static const uint8_t zeros[PART_BYTES];

@@ -113,10 +113,12 @@ static void the_etcd_port_raises_the_default_limits(void **state)
     (void)state;
     assert_int_equal(load(&(struct settings_source){0}), 0);
     assert_string_equal(settings.nodes[0].etcd, "");
+    assert_int_equal(settings.limit_key_bytes, 1024);
     assert_int_equal(settings.limit_value_bytes, 1 << 20);
     assert_int_equal(settings.limit_history_bytes, 16 << 20);
     assert_int_equal(load(&(struct settings_source){.etcd = "[0::1]:2379"}), 0);
     assert_string_equal(settings.nodes[0].etcd, "[::1]:2379");
+    assert_int_equal(settings.limit_key_bytes, 8192);
     assert_int_equal(settings.limit_value_bytes, LIMIT_VALUE_BYTES);
     assert_int_equal(settings.limit_history_bytes, 64 << 20);
     scratch_write("limits.cfg",

@@ -133,7 +133,7 @@ static void other_bytes_are_refused(void **state)
         {BYTES("\x91\x92\x90\x91\x92\x09\xc4\1k"), "an operation is"}, // head
         {BYTES("\x91\x92\x90\x91\x92\x06\xc4\1k"), "an operation is"}, // no ttl
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\0\0"),
-         "a key has 1 to 1024 bytes"}, // delete
+         "a key has 1 to 8192 bytes"}, // delete
         {BYTES("\x91\x92\x90\x91\x93\x02\xc4\1k\x20"), "a flag is unknown"},
     };
     for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {

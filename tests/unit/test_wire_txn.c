@@ -143,7 +143,7 @@ static void what_is_wrong_is_said(void **state)
         {"{\"if\":[[\"count\",\"k\",\"=\",1,{\"to\":\"l\"}]]}", "the fifth element"},
         {"{\"if\":[[\"count\",\"k\",\"=\",1,{\"end\":\"\"}]]}", "the fifth element"},
         {"{\"then\":[[\"session\",\"k\"]]}", "an operation of a txn is ["},
-        {"{\"then\":[[\"delete\",\"\"]]}", "a key has 1 to 1024 bytes"},
+        {"{\"then\":[[\"delete\",\"\"]]}", "a key has 1 to 8192 bytes"},
         {"{\"then\":[[\"incr\",\"k\",\"1\"]]}", "an amount is an integer"},
         {"{\"then\":[[\"delete\",\"k\",{\"ttl_ms\":1}]]}", "no such option"},
         {"{\"then\":[[\"touch\",\"k\",{\"owner\":\"o\"}]]}", "no such option"},
@@ -198,7 +198,7 @@ static void a_long_key_is_named_as_the_cause(void **state)
     (void)state;
     assert_true(read_many("{\"if\":[[\"exists\",\"", "k", LIMIT_KEY_BYTES, "\"]]}"));
     assert_false(read_many("{\"if\":[[\"exists\",\"", "k", LIMIT_KEY_BYTES + 1, "\"]]}"));
-    assert_string_equal(reason, "the key is too long: a key has 1 to 1024 bytes "
+    assert_string_equal(reason, "the key is too long: a key has 1 to 8192 bytes "
                                 "(condition 1 of branch then)");
 }
 

@@ -134,11 +134,11 @@ static bool read_grants(int bytes, int count)
 static void grants_are_limited_in_number_and_length(void **state)
 {
     (void)state;
-    assert_true(read_grants(LIMIT_KEY_BYTES, LIMIT_USER_GRANTS - 1));
+    assert_true(read_grants(LIMIT_USER_PREFIX_BYTES, LIMIT_USER_GRANTS - 1));
     assert_int_equal(user.grant_count, LIMIT_USER_GRANTS);
     assert_false(read_grants(1, LIMIT_USER_GRANTS));
     assert_has(error.text, "at most 32 prefixes");
-    assert_false(read_grants(LIMIT_KEY_BYTES + 1, 1));
+    assert_false(read_grants(LIMIT_USER_PREFIX_BYTES + 1, 1));
     assert_has(error.text, "at most 1024 bytes");
 }
 

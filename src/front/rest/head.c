@@ -66,9 +66,10 @@ bool head_read(const struct http_request *request,
     if (bytes > HTTP_FIELDS_BYTES_MAX) {
         refusal->limit = HTTP_FIELDS_BYTES_MAX;
         refusal->actual = bytes;
-        return refuse(refusal, CS_HEAD_TOO_LARGE,
-                      "the header fields have %zu bytes, more than the limit of %d",
-                      bytes, HTTP_FIELDS_BYTES_MAX);
+        return refuse_and_close(
+            refusal, CS_HEAD_TOO_LARGE,
+            "the header fields have %zu bytes, more than the limit of %d", bytes,
+            HTTP_FIELDS_BYTES_MAX);
     }
     if (unknown.data != NULL) {
         char shown[TEXT_SHOWN_BYTES];

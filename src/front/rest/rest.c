@@ -73,6 +73,24 @@ static void close_worker(void *state)
     free(worker);
 }
 
+/* The engine would refuse it too, but only after the body has been read. */
+static bool check_stored_key(struct exchange *exchange)
+{
+    const struct route *route = &exchange->route;
+    size_t bytes = route->key_bytes + op_suffix_bytes(route->operation);
+    uint64_t limit = exchange->worker->shared->settings->limit_key_bytes;
+    if (bytes <= LIMIT_SHORT_KEY_BYTES || bytes <= limit ||
+        !op_stores_key(route->operation)) {
+        return true;
+    }
+    exchange->refusal.limit = limit;
+    exchange->refusal.actual = bytes;
+    return refuse(
+        &exchange->refusal, CS_KEY_TOO_LONG,
+        "the key has %zu bytes, more than the limit of %llu (server/limits/key)", bytes,
+        (unsigned long long)limit);
+}
+
 static bool check_request(struct exchange *exchange)
 {
     const struct http_request *request = exchange->request;
@@ -91,7 +109,8 @@ static bool check_request(struct exchange *exchange)
         route->operation = OP_STATUS;
     }
     bool needs_own_origin = view_is_text(request->method, "POST");
-    return options_read(route, head, request->query, &exchange->options, refusal) &&
+    return check_stored_key(exchange) &&
+           options_read(route, head, request->query, &exchange->options, refusal) &&
            (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
 

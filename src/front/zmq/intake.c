@@ -194,8 +194,7 @@ static void submit(struct router *router,
     if (refusal.status == CS_OK && command->op.number == OP_TXN) {
         refusal = convert_txn(router, request, part);
     }
-    request->needs_short_keys = !long_keys_are_wanted(router, request);
-    part->needs_short_keys = request->needs_short_keys;
+    long_keys_note(router, request, part);
     request->caller = router->caller;
     bool may_wait = is_watch || request_needs_client(request);
     if (refusal.status == CS_OK && may_wait &&

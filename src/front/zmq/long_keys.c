@@ -6,22 +6,27 @@
 
 /* ---- requests ---- */
 
+static struct refusal refuse_key(struct router *router, size_t bytes, uint64_t limit)
+{
+    (void)snprintf(
+        router->error, sizeof router->error, "the key is too long: %s %llu bytes",
+        limit < LIMIT_KEY_BYTES ? "server/limits/key allows" : "a key has at most",
+        (unsigned long long)limit);
+    return (struct refusal){CS_KEY_TOO_LONG, router->error, limit, bytes};
+}
+
 struct refusal long_keys_check(struct router *router, const struct operation *operation)
 {
     size_t bytes = operation->key.bytes + op_suffix_bytes(operation->number);
     if (bytes <= LIMIT_SHORT_KEY_BYTES) {
         return (struct refusal){.status = CS_OK};
     }
-    bool stores = op_stores_key(operation->number);
-    uint64_t limit = stores ? router->settings.key_bytes_max : LIMIT_KEY_BYTES;
+    uint64_t limit = op_stores_key(operation->number) ? router->settings.key_bytes_max
+                                                      : LIMIT_KEY_BYTES;
     if (bytes <= limit) {
         return (struct refusal){.status = CS_OK};
     }
-    (void)snprintf(router->error, sizeof router->error,
-                   "the key is too long: %s %llu bytes",
-                   stores ? "server/limits/key allows" : "a key has at most",
-                   (unsigned long long)limit);
-    return (struct refusal){CS_KEY_TOO_LONG, router->error, limit, bytes};
+    return refuse_key(router, bytes, limit);
 }
 
 struct refusal long_keys_check_txn(struct router *router,
@@ -41,10 +46,17 @@ struct refusal long_keys_check_txn(struct router *router,
     return refusal;
 }
 
-bool long_keys_are_wanted(const struct router *router, const struct request *request)
+void long_keys_note(const struct router *router,
+                    struct request *request,
+                    struct part *part)
 {
-    return router->settings.is_inner || request->wants_long_keys ||
-           operation_longest_key(&request->command.op) > LIMIT_SHORT_KEY_BYTES;
+    const struct operation *operation = &request->command.op;
+    request->needs_short_keys = !router->settings.is_inner && !request->wants_long_keys &&
+                                operation_longest_key(operation) <= LIMIT_SHORT_KEY_BYTES;
+    part->needs_short_keys = request->needs_short_keys;
+    if (!request->is_etcd && !op_takes(operation->number, TAKES_PREFIX)) {
+        part->key_bytes = (uint16_t)operation->key.bytes;
+    }
 }
 
 /* ---- responses ---- */
@@ -78,9 +90,8 @@ static void drop_if_long(struct key_result *result)
     }
 }
 
-void long_keys_withhold(struct router *router,
-                        const struct part *part,
-                        struct response *response)
+static void
+withhold(struct router *router, const struct part *part, struct response *response)
 {
     size_t bytes = find_in_response(response);
     if (bytes == 0) {
@@ -101,4 +112,24 @@ void long_keys_withhold(struct router *router,
     }
     response->results = view_of_buffer(&router->results);
     drop_if_long(&response->result);
+}
+
+void long_keys_review(struct router *router,
+                      const struct part *part,
+                      struct response *response)
+{
+    enum cs_status status = response->result.status;
+    uint64_t limit = router->settings.key_bytes_max;
+    if (part->needs_short_keys) {
+        withhold(router, part, response);
+    } else if (part->key_bytes > LIMIT_SHORT_KEY_BYTES && part->key_bytes > limit &&
+               !response->knows_long_keys &&
+               (status == CS_NOT_FOUND || status == CS_OLD_RELEASE)) {
+        struct refusal refusal = refuse_key(router, part->key_bytes, limit);
+        *response = (struct response){.id = response->id,
+                                      .result.status = refusal.status,
+                                      .detail = view_of_text(refusal.reason),
+                                      .limit = refusal.limit,
+                                      .actual = refusal.actual};
+    }
 }

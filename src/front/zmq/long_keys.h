@@ -19,14 +19,19 @@ struct refusal long_keys_check_txn(struct router *router,
                                    const struct branches *branches,
                                    struct request *request);
 
-bool long_keys_are_wanted(const struct router *router, const struct request *request);
+/* Sets needs_short_keys in both, after a transaction has been checked. */
+void long_keys_note(const struct router *router,
+                    struct request *request,
+                    struct part *part);
 
 /*
- * Removes the long keys from a response. A read becomes CS_KEY_TOO_LONG. A write has been applied,
- * so it loses the reads that have such a key, which are marked as dropped (J3).
+ * Removes unwanted long keys from a response. A read becomes CS_KEY_TOO_LONG. A write has been
+ * applied, so it loses the reads that have such a key, which are marked as dropped (J5).
+ *
+ * A node that has never stored a long key reports a missing one above its limit as too long.
  */
-void long_keys_withhold(struct router *router,
-                        const struct part *part,
-                        struct response *response);
+void long_keys_review(struct router *router,
+                      const struct part *part,
+                      struct response *response);
 
 #endif

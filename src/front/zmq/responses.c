@@ -330,9 +330,7 @@ void router_respond(struct router *router, uint64_t client, struct response *res
         withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
     }
     maybe_drop_reads(router, call, response);
-    if (part->needs_short_keys) {
-        long_keys_withhold(router, part, response);
-    }
+    long_keys_review(router, part, response);
     finish_part(router, call, (uint32_t)response->id, response);
 }
 

@@ -43,6 +43,7 @@ void rig_start_with(struct rig *rig, uint32_t threads)
     rig->settings.node_count = 3;
     rig->settings.node_index = 1;
     rig->settings.http_threads = threads;
+    rig->settings.limit_key_bytes = LIMIT_SHORT_KEY_BYTES;
     rig->settings.limit_value_bytes = RIG_LIMIT_VALUE_BYTES;
     for (int i = 0; i < 3; i++) {
         struct settings_node *node = &rig->settings.nodes[i];
