@@ -17,6 +17,11 @@ void check_set_output(void (*print_line)(const char *line))
     print = print_line;
 }
 
+void check_print(const char *line)
+{
+    print(line);
+}
+
 void base_check_failed(const char *condition, const char *file, int line)
 {
     char text[LINE_BYTES];

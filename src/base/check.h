@@ -25,5 +25,7 @@ void base_check_failed(const char *condition, const char *file, int line)
  * process would never exit. Call this before starting other threads.
  */
 void check_set_output(void (*print_line)(const char *line));
+/* Prints the last line of the process in that way. */
+void check_print(const char *line);
 
 #endif

@@ -9,6 +9,7 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/options.h"
+#include "cli/out_of_memory.h"
 #include "client/request.h"
 #include "config/names.h"
 
@@ -189,6 +190,8 @@ int cli_main(int argc, char **argv)
     if (command == NULL) {
         return reject_command("consens", argv[1]);
     }
+    bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev;
+    out_of_memory_install(runs_nodes);
     int code = command->run != NULL
                    ? command->run(argc - 1, argv + 1)
                    : cli_run_operation(command->operation, argc - 1, argv + 1);
@@ -197,6 +200,5 @@ int cli_main(int argc, char **argv)
         return console_flush(CLI_OK);
     }
     // The output of a command that runs nodes is no result.
-    bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev;
     return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
 }

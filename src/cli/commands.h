@@ -20,7 +20,7 @@ enum {
     CLI_TIMED_OUT = 7,    // a wait timed out, and nothing was applied
     CLI_DAMAGED = 65,     // a backup or a data directory
     CLI_UNAVAILABLE = 69, // a port is in use
-    CLI_OS_ERROR = 71,    // out of files, sockets, threads or processes
+    CLI_OS_ERROR = 71,    // out of memory, files, sockets, threads or processes
     CLI_UNUSABLE = 73,    // the data directory
     CLI_IO_ERROR = 74,    // stdout or a file cannot be written
     CLI_AGAIN = 75,       // the server must be restarted

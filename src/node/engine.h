@@ -20,7 +20,7 @@ enum engine_exit { // exit codes of the process, as in sysexits.h
     ENGINE_EXIT_SETTINGS = 2,     // they must be corrected
     ENGINE_EXIT_DAMAGED = 65,     // EX_DATAERR: a restart does not help
     ENGINE_EXIT_PORT_BUSY = 69,   // EX_UNAVAILABLE
-    ENGINE_EXIT_OS_ERROR = 71,    // EX_OSERR: out of files, sockets or threads
+    ENGINE_EXIT_OS_ERROR = 71,    // EX_OSERR: out of memory, files, sockets or threads
     ENGINE_EXIT_DIRECTORY = 73,   // EX_CANTCREAT: unusable, or locked by another process
     ENGINE_EXIT_DISK_FAILED = 74, // EX_IOERR
     ENGINE_EXIT_AGAIN = 75,       // EX_TEMPFAIL: the node needs a restart
