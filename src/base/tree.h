@@ -51,6 +51,24 @@
     }                                                                                    \
     TREE_DEFINE(name, type, links, name##_compare)
 
+/* Redirects the tree from the node `old` to its copy. */
+#define TREE_RELINK(tree, old, copy, field)                                              \
+    do {                                                                                 \
+        if (RB_PARENT(copy, field) == NULL) {                                            \
+            RB_ROOT(tree) = (copy);                                                      \
+        } else if (RB_LEFT(RB_PARENT(copy, field), field) == (old)) {                    \
+            RB_LEFT(RB_PARENT(copy, field), field) = (copy);                             \
+        } else {                                                                         \
+            RB_RIGHT(RB_PARENT(copy, field), field) = (copy);                            \
+        }                                                                                \
+        if (RB_LEFT(copy, field) != NULL) {                                              \
+            RB_PARENT(RB_LEFT(copy, field), field) = (copy);                             \
+        }                                                                                \
+        if (RB_RIGHT(copy, field) != NULL) {                                             \
+            RB_PARENT(RB_RIGHT(copy, field), field) = (copy);                            \
+        }                                                                                \
+    } while (0)
+
 // NOLINTEND(bugprone-macro-parentheses)
 
 #endif

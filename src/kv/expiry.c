@@ -4,8 +4,6 @@
 #include "base/tree.h"
 #include "kv/items.h"
 
-#include <stdlib.h>
-
 /* Equal deadlines are ordered by key, so that all nodes expire keys in the same order. */
 static int compare_expiries(const struct expiry *left, const struct expiry *right)
 {
@@ -41,9 +39,9 @@ static int compare_owners(const struct owner *left, const struct owner *right)
 
 TREE_DEFINE(owner_tree, owner, links, compare_owners);
 
-void expiries_init(struct expiries *expiries)
+void expiries_init(struct expiries *expiries, struct cells *cells)
 {
-    *expiries = (struct expiries){0};
+    *expiries = (struct expiries){.cells = cells};
     RB_INIT(&expiries->deadlines);
     RB_INIT(&expiries->owners);
     STAILQ_INIT(&expiries->deleted);
@@ -54,9 +52,9 @@ void expiries_fini(struct expiries *expiries)
     struct owner *owner = NULL;
     while ((owner = RB_ROOT(&expiries->owners)) != NULL) {
         (void)RB_REMOVE(owner_tree, &expiries->owners, owner);
-        free(owner);
+        cells_give(expiries->cells, owner, sizeof *owner + owner->key_bytes);
     }
-    expiries_init(expiries);
+    expiries_init(expiries, expiries->cells);
 }
 
 struct expiry *expiries_first(const struct expiries *expiries)
@@ -84,8 +82,8 @@ struct owner *expiries_find_owner(const struct expiries *expiries, struct cs_vie
 
 static struct owner *add_owner(struct expiries *expiries, struct cs_view key)
 {
-    struct owner *owner = malloc(sizeof(*owner) + key.bytes);
-    CHECK(owner != NULL);
+    struct owner *owner =
+        cells_take(expiries->cells, CELL_OWNER, sizeof *owner + key.bytes);
     *owner = (struct owner){.key_bytes = key.bytes};
     memcpy(owner->key, key.data, key.bytes);
     LIST_INIT(&owner->owned);
@@ -98,7 +96,7 @@ static void drop_owner(struct expiries *expiries, struct owner *owner)
 {
     (void)RB_REMOVE(owner_tree, &expiries->owners, owner);
     expiries->bytes -= sizeof(*owner) + owner->key_bytes;
-    free(owner);
+    cells_give(expiries->cells, owner, sizeof *owner + owner->key_bytes);
 }
 
 void expiries_note_deleted(struct expiries *expiries, struct cs_view key)
@@ -168,4 +166,36 @@ void expiries_renew(struct expiries *expiries,
     expiry->ttl_ms = ttl_ms;
     expiry->deadline_ms = deadline_ms;
     (void)RB_INSERT(expiry_tree, &expiries->deadlines, expiry);
+}
+
+/* ---- moves ------------------------------------------------------------------------- */
+
+/* The order of an owner's keys stays, because they are deleted in that order on all nodes. */
+void expiries_relink(struct expiries *expiries,
+                     const struct expiry *old,
+                     struct expiry *moved)
+{
+    if (moved->deadline_ms > 0) {
+        TREE_RELINK(&expiries->deadlines, old, moved, links);
+    }
+    if (moved->owner != NULL) {
+        struct expiry *next = LIST_NEXT(moved, owned);
+        *moved->owned.le_prev = moved;
+        if (next != NULL) {
+            next->owned.le_prev = &LIST_NEXT(moved, owned);
+        }
+    }
+}
+
+void expiries_relink_owner(struct expiries *expiries,
+                           const struct owner *old,
+                           struct owner *moved)
+{
+    struct expiry *expiry = LIST_FIRST(&moved->owned);
+    CHECK(!moved->is_deleted && expiry != NULL);
+    TREE_RELINK(&expiries->owners, old, moved, links);
+    expiry->owned.le_prev = &LIST_FIRST(&moved->owned);
+    for (; expiry != NULL; expiry = LIST_NEXT(expiry, owned)) {
+        expiry->owner = moved;
+    }
 }

@@ -15,6 +15,7 @@
 #include <bsd/sys/queue.h>
 #include <bsd/sys/tree.h>
 
+struct cells;
 struct item;
 
 struct owner { // a key that owns others; it may be absent during a request
@@ -48,9 +49,10 @@ struct expiries {
     struct owner_tree owners;
     struct owner_queue deleted; // owners that the current request has deleted
     uint64_t bytes;             // memory of all owners
+    struct cells *cells;
 };
 
-void expiries_init(struct expiries *expiries);
+void expiries_init(struct expiries *expiries, struct cells *cells);
 /* Frees the owners. The items are freed separately. */
 void expiries_fini(struct expiries *expiries);
 
@@ -64,6 +66,14 @@ void expiries_renew(struct expiries *expiries,
                     struct expiry *expiry,
                     uint64_t ttl_ms,
                     uint64_t deadline_ms);
+
+/* These two redirect all pointers to a copy (compact.h). No request is being applied. */
+void expiries_relink(struct expiries *expiries,
+                     const struct expiry *old,
+                     struct expiry *moved);
+void expiries_relink_owner(struct expiries *expiries,
+                           const struct owner *old,
+                           struct owner *moved);
 
 /* The expiry with the earliest deadline; NULL: no key has a TTL. */
 struct expiry *expiries_first(const struct expiries *expiries);

@@ -2,7 +2,7 @@
  * Linear hashing with chains through the items. An addition splits at most one bucket and a removal
  * merges at most two, so the index is never rehashed as a whole. It has one bucket for each item,
  * and up to two after removals. Buckets never move: each doubling adds a segment, whose pages the
- * system provides only as they are used.
+ * system provides only while they are used.
  */
 #include "kv/hash_index.h"
 
@@ -16,6 +16,7 @@
 
 enum {
     BUCKETS_MIN = 2, // segment 0
+    HUGE_PAGE_BUCKETS = HUGE_PAGE_BYTES / sizeof(struct item *),
     PREFETCHED_BYTES =
         512, // of an item; the processor prefetches the rest of a longer copy
 };
@@ -111,6 +112,8 @@ static void merge(struct hash_index *index)
         free((void *)index->segments[segment_of(number)]);
         index->segments[segment_of(number)] = NULL;
         index->mask >>= 1;
+    } else if (number % HUGE_PAGE_BUCKETS == 0) {
+        huge_release((void *)bucket_at(index, number), HUGE_PAGE_BYTES);
     }
     push_chain(index, chain);
 }
@@ -121,6 +124,11 @@ void hash_index_reserve(struct hash_index *index, uint64_t item_count)
     while (index->bucket_count < item_count) {
         (void)add_bucket(index);
     }
+}
+
+uint64_t hash_index_bytes(const struct hash_index *index)
+{
+    return index->bucket_count * sizeof(struct item *);
 }
 
 /* ---- lookups ------------------------------------------------------------------------- */

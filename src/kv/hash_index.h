@@ -27,6 +27,8 @@ void hash_index_init(struct hash_index *index);
 void hash_index_fini(struct hash_index *index);
 /* Sizes an empty index for this many items, so that adding them splits no bucket. */
 void hash_index_reserve(struct hash_index *index, uint64_t item_count);
+/* The memory of the buckets. */
+uint64_t hash_index_bytes(const struct hash_index *index);
 
 /* NULL: no item has this key. */
 struct item *hash_index_find(const struct hash_index *index, struct cs_view key);

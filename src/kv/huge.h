@@ -11,9 +11,11 @@
 enum { HUGE_PAGE_BYTES = 2 * 1024 * 1024 };
 
 /*
- * Returns uninitialized memory for free(), and aborts if there is none. A size of at least
- * HUGE_PAGE_BYTES is aligned to that, and gets huge pages if the kernel has them.
+ * Returns uninitialized memory for free(). A size of at least HUGE_PAGE_BYTES is aligned to that,
+ * and gets huge pages if the kernel has them.
  */
 void *huge_allocate(size_t bytes);
+/* Returns whole pages to the system. They stay allocated, and lose their content. */
+void huge_release(void *memory, size_t bytes);
 
 #endif

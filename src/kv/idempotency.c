@@ -8,12 +8,11 @@
 #include "base/level.h"
 #include "base/limits.h"
 #include "base/tree.h"
+#include "kv/cells.h"
 #include "kv/record.h"
 #include "kv/users.h"
 #include "wire/client_response.h"
 #include "wire/slot_key.h"
-
-#include <stdlib.h>
 
 enum {
     // These three decide what the table keeps and refuses, so changing one needs a new level.
@@ -130,9 +129,9 @@ static bool unpack_status(uint64_t word, struct response *out_response)
 
 /* ---- the table ----------------------------------------------------------------------- */
 
-void idempotency_init(struct idempotency *table)
+void idempotency_init(struct idempotency *table, struct cells *cells)
 {
-    *table = (struct idempotency){0};
+    *table = (struct idempotency){.cells = cells};
     RB_INIT(&table->tree);
     TAILQ_INIT(&table->queue);
     TAILQ_INIT(&table->large);
@@ -157,7 +156,7 @@ static void remove_entry(struct idempotency *table, struct entry *entry)
         TAILQ_REMOVE(&table->large, entry, in_large);
         table->large_bytes -= bytes;
     }
-    free(entry);
+    cells_give(table->cells, entry, sizeof *entry + entry->bytes);
 }
 
 void idempotency_fini(struct idempotency *table)
@@ -167,6 +166,17 @@ void idempotency_fini(struct idempotency *table)
         struct entry *next = TAILQ_NEXT(entry, by_time);
         remove_entry(table, entry);
         entry = next;
+    }
+}
+
+void idempotency_relink(struct idempotency *table, struct entry *old, struct entry *moved)
+{
+    TREE_RELINK(&table->tree, old, moved, links);
+    TAILQ_INSERT_BEFORE(old, moved, by_time);
+    TAILQ_REMOVE(&table->queue, old, by_time);
+    if (is_large(old)) {
+        TAILQ_INSERT_BEFORE(old, moved, in_large);
+        TAILQ_REMOVE(&table->large, old, in_large);
     }
 }
 
@@ -207,8 +217,8 @@ static struct entry *add(struct idempotency *table,
                          struct cs_view key,
                          struct cs_view results)
 {
-    struct entry *entry = malloc(sizeof *entry + key.bytes + results.bytes);
-    CHECK(entry != NULL);
+    struct entry *entry = cells_take(table->cells, CELL_RESPONSE,
+                                     sizeof *entry + key.bytes + results.bytes);
     *entry = (struct entry){.bytes = key.bytes + results.bytes};
     memcpy(entry->words, words, sizeof entry->words);
     memcpy(entry->data, key.data, key.bytes);
@@ -216,7 +226,7 @@ static struct entry *add(struct idempotency *table,
         memcpy(entry->data + key.bytes, results.data, results.bytes);
     }
     if (RB_INSERT(entry_tree, &table->tree, entry) != NULL) {
-        free(entry);
+        cells_give(table->cells, entry, sizeof *entry + entry->bytes);
         return NULL;
     }
     uint64_t bytes = HEAD_BYTES + entry->bytes;

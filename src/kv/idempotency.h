@@ -23,6 +23,7 @@
 
 enum { IDEMPOTENCY_WARNING_BYTES = LIMIT_ONCE_BYTES - LIMIT_ONCE_BYTES / 10 };
 
+struct cells;
 struct entry;
 
 RB_HEAD(entry_tree, entry);
@@ -37,6 +38,7 @@ struct idempotency {
     uint64_t slot_bytes;  // the part of `bytes` for slot keys
     uint64_t large_bytes; // the part of that in `large`
     struct cs_digest sum; // of the entries' digests
+    struct cells *cells;
 };
 
 enum idempotency_verdict {
@@ -46,9 +48,13 @@ enum idempotency_verdict {
     IDEMPOTENCY_FULL,    // the table is full: do not apply it
 };
 
-void idempotency_init(struct idempotency *table);
+void idempotency_init(struct idempotency *table, struct cells *cells);
 void idempotency_fini(struct idempotency *table);
 void idempotency_expire(struct idempotency *table, uint64_t time_ms);
+/* Redirects all pointers to a copy (compact.h). */
+void idempotency_relink(struct idempotency *table,
+                        struct entry *old,
+                        struct entry *moved);
 /* The log time at which entries should expire even without writes; UINT64_MAX: none. */
 uint64_t idempotency_next_deadline(const struct idempotency *table);
 /* The bytes of users' keys or of slot keys, whichever are closer to LIMIT_ONCE_BYTES. */

@@ -17,7 +17,7 @@
 #include "base/limits.h"
 
 enum {
-    ALLOCATION_BYTES = 8, // for rounding (cells.c) or a header (malloc)
+    ALLOCATION_BYTES = 8, // for rounding (cells.c)
     ITEM_BYTES = ITEM_HEAD_BYTES + ALLOCATION_BYTES,
     PLAIN_WORDS = 9,              // of an item's digest
     EXPIRY_WORDS = 5,             // added by a TTL or an owner
@@ -26,6 +26,8 @@ enum {
 };
 
 _Static_assert(LIMIT_VALUE_BYTES <= UINT32_MAX, "value_bytes holds any");
+_Static_assert(LIMIT_VALUE_BYTES + LIMIT_KEY_BYTES + LARGE_BYTES <= CELLS_BYTES_MAX,
+               "a cell holds any item");
 _Static_assert(LIMIT_KEY_BYTES <= UINT16_MAX, "key_bytes holds any");
 _Static_assert(ITEM_HEAD_BYTES == 64 || sizeof(void *) != 8, "as in every release");
 
@@ -34,7 +36,8 @@ void items_init(struct items *items)
     *items = (struct items){0};
     item_tree_init(&items->tree);
     hash_index_init(&items->index);
-    expiries_init(&items->expiries);
+    expiries_init(&items->expiries, &items->cells);
+    items->leases.cells = &items->cells;
 }
 
 /* The part of a cell that lies before the item. */
@@ -260,8 +263,10 @@ allocate(struct items *items, size_t key_bytes, size_t value_bytes, bool has_exp
     CHECK(key_bytes >= 1);
     CHECK(key_bytes <= LIMIT_KEY_BYTES);
     CHECK(value_bytes <= LIMIT_VALUE_BYTES);
+    enum cell_kind kind =
+        expiry_bytes(value_bytes, has_expiry) > 0 ? CELL_EXPIRY_AND_ITEM : CELL_ITEM;
     uint8_t *memory =
-        cells_take(&items->cells, cell_bytes(key_bytes, value_bytes, has_expiry));
+        cells_take(&items->cells, kind, cell_bytes(key_bytes, value_bytes, has_expiry));
     memset(memory, 0, expiry_bytes(value_bytes, has_expiry));
     return (struct item *)(void *)(memory + expiry_bytes(value_bytes, has_expiry));
 }
@@ -329,12 +334,21 @@ struct item *items_create(struct items *items, const struct kv_item *item)
     return created;
 }
 
-/* Puts the new item into the old one's place in the tree and the index, and frees the old one. */
+/* Puts the new item into the old one's place in the tree and the index. */
 static void take_place(struct items *items, struct item *old, struct item *item)
 {
     hash_index_replace(&items->index, old, item);
     item_tree_replace(&items->tree, old, item);
-    release(items, old);
+}
+
+void items_relink(struct items *items, struct item *old, struct item *moved)
+{
+    take_place(items, old, moved);
+    if (item_lease(moved) != 0) {
+        leases_relink_key(&items->leases, old, moved);
+    } else if (moved->has_expiry) {
+        expiries_relink(&items->expiries, item_expiry(old), item_expiry(moved));
+    }
 }
 
 /* Reallocates the item for a value of another length. */
@@ -343,6 +357,7 @@ static struct item *resize(struct items *items, struct item *old, size_t value_b
     struct item *item = allocate(items, old->key_bytes, value_bytes, false);
     memcpy(item, old, sizeof(*item) + old->key_bytes);
     take_place(items, old, item);
+    release(items, old);
     return item;
 }
 
@@ -375,6 +390,7 @@ items_replace(struct items *items, struct item *old, const struct kv_item *to)
     unlink_expiry(items, old);
     link_expiry(items, item, view_of(owner, to->owner.bytes));
     take_place(items, old, item);
+    release(items, old);
     count_in(items, item, key);
     return item;
 }

@@ -177,6 +177,8 @@ items_renew(struct items *items, struct item *item, const struct kv_item *to);
 /* Hides an unmarked item from items_find() and from counts (pace.h). */
 void items_mark(struct items *items, struct item *item, enum change_reason reason);
 void items_remove(struct items *items, struct item *item);
+/* Redirects all indexes from an item to a copy of its cell (compact.h). */
+void items_relink(struct items *items, struct item *old, struct item *moved);
 
 /*
  * Adds a copy, without a search if its key follows that of *last, the previously loaded item or

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "kv/compact.h"
 #include "kv/conditions.h"
 #include "kv/etcd_commands.h"
 #include "kv/operations.h"
@@ -19,7 +20,7 @@ struct kv *kv_new(void)
     CHECK(kv != NULL); // a node cannot continue without memory
     items_init(&kv->items);
     sessions_init(&kv->sessions);
-    idempotency_init(&kv->idempotency);
+    idempotency_init(&kv->idempotency, &kv->items.cells);
     deletions_init(&kv->deletions);
     history_init(&kv->history);
     kv->scratch = calloc(1, sizeof *kv->scratch);
@@ -34,9 +35,9 @@ void kv_destroy(struct kv **kv)
         return;
     }
     kv_save_abandon(*kv);
+    idempotency_fini(&(*kv)->idempotency); // its cells belong to the items
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
-    idempotency_fini(&(*kv)->idempotency);
     users_fini(&(*kv)->users);
     urls_fini(&(*kv)->urls);
     deletions_fini(&(*kv)->deletions);
@@ -243,6 +244,9 @@ void kv_apply(struct kv *kv,
               struct response *out_response)
 {
     CHECK(kv_marked_count(kv) == 0);
+    if (kv->items.cells.owed_bytes > 0) {
+        compact_in_step(kv);
+    }
     *out_response = (struct response){0};
     kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);

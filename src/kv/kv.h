@@ -26,7 +26,7 @@ struct kv;
 
 struct kv_item {
     struct cs_view key;
-    struct cs_view value; // valid until the next apply
+    struct cs_view value; // valid until the next apply or compaction (compact.h)
     uint64_t created_revision;
     uint64_t modified_revision;
     uint64_t version;
@@ -217,6 +217,8 @@ uint64_t kv_session_count(const struct kv *kv);
 uint64_t kv_bytes(const struct kv *kv); // of items, leases and users, with bookkeeping
 uint64_t kv_idempotency_bytes(const struct kv *kv); // included in kv_bytes()
 uint64_t kv_deletion_bytes(const struct kv *kv);    // tombstones; not in kv_bytes()
+/* The real memory of the state without the history: with free cells, indexes and sessions. */
+uint64_t kv_footprint_bytes(const struct kv *kv);
 /* True if the write only deletes or reads, and names a range, a user, or a live key or lease. */
 bool kv_deletes(const struct kv *kv, const struct command *command);
 /* True if the write may store a new value, lease or user, and so needs free space. */

@@ -8,8 +8,6 @@
 #include "base/tree.h"
 #include "kv/items.h"
 
-#include <stdlib.h>
-
 static int compare_numbers(uint64_t left, uint64_t right)
 {
     return (left > right) - (left < right);
@@ -47,9 +45,9 @@ void leases_fini(struct leases *leases)
     struct lease *lease = NULL;
     while ((lease = RB_ROOT(&leases->ids)) != NULL) {
         (void)RB_REMOVE(lease_ids, &leases->ids, lease);
-        free(lease);
+        cells_give(leases->cells, lease, sizeof *lease);
     }
-    *leases = (struct leases){0};
+    *leases = (struct leases){.cells = leases->cells};
 }
 
 /* ---- lookups ---- */
@@ -98,9 +96,8 @@ static struct lease *find_or_expect(struct leases *leases, uint64_t id)
 {
     struct lease *lease = leases_find(leases, id);
     if (lease == NULL) {
-        lease = calloc(1, sizeof *lease);
-        CHECK(lease != NULL);
-        lease->terms.id = id;
+        lease = cells_take(leases->cells, CELL_LEASE, sizeof *lease);
+        *lease = (struct lease){.terms.id = id};
         (void)RB_INSERT(lease_ids, &leases->ids, lease);
         leases->expected_count++;
     }
@@ -110,7 +107,7 @@ static struct lease *find_or_expect(struct leases *leases, uint64_t id)
 void leases_expect(struct leases *leases, uint64_t id)
 {
     (void)find_or_expect(leases, id);
-} // NOLINT(clang-analyzer-unix.Malloc): the tree holds it
+}
 
 struct lease *leases_add(struct leases *leases, const struct kv_lease *terms)
 {
@@ -141,7 +138,14 @@ void leases_remove(struct leases *leases, struct lease *lease)
     (void)RB_REMOVE(lease_users, &leases->users, lease);
     (void)RB_REMOVE(lease_deadlines, &leases->deadlines, lease);
     leases->count--;
-    free(lease);
+    cells_give(leases->cells, lease, sizeof *lease);
+}
+
+void leases_relink(struct leases *leases, const struct lease *old, struct lease *moved)
+{
+    TREE_RELINK(&leases->ids, old, moved, by_id);
+    TREE_RELINK(&leases->users, old, moved, by_user);
+    TREE_RELINK(&leases->deadlines, old, moved, by_deadline);
 }
 
 /* ---- keys ---- */
@@ -164,6 +168,14 @@ void leases_detach(struct leases *leases, struct item *item)
         (void)RB_REMOVE(lease_keys, &lease->keys, expiry);
         lease->key_count--;
     }
+}
+
+void leases_relink_key(struct leases *leases, struct item *old, struct item *moved)
+{
+    struct lease *lease = leases_find(leases, item_lease(moved));
+    struct expiry *expiry = item_expiry(moved);
+    CHECK(lease != NULL && expiry != NULL);
+    TREE_RELINK(&lease->keys, item_expiry(old), expiry, links);
 }
 
 struct item *lease_next_key(struct item *item)

@@ -29,7 +29,8 @@ RB_HEAD(lease_ids, lease);
 RB_HEAD(lease_users, lease);
 RB_HEAD(lease_deadlines, lease);
 
-struct leases { // all zero: empty
+struct leases { // all zero but `cells`: empty
+    struct cells *cells;
     struct lease_ids ids;
     struct lease_users users;
     struct lease_deadlines deadlines;
@@ -38,7 +39,7 @@ struct leases { // all zero: empty
     struct cs_digest sum;    // of their digests
 };
 
-enum { LEASE_BYTES = sizeof(struct lease) + 8 }; // with the header of its allocation
+enum { LEASE_BYTES = sizeof(struct lease) + 8 }; // as kv_bytes() counts it
 
 void leases_fini(struct leases *leases);
 
@@ -57,6 +58,8 @@ void leases_expect(struct leases *leases, uint64_t id);
 void leases_renew(struct leases *leases, struct lease *lease, uint64_t deadline_ms);
 /* Its remaining keys must be marked (pace.h). */
 void leases_remove(struct leases *leases, struct lease *lease);
+/* Redirects all pointers to a copy (compact.h). */
+void leases_relink(struct leases *leases, const struct lease *old, struct lease *moved);
 struct cs_digest lease_digest(const struct kv_lease *terms);
 
 /* ---- keys ---- */
@@ -64,6 +67,7 @@ struct cs_digest lease_digest(const struct kv_lease *terms);
 /* Adds the item to the lease that its expiry names, which exists. */
 void leases_attach(struct leases *leases, struct item *item);
 void leases_detach(struct leases *leases, struct item *item);
+void leases_relink_key(struct leases *leases, struct item *old, struct item *moved);
 /* The lease's items in key order, marked ones included. NULL: there is no further one. */
 struct item *lease_find_key_after(const struct lease *lease, struct cs_view key);
 struct item *lease_next_key(struct item *item);

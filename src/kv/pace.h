@@ -20,7 +20,7 @@ uint64_t kv_work(const struct kv *kv);
 /* Sets the work budget after which deletions only mark their keys. The default is unlimited. */
 void kv_mark_after(struct kv *kv, uint64_t work);
 uint64_t kv_marked_count(const struct kv *kv);
-/* True while keys are marked, or values that were overwritten past the budget are not freed. */
+/* True while keys are marked. */
 bool kv_needs_sweep(const struct kv *kv);
 /* Frees at least one of them, and continues for about this much work. */
 void kv_sweep(struct kv *kv, uint64_t work);

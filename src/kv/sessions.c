@@ -307,6 +307,11 @@ void sessions_finish_write(struct sessions *sessions,
     digest_add(&sessions->sum, digest_session(session));
 }
 
+uint64_t sessions_bytes(const struct sessions *sessions)
+{
+    return sessions->count * sizeof(struct session);
+}
+
 struct cs_digest sessions_digest(const struct sessions *sessions)
 {
     struct cs_digest digest = sessions->sum;

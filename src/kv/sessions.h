@@ -73,6 +73,7 @@ void sessions_finish_write(struct sessions *sessions,
                            uint64_t time_ms,
                            const struct response *response);
 
+uint64_t sessions_bytes(const struct sessions *sessions); // their memory
 struct cs_digest sessions_digest(const struct sessions *sessions);
 
 /* ---- as records (record.h) --------------------------------------------------------- */

@@ -77,10 +77,7 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
         remember(
             kv,
             &(struct history_change){.revision = kv->revision, .item = to, .old = &old});
-        // Freeing a value of 1 MiB takes a tenth of a millisecond or more.
-        kv->items.cells.is_deferring = kv->work >= kv->mark_at_work;
         item = overwrite(kv, item, to);
-        kv->items.cells.is_deferring = false;
     }
     notify(kv, item_view(item), REASON_WRITTEN);
     return item;
@@ -176,7 +173,7 @@ uint64_t kv_marked_count(const struct kv *kv)
 
 bool kv_needs_sweep(const struct kv *kv)
 {
-    return kv_marked_count(kv) > 0 || kv->items.cells.deferred != NULL;
+    return kv_marked_count(kv) > 0;
 }
 
 void kv_sweep(struct kv *kv, uint64_t work)
@@ -188,9 +185,6 @@ void kv_sweep(struct kv *kv, uint64_t work)
         memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
         kv->swept_bytes += sizeof(struct item *);
         free_item(kv, item, (enum change_reason)item->removal);
-    }
-    while (kv->work <= until_work && cells_free_next(&kv->items.cells)) {
-        count_work(kv, LIMIT_VALUE_BYTES); // its size is not kept
     }
     if (kv_marked_count(kv) == 0) {
         buffer_fini(&kv->marked);

@@ -521,6 +521,7 @@ struct replica {
     uint64_t applied_time_ms; // the log time of that slot
     uint64_t applied_at_ms;   // when it was applied
     struct backlog backlog;
+    uint64_t compacted_ms; // the last slice of compaction of the state (Q7)
 
     struct write_queue writes;
     uint64_t gather_until_ms; // a small batch may wait until then (A7)

@@ -1,6 +1,8 @@
 #include "replica/replica.h"
 
 #include "base/check.h"
+#include "base/work.h"
+#include "kv/compact.h"
 #include "kv/pace.h"
 #include "replica/internal.h"
 #include "wal/fields.h"
@@ -8,6 +10,12 @@
 
 #include <stdio.h>
 #include <stdlib.h>
+
+enum {
+    COMPACT_WORK = WORK_OF_TURN / 5, // of a slice (Q7): about 1 ms
+    COMPACT_IDLE_MS = 2,             // between slices
+    COMPACT_BUSY_MS = 8,             // ... while requests wait
+};
 
 static void check_settings(const struct replica_settings *settings)
 {
@@ -440,8 +448,20 @@ void replica_change(struct replica *replica, const struct paxos_change *change)
     step(replica, event, replica->now_ms);
 }
 
+/* UINT64_MAX: the state needs no compaction. */
+static uint64_t next_compaction_ms(const struct replica *replica, bool is_busy)
+{
+    return kv_needs_compaction(replica->kv)
+               ? replica->compacted_ms + (is_busy ? COMPACT_BUSY_MS : COMPACT_IDLE_MS)
+               : UINT64_MAX;
+}
+
 void replica_flush_background(struct replica *replica, bool is_busy)
 {
+    if (replica->now_ms >= next_compaction_ms(replica, is_busy)) {
+        replica->compacted_ms = replica->now_ms;
+        kv_compact(replica->kv, COMPACT_WORK);
+    }
     saves_flush(replica, is_busy);
     space_flush(replica);
     reports_flush(replica);
@@ -456,6 +476,8 @@ uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)
     uint64_t next_ms = replica->view.next_tick_ms;
     uint64_t save_ms = saves_next_ms(replica, is_busy);
     next_ms = save_ms < next_ms ? save_ms : next_ms;
+    uint64_t compaction_ms = next_compaction_ms(replica, is_busy);
+    next_ms = compaction_ms < next_ms ? compaction_ms : next_ms;
     uint64_t expiry_ms = proposals_next_expiry_ms(replica);
     next_ms = expiry_ms < next_ms ? expiry_ms : next_ms;
     uint64_t batch_ms = proposals_next_batch_ms(replica);

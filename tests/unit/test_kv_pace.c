@@ -181,7 +181,7 @@ static void a_renewal_leaves_a_large_value_where_it_is(void **state)
     kv_destroy(&kv);
 }
 
-static void large_values_are_saved_before_and_freed_after_one_txn(void **state)
+static void large_values_are_saved_before_one_txn(void **state)
 {
     (void)state;
     enum { COUNT = 8, VALUE_WORK = sizeof large / WORK_COPIED_BYTES };
@@ -210,10 +210,6 @@ static void large_values_are_saved_before_and_freed_after_one_txn(void **state)
     kv_mark_after(kv, 0);
     assert_int_equal(cases_rig_apply(kv, puts, COUNT), CS_OK);
     assert_int_equal(records.bytes, saved_bytes);
-    for (slices = 0; kv_needs_sweep(kv); slices++) {
-        kv_sweep(kv, VALUE_WORK / 2);
-    }
-    assert_int_equal(slices, COUNT);
     assert_int_equal(kv_save_next(kv, SIZE_MAX), KV_SAVE_DONE); // each value once
     buffer_fini(&records);
     buffer_fini(&bytes);
@@ -244,7 +240,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_pace_changes_nothing_that_can_be_seen),
         cmocka_unit_test(a_renewal_leaves_a_large_value_where_it_is),
-        cmocka_unit_test(large_values_are_saved_before_and_freed_after_one_txn),
+        cmocka_unit_test(large_values_are_saved_before_one_txn),
         cmocka_unit_test(incr_reads_no_megabyte_of_zeros),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
