@@ -15,8 +15,7 @@ struct trim_usage trim_measure(void)
     struct rusage usage;
     CHECK(getrusage(RUSAGE_SELF, &usage) == 0);
     return (struct trim_usage){.fault_count = (uint64_t)usage.ru_minflt,
-                               .cpu_ms = ms_of(usage.ru_utime) + ms_of(usage.ru_stime),
-                               .peak_kib = (uint64_t)usage.ru_maxrss};
+                               .cpu_ms = ms_of(usage.ru_utime) + ms_of(usage.ru_stime)};
 }
 
 /* Returns true if half of the strangers left TRIM_DELAY_MS ago. */
@@ -46,10 +45,12 @@ bool trim_maybe(struct trim *trim, const struct trim_usage *usage, uint64_t now_
 {
     bool is_after_flood = follow_flood(trim, usage->stranger_count, now_ms);
     bool is_after_load = follow_load(trim, usage, now_ms);
-    if (!(is_after_flood || is_after_load) || usage->peak_kib > TRIM_PROCESS_KIB_MAX) {
+    trim->trimmed_ms = trim->trimmed_ms == 0 ? now_ms : trim->trimmed_ms;
+    if (!is_after_flood && !is_after_load && now_ms < trim->trimmed_ms + TRIM_PERIOD_MS) {
         return false;
     }
     (void)malloc_trim(0);
+    trim->trimmed_ms = now_ms;
     trim->fault_count = usage->fault_count;
     if (is_after_flood) {
         trim->peak = usage->stranger_count;

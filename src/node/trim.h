@@ -1,7 +1,10 @@
 /*
- * trim.h - returns free memory to the system after a flood of connections, and when the node
- * becomes idle after it has grown. glibc keeps freed memory unless it lies at the end of a heap, so
- * one surviving allocation can pin all that strangers or large values have used.
+ * trim.h - returns free memory of glibc's heaps to the system: after a flood of connections, when
+ * the node becomes idle after it has grown, and periodically. glibc keeps freed memory unless it
+ * lies at the end of a heap, so one surviving allocation can pin all that clients have used.
+ *
+ * Trimming blocks allocations for up to 4 microseconds per hole in a heap. The data lives elsewhere
+ * (kv/cells.h), so the number of holes does not grow with it.
  *
  * Thread: main.
  */
@@ -18,9 +21,8 @@ enum {
         4096,              // new pages since the last trim; fewer leave too little behind
     TRIM_IDLE_MS = 500,    // the node is idle if within this time ...
     TRIM_IDLE_CPU_MS = 50, // ... it uses no more CPU time than this
-    // Trimming blocks the engine's allocations for up to 4 microseconds per hole in its heap. In a
-    // process that has been larger, that could cost the leadership.
-    TRIM_PROCESS_KIB_MAX = 512 * 1024,
+    TRIM_PERIOD_MS =
+        20000, // for a busy node, and for memory that was freed without growth
 };
 
 struct trim_usage {
@@ -28,13 +30,13 @@ struct trim_usage {
     // Of the process, since its start.
     uint64_t fault_count;
     uint64_t cpu_ms;
-    uint64_t peak_kib;
 };
 
 struct trim {             // starts zeroed
     uint32_t peak;        // of strangers, since the last trim
     uint64_t due_ms;      // after a flood; 0: no trim is due
     uint64_t fault_count; // at the last trim
+    uint64_t trimmed_ms;  // its time, or that of the first call
     uint64_t busy_ms;     // when the node was last seen busy ...
     uint64_t busy_cpu_ms; // ... and its CPU time then
 };

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-enum { MANY = 1000, LATE_MS = 1000000 };
+enum { MANY = 1000, LATE_MS = TRIM_PERIOD_MS / 4 };
 
 static bool trims_with(struct trim *trim, uint32_t stranger_count, uint64_t now_ms)
 {
@@ -37,7 +37,7 @@ static void a_few_strangers_cause_no_trim(void **state)
     assert_false(trims_with(&trim, 0, LATE_MS));
 }
 
-static void it_trims_once_when_a_small_process_is_idle_after_growth(void **state)
+static void it_trims_once_when_the_process_is_idle_after_growth(void **state)
 {
     (void)state;
     struct trim trim = {0};
@@ -51,10 +51,22 @@ static void it_trims_once_when_a_small_process_is_idle_after_growth(void **state
     usage.fault_count += TRIM_FAULTS_MIN - 1;
     assert_false(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
     usage.fault_count++;
-    usage.peak_kib = TRIM_PROCESS_KIB_MAX + 1;
-    assert_false(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
-    usage.peak_kib--;
     assert_true(trim_maybe(&trim, &usage, LATE_MS + LATE_MS));
+}
+
+static void a_busy_process_is_trimmed_periodically(void **state)
+{
+    (void)state;
+    struct trim trim = {0};
+    struct trim_usage usage = {0};
+    uint32_t count = 0;
+    for (uint64_t ms = LATE_MS; ms <= LATE_MS + 3 * TRIM_PERIOD_MS;
+         ms += TRIM_IDLE_MS / 2) {
+        usage.cpu_ms += TRIM_IDLE_MS / 2;
+        usage.fault_count += MANY;
+        count += trim_maybe(&trim, &usage, ms) ? 1 : 0;
+    }
+    assert_int_equal(count, 3);
 }
 
 int main(void)
@@ -62,7 +74,8 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_trims_once_after_half_of_the_strangers_have_left),
         cmocka_unit_test(a_few_strangers_cause_no_trim),
-        cmocka_unit_test(it_trims_once_when_a_small_process_is_idle_after_growth),
+        cmocka_unit_test(it_trims_once_when_the_process_is_idle_after_growth),
+        cmocka_unit_test(a_busy_process_is_trimmed_periodically),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
