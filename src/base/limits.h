@@ -110,6 +110,8 @@ enum {
 
     /* ---- the history ---- */
     LIMIT_HISTORY_BYTES = 16 * 1024 * 1024, // default of limits/history
+    LIMIT_HISTORY_MS =
+        300 * 1000, // its retention with an etcd port: Kubernetes compacts as often
 
     /* ---- watches ---- */
     LIMIT_WATCHES = 20000, // per node; each uses less than 1 KiB plus its prefix

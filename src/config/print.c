@@ -13,6 +13,11 @@ static void print_head(const struct settings *settings, FILE *stream)
     if (settings->is_file_blank) {
         (void)fprintf(stream, "# The file is empty.\n");
     }
+    if (settings->history_bytes_max > settings->limit_history_bytes) {
+        (void)fprintf(stream,
+                      "# limits/history is not set, so the history grows beyond it "
+                      "to hold five minutes.\n");
+    }
     if (settings->is_file_cluster) {
         (void)fprintf(stream, "# Node NAME keeps its data in DATA/NAME.\n");
         return;

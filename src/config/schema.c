@@ -85,7 +85,7 @@ static const struct schema_key KEYS[] = {
     // The largest change, with the item that it replaces, fits at least twice.
     {"server/limits/history",
      AT(limit_history_bytes),
-     {VALUE_BYTES, 8 * MIB, 2 * GIB, 0},
+     {VALUE_BYTES, 8 * MIB, 64 * GIB, 0},
      "16M"},
     {"server/limits/memory", AT(limit_memory), {VALUE_MEMORY, MIB, UINT64_MAX, 0}, "60%"},
 };

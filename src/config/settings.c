@@ -20,7 +20,10 @@ enum {
     FILES_PER_NODE = 16,    // connections both ways, reconnecting, the sockets' eventfds
     HTTP_RESERVE_PART = 10, // one extra HTTP thread for /-/ per this many
     FILES_BESIDES = 256,    // log segments, listeners, standard streams, libraries
-    ETCD_HISTORY_BYTES = 64 * 1024 * 1024, // minutes of a small Kubernetes cluster
+    // With an etcd port, the default history has at least this size and at most this part of the
+    // memory budget.
+    ETCD_HISTORY_BYTES = 64 * 1024 * 1024,
+    ETCD_HISTORY_PART = 8,
 };
 
 void settings_source_from_environment(struct settings_environment *environment,
@@ -286,6 +289,7 @@ choose_limits(uint64_t value_bytes, uint64_t history_bytes, struct settings *set
     uint64_t key_bytes = LIMIT_SHORT_KEY_BYTES;
     for (uint32_t i = 0; i < settings->node_count; i++) {
         if (settings->nodes[i].etcd[0] != '\0') {
+            settings->has_etcd = true;
             key_bytes = LIMIT_KEY_BYTES;
             value_bytes = LIMIT_VALUE_BYTES;
             history_bytes = ETCD_HISTORY_BYTES;
@@ -299,7 +303,12 @@ choose_limits(uint64_t value_bytes, uint64_t history_bytes, struct settings *set
     }
     if (settings->limit_history_bytes == 0) {
         settings->limit_history_bytes = history_bytes;
+        settings->history_retention_ms = settings->has_etcd ? LIMIT_HISTORY_MS : 0;
     }
+    uint64_t share_bytes = settings->budget_bytes / ETCD_HISTORY_PART;
+    bool takes_share = settings->history_retention_ms > 0 && share_bytes > history_bytes;
+    settings->history_bytes_max =
+        takes_share ? share_bytes : settings->limit_history_bytes;
 }
 
 static bool load(const struct settings_source *source,

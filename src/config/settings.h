@@ -86,7 +86,11 @@ struct settings {
     uint64_t log_segment_bytes;
     uint64_t limit_key_bytes;
     uint64_t limit_value_bytes;
-    uint64_t limit_history_bytes;
+    uint64_t limit_history_bytes; // the history may always take this much
+    // With a retention it grows beyond that, up to the maximum. 0: none, and both sizes are equal.
+    uint64_t history_retention_ms;
+    uint64_t history_bytes_max;
+    bool has_etcd;               // some node of the settings has an etcd port
     uint64_t limit_memory;       // bytes, or up to 100: percent of the available memory
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
     uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise

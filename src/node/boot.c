@@ -432,7 +432,10 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .eager_slots_max = EAGER_SLOTS,
         .snapshot_log_bytes = LIMIT_LOG_BYTES,
         .segment_bytes = engine->settings->log_segment_bytes,
-        .history_bytes = engine->settings->limit_history_bytes,
+        .history_bytes = engine->settings->history_bytes_max,
+        .history_min_bytes = engine->settings->limit_history_bytes,
+        .history_retention_ms = engine->settings->history_retention_ms,
+        .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
         .state_bytes_max = engine->settings->limit_memory_bytes,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);

@@ -87,13 +87,18 @@ static uint64_t find_crowded_log_max(const struct budget_facts *facts,
     return facts->log_bytes + facts->ready_bytes;
 }
 
+uint64_t budget_snapshot_bytes(const struct budget_facts *facts)
+{
+    return file_bytes_of(facts->state_bytes + uncounted_bytes(facts));
+}
+
 struct budget budget_of(const struct budget_facts *facts)
 {
     uint64_t capacity = facts->capacity_bytes;
     uint64_t segment = facts->segment_bytes;
     uint64_t base = facts->base_bytes;
     uint64_t files = facts->log_bytes + facts->ready_bytes;
-    uint64_t next = file_bytes_of(facts->state_bytes + uncounted_bytes(facts));
+    uint64_t next = budget_snapshot_bytes(facts);
     uint64_t largest = larger(next, find_snapshot_max(facts));
     uint64_t for_log = minus(capacity, largest + larger(base, largest));
     bool can_cycle = for_log >= WORKING_SEGMENTS * segment;

@@ -11,7 +11,7 @@
 #include <stdint.h>
 
 struct budget_facts {
-    uint64_t capacity_bytes; // free space, and the node's own segments and snapshots
+    uint64_t capacity_bytes; // free space, and the node's own files
     uint64_t segment_bytes;  // of a new one
     uint64_t log_bytes;      // of the segments in use
     uint32_t log_count;
@@ -35,6 +35,8 @@ struct budget {
     bool is_stuck; // compaction also needs a smaller state or more space
 };
 
+/* The field of that name; it depends only on the facts about the state. */
+uint64_t budget_snapshot_bytes(const struct budget_facts *facts);
 struct budget budget_of(const struct budget_facts *facts);
 
 /* Below this capacity sessions and remembered deletions alone can break the invariant. */

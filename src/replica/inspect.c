@@ -95,6 +95,14 @@ struct cs_digest replica_digest(const struct replica *replica)
                                      : kv_digest(replica->kv);
 }
 
+uint64_t replica_age_ms(const struct replica *replica, uint64_t time_ms)
+{
+    uint64_t at_ms = replica->applied_at_ms;
+    at_ms = at_ms > replica->settings.core.now_ms ? at_ms : replica->settings.core.now_ms;
+    uint64_t now_ms = replica->applied_time_ms + (replica->now_ms - at_ms);
+    return now_ms > time_ms ? now_ms - time_ms : 0;
+}
+
 bool replica_has_state(const struct replica *replica)
 {
     return replica->applied >= replica->saving.base.slot;
@@ -142,6 +150,7 @@ struct replica_storage replica_storage_of(const struct replica *replica)
         .snapshot_slot = saving->base.slot,
         .snapshot_bytes = saving->base_bytes,
         .snapshot_ms = saving->base_ms,
+        .history_bytes = replica->space.usage.history_bytes,
         .is_saving = saving->stage != SAVE_NONE,
         .is_saving_paused = replica->now_ms < saving->retry_at_ms,
         .receive_slot = replica->receiver.slot,

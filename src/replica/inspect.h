@@ -48,7 +48,8 @@ struct replica_settings {
     // grows with the state (S1), or this number of slots. 0: no limit.
     uint64_t snapshot_log_bytes;
     uint64_t snapshot_slots;
-    uint64_t segment_bytes;       // of a log file, for the disk budget (S10)
+    uint64_t absence_ms;    // the log keeps the slots of a silent member so long (S12)
+    uint64_t segment_bytes; // of a log file, for the disk budget (S10)
     uint64_t snapshot_part_bytes; // sent to a peer in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
     uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
@@ -102,6 +103,8 @@ cs_slot replica_applied(const struct replica *replica);
 cs_slot replica_newest_slot(const struct replica *replica);
 /* The present log time, for the TTL that is left. A follower estimates it from its last slot. */
 uint64_t replica_log_time_ms(const struct replica *replica);
+/* The time since this log time, also while an idle cluster logs none. */
+uint64_t replica_age_ms(const struct replica *replica, uint64_t time_ms);
 /* The digest of the state after replica_applied(). */
 struct cs_digest replica_digest(const struct replica *replica);
 /* The time since the state had all slots that the leader knew decided. UINT64_MAX: unknown. */
@@ -156,6 +159,7 @@ struct replica_storage {
     cs_slot snapshot_slot;   // of the last snapshot; 0: there is none
     uint64_t snapshot_bytes; // 0: unknown
     uint64_t snapshot_ms;    // when it was finished; 0: before this start
+    uint64_t history_bytes;  // of the file that an earlier run has saved
     bool is_saving;
     bool is_saving_paused; // after a failure
     cs_slot receive_slot;  // of the snapshot that is being received; 0: none
@@ -165,6 +169,10 @@ struct replica_storage {
 };
 
 struct replica_storage replica_storage_of(const struct replica *replica);
+/* The free disk space that a saved history must leave (S10). UINT64_MAX: the disk is full. */
+uint64_t replica_reserve_bytes(const struct replica *replica);
+/* The snapshot from which a start would continue, once the log has taken all orders. */
+struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_revision);
 
 /* ---- faults ---- */
 

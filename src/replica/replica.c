@@ -141,6 +141,13 @@ void replica_load(struct replica *replica, struct kv **kv)
     apply_enter_cluster(replica);
 }
 
+struct kv *replica_loaded_state(struct replica *replica)
+{
+    bool is_loaded =
+        replica->applied > 0 && replica->applied == replica->saving.base.slot;
+    return is_loaded && !has_restored_base(replica) ? replica->kv : NULL;
+}
+
 void replica_note_snapshot(struct replica *replica, uint64_t file_bytes)
 {
     replica->saving.base_bytes = file_bytes;

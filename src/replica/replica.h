@@ -115,6 +115,8 @@ void replica_hold_history(struct replica *replica,
  * from its peers, and has no state until it restarts with that one.
  */
 void replica_load(struct replica *replica, struct kv **kv);
+/* That state, to fill its history before the replay. NULL: there is none, or a restore wrote it. */
+struct kv *replica_loaded_state(struct replica *replica);
 /* Records the size of that snapshot's file. */
 void replica_note_snapshot(struct replica *replica, uint64_t file_bytes);
 

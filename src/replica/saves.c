@@ -23,9 +23,11 @@ enum {
     BACKUPS_MS_MAX = 3600 * 1000,     // for backups that read the same snapshot
     LOG_PER_STATE = 2, // snapshots then write at most half as much as the log
     HELD_LOGS = 5,     // the log may grow so many times for a lagging peer
-    SEAT_SHARES = 8,   // seat k waits k/8 longer than seat 0
-    IDLE_MS = 1000,    // without a write, the node is idle
-    IDLE_SHARE = 8,    // see idle_log_bytes()
+    ABSENT_LOG_BYTES = 1024 * 1024 * 1024, // kept for a member that restarts ...
+    ABSENT_LOG_SHARE = 4, // ... and at most this part of the log's disk space
+    SEAT_SHARES = 8,      // seat k waits k/8 longer than seat 0
+    IDLE_MS = 1000,       // without a write, the node is idle
+    IDLE_SHARE = 8,       // see idle_log_bytes()
 };
 
 /* The number distinguishes this file's notices from late ones of an aborted file. */
@@ -281,6 +283,31 @@ static bool is_awaited(const struct replica *replica)
     return false;
 }
 
+/* A member that had to install a snapshot after its restart would lose its history (S12). */
+static struct wal_keep find_keep(const struct replica *replica)
+{
+    const struct space *space = &replica->space;
+    struct wal_keep keep = {.slot = replica->saving.head.slot,
+                            .bytes_max = ABSENT_LOG_BYTES};
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct paxos_member member = paxos_member_of(replica->core, seat);
+        cs_slot held = member.durable < member.decided ? member.durable : member.decided;
+        if (mask_has(replica->view.peers, seat) && member.is_known &&
+            replica->now_ms < member.heard_ms + replica->settings.absence_ms &&
+            held >= replica->saving.compacted && held < keep.slot) {
+            keep.slot = held;
+        }
+    }
+    uint64_t share_bytes = space->budget.log_bytes_max / ABSENT_LOG_SHARE;
+    if (space->capacity_bytes > 0 && share_bytes < keep.bytes_max) {
+        keep.bytes_max = share_bytes;
+    }
+    bool is_affordable =
+        replica->has_space && !space->budget.is_short && !space->budget.is_crowded;
+    return replica->settings.absence_ms > 0 && is_affordable ? keep
+                                                             : (struct wal_keep){0};
+}
+
 /* The snapshot's slot may be decided by the other nodes and not yet be durable here. */
 static void compact_log(struct replica *replica)
 {
@@ -299,9 +326,18 @@ static void compact_log(struct replica *replica)
         replica->now_ms < saving->held_until_ms) {
         return;
     }
-    const struct wal_base base = snapshot_base_of(&saving->head);
+    struct wal_base base = snapshot_base_of(&saving->head);
+    base.keep = find_keep(replica);
     saving->stage = SAVE_COMPACTING;
     replica->callbacks.set_base(replica->callbacks.context, &base);
+}
+
+struct wal_base replica_next_base(const struct replica *replica, uint64_t *out_revision)
+{
+    const struct saving *saving = &replica->saving;
+    bool is_ordered = saving->stage == SAVE_COMPACTING;
+    *out_revision = is_ordered ? saving->head.revision : saving->base_revision;
+    return is_ordered ? snapshot_base_of(&saving->head) : saving->base;
 }
 
 void saves_note_compacted(struct replica *replica)

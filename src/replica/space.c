@@ -56,12 +56,23 @@ static void limit_log(struct replica *replica)
     }
 }
 
+uint64_t replica_reserve_bytes(const struct replica *replica)
+{
+    bool is_full = !replica->has_space || replica->snapshot_error[0] != '\0';
+    uint64_t snapshot_bytes = budget_snapshot_bytes(
+        &(struct budget_facts){.state_bytes = kv_bytes(replica->kv),
+                               .session_count = kv_session_count(replica->kv),
+                               .deletion_bytes = kv_deletion_bytes(replica->kv)});
+    return is_full ? UINT64_MAX : snapshot_bytes + replica->settings.segment_bytes;
+}
+
 void space_flush(struct replica *replica)
 {
     struct space *space = &replica->space;
-    const struct snapshot_order measure = {.kind = ORDER_MEASURE};
     if (replica->callbacks.order_snapshot != NULL && !space->is_asking &&
         replica->now_ms >= space->ask_at_ms) {
+        const struct snapshot_order measure = {.kind = ORDER_MEASURE,
+                                               .bytes = replica_reserve_bytes(replica)};
         space->is_asking = true;
         space->ask_at_ms = replica->now_ms + ASK_MS;
         replica->callbacks.order_snapshot(replica->callbacks.context, &measure);
@@ -78,8 +89,8 @@ void space_flush(struct replica *replica)
 static void note_usage(struct space *space, const struct snapshot_notice *notice)
 {
     const struct snapshot_usage *usage = &notice->usage;
-    uint64_t bytes =
-        notice->bytes + usage->log_bytes + usage->ready_bytes + usage->snapshot_bytes;
+    uint64_t bytes = notice->bytes + usage->log_bytes + usage->ready_bytes +
+                     usage->snapshot_bytes + usage->history_bytes;
     space->capacity_bytes = bytes > space->measured_bytes ? bytes : space->measured_bytes;
     space->measured_bytes = bytes;
     space->usage = *usage;

@@ -49,6 +49,11 @@ try_read(struct read_path *reads, const struct read *read, struct response *out_
     uint64_t work = 0;
     bool is_done = read_try(reads->replica, read, &reads->memory, &work, out_response);
     reads->work -= (int64_t)work;
+    uint64_t wanted =
+        read->past.revision != 0 ? read->past.revision : read->past.preferred;
+    if (wanted != 0 && wanted != out_response->revision) {
+        misses_note(&reads->responder->misses, reads->replica, MISS_READ, wanted);
+    }
     return is_done;
 }
 

@@ -16,6 +16,7 @@
 #include "kv/page.h"
 #include "service/audit.h"
 #include "service/long_polls.h"
+#include "service/misses.h"
 #include "service/service.h"
 
 struct responder {
@@ -29,6 +30,7 @@ struct responder {
     struct audit_entry *audit_entry;
     struct waiters waiters;
     uint64_t refused_count;
+    struct misses misses;
 };
 
 /* The text is the value of a success, or the message of an error. */

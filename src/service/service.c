@@ -228,7 +228,12 @@ serve_local(struct service *service, uint64_t client, const struct request *requ
         op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
         callbacks->describe(callbacks->context, &figures);
     }
+    if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
+        misses_warn(&service->responder.misses, service->replica,
+                    &figures.warnings[FIGURES_WARNING_HISTORY]);
+    }
     const struct status_facts facts = {
+        .misses = &service->responder.misses,
         .replica = service->replica,
         .settings = &service->settings,
         .figures = &figures,
@@ -487,6 +492,7 @@ void service_flush(struct service *service, uint64_t now_ms)
         maybe_take_leave(service);
         return;
     }
+    misses_sample(&service->responder.misses, replica);
     revocation_flush(&service->revocation);
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);

@@ -172,6 +172,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     write_progress(facts->replica, &json);
     write_log(facts, &json);
     write_disk(facts, &json);
+    misses_write_status(facts->misses, facts->replica, &json);
     write_members(facts->replica, &json);
     write_warnings(facts, &json);
     json_close_object(&json);
@@ -447,6 +448,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
     write_health(facts, out);
     write_state(facts, out);
     write_snapshots(replica, out);
+    misses_write_metrics(facts->misses, replica, out);
     write_lag(replica, out);
     write_memberships(replica, out);
     write_peers(replica, out);

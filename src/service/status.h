@@ -8,12 +8,14 @@
 #define CONSENS_SERVICE_STATUS_H
 
 #include "service/figures.h"
+#include "service/misses.h"
 
 struct status_facts {
     const struct replica *replica;
     const struct service_settings *settings;
     const struct security_figures *figures;
     const struct callers *callers;
+    const struct misses *misses;
     const struct user *user; // that asks; NULL: none
     uint32_t requests_waiting;
     uint32_t watches;

@@ -70,7 +70,7 @@ struct watcher {
 
 struct watches {
     const struct replica *replica;
-    const struct responder *responder;
+    struct responder *responder;
     uint32_t count;
     uint32_t anonymous_count;       // of those, the ones without a credential
     struct watcher_queue all;       // by all_links, for revocation.c
@@ -147,7 +147,7 @@ void recovery_end(struct watches *watches, struct watcher *watcher);
 
 /* ---- watchers.c: the table of watchers, and the messages sent to them ---- */
 
-void watches_init(struct watches *watches, const struct responder *responder);
+void watches_init(struct watches *watches, struct responder *responder);
 void watches_fini(struct watches *watches);
 /* A new watcher is pending until admission.c admits or ends it. */
 struct watcher *

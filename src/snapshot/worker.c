@@ -219,6 +219,7 @@ static void read(const struct snapshot_worker *worker,
 struct survey {
     const struct files *files;
     struct snapshot_usage *usage;
+    cs_slot history_slot;
     bool has_failed;
 };
 
@@ -243,6 +244,9 @@ static void count_file(void *context, const char *name)
     uint64_t number = 0;
     if (snapshot_parse_name(name, &snapshot, &number)) {
         survey->usage->snapshot_bytes += size_by_name(survey, name);
+    } else if (snapshot_parse_history_name(name, &number)) {
+        survey->usage->history_bytes += size_by_name(survey, name);
+        survey->history_slot = number;
     } else if (!segment_parse_name(name, &segment, &number)) {
         return;
     } else if (segment == SEGMENT_LOG) {
@@ -254,7 +258,9 @@ static void count_file(void *context, const char *name)
 }
 
 /* Reads the free space twice, so that a file that grows or is removed is not counted double. */
-static void measure(const struct snapshot_worker *worker, struct snapshot_notice *notice)
+static void measure(const struct snapshot_worker *worker,
+                    const struct snapshot_order *order,
+                    struct snapshot_notice *notice)
 {
     const struct files *files = worker->files;
     struct survey survey = {.files = files, .usage = &notice->usage};
@@ -266,6 +272,12 @@ static void measure(const struct snapshot_worker *worker, struct snapshot_notice
         !survey.has_failed) {
         uint64_t after = files->free_bytes(files->context);
         notice->bytes = after < before ? after : before;
+    }
+    if (survey.history_slot != 0 &&
+        (before < order->bytes || order->bytes == UINT64_MAX)) {
+        char name[FILES_NAME_BYTES];
+        snapshot_history_name(name, survey.history_slot);
+        (void)files->remove_file(files->context, name);
     }
 }
 
@@ -304,7 +316,7 @@ bool snapshot_worker_do(struct snapshot_worker *worker,
     if (order->kind == ORDER_READ) {
         read(worker, order, out_notice);
     } else if (order->kind == ORDER_MEASURE) {
-        measure(worker, out_notice);
+        measure(worker, order, out_notice);
     } else if (order->kind == ORDER_ABANDON) {
         stop_writing(worker);
     } else if (order->kind == ORDER_BEGIN ||

@@ -31,7 +31,8 @@ enum snapshot_order_kind {
     ORDER_CHECK,     // the copy is complete: verify and rename it
     ORDER_ABANDON,   // remove the unfinished file, if any
     ORDER_READ,      // up to `bytes` of the snapshot of `slot`, from `offset` on
-    ORDER_MEASURE,   // the free space, and the files of the data directory
+    ORDER_MEASURE,   // the free space, and the files of the data directory. A saved
+                     // history is removed if less than `bytes` are free
 };
 
 struct snapshot_order {
@@ -59,6 +60,7 @@ struct snapshot_usage { // sizes of the files in the data directory
     uint32_t log_count;
     uint64_t ready_bytes;    // preallocated segments, finished or not
     uint64_t snapshot_bytes; // finished or not
+    uint64_t history_bytes;  // saved by an earlier run
 };
 
 struct snapshot_notice {

@@ -51,6 +51,16 @@ static uint64_t last_before(const struct wal *wal, cs_slot slot)
     return first - 1;
 }
 
+static uint64_t find_last_obsolete(const struct wal *wal, const struct wal_base *base)
+{
+    uint64_t covered = last_before(wal, base->slot);
+    uint64_t unneeded = last_before(wal, base->keep.slot);
+    bool is_kept =
+        unneeded < covered &&
+        (covered - unneeded) * wal->settings.segment_bytes <= base->keep.bytes_max;
+    return is_kept ? unneeded : covered;
+}
+
 enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base)
 {
     if (wal->has_failed) {
@@ -59,7 +69,8 @@ enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base)
     CHECK(base->slot > wal->superblock.base.slot);
     CHECK(base->slot <= wal->state.length);
     wal->superblock.base = *base;
-    wal_forget_segments(wal, last_before(wal, base->slot));
+    wal->superblock.base.keep = (struct wal_keep){0};
+    wal_forget_segments(wal, find_last_obsolete(wal, base));
     wal_settle_begin(wal);
     wal->has_old_files = true; // at least the previous snapshot
     return wal_write_superblock(wal);

@@ -101,7 +101,8 @@ bool restored_is_node_file(const char *name)
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;
     bool is_known = segment_parse_name(name, &segment, &number) ||
-                    snapshot_parse_name(name, &snapshot, &number);
+                    snapshot_parse_name(name, &snapshot, &number) ||
+                    snapshot_parse_history_name(name, &number);
     for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
         is_known = is_known || strcmp(name, NAMES[i]) == 0;
     }

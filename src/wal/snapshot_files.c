@@ -44,6 +44,25 @@ bool snapshot_parse_name(const char *name,
     return false;
 }
 
+#define HISTORY_PREFIX "history-"
+
+void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot)
+{
+    (void)snprintf(out_name, FILES_NAME_BYTES, HISTORY_PREFIX "%010llu",
+                   (unsigned long long)slot);
+}
+
+bool snapshot_parse_history_name(const char *name, cs_slot *out_slot)
+{
+    char expected[FILES_NAME_BYTES];
+    if (strncmp(name, HISTORY_PREFIX, strlen(HISTORY_PREFIX)) != 0) {
+        return false;
+    }
+    *out_slot = parse_slot(name + strlen(HISTORY_PREFIX));
+    snapshot_history_name(expected, *out_slot);
+    return *out_slot > 0 && strcmp(name, expected) == 0;
+}
+
 struct leftover {
     cs_slot kept_slot;
     char name[FILES_NAME_BYTES]; // "": none is found yet

@@ -4,6 +4,7 @@
  *
  *   prepare-snapshot-N   the state after slot N, still being written; or obsolete and being removed
  *   snapshot-N           complete and durable
+ *   history-N            the changes that led to that state (node/history_file.h); optional
  *
  * The superblock names the snapshot from which the log continues. All others are leftovers of a
  * crash: unfinished, not yet named, or replaced but not yet removed.
@@ -26,6 +27,10 @@ void snapshot_name(char out_name[FILES_NAME_BYTES],
 bool snapshot_parse_name(const char *name,
                          enum snapshot_kind *out_kind,
                          cs_slot *out_slot);
+
+void snapshot_history_name(char out_name[FILES_NAME_BYTES], cs_slot slot);
+/* False: this is not the name of a saved history. */
+bool snapshot_parse_history_name(const char *name, cs_slot *out_slot);
 
 /*
  * Removes all snapshots except the finished one of `kept_slot` (0: keep none). The removals are

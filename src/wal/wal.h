@@ -104,6 +104,11 @@ enum wal_staleness {
     WAL_STALE_MIXED, // superblock and log date from different times
 };
 
+struct wal_keep { // a wish to keep the slots after `slot` for a peer (S12)
+    cs_slot slot;
+    uint64_t bytes_max; // it is ignored if that takes more in additional segments
+};
+
 /*
  * The snapshot that replaces the beginning of the log: it holds the state after this slot. Slot 0
  * is the empty state: the log is complete.
@@ -113,6 +118,7 @@ struct wal_base {
     struct paxos_digest chain; // chain(slot)
     uint64_t time_ms;          // log time of the slot
     struct paxos_id origin;    // set if a restore wrote the snapshot (C9)
+    struct wal_keep keep;      // only for wal_set_base(); it is not stored
 };
 
 struct wal_recovery {
@@ -242,7 +248,8 @@ enum wal_status wal_renew_superblock(struct wal *wal);
 
 /*
  * Compacts the log: later starts load the snapshot of this slot, which must be durable under its
- * final name. The log must contain the slot. Files with only earlier slots become obsolete.
+ * final name. The log must contain the slot. Files with only earlier slots become obsolete,
+ * except those that base->keep asks for.
  */
 enum wal_status wal_set_base(struct wal *wal, const struct wal_base *base);
 /* Finds the last slot that can no longer be read, and its chain: the base or an earlier slot. */

@@ -479,6 +479,30 @@ static void the_log_waits_for_a_peer_that_catches_up_within_bounds(void **state)
     }
 }
 
+static void the_log_keeps_the_slots_of_an_absent_member_for_a_while(void **state)
+{
+    (void)state;
+    enum { ABSENCE_MS = 5000 };
+    struct nodes *nodes = nodes_new_saving(3, 1000, 0);
+    uint32_t leader = nodes_run_until_led(nodes);
+    struct nodes_node *node = &nodes->node[leader];
+    node->replica->settings.absence_ms = ABSENCE_MS;
+    write_slots(nodes, leader, 3);
+    nodes_run(nodes, 1000);
+    nodes_kill(nodes, (leader + 1) % 3);
+    for (int is_late = 0; is_late < 2; is_late++) {
+        write_slots(nodes, leader, 3);
+        nodes_run(nodes, is_late ? ABSENCE_MS : 1000);
+        saves_want(node->replica);
+        run_until(nodes, leader, SAVE_COMPACTING);
+        const struct wal_base *base = &node->keeper->base;
+        assert_true(base->keep.bytes_max > 0);
+        assert_int_equal(base->keep.slot, is_late ? base->slot : 3);
+        run_until(nodes, leader, SAVE_NONE);
+    }
+    nodes_free(&nodes);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -499,6 +523,7 @@ int main(void)
         cmocka_unit_test(the_log_is_not_cut_before_it_has_the_slot_on_disk),
         cmocka_unit_test(a_snapshot_that_a_peer_reads_stays),
         cmocka_unit_test(the_log_waits_for_a_peer_that_catches_up_within_bounds),
+        cmocka_unit_test(the_log_keeps_the_slots_of_an_absent_member_for_a_while),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -130,6 +130,34 @@ static void the_etcd_port_raises_the_default_limits(void **state)
     assert_int_equal(settings.limit_history_bytes, 16 << 20);
 }
 
+static void only_the_default_history_of_the_etcd_port_follows_time(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *limits;
+        const char *etcd;
+        uint64_t retention_ms;
+        uint64_t bytes_max;
+    } CASES[] = {
+        {"memory = 600M", "localhost:2379", 300000, 125 << 20},
+        {"memory = 1M", "localhost:2379", 300000, 64 << 20},
+        {"memory = 600M", NULL, 0, 16 << 20},
+        {"history = 64M", "localhost:2379", 0, 64 << 20},
+        {"history = 4G", "localhost:2379", 0, (uint64_t)4 << 30},
+    };
+    for (size_t i = 0; i < sizeof CASES / sizeof CASES[0]; i++) {
+        char text[100];
+        (void)snprintf(text, sizeof text, "server\n    limits\n        %s\n",
+                       CASES[i].limits);
+        scratch_write("limits.cfg", text);
+        assert_int_equal(
+            load(&(struct settings_source){.file = "limits.cfg", .etcd = CASES[i].etcd}),
+            0);
+        assert_int_equal(settings.history_retention_ms, CASES[i].retention_ms);
+        assert_int_equal(settings.history_bytes_max, CASES[i].bytes_max);
+    }
+}
+
 static void the_etcd_port_follows_the_rules_of_all_ports(void **state)
 {
     (void)state;
@@ -351,6 +379,7 @@ int main(void)
         cmocka_unit_test(a_file_with_nodes_and_cluster_or_port_are_refused),
         cmocka_unit_test(flags_beat_the_file),
         cmocka_unit_test(the_etcd_port_raises_the_default_limits),
+        cmocka_unit_test(only_the_default_history_of_the_etcd_port_follows_time),
         cmocka_unit_test(the_etcd_port_follows_the_rules_of_all_ports),
         cmocka_unit_test(unusable_flags_are_named),
         cmocka_unit_test(join_is_true_or_false_and_needs_others),

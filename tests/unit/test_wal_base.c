@@ -453,10 +453,30 @@ static void damage_found_before_the_snapshot_moves_the_beginning(void **state)
 #define TEST(name)                                                                       \
     cmocka_unit_test_setup_teardown(name, log_fixture_set_up, log_fixture_tear_down)
 
+static void segments_that_a_peer_lacks_stay_if_they_fit(void **state)
+{
+    struct log_fixture *fixture = *state;
+    write_log(fixture);
+    for (cs_slot slot = 100; slot <= 101; slot++) {
+        make_snapshot(fixture, slot);
+        twin_set_base(fixture->twin, slot);
+        struct wal_base base = fixture->twin->base;
+        base.keep =
+            (struct wal_keep){30, slot == 100 ? UINT64_MAX : LOG_FIXTURE_SEGMENT_BYTES};
+        assert_int_equal(wal_set_base(fixture->wal, &base), WAL_OK);
+        remove_old_files(fixture);
+        log_fixture_crash(fixture);
+        assert_whole(fixture);
+        assert_true(fixture->recovery.core.cut > 0);
+        assert_int_equal(fixture->recovery.core.cut <= 30, slot == 100);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(segments_wholly_before_the_snapshot_are_deleted),
+        TEST(segments_that_a_peer_lacks_stay_if_they_fit),
         TEST(old_files_left_by_a_crash_are_removed_later),
         TEST(a_file_shrinks_only_under_its_prepare_name),
         TEST(the_end_of_an_earlier_removal_does_not_end_the_next),

@@ -147,7 +147,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"key_bytes", settings->limit_key_bytes},
         {"value_bytes", settings->limit_value_bytes},
         {"memory_bytes", settings->limit_memory_bytes},
-        {"history_bytes", settings->limit_history_bytes},
+        {"history_bytes", settings->history_bytes_max},
         {"request_timeout_ms", CLIENT_TIMEOUT_MAX_MS},
         {"requests_waiting", LIMIT_REQUESTS_WAITING},
         {"request_bytes_waiting", LIMIT_REQUEST_BYTES_WAITING},
