@@ -76,9 +76,8 @@ enum {
     // requests are rejected.
     LIMIT_CLIENT_UNREAD_BYTES = 16 * 1024 * 1024,
     LIMIT_UNREAD_BYTES = 256 * 1024 * 1024,
-    // Rejections are responses too. Beyond these limits they are dropped.
-    LIMIT_CLIENT_UNREAD_BYTES_MAX = 2 * LIMIT_CLIENT_UNREAD_BYTES,
-    LIMIT_UNREAD_BYTES_MAX = 2 * LIMIT_UNREAD_BYTES,
+    // Rejections are responses too. Beyond so many times these limits they are dropped.
+    LIMIT_UNREAD_TIMES_MAX = 2,
 
     /* ---- the client port ---- */
     LIMIT_CLIENT_MESSAGE_BYTES = 4 * 1024 * 1024, // one message of requests

@@ -21,6 +21,8 @@ enum {
     MEMORY_FIXED_BYTES = 48 * 1024 * 1024,
     // Clients get this much even if the data's limit leaves less.
     MEMORY_CLIENTS_MIN_BYTES = 32 * 1024 * 1024,
+    // Each holder of transfers may have this much, so that none can stop the others.
+    MEMORY_OWN_BYTES = 5 * 1024 * 1024,
     // A small explicit limits/memory does not shrink the budget below this.
     MEMORY_BUDGET_MIN_BYTES = 512 * 1024 * 1024,
 };
@@ -56,5 +58,12 @@ uint64_t memory_for_clients(void);
 uint64_t memory_room(enum memory_part part);
 /* The bytes by which the clients' parts exceed memory_for_clients(). */
 uint64_t memory_excess(void);
+
+/* True if a holder of transfers, such as a port's unread responses, may grow by `more_bytes`. */
+static inline bool memory_allows(uint64_t held_bytes, uint64_t more_bytes)
+{
+    return held_bytes + more_bytes <= MEMORY_OWN_BYTES ||
+           more_bytes <= memory_room(MEMORY_TRANSFERS);
+}
 
 #endif

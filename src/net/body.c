@@ -5,29 +5,61 @@
 #include "net/body.h"
 
 #include "base/clock.h"
+#include "base/memory.h"
 
-enum { FIRST_PIECE_BYTES = 1024 };
+enum {
+    FIRST_PIECE_BYTES = 1024,
+    UNCOUNTED_BYTES = 64 * 1024, // a worker keeps a buffer of this size anyway
+    COPIES = 3, // the body, the front's request, and the message to the engine
+};
+
+static _Atomic uint64_t all_counted_bytes;
+
+// A body reserves its whole size at once, so that partial ones cannot block each other.
+static bool reserve(struct body *body, size_t bytes_max)
+{
+    uint64_t bytes = COPIES * (uint64_t)bytes_max;
+    uint64_t others_bytes = atomic_load(&all_counted_bytes);
+    if (others_bytes > 0 && !memory_allows(others_bytes, bytes)) {
+        return false;
+    }
+    atomic_fetch_add(&all_counted_bytes, bytes);
+    memory_count(MEMORY_TRANSFERS, &body->counted_bytes, bytes);
+    return true;
+}
+
+void body_release(struct body *body)
+{
+    if (body->counted_bytes > 0) {
+        atomic_fetch_sub(&all_counted_bytes, body->counted_bytes);
+        memory_count(MEMORY_TRANSFERS, &body->counted_bytes, 0);
+    }
+}
 
 // Fills `out` up to `bytes_max` or the end of the body. Each read at most doubles the buffer, so
-// memory grows only with the bytes actually sent. False: mg_read() failed.
-static bool
-read_up_to(struct mg_connection *conn, size_t bytes_max, struct cs_buffer *out)
+// memory grows only with the bytes actually sent. CS_MALFORMED: mg_read() failed.
+static enum cs_status
+read_up_to(struct body *body, size_t bytes_max, struct cs_buffer *out)
 {
     out->bytes = 0;
     while (out->bytes < bytes_max) {
         size_t before = out->bytes;
+        if (before > UNCOUNTED_BYTES && body->counted_bytes == 0 &&
+            !reserve(body, bytes_max)) {
+            return CS_OVERLOADED;
+        }
         size_t piece_bytes = before < FIRST_PIECE_BYTES ? FIRST_PIECE_BYTES : before;
         piece_bytes = piece_bytes < bytes_max - before ? piece_bytes : bytes_max - before;
-        int got = mg_read(conn, buffer_extend(out, piece_bytes), piece_bytes);
+        int got = mg_read(body->conn, buffer_extend(out, piece_bytes), piece_bytes);
         out->bytes = before + (got > 0 ? (size_t)got : 0);
         if (got < (int)piece_bytes) {
-            return got >= 0;
+            return got >= 0 ? CS_OK : CS_MALFORMED;
         }
     }
-    return true;
+    return CS_OK;
 }
 
-static bool read_in_time(const struct body *body,
+static bool read_in_time(struct body *body,
                          const struct http_plan *plan,
                          uint64_t deadline_ms,
                          struct cs_buffer *out,
@@ -38,7 +70,13 @@ static bool read_in_time(const struct body *body,
     size_t wanted =
         (size_t)(is_chunked ? plan->body_bytes_max + 1 : body->framing.content_bytes);
     body->feed->body_until_ms = clock_now_ms() + deadline_ms;
-    bool is_read = read_up_to(body->conn, wanted, out);
+    enum cs_status status = read_up_to(body, wanted, out);
+    if (status == CS_OVERLOADED) {
+        return refuse_and_close(
+            refusal, status,
+            "this node has no memory for another large request: retry "
+            "later, or raise its memory and server/limits/memory");
+    }
     if (out->bytes > plan->body_bytes_max) {
         refusal->limit = refusal->actual = plan->body_bytes_max;
         refusal->is_more_than_actual = true;
@@ -46,7 +84,7 @@ static bool read_in_time(const struct body *body,
                                 "the %s is larger than the limit of %llu bytes",
                                 plan->body_name, (unsigned long long)refusal->limit);
     }
-    if (is_chunked ? is_read : out->bytes == wanted) {
+    if (is_chunked ? status == CS_OK : out->bytes == wanted) {
         return true;
     }
     if (atomic_load(body->feed->is_ending)) {

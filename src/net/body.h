@@ -20,15 +20,19 @@ struct body {
     struct mg_connection *conn;
     struct feed *feed;
     struct framing framing;
-    bool is_pending; // bytes may remain that are worth discarding
+    uint64_t counted_bytes; // in the memory budget
+    bool is_pending;        // bytes may remain that are worth discarding
 };
 
-/* Replaces the contents of `out`. False: 400 or 413, and the connection must close. */
+/* Replaces the contents of `out`. False: 400, 413 or 429, and the connection must close. */
 bool body_read(struct body *body,
                const struct http_plan *plan,
                uint64_t deadline_ms,
                struct cs_buffer *out,
                struct refusal *refusal);
+
+/* Returns the body's part of the memory budget. */
+void body_release(struct body *body);
 
 /* Discards a small body that arrives in time, or leaves it pending. True: the body was empty. */
 bool body_discard(struct body *body, uint32_t deadline_ms);

@@ -95,10 +95,11 @@ call_init(struct call *call, struct http_worker *worker, struct mg_connection *c
     connection->is_overdue = false;
 }
 
-static void call_fini(const struct call *call)
+static void call_fini(struct call *call)
 {
     struct http_worker *worker = call->worker;
     call->handler->finish(call->state);
+    body_release(&call->body);
     if (worker->body.capacity_bytes > HTTP_KEPT_BYTES_MAX) {
         buffer_fini(&worker->body);
     }

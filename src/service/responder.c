@@ -132,7 +132,7 @@ static void set_overloaded(const struct responder *responder, struct error *out)
     (void)error_set(
         out,
         "%s has too many pending requests: %u with %llu bytes (the limits are %u and "
-        "%llu bytes). Nothing was applied; retry later",
+        "%llu bytes, or what its memory allows). Nothing was applied; retry later",
         replica_own_name(responder->replica), waiters->count,
         (unsigned long long)waiters->held_bytes, waiters->capacity,
         (unsigned long long)waiters->held_bytes_max);

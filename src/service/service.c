@@ -488,6 +488,7 @@ static void maybe_take_leave(struct service *service)
 void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
+    waiters_count_memory(&service->responder.waiters);
     if (!replica_flush_slots(replica, now_ms)) {
         maybe_take_leave(service);
         return;

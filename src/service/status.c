@@ -5,6 +5,7 @@
 #include "paxos/member.h"
 #include "service/endpoints.h"
 #include "service/health.h"
+#include "service/memory_report.h"
 #include "service/seats.h"
 #include "wire/traffic.h"
 #include "wire/user.h"
@@ -173,6 +174,7 @@ static enum cs_status respond_status(const struct status_facts *facts,
     write_log(facts, &json);
     write_disk(facts, &json);
     misses_write_status(facts->misses, facts->replica, &json);
+    memory_report_write_status(&json);
     write_members(facts->replica, &json);
     write_warnings(facts, &json);
     json_close_object(&json);
@@ -447,6 +449,7 @@ static enum cs_status respond_metrics(const struct status_facts *facts,
                                     "Time to write a block of the log and sync it.");
     write_health(facts, out);
     write_state(facts, out);
+    memory_report_write_metrics(out);
     write_snapshots(replica, out);
     misses_write_metrics(facts->misses, replica, out);
     write_lag(replica, out);

@@ -3,6 +3,7 @@
 #include "wire/command.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 
 #include <stdlib.h>
 
@@ -45,6 +46,7 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
 
 void waiters_fini(struct waiters *waiters)
 {
+    memory_count(MEMORY_TRANSFERS, &waiters->counted_bytes, 0);
     for (uint32_t i = 0; i < waiters->used; i++) {
         buffer_fini(&waiters->table[i].key);
     }
@@ -90,6 +92,23 @@ static void remove_deadline(struct waiters *waiters, struct waiter *waiter)
     }
 }
 
+void waiters_count_memory(struct waiters *waiters)
+{
+    memory_count(MEMORY_TRANSFERS, &waiters->counted_bytes,
+                 waiters->held_bytes + (uint64_t)waiters->count * sizeof(struct waiter));
+}
+
+/* Small requests always pass, so that locks and leases outlast a shortage of memory. */
+static bool has_memory(struct waiters *waiters, uint64_t bytes)
+{
+    enum { SMALL_BYTES = 1024 };
+    if (bytes <= SMALL_BYTES) {
+        return true;
+    }
+    waiters_count_memory(waiters);
+    return memory_allows(waiters->held_bytes, bytes);
+}
+
 struct waiter *waiters_add(struct waiters *waiters,
                            uint64_t client,
                            const struct request *request,
@@ -98,7 +117,8 @@ struct waiter *waiters_add(struct waiters *waiters,
     uint32_t operation = request->command.op.number;
     uint64_t held_bytes = command_bytes_max(&request->command);
     if (waiters->count == waiters->capacity ||
-        waiters->held_bytes + held_bytes > waiters->held_bytes_max) {
+        waiters->held_bytes + held_bytes > waiters->held_bytes_max ||
+        !has_memory(waiters, held_bytes)) {
         return NULL;
     }
     uint64_t timeout_ms = request->timeout_ms;

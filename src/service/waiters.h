@@ -132,12 +132,16 @@ struct waiters {
     uint64_t last_id;
     uint64_t held_bytes; // keys and commands of all waiters
     uint64_t held_bytes_max;
+    uint64_t counted_bytes; // in the memory budget
     // Most requests have the same timeout, so their deadlines arrive in order and form a list. The
     // heap has the other deadlines.
     TAILQ_HEAD(waiter_order, waiter) in_order;
     struct heap deadlines;
     struct heap revisions; // of waiters in state REVISION
 };
+
+/* Reports the waiters to the memory budget. Call it in each turn. */
+void waiters_count_memory(struct waiters *waiters);
 
 void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_bytes_max);
 /* Frees the keys, not the items. */

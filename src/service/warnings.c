@@ -8,6 +8,7 @@
 #include "service/clones.h"
 #include "service/errors.h"
 #include "service/health.h"
+#include "service/memory_report.h"
 #include "service/seats.h"
 
 enum {
@@ -244,6 +245,7 @@ uint32_t warnings_collect(const struct replica *replica,
         warn(&list, figures->warnings[i].text);
     }
     warn_of_space(replica, &list);
+    warn(&list, memory_report_add_warning(&list.next) ? list.next.text : NULL);
     warn(&list, replica_is_stopping(replica) ? "this node is shutting down" : NULL);
     return list.count;
 }

@@ -3,6 +3,7 @@
  */
 #include "unit/support/port_rig.h"
 
+#include "base/memory.h"
 #include "front/zmq/clients.h"
 
 #include <stdlib.h>
@@ -16,7 +17,7 @@ static void small_answers_are_counted_together(void **state)
     clients_init(&clients, true);
     struct client *client = clients_get(&clients, view_of("a", 1));
     for (int i = 0; i < ANSWERS; i++) {
-        client_make_response(client, view_of("answer", 6), 0, &messages[i]);
+        client_make_response(&clients, client, view_of("answer", 6), 0, &messages[i]);
         assert_int_equal(zmq_msg_size(&messages[i]), 6);
         assert_memory_equal(zmq_msg_data(&messages[i]), "answer", 6);
     }
@@ -64,11 +65,53 @@ static void who_reads_is_told_beside_any_number_of_sleepers(void **state)
     free(line);
 }
 
+enum { VALUE_BYTES = 1024 * 1024, VALUES_MAX = 64 };
+
+/* Sends values to clients in turn until all are refused. Returns their number. */
+static int send_until_refused(struct clients *clients, zmq_msg_t *messages)
+{
+    static const uint8_t value[VALUE_BYTES];
+    int count = 0;
+    for (uint8_t i = 0; i < VALUES_MAX; i++) {
+        struct client *client = meet(clients, i % 16);
+        if (clients_may_send_value(clients, client, VALUE_BYTES) &&
+            clients_may_pass_read(clients, client, VALUE_BYTES)) {
+            client_make_response(clients, client, view_of(value, VALUE_BYTES), 0,
+                                 &messages[count++]);
+        }
+    }
+    return count;
+}
+
+static void unread_values_stay_within_the_memory_budget(void **state)
+{
+    (void)state;
+    static zmq_msg_t messages[VALUES_MAX];
+    memory_set_budget(1); // clients get their minimum
+    for (int has_shares = 0; has_shares <= 1; has_shares++) {
+        struct clients clients;
+        clients_init(&clients, has_shares);
+        int count = send_until_refused(&clients, messages);
+        assert_in_range(memory_used(MEMORY_TRANSFERS), MEMORY_CLIENTS_MIN_BYTES * 3 / 4,
+                        MEMORY_CLIENTS_MIN_BYTES + VALUE_BYTES);
+        const struct client *other = meet(&clients, 99);
+        assert_true(clients_may_send_value(&clients, other, 1000));
+        assert_true(clients_may_pass_read(&clients, other, 1000));
+        for (int i = 0; i < count; i++) {
+            (void)zmq_msg_close(&messages[i]);
+        }
+        assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+        clients_fini(&clients);
+    }
+    memory_set_budget(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_answers_are_counted_together),
         cmocka_unit_test(who_reads_is_told_beside_any_number_of_sleepers),
+        cmocka_unit_test(unread_values_stay_within_the_memory_budget),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -282,7 +282,8 @@ static void refusals_that_nobody_reads_do_not_pile_up(void **state)
     }
     size_t bytes = read_all(lazy);
     assert_true(bytes > LIMIT_CLIENT_UNREAD_BYTES);
-    assert_true(bytes < LIMIT_CLIENT_UNREAD_BYTES_MAX + KERNEL_BYTES);
+    assert_true(bytes <
+                LIMIT_UNREAD_TIMES_MAX * LIMIT_CLIENT_UNREAD_BYTES + KERNEL_BYTES);
     send_frame(lazy, 0, view_of(GET, GET_BYTES)); // now it has read
     receive_messages(world, 1);
     assert_true(read_answer(lazy) > LIMIT_VALUE_BYTES);

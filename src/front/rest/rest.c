@@ -249,9 +249,7 @@ static void finish(void *state)
 {
     struct worker *worker = state;
     backup_finish(&worker->exchange);
-    // The engine's response is about as large as the reply.
-    if (worker->exchange.reply.body.bytes > HTTP_KEPT_BYTES_MAX &&
-        worker->client != NULL) {
+    if (worker->client != NULL) {
         engine_client_release(worker->client);
     }
     free_if_large(&worker->body);

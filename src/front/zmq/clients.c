@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/tree.h"
 #include "base/tsan.h"
 #include "front/zmq/chunk.h"
@@ -16,6 +17,10 @@ enum {
     SWEEP_FIRST = 1024,          // records before the first sweep for idle clients
     SMALL_RESPONSE_WEIGHT = 512, // libzmq's memory for a small response, at most
     EVENT_WEIGHT = 256,          // libzmq's overhead for a watch event
+    // A client that holds no more than this is served whatever the memory budget says.
+    EXEMPT_BYTES = 16 * 1024,
+    // An HTTP worker keeps a response until it has sent the reply, for which it makes two copies.
+    REPLY_COPIES = 3,
 };
 
 static struct cs_view name_of(const struct client *client)
@@ -51,7 +56,8 @@ void clients_init(struct clients *clients, bool has_shares)
     *clients = (struct clients){.sweep_at = SWEEP_FIRST,
                                 .unread = has_shares ? unread_new(NULL) : NULL,
                                 .events = unread_new(NULL),
-                                .links = unread_new(NULL)};
+                                .links = unread_new(NULL),
+                                .replies = unread_new(NULL)};
     RB_INIT(&clients->tree);
 }
 
@@ -74,6 +80,7 @@ void clients_fini(struct clients *clients)
     unread_release(clients->unread);
     unread_release(clients->events);
     unread_release(clients->links);
+    unread_release(clients->replies);
     free(clients->connections.table);
 }
 
@@ -136,6 +143,12 @@ static bool is_fair(uint64_t own, uint64_t own_max, uint64_t all, uint64_t all_m
     return own <= own_max && own + all <= all_max;
 }
 
+/* `own` includes the new bytes. */
+static bool has_memory(uint64_t own, uint64_t all)
+{
+    return own <= EXEMPT_BYTES || memory_allows(all, own);
+}
+
 bool clients_may_request(const struct clients *clients, const struct client *client)
 {
     const struct client_load *own = &client->load;
@@ -144,19 +157,21 @@ bool clients_may_request(const struct clients *clients, const struct client *cli
            (is_fair(own->requests, LIMIT_CLIENT_REQUESTS_WAITING, all->requests,
                     LIMIT_REQUESTS_WAITING) &&
             is_fair(own->bytes, LIMIT_CLIENT_REQUEST_BYTES_WAITING, all->bytes,
-                    LIMIT_REQUEST_BYTES_WAITING));
+                    LIMIT_REQUEST_BYTES_WAITING) &&
+            has_memory(own->bytes, all->bytes));
 }
 
-/* True if both the client and the total stay within their bounds with `bytes` more. */
+/* True if the client and the total stay within `times` their bounds with `bytes` more. */
 static bool may_have_unread(const struct clients *clients,
                             const struct client *client,
                             uint64_t bytes,
-                            uint64_t own_max,
-                            uint64_t all_max)
+                            uint64_t times)
 {
     uint64_t own = client->load.response_bytes + count_unread(client->unread) + bytes;
-    uint64_t all = clients->load.response_bytes + count_unread(clients->unread) + bytes;
-    return clients->unread == NULL || is_fair(own, own_max, all, all_max);
+    uint64_t all = clients->load.response_bytes + count_unread(clients->unread);
+    return clients->unread == NULL || (is_fair(own, times * LIMIT_CLIENT_UNREAD_BYTES,
+                                               all + bytes, times * LIMIT_UNREAD_BYTES) &&
+                                       has_memory(own / times, all / times));
 }
 
 bool clients_may_send_value(const struct clients *clients,
@@ -166,21 +181,33 @@ bool clients_may_send_value(const struct clients *clients,
     if (clients->unread == NULL && client->unread != NULL) {
         return count_unread(clients->links) + bytes <= LIMIT_UNREAD_BYTES;
     }
-    return may_have_unread(clients, client, bytes, LIMIT_CLIENT_UNREAD_BYTES,
-                           LIMIT_UNREAD_BYTES);
+    return may_have_unread(clients, client, bytes, 1);
+}
+
+bool clients_may_pass_read(const struct clients *clients,
+                           const struct client *client,
+                           uint64_t bytes)
+{
+    if (clients->unread != NULL || bytes <= EXEMPT_BYTES) {
+        return true;
+    }
+    return client->unread != NULL
+               ? memory_allows(count_unread(clients->links), bytes)
+               : memory_allows(count_unread(clients->replies), REPLY_COPIES * bytes);
 }
 
 bool clients_may_send(const struct clients *clients,
                       const struct client *client,
                       uint64_t bytes)
 {
-    return may_have_unread(clients, client, bytes, LIMIT_CLIENT_UNREAD_BYTES_MAX,
-                           LIMIT_UNREAD_BYTES_MAX);
+    // A client that reads its responses gets each, because its write may have been applied.
+    return count_unread(client->unread) <= EXEMPT_BYTES ||
+           may_have_unread(clients, client, bytes, LIMIT_UNREAD_TIMES_MAX);
 }
 
 struct block { // a response that libzmq holds
     struct unread *unread;
-    size_t weight; // in bytes, of this response and the uncounted ones before it
+    uint64_t weight; // in bytes, of this response and the uncounted ones before it
     uint8_t data[];
 };
 
@@ -189,7 +216,10 @@ static void free_block(void *data, void *hint)
     struct block *block = hint;
     TSAN_TAKE_OVER(data); // block->data
     atomic_fetch_sub(&block->unread->bytes, block->weight);
-    atomic_fetch_sub(&block->unread->all->bytes, block->weight);
+    if (block->unread->all != NULL) {
+        atomic_fetch_sub(&block->unread->all->bytes, block->weight);
+    }
+    memory_count(MEMORY_TRANSFERS, &block->weight, 0);
     unread_release(block->unread);
     free(block);
 }
@@ -211,17 +241,21 @@ wrap(struct unread *unread, size_t weight, struct cs_view bytes, void *out_messa
     struct block *block = malloc(sizeof *block + bytes.bytes);
     CHECK(block != NULL);
     block->unread = unread;
-    block->weight = weight;
+    block->weight = 0;
+    memory_count(MEMORY_TRANSFERS, &block->weight, weight);
     memcpy(block->data, bytes.data, bytes.bytes);
     TSAN_HAND_OVER(block->data);
     atomic_fetch_add(&unread->bytes, weight);
-    atomic_fetch_add(&unread->all->bytes, weight);
+    if (unread->all != NULL) {
+        atomic_fetch_add(&unread->all->bytes, weight);
+    }
     atomic_fetch_add(&unread->holders, 1);
     CHECK(zmq_msg_init_data(out_message, block->data, bytes.bytes, free_block, block) ==
           0);
 }
 
-void client_make_response(struct client *client,
+void client_make_response(struct clients *clients,
+                          struct client *client,
                           struct cs_view bytes,
                           uint64_t envelope_bytes,
                           void *out_message)
@@ -236,6 +270,8 @@ void client_make_response(struct client *client,
     } else if (client->unread != NULL && !is_last &&
                bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
         chunk_make_message(&client->chunk, bytes, out_message);
+    } else if (client->unread == NULL && bytes.bytes > EXEMPT_BYTES) {
+        wrap(clients->replies, REPLY_COPIES * bytes.bytes, bytes, out_message);
     } else {
         CHECK(zmq_msg_init_size(out_message, bytes.bytes) == 0);
         memcpy(zmq_msg_data(out_message), bytes.data, bytes.bytes);
@@ -256,9 +292,11 @@ bool clients_may_send_event(const struct clients *clients,
     uint64_t all = count_unread(clients->events);
     // Half of the limit is reserved for clients that have read all their events. They keep
     // receiving changes even if thousands of others read nothing.
-    bool is_within = own == 0 ? all + bytes <= LIMIT_UNREAD_BYTES
-                              : is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2,
-                                        all + bytes, LIMIT_UNREAD_BYTES / 2);
+    bool is_within = own == 0
+                         ? all + bytes <= LIMIT_UNREAD_BYTES && has_memory(bytes, all)
+                         : is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2,
+                                   all + bytes, LIMIT_UNREAD_BYTES / 2) &&
+                               memory_allows(2 * all, all + own + bytes);
     client->stalled_bytes = is_within ? client->stalled_bytes : own;
     return is_within;
 }

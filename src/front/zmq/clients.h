@@ -10,6 +10,8 @@
  * only that share, as each has one request at a time. A link of etcd's API carries the requests of
  * many callers, so all links together have one limit of unread responses, and no shares.
  *
+ * Unread bytes count as transfers in the memory budget, whose room is shared by the same rule.
+ *
  * Thread: engine. libzmq's threads decrease the unread bytes when a response is sent or dropped,
  * which may happen after the client's record is freed.
  */
@@ -91,7 +93,8 @@ struct clients {
     struct client_load load; // the sum over all
     struct unread *unread;   // the same; NULL: no shares
     struct unread *events;
-    struct unread *links; // the unread responses of all links
+    struct unread *links;   // the unread responses of all links
+    struct unread *replies; // the large responses that HTTP workers are sending
     struct connections connections;
     uint32_t count;
     uint32_t sweep_at; // the count at which idle clients are freed
@@ -114,6 +117,10 @@ bool clients_may_request(const struct clients *clients, const struct client *cli
 bool clients_may_send_value(const struct clients *clients,
                             const struct client *client,
                             uint64_t bytes);
+/* For a link or an HTTP worker: true if the memory budget has room for a read of this size. */
+bool clients_may_pass_read(const struct clients *clients,
+                           const struct client *client,
+                           uint64_t bytes);
 /* True if a response of this size, even an error, may still be sent. */
 bool clients_may_send(const struct clients *clients,
                       const struct client *client,
@@ -123,7 +130,8 @@ bool clients_may_send(const struct clients *clients,
  * libzmq frees the message. Responses leave in order, so one of every CLIENT_SMALL_RESPONSES small
  * ones is counted for all of them.
  */
-void client_make_response(struct client *client,
+void client_make_response(struct clients *clients,
+                          struct client *client,
                           struct cs_view bytes,
                           uint64_t envelope_bytes,
                           void *out_message);

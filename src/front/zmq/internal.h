@@ -45,6 +45,7 @@ struct router {
     uint32_t work;             // of the message or the remainders being served
     struct cs_buffer envelope; // of that message
     struct clients clients;
+    uint64_t counted_bytes; // in the memory budget: the inbox, and incomplete batches
     struct calls calls;
     struct remainder_queue remainders; // the oldest first
     struct cs_buffer scratch;          // scratch: the message that is being sent

@@ -16,6 +16,10 @@ const char RESPONSES_UNREAD[] =
     "this client has too many unread responses: read them, or request fewer large "
     "values at once";
 
+static const char NO_MEMORY[] =
+    "this node has no memory for another large response: retry later, use another node, "
+    "or raise its memory and server/limits/memory";
+
 /* Sends the routing id and the envelope. False: the client has disconnected. */
 static bool
 send_head(struct router *router, const struct client *client, struct cs_view envelope)
@@ -56,7 +60,7 @@ static void send_response(struct router *router,
     zmq_msg_t message;
     if (clients_may_send(&router->clients, client, bytes.bytes + envelope_bytes) &&
         send_head(router, client, envelope)) {
-        client_make_response(client, bytes, envelope_bytes, &message);
+        client_make_response(&router->clients, client, bytes, envelope_bytes, &message);
         send_message(router, client, envelope, &message);
     }
 }
@@ -202,6 +206,16 @@ static bool exceeds_share(const struct router *router,
                                    response->result.value.bytes);
 }
 
+/* A backup cannot be resumed, and there are only LIMIT_BACKUPS. */
+static bool exceeds_memory(const struct router *router,
+                           const struct call *call,
+                           const struct response *response)
+{
+    return call->parts[response->id].operation != OP_SNAPSHOT &&
+           !clients_may_pass_read(&router->clients, call->client,
+                                  response->result.value.bytes);
+}
+
 /* True if the value does not fit into the response to the batch. */
 static bool exceeds_batch(const struct call *call, const struct response *response)
 {
@@ -328,6 +342,8 @@ void router_respond(struct router *router, uint64_t client, struct response *res
         response->actual = call->bytes.bytes + response->result.value.bytes;
     } else if (response->result.has_value && exceeds_share(router, call, response)) {
         withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
+    } else if (response->result.has_value && exceeds_memory(router, call, response)) {
+        withhold(response, CS_OVERLOADED, NO_MEMORY);
     }
     maybe_drop_reads(router, call, response);
     long_keys_review(router, part, response);

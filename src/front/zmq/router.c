@@ -2,6 +2,7 @@
  * router.c - opens and closes the ROUTER socket.
  */
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/socket.h"
 #include "front/zmq/internal.h"
 
@@ -16,6 +17,15 @@ enum {
 };
 
 _Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
+
+static uint64_t choose_inbox_bytes(void)
+{
+    enum { BUDGET_SHARE = 32 };
+    uint64_t bytes = memory_budget() / BUDGET_SHARE;
+    bytes =
+        bytes == 0 || bytes > LIMIT_CLIENT_INBOX_BYTES ? LIMIT_CLIENT_INBOX_BYTES : bytes;
+    return bytes < LIMIT_CLIENT_FRAME_BYTES ? LIMIT_CLIENT_FRAME_BYTES : bytes;
+}
 
 /* False: errno says why. */
 static bool bind_tcp(struct router *router)
@@ -37,7 +47,7 @@ static bool bind_tcp(struct router *router)
     const struct inbox_settings inbox = {.endpoint = router->settings.endpoint,
                                          .is_curve = router_is_curve(router),
                                          .has_handover = !router_is_curve(router),
-                                         .capacity_bytes = LIMIT_CLIENT_INBOX_BYTES};
+                                         .capacity_bytes = choose_inbox_bytes()};
     router->inbox = inbox_open(socket, &inbox);
     return router->inbox != NULL;
 }
@@ -118,6 +128,7 @@ void router_close(struct router **router_slot)
     }
     secure_close(router);
     inbox_close(&router->inbox);
+    memory_count(MEMORY_TRANSFERS, &router->counted_bytes, 0);
     (void)zmq_msg_close(&router->message);
     intake_fini(router);
     calls_fini(&router->calls);
@@ -146,6 +157,9 @@ bool router_tick(struct router *router, uint64_t now_ms)
 {
     conn_monitor_close_dead(&router->monitor, now_ms);
     inbox_review(router->inbox, now_ms);
+    memory_count(MEMORY_TRANSFERS, &router->counted_bytes,
+                 router->clients.load.response_bytes +
+                     (router->inbox != NULL ? inbox_held_bytes(router->inbox) : 0));
     return router_is_curve(router) && secure_tick(router, now_ms);
 }
 

@@ -1,0 +1,18 @@
+/*
+ * memory_report.h - the memory budget (base/memory.h) in /-/status, its warnings and /-/metrics.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_MEMORY_REPORT_H
+#define CONSENS_SERVICE_MEMORY_REPORT_H
+
+#include "base/error.h"
+#include "base/json.h"
+
+/* These two write nothing if there is no budget. */
+void memory_report_write_status(struct json *json);
+void memory_report_write_metrics(struct cs_buffer *out);
+/* Appends a warning and returns true if watches and connections have little memory left. */
+bool memory_report_add_warning(struct error *out);
+
+#endif
