@@ -75,6 +75,7 @@ struct response {
 
     // Transactions
     struct txn_trace trace; // not sent
+    bool is_read_only;      // not sent: it was served as a read
     struct cs_view branch;  // the name of the branch that was applied
     struct cs_view results; // packed: one for each operation, or for each condition
 

@@ -211,6 +211,7 @@ static uint64_t read_txn(const struct replica *replica,
                                     .user = read->user};
     const uint64_t before = kv_work(kv);
     kv_read_txn(kv, &command, replica_log_time_ms(replica), out_response);
+    out_response->is_read_only = true;
     return kv_work(kv) - before +
            (read->branches.bytes + out_response->results.bytes) / WORK_COPIED_BYTES;
 }

@@ -191,9 +191,10 @@ bool clients_may_pass_read(const struct clients *clients,
     if (clients->unread != NULL || bytes <= EXEMPT_BYTES) {
         return true;
     }
-    return client->unread != NULL
-               ? memory_allows(count_unread(clients->links), bytes)
-               : memory_allows(count_unread(clients->replies), REPLY_COPIES * bytes);
+    bool is_link = client->unread != NULL;
+    uint64_t held_bytes = count_unread(is_link ? clients->links : clients->replies);
+    return held_bytes == 0 ||
+           memory_allows(held_bytes, is_link ? bytes : REPLY_COPIES * bytes);
 }
 
 bool clients_may_send(const struct clients *clients,

@@ -211,9 +211,10 @@ static bool exceeds_memory(const struct router *router,
                            const struct call *call,
                            const struct response *response)
 {
-    return call->parts[response->id].operation != OP_SNAPSHOT &&
+    return (response->result.has_value || response->is_read_only) &&
+           call->parts[response->id].operation != OP_SNAPSHOT &&
            !clients_may_pass_read(&router->clients, call->client,
-                                  response->result.value.bytes);
+                                  response->result.value.bytes + response->results.bytes);
 }
 
 /* True if the value does not fit into the response to the batch. */
@@ -342,8 +343,9 @@ void router_respond(struct router *router, uint64_t client, struct response *res
         response->actual = call->bytes.bytes + response->result.value.bytes;
     } else if (response->result.has_value && exceeds_share(router, call, response)) {
         withhold(response, CS_OVERLOADED, RESPONSES_UNREAD);
-    } else if (response->result.has_value && exceeds_memory(router, call, response)) {
+    } else if (exceeds_memory(router, call, response)) {
         withhold(response, CS_OVERLOADED, NO_MEMORY);
+        response->results = response->branch = view_of(NULL, 0);
     }
     maybe_drop_reads(router, call, response);
     long_keys_review(router, part, response);
