@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/memory.h"
 #include "base/plural.h"
 #include "net/body.h"
 #include "net/render.h"
@@ -288,8 +289,14 @@ send_reply(const struct call *call, const struct http_reply *reply, bool is_keep
     if (reply->is_stranger) {
         return feed_write_at_once(&call->worker->feed, unsent);
     }
-    return feed_write(&call->worker->feed, unsent) &&
-           (options.is_head || write_more(call, reply->more_bytes));
+    // The engine has counted its response, but JSON can be six times as large.
+    uint64_t counted_bytes = 0;
+    memory_count(MEMORY_TRANSFERS, &counted_bytes,
+                 out->bytes > HTTP_KEPT_BYTES_MAX ? 2 * out->bytes : 0);
+    bool is_sent = feed_write(&call->worker->feed, unsent) &&
+                   (options.is_head || write_more(call, reply->more_bytes));
+    memory_count(MEMORY_TRANSFERS, &counted_bytes, 0);
+    return is_sent;
 }
 
 // Ends civetweb's connection, since its buffer may hold the rest of this request.

@@ -1,9 +1,11 @@
 #include "node/engine.h"
+#include "kv/history.h"
 
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "node/boot.h"
 #include "node/explain.h"
 #include "node/routers.h"
@@ -377,6 +379,13 @@ static void drain_inputs(struct engine *engine)
     routers_receive(engine);
 }
 
+static void count_memory(const struct engine *engine)
+{
+    const struct kv *kv = replica_state(engine->replica);
+    memory_set(MEMORY_DATA, kv_bytes(kv));
+    memory_set(MEMORY_HISTORY, history_bytes(kv_history(kv)));
+}
+
 static void turn(struct engine *engine)
 {
     struct service *service = engine->service;
@@ -398,6 +407,7 @@ static void turn(struct engine *engine)
         service_on_tick(service, now_ms);
     }
     service_flush(service, now_ms);
+    count_memory(engine);
     if (engine->zap != NULL && zap_retry(engine->zap, now_ms)) {
         poll_set_ask(&engine->input.set, engine->input.zap);
     }

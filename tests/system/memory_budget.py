@@ -17,7 +17,7 @@ import zmq
 MIB = 1024 * 1024
 BUDGET_MIB = 512
 LARGE = bytes(MIB)
-PATIENCE_S = 60
+PATIENCE_S = 30
 pid, port, client_port = sys.argv[1:4]
 context = zmq.Context()
 
