@@ -2,7 +2,6 @@
 
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/memory.h"
 #include "base/plural.h"
 #include "net/body.h"
 #include "net/render.h"
@@ -280,8 +279,12 @@ static bool
 send_reply(const struct call *call, const struct http_reply *reply, bool is_keep_alive)
 {
     struct cs_buffer *out = &call->worker->out;
+    // A large body is not copied behind the head.
+    bool is_apart = reply->body.bytes > HTTP_KEPT_BYTES_MAX &&
+                    reply->content_fields != NULL && !reply->is_stranger &&
+                    !call->request.is_head;
     const struct render_options options = {.now_s = clock_wall_s(),
-                                           .is_head = call->request.is_head,
+                                           .is_head = call->request.is_head || is_apart,
                                            .is_keep_alive = is_keep_alive};
     render_reply(out, reply, &options);
     size_t sent = call->client.sent_bytes;
@@ -289,14 +292,9 @@ send_reply(const struct call *call, const struct http_reply *reply, bool is_keep
     if (reply->is_stranger) {
         return feed_write_at_once(&call->worker->feed, unsent);
     }
-    // The engine has counted its response, but JSON can be six times as large.
-    uint64_t counted_bytes = 0;
-    memory_count(MEMORY_TRANSFERS, &counted_bytes,
-                 out->bytes > HTTP_KEPT_BYTES_MAX ? 2 * out->bytes : 0);
-    bool is_sent = feed_write(&call->worker->feed, unsent) &&
-                   (options.is_head || write_more(call, reply->more_bytes));
-    memory_count(MEMORY_TRANSFERS, &counted_bytes, 0);
-    return is_sent;
+    return feed_write(&call->worker->feed, unsent) &&
+           (!is_apart || feed_write(&call->worker->feed, reply->body)) &&
+           (call->request.is_head || write_more(call, reply->more_bytes));
 }
 
 // Ends civetweb's connection, since its buffer may hold the rest of this request.

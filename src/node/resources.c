@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/spare.h"
 #include "config/cgroup.h"
 #include "handshake/inbox.h"
@@ -24,11 +25,13 @@ enum {
     AMPLE_THREADS_FACTOR = 8,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
-    // Above the buffer of the largest frame or slot: each page of a new mapping costs a fault.
-    MMAP_THRESHOLD_BYTES = 8 * 1024 * 1024,
-    // Free memory that may remain at the end of a heap. There are up to eight heaps per core, and
-    // malloc_trim() shortens only the first.
-    TRIM_THRESHOLD_BYTES = 8 * 1024 * 1024,
+    // Smaller blocks come from a heap, and so much may remain free at its end. It is above the
+    // buffer of the largest frame or slot, because each page of a new mapping costs a fault.
+    KEPT_BLOCK_BYTES = 8 * 1024 * 1024,
+    // The same while clients have less than AMPLE_BYTES. There are up to eight heaps per core, and
+    // each would keep its own peak.
+    TIGHT_BLOCK_BYTES = 256 * 1024,
+    AMPLE_BYTES = 1024 * 1024 * 1024,
 };
 
 /* True if all thread limits visible to this process are far above `threads`. */
@@ -119,11 +122,16 @@ bool resources_try_threads(uint32_t threads, struct error *out_error)
 
 void resources_tune_allocator(void)
 {
-    // Setting the thresholds also stops glibc from raising them dynamically.
-    // NOLINTBEGIN(concurrency-mt-unsafe): no other thread allocates yet
-    (void)mallopt(M_MMAP_THRESHOLD, MMAP_THRESHOLD_BYTES);
-    (void)mallopt(M_TRIM_THRESHOLD, TRIM_THRESHOLD_BYTES);
-    // NOLINTEND(concurrency-mt-unsafe)
+    static int tuned_bytes;
+    int bytes = memory_for_clients() < AMPLE_BYTES ? TIGHT_BLOCK_BYTES : KEPT_BLOCK_BYTES;
+    if (bytes != tuned_bytes) {
+        tuned_bytes = bytes;
+        // Setting the thresholds also stops glibc from raising them dynamically.
+        // NOLINTBEGIN(concurrency-mt-unsafe): other threads may use either value
+        (void)mallopt(M_MMAP_THRESHOLD, bytes);
+        (void)mallopt(M_TRIM_THRESHOLD, bytes);
+        // NOLINTEND(concurrency-mt-unsafe)
+    }
 }
 
 void *

@@ -2,7 +2,7 @@
  * resources.h - reserves files, threads and ZeroMQ sockets at startup, so that a low limit fails
  * the start with a clear message instead of failing connections later.
  *
- * Thread: main only, before any other is started.
+ * Thread: main only; except for resources_tune_allocator(), before any other is started.
  */
 #ifndef CONSENS_NODE_RESOURCES_H
 #define CONSENS_NODE_RESOURCES_H
@@ -34,8 +34,8 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error);
 bool resources_try_threads(uint32_t threads, struct error *out_error);
 
 /*
- * Makes glibc reuse the memory of large values instead of mapping new pages for each. trim.h
- * returns that memory to the system once the node is idle.
+ * Makes glibc reuse the memory of large values instead of mapping new pages for each, if the memory
+ * budget allows. trim.h returns that memory to the system. Call it again as the data changes.
  */
 void resources_tune_allocator(void);
 

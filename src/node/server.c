@@ -203,6 +203,7 @@ static int wait_for_signal(struct run *run)
         if (atomic_load(&run->progress.is_over)) {
             founding_refresh(run->engine);
         }
+        resources_tune_allocator();
         (void)trim_maybe(&run->trim, &usage, clock_now_ms());
     }
     return number;
@@ -319,8 +320,8 @@ static int serve(struct settings *settings, const char *version)
                             sizeof error.text);
         return fail(&error, ENGINE_EXIT_OS_ERROR);
     }
-    resources_tune_allocator();
     memory_set_budget(settings->budget_bytes);
+    resources_tune_allocator();
     void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL) {

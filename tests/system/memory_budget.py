@@ -16,7 +16,7 @@ import zmq
 
 MIB = 1024 * 1024
 BUDGET_MIB = 512
-LARGE = bytes(MIB)
+LARGE = b"abc\0" * (MIB // 4)
 PATIENCE_S = 30
 pid, port, client_port = sys.argv[1:4]
 context = zmq.Context()
@@ -139,8 +139,8 @@ def press(*kinds):
     sockets = [one for kind in kinds for one in kind()]
     until(is_calm)
     check(f"a small put succeeds beside {name}", 2, call("PUT", "/small", "v")[0] // 100)
-    check("the peak stays within the budget", BUDGET_MIB, max(peak_mib(), BUDGET_MIB))
-    print(name, peak_mib(), status()["memory"], file=sys.stderr)
+    peak = peak_mib()
+    check(f"the peak of {peak} MiB is within the budget", True, peak <= BUDGET_MIB)
     for one in sockets:
         one.close()
     check("the budget gets their memory back", True,

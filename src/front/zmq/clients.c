@@ -19,8 +19,8 @@ enum {
     EVENT_WEIGHT = 256,          // libzmq's overhead for a watch event
     // A client that holds no more than this is served whatever the memory budget says.
     EXEMPT_BYTES = 16 * 1024,
-    // An HTTP worker keeps a response until it has sent the reply, for which it makes two copies.
-    REPLY_COPIES = 3,
+    ESCAPE_BYTES = 6,   // of a control character in JSON
+    SAMPLE_BYTES = 251, // one byte in so many is tested for that
 };
 
 static struct cs_view name_of(const struct client *client)
@@ -184,6 +184,22 @@ bool clients_may_send_value(const struct clients *clients,
     return may_have_unread(clients, client, bytes, 1);
 }
 
+/* An HTTP worker keeps the response until it has sent the reply, which may be in base64. */
+static uint64_t reply_weight(uint64_t bytes)
+{
+    return bytes + bytes / 3 * 4;
+}
+
+/* An estimate of the bytes that JSON adds to text. */
+static uint64_t weigh_escapes(struct cs_view bytes)
+{
+    uint64_t count = 0;
+    for (size_t i = 0; i < bytes.bytes; i += SAMPLE_BYTES) {
+        count += bytes.data[i] < ' ';
+    }
+    return count * SAMPLE_BYTES * (ESCAPE_BYTES - 1);
+}
+
 bool clients_may_pass_read(const struct clients *clients,
                            const struct client *client,
                            uint64_t bytes)
@@ -194,7 +210,7 @@ bool clients_may_pass_read(const struct clients *clients,
     bool is_link = client->unread != NULL;
     uint64_t held_bytes = count_unread(is_link ? clients->links : clients->replies);
     return held_bytes == 0 ||
-           memory_allows(held_bytes, is_link ? bytes : REPLY_COPIES * bytes);
+           memory_allows(held_bytes, is_link ? bytes : reply_weight(bytes));
 }
 
 bool clients_may_send(const struct clients *clients,
@@ -272,7 +288,8 @@ void client_make_response(struct clients *clients,
                bytes.bytes >= CHUNK_MESSAGE_BYTES_MIN) {
         chunk_make_message(&client->chunk, bytes, out_message);
     } else if (client->unread == NULL && bytes.bytes > EXEMPT_BYTES) {
-        wrap(clients->replies, REPLY_COPIES * bytes.bytes, bytes, out_message);
+        wrap(clients->replies, reply_weight(bytes.bytes) + weigh_escapes(bytes), bytes,
+             out_message);
     } else {
         CHECK(zmq_msg_init_size(out_message, bytes.bytes) == 0);
         memcpy(zmq_msg_data(out_message), bytes.data, bytes.bytes);
@@ -293,11 +310,12 @@ bool clients_may_send_event(const struct clients *clients,
     uint64_t all = count_unread(clients->events);
     // Half of the limit is reserved for clients that have read all their events. They keep
     // receiving changes even if thousands of others read nothing.
-    bool is_within = own == 0
-                         ? all + bytes <= LIMIT_UNREAD_BYTES && has_memory(bytes, all)
-                         : is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2,
-                                   all + bytes, LIMIT_UNREAD_BYTES / 2) &&
-                               memory_allows(2 * all, all + own + bytes);
+    bool is_within = own == 0 ? all + bytes <= LIMIT_UNREAD_BYTES
+                              : is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2,
+                                        all + bytes, LIMIT_UNREAD_BYTES / 2);
+    // The same holds for the room in the memory budget.
+    is_within &=
+        own == 0 ? has_memory(bytes, all) : memory_allows(2 * all, all + own + bytes);
     client->stalled_bytes = is_within ? client->stalled_bytes : own;
     return is_within;
 }
