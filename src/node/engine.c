@@ -382,7 +382,7 @@ static void drain_inputs(struct engine *engine)
 static void count_memory(const struct engine *engine)
 {
     const struct kv *kv = replica_state(engine->replica);
-    memory_set(MEMORY_DATA, kv_bytes(kv));
+    memory_set(MEMORY_DATA, kv_footprint_bytes(kv));
     memory_set(MEMORY_HISTORY, history_bytes(kv_history(kv)));
 }
 
