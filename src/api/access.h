@@ -36,11 +36,11 @@ enum scan_flags {
     SCAN_HAS_BEGUN = 2,    // a compaction since the range's first page does not end it
 };
 
-// Of a large range of etcd's API, which takes many requests. With `cancel`: the range has ended.
+// Of a large range of etcd's API, which takes many requests (service/holds.h).
 struct scan_step {
     uint64_t id;         // of the range; 0: none
     uint64_t revision;   // that it needs until its end
-    uint64_t held_bytes; // the memory that may be spent on keeping that revision
+    uint64_t rest_bytes; // of its response, as far as that is unsent and known
     uint32_t page_bytes; // of a list; 0: LIMIT_LIST_BYTES
     uint32_t flags;      // enum scan_flags
 };

@@ -123,10 +123,8 @@ enum {
     /* ---- etcd's API ---- */
     LIMIT_ETCD_REQUEST_BYTES = 1536 * 1024, // etcd's default
     LIMIT_ETCD_TXN_OPERATIONS = 128,        // likewise; per list
-    // The memory of one response that is being collected, and of all of them.
-    LIMIT_ETCD_RESPONSE_BYTES = 256 * 1024 * 1024,
-    LIMIT_ETCD_RESPONSES_BYTES = 512 * 1024 * 1024,
-    LIMIT_ETCD_STREAM_WATCHES = 10000, // half of LIMIT_WATCHES
+    LIMIT_ETCD_RESPONSE_BYTES = 0x7fffffff, // of one gRPC message, as in etcd
+    LIMIT_ETCD_STREAM_WATCHES = 10000,      // half of LIMIT_WATCHES
     LIMIT_ETCD_LINKS = 4096,       // watch streams and waiting locks; each has a socket
     LIMIT_GRPC_CONNECTIONS = 8192, // fewer if the limit of open files is low
     LIMIT_GRPC_STREAMS = 2048,     // per connection; clients wait at this limit

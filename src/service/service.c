@@ -111,6 +111,7 @@ static void connect_parts(struct service *service)
                                         .barrier = barrier,
                                         .writes = &service->writes,
                                         .work = replica_turn_work(replica)};
+    service->holds = (struct holds){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
                                           .polls = polls,
@@ -191,6 +192,7 @@ void service_destroy(struct service **service_slot)
     undecided_fini(&service->authorizer.undecided);
     announcer_fini(&service->announcer);
     undo_fini(&service->undo);
+    holds_fini(&service->holds);
     audit_fini(&service->audit);
     long_polls_fini(&service->polls);
     watches_fini(&service->watches);
@@ -358,6 +360,9 @@ void service_on_request(struct service *service,
     if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
         return; // the process is about to exit, which the client will notice
     }
+    if (request->caller.scan.id != 0 && holds_note(&service->holds, client, request)) {
+        return;
+    }
     if (request->caller.undo_step >= UNDO_KEEP) {
         undo_decide(&service->undo, client, request);
     } else if (request->command.op.number == OP_CANCEL) {
@@ -489,6 +494,7 @@ void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
     waiters_count_memory(&service->responder.waiters);
+    holds_flush(&service->holds, now_ms);
     if (!replica_flush_slots(replica, now_ms)) {
         maybe_take_leave(service);
         return;

@@ -11,6 +11,7 @@
 #include "service/authorizer.h"
 #include "service/backups.h"
 #include "service/handover.h"
+#include "service/holds.h"
 #include "service/member_changes.h"
 #include "service/read_path.h"
 #include "service/revocation.h"
@@ -27,6 +28,7 @@ struct service {
     struct long_polls polls;
     struct barrier barrier;
     struct read_path reads;
+    struct holds holds;
     struct write_path writes;
     struct undo undo;
     struct handovers handovers;

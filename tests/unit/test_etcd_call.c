@@ -218,8 +218,8 @@ static void a_call_may_end_at_any_time(void **state)
     etcd_rig_expect(call, "error 13: *no request*");
     ASK("/auth/user/add", "",
         "error 12: consens does not offer UserAdd: *`consens token add`*");
-    ASK("/etcdserverpb.KV/RangeStream", "",
-        "error 12: consens does not offer RangeStream: *");
+    ASK("/etcdserverpb.Maintenance/HashKV", "",
+        "error 12: consens does not offer HashKV: *");
     assert_non_null(etcd_method_of_json(view_of_text("/v3beta/kv/lease/revoke")));
     assert_null(etcd_method_of_json(view_of_text("/v2/kv/put")));
     assert_null(etcd_method_of_json(view_of_text("/v3")));

@@ -145,81 +145,7 @@ static void bounds_longer_than_a_key_cover_the_same_keys(void **state)
     }
 }
 
-/* ---- ranges of several pages ---- */
-
-static uint32_t disturbances_left;
-static int64_t revision;
-
-/* Before a later page, changes the last key. */
-static void write_between_pages(const struct request *request)
-{
-    if (request->command.op.listing.after.bytes > 0 && disturbances_left > 0) {
-        disturbances_left--;
-        (void)nodes_await(etcd_rig.nodes,
-                          nodes_put(etcd_rig.nodes, etcd_rig.seat, "z", "new"), 100);
-        revision++;
-    }
-}
-
-static void compact_between_pages(const struct request *request)
-{
-    int64_t before = revision;
-    write_between_pages(request);
-    const struct request compact = {
-        .ticket = ++etcd_rig.nodes->last_ticket,
-        .command.op = {.number = OP_COMPACT, .amount = revision},
-        .timeout_ms = 100};
-    if (revision > before) {
-        nodes_request(etcd_rig.nodes, etcd_rig.seat, &compact);
-        assert_int_equal(
-            nodes_await(etcd_rig.nodes, compact.ticket, 100)->reply.result.status, CS_OK);
-    }
-}
-
-static void disturb(void (*on_request)(const struct request *request), uint32_t count)
-{
-    etcd_rig.on_request = on_request;
-    disturbances_left = count;
-}
-
-static void all_pages_show_the_revision_of_the_header(void **state)
-{
-    (void)state;
-    for (const char *key = "abcd"; *key != '\0'; key++) {
-        char head[32];
-        (void)snprintf(head, sizeof head, "{'key':<%c>,'value':<", *key);
-        etcd_rig_ask("/kv/put", repeat(head, "vvvvvvvvvv", LIMIT_LIST_BYTES / 19, ">}"),
-                     "r*");
-    }
-    PUT("'key':<z>,'value':<old>", "r6");
-    revision = 6;
-    disturb(write_between_pages, 1);
-    RANGE(ALL, "r6 kvs:a=v* kvs:b=v* kvs:c=v* kvs:d=v* kvs:z=old@6/6/1 count:5");
-    disturb(write_between_pages, 1);
-    TXN("'success':[" GET(ALL ",'limit':4") "," GET("'key':<z>") "]",
-        "r7 succeeded range{r7 kvs:a* kvs:d=v*@5/5/1 more count:5} "
-        "range{r7 kvs:z=new@6/7/2 count:1}");
-    RANGE(ALL ",'sort_target':'VALUE','sort_order':'DESCEND','limit':1",
-          "r8 kvs:a=vvvvvvvvvvvvvvvvvvvvvvvv...*@2/2/1 more count:5");
-
-    disturb(compact_between_pages, 1);
-    RANGE(ALL, "r9 kvs:a* kvs:z=new@6/9/4 count:5");
-    disturb(compact_between_pages, 1);
-    TXN("'success':[" GET("'key':<z>") "," GET(ALL) "]",
-        "r10 succeeded range{r10 kvs:z=new@6/10/5 count:1} range{r10 *@6/10/5 count:5}");
-    disturb(compact_between_pages, 1);
-    RANGE(ALL ",'revision':10", COMPACTED);
-    disturb(compact_between_pages, 10);
-    RANGE(ALL, "error 14: consens: the keys change too fast*");
-
-    disturb(NULL, 0);
-    assert_int_equal(atomic_load(&etcd_rig.etcd->held_bytes), 0);
-    atomic_store(&etcd_rig.etcd->held_bytes, LIMIT_ETCD_RESPONSES_BYTES);
-    RANGE(ALL, "error 8: etcdserver: too many requests");
-    struct etcd_rig_call *call = etcd_rig_open("/kv/range");
-    assert_false(call_hold(call->call, LIMIT_ETCD_RESPONSE_BYTES + 1));
-    etcd_rig_expect(call, "error 9: consens: * Set `limit`*");
-}
+/* ---- unread responses ---- */
 
 static void fill_links(const struct request *request)
 {
@@ -345,7 +271,6 @@ int main(void)
         ETCD_TEST(a_range_filters_sorts_cuts_and_counts),
         ETCD_TEST(puts_and_deletes_report_what_they_replaced),
         cmocka_unit_test(bounds_longer_than_a_key_cover_the_same_keys),
-        ETCD_TEST(all_pages_show_the_revision_of_the_header),
         ETCD_TEST(unread_responses_are_bounded_and_dropped_keys_never_look_absent),
         ETCD_TEST(compares_take_ranges_and_any_operand),
         ETCD_TEST(a_nested_txn_takes_the_path_of_the_state_before_it),

@@ -124,6 +124,11 @@ bool etcd_call_is_busy(const struct etcd_call *call)
     return false;
 }
 
+void etcd_call_resume(struct etcd_call *call)
+{
+    (void)call;
+}
+
 void etcd_call_end_input(struct etcd_call *call)
 {
     (void)call;

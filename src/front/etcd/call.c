@@ -7,6 +7,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/digest.h"
+#include "base/memory.h"
 #include "base/text.h"
 #include "front/etcd/link.h"
 
@@ -14,6 +15,12 @@
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+
+enum {
+    HELD_BYTES_MIN = 64 * 1024, // a call may hold this much even if the budget is spent
+    SPARE_SHARE =
+        8, // of the memory for transfers: large holders leave it to the other calls
+};
 
 struct call_block {
     struct etcd_call call;
@@ -65,6 +72,11 @@ void call_send(struct etcd_call *call, const ProtobufCMessage *message)
     if (!call->has_ended) {
         call->sink->send(call->sink, message);
     }
+}
+
+struct cs_buffer *call_extend(struct etcd_call *call)
+{
+    return call->has_ended ? NULL : call->sink->extend(call->sink);
 }
 
 void call_end(struct etcd_call *call, struct failure failure)
@@ -144,24 +156,43 @@ void call_reply_header(struct etcd_call *call,
     }
 }
 
-static uint64_t set_held(struct etcd_call *call, uint64_t bytes)
+void call_pause(struct etcd_call *call,
+                void (*resume)(struct etcd_call *call, void *context),
+                void *context)
 {
-    uint64_t change = bytes - call->held_bytes; // wraps around if it is negative
-    call->held_bytes = bytes;
-    return change == 0 ? 0 : atomic_fetch_add(&call->etcd->held_bytes, change) + change;
+    call->resume = resume;
+    call->resume_context = context;
+}
+
+void call_count(struct etcd_call *call, uint64_t bytes)
+{
+    memory_count(MEMORY_TRANSFERS, &call->held_bytes, bytes);
+}
+
+uint64_t call_hold_max(void)
+{
+    uint64_t bytes = memory_for_clients();
+    uint64_t lasting_bytes =
+        memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
+    bytes = bytes > lasting_bytes ? bytes - lasting_bytes : 0;
+    return bytes - bytes / SPARE_SHARE;
+}
+
+bool call_try_hold(struct etcd_call *call, uint64_t bytes)
+{
+    bool has_room =
+        bytes <= call->held_bytes || bytes <= HELD_BYTES_MIN ||
+        memory_used(MEMORY_TRANSFERS) - call->held_bytes + bytes <= call_hold_max();
+    if (has_room) {
+        call_count(call, bytes);
+    }
+    return has_room;
 }
 
 bool call_hold(struct etcd_call *call, uint64_t bytes)
 {
-    if (bytes > LIMIT_ETCD_RESPONSE_BYTES) {
-        call_fail(call, ETCD_FAILED_PRECONDITION,
-                  "consens: the response would take more than %d MiB of memory. Set "
-                  "`limit`, and read the keys in pages",
-                  LIMIT_ETCD_RESPONSE_BYTES / (1024 * 1024));
-    } else if (set_held(call, bytes) > LIMIT_ETCD_RESPONSES_BYTES) {
-        call_end(call, FAILURE_OVERLOADED);
-    }
-    return !call->has_ended;
+    return call_pass(call,
+                     call_try_hold(call, bytes) ? FAILURE_NONE : FAILURE_OVERLOADED);
 }
 
 /* Follows every entry into a handler, whose state must outlast its own functions. */
@@ -177,17 +208,18 @@ static void maybe_release(struct etcd_call *call)
         handler->close(call);
     }
     arena_fini(&call->arena);
-    (void)set_held(call, 0);
+    call_count(call, 0);
 }
 
 /* ---- native requests ---- */
 
-/* Keeps the undo step that the handler has set. */
+/* Keeps the steps that the handler has set. */
 static void set_caller(const struct etcd_call *call, struct request *request)
 {
     struct caller caller = credential_caller(&call->credential);
     caller.undo_step = request->caller.undo_step;
     caller.undo_id = request->caller.undo_id;
+    caller.scan = request->caller.scan;
     request->caller = caller;
 }
 
@@ -398,6 +430,16 @@ void etcd_call_receive(struct etcd_call *call,
 bool etcd_call_is_busy(const struct etcd_call *call)
 {
     return call->is_busy && !call->has_ended;
+}
+
+void etcd_call_resume(struct etcd_call *call)
+{
+    void (*resume)(struct etcd_call *, void *) = call->resume;
+    if (resume != NULL && !call->has_ended) {
+        call->resume = NULL;
+        resume(call, call->resume_context);
+        maybe_release(call);
+    }
 }
 
 void etcd_call_end_input(struct etcd_call *call)

@@ -23,7 +23,8 @@ struct etcd {
     enum settings_security security;
     uint64_t member_id;
     _Atomic uint32_t lasting_count; // of links
-    _Atomic uint64_t held_bytes;    // by all calls (call_hold)
+    _Atomic uint32_t scan_count;    // of calls that read large ranges
+    _Atomic uint64_t last_scan_id;
     _Atomic uint64_t last_undo_id;
     // The streams with more than their own share of renewals in flight, and those further renewals.
     _Atomic uint32_t renewing_count;
@@ -59,8 +60,10 @@ struct etcd_call {
     // For call.c and link.c:
     struct etcd_link *link;
     struct etcd_sink *sink;
-    uint64_t deadline_ms; // 0: none
-    uint64_t held_bytes;
+    uint64_t deadline_ms;                                  // 0: none
+    uint64_t held_bytes;                                   // counted in MEMORY_TRANSFERS
+    void (*resume)(struct etcd_call *call, void *context); // of call_pause(); or NULL
+    void *resume_context;
     uint32_t first_ticket; // of its pending requests; 0: none
     bool has_request;
     bool is_trusted;
@@ -85,14 +88,24 @@ void call_cancel(struct etcd_call *call, uint32_t ticket);
 /* Sends a request that has no response, also from `close`. */
 void call_tell(struct etcd_call *call, struct request *request);
 
-/*
- * Declares that the call holds this much memory in total for its response. False: that exceeds the
- * limit of one call or of all calls, and the call has ended.
- */
+/* Makes the next etcd_call_resume() call this function, once. */
+void call_pause(struct etcd_call *call,
+                void (*resume)(struct etcd_call *call, void *context),
+                void *context);
+
+/* Declares that the call holds this much memory in total. */
+void call_count(struct etcd_call *call, uint64_t bytes);
+/* Likewise, if the budget (base/memory.h) has room for it. */
+bool call_try_hold(struct etcd_call *call, uint64_t bytes);
+/* Likewise; without room, it ends the call. */
 bool call_hold(struct etcd_call *call, uint64_t bytes);
+/* The most that a call could hold if the node had no other transfers. */
+uint64_t call_hold_max(void);
 
 /* Sends one message of a stream. */
 void call_send(struct etcd_call *call, const ProtobufCMessage *message);
+/* The buffer for the next part of an announced message. NULL: nobody will read it. */
+struct cs_buffer *call_extend(struct etcd_call *call);
 /* Sends the only message, and ends the call. */
 void call_reply(struct etcd_call *call, const ProtobufCMessage *message);
 /* Ends the call, with one of the constants of failure.h such as FAILURE_NONE. */

@@ -14,7 +14,7 @@
 
 #include "base/progress.h"
 #include "config/settings.h"
-#include "proto/message.h"
+#include "proto/parts.h"
 
 /* The release of etcd whose behavior clients may rely on. */
 #define ETCD_VERSION         "3.5.21"
@@ -101,7 +101,14 @@ struct etcd_caller {      // copied by etcd_call_open()
  */
 struct etcd_sink {
     void (*send)(struct etcd_sink *sink, const ProtobufCMessage *message);
-    /* Called once, and last. `text` is empty with ETCD_OK. */
+    /* In place of send(): the only response has this size, and follows in parts. */
+    void (*announce)(struct etcd_sink *sink, uint64_t bytes);
+    /* The call appends its next part to this buffer at once. NULL: the response has ended. */
+    struct cs_buffer *(*extend)(struct etcd_sink *sink);
+    /* True while the next part of a large range must wait, until etcd_call_resume(). */
+    bool (*is_full)(struct etcd_sink *sink);
+    enum parts_format format;
+    /* Called once, and last. `text` is empty with ETCD_OK. After an error, parts may be missing. */
     void (*end)(struct etcd_sink *sink, enum etcd_code code, const char *text);
     /* True if the client has left, and the transport has not closed the call yet. May be NULL. */
     bool (*has_left)(struct etcd_sink *sink);
@@ -124,6 +131,11 @@ void etcd_call_receive(struct etcd_call *call,
                        struct arena *arena);
 /* True while a stream of requests must pause, until responses of the link end that. */
 bool etcd_call_is_busy(const struct etcd_call *call);
+/*
+ * Continues a call that waits for its sink or for memory. Call it when the sink is no longer full,
+ * and several times a second.
+ */
+void etcd_call_resume(struct etcd_call *call);
 /* The client sends no more requests. A watch goes on. */
 void etcd_call_end_input(struct etcd_call *call);
 /*

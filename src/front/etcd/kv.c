@@ -1,9 +1,9 @@
 /*
- * kv.c - Range, Put, DeleteRange and Compact.
+ * kv.c - Range, RangeStream, Put, DeleteRange and Compact.
  */
 #include "front/etcd/checks.h"
+#include "front/etcd/delivery.h"
 #include "front/etcd/handlers.h"
-#include "front/etcd/scan.h"
 #include "front/etcd/writes.h"
 
 /* ---- Range ---- */
@@ -11,25 +11,29 @@
 struct range_state {
     struct selection selection;
     struct scan scan;
+    Pb__Header header;
+    Pb__RangeResponse reply;
+    struct delivery delivery;
 };
 
 static void finish_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
-    Pb__RangeResponse reply = PB__RANGE_RESPONSE__INIT;
-    reply.header = &call->header;
+    state->header = call->header;
     // Clients watch from this revision, so it must not be that of a later page.
-    call->header.revision = state->scan.header_revision;
-    selection_finish(&state->selection, &call->arena, &reply);
-    call_reply(call, &reply.base);
+    state->header.revision = state->scan.header_revision;
+    state->reply = (Pb__RangeResponse)PB__RANGE_RESPONSE__INIT;
+    state->reply.header = &state->header;
+    selection_finish(&state->selection, &call->arena, &state->reply);
+    delivery_begin(call, &state->delivery, &state->scan, &state->reply.base);
 }
 
 static void begin_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
     const Pb__RangeRequest *range = state->selection.request;
-    selection_fini(&state->selection);
     selection_init(&state->selection, range, &call->arena);
+    state->scan.selection_count = 1;
     state->scan.revision = range->revision > 0 ? (uint64_t)range->revision : 0;
     state->scan.is_local = range->serializable != 0;
     scan_begin(call, &state->scan);
@@ -39,7 +43,8 @@ static void receive_range(struct etcd_call *call, const ProtobufCMessage *messag
 {
     struct range_state *state = call->state;
     state->selection.request = (const Pb__RangeRequest *)message;
-    state->scan = (struct scan){.selection = &state->selection,
+    state->scan = (struct scan){.selections = &state->selection,
+                                .selection = &state->selection,
                                 .finish = finish_range,
                                 .restart = begin_range};
     if (call_pass(call, checks_range(state->selection.request))) {
@@ -50,7 +55,8 @@ static void receive_range(struct etcd_call *call, const ProtobufCMessage *messag
 static void close_range(struct etcd_call *call)
 {
     struct range_state *state = call->state;
-    selection_fini(&state->selection);
+    delivery_fini(&state->delivery);
+    scan_fini(call, &state->scan);
 }
 
 const struct etcd_handler etcd_range_handler = {.state_bytes = sizeof(struct range_state),

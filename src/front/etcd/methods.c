@@ -41,6 +41,7 @@ static const struct etcd_method METHODS[] = {
     {METHOD(KV "Txn", "/kv/txn", txn_request, txn)},
     {METHOD(KV "DeleteRange", "/kv/deleterange", delete_request, delete)},
     {METHOD(KV "Compact", "/kv/compaction", compact_request, compact)},
+    {METHOD(KV "RangeStream", NULL, range_request, range), .gives_stream = true},
     {METHOD(LEASE "LeaseGrant", "/lease/grant", grant_request, grant)},
     {METHOD(LEASE "LeaseKeepAlive", "/lease/keepalive", lease, keep_alive),
      .takes_stream = true, .gives_stream = true},
@@ -80,7 +81,6 @@ static const struct etcd_method METHODS[] = {
      .gives_stream = true, .is_lasting = true},
     {METHOD(ELECTION "Resign", "/election/resign", resign_request, resign)},
 
-    {REFUSED(KV "RangeStream", NULL, "use Range with `limit`, or `consens export`")},
     {REFUSED("/grpc.health.v1.Health/Watch", NULL, "use Check, or `consens status`")},
     {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", JOINING)},
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},

@@ -6,6 +6,10 @@
 
 #define ALL_KEYS UINT64_MAX
 
+enum {
+    KEPT_VALUE_BYTES_MAX = 128
+}; // in a row; fetching such a value again would cost more
+
 struct row {
     Pb__KeyValue pair;
     const Pb__RangeRequest *request; // qsort() passes no context
@@ -16,7 +20,7 @@ static struct row *rows_of(const struct selection *selection)
     return (void *)selection->rows.data;
 }
 
-static size_t row_count_of(const struct selection *selection)
+size_t selection_row_count(const struct selection *selection)
 {
     return selection->rows.bytes / sizeof(struct row);
 }
@@ -25,6 +29,11 @@ static bool is_in_key_order(const Pb__RangeRequest *request)
 {
     return request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
            request->sort_order != PB__RANGE_REQUEST__ORDER__DESCEND;
+}
+
+static bool sorts_values(const Pb__RangeRequest *request)
+{
+    return request->sort_target == PB__RANGE_REQUEST__TARGET__VALUE;
 }
 
 static uint64_t limit_of(const Pb__RangeRequest *request)
@@ -75,7 +84,6 @@ struct operation selection_operation(const struct selection *selection)
         return (struct operation){.number = OP_GET, .key = selection->keys.key};
     }
     uint64_t left = selection->wanted_count - selection->visited_count;
-    bool sorts_values = request->sort_target == PB__RANGE_REQUEST__TARGET__VALUE;
     return (struct operation){
         .number = OP_LIST,
         .key = selection->keys.key,
@@ -84,7 +92,8 @@ struct operation selection_operation(const struct selection *selection)
             .limit = left == 0                 ? 1
                      : left <= LIMIT_LIST_KEYS ? left
                                                : 0,
-            .keys_only = request->count_only || (request->keys_only && !sorts_values),
+            .keys_only =
+                request->count_only || (request->keys_only && !sorts_values(request)),
             .counts =
                 selection->wanted_count != ALL_KEYS && selection->visited_count == 0,
         }};
@@ -103,6 +112,9 @@ static void visit(struct selection *selection, Pb__KeyValue pair)
                   request->max_mod_revision) &&
         is_within(pair.create_revision, request->min_create_revision,
                   request->max_create_revision)) {
+        if (request->keys_only && !sorts_values(request)) {
+            pair.value.len = 0;
+        }
         const struct row row = {pair, request};
         selection->matched_count++;
         buffer_append(&selection->rows, &row, sizeof row);
@@ -123,7 +135,9 @@ void selection_add(struct selection *selection,
     }
     selection->count = result->has_count ? result->count : selection->count;
     for (struct cs_view rest = result->items; response_item_take(&rest, &item);) {
-        visit(selection, keys_pair_of_item(&item));
+        Pb__KeyValue pair = keys_pair_of_item(&item);
+        pair.value.len += (size_t)item.omitted_bytes;
+        visit(selection, pair);
         *out_last_key = item.key;
     }
 }
@@ -131,6 +145,17 @@ void selection_add(struct selection *selection,
 bool selection_is_complete(const struct selection *selection)
 {
     return selection->visited_count >= selection->wanted_count;
+}
+
+void selection_defer(struct selection *selection, enum parts_format format)
+{
+    selection->is_deferred = true;
+    selection->format = format;
+}
+
+bool selection_omits_values(const struct selection *selection)
+{
+    return selection->is_deferred && !sorts_values(selection->request);
 }
 
 static int compare_numbers(int64_t left, int64_t right)
@@ -171,7 +196,7 @@ static int compare_rows(const void *left_row, const void *right_row)
 
 static void sort_and_cut(struct selection *selection)
 {
-    size_t count = row_count_of(selection);
+    size_t count = selection_row_count(selection);
     if (count > 1 && !is_in_key_order(selection->request)) {
         qsort(selection->rows.data, count, sizeof(struct row), compare_rows);
     }
@@ -180,20 +205,45 @@ static void sort_and_cut(struct selection *selection)
     }
 }
 
+static void measure_rows(struct selection *selection)
+{
+    size_t count = selection_row_count(selection);
+    for (size_t i = 0; i < count && selection->late_count < limit_of(selection->request);
+         i++) {
+        selection->late_count++;
+        selection->late_bytes +=
+            parts_pair_bytes(selection->format, selection_pair(selection, i));
+    }
+}
+
+static void own_rows(struct selection *selection)
+{
+    bool omits_values = selection_omits_values(selection);
+    for (; selection->owned_count < selection_row_count(selection);
+         selection->owned_count++) {
+        Pb__KeyValue *pair = selection_pair(selection, selection->owned_count);
+        pair->key.data = arena_copy(&selection->owned, message_view(pair->key));
+        bool is_omitted = pair->value.len == 0 || pair->value.data == NULL ||
+                          (omits_values && pair->value.len > KEPT_VALUE_BYTES_MAX);
+        pair->value.data =
+            is_omitted ? NULL : arena_copy(&selection->owned, message_view(pair->value));
+    }
+}
+
 void selection_keep(struct selection *selection)
 {
     struct arena outdated = {0};
-    if (row_count_of(selection) / 2 >= limit_of(selection->request)) {
+    if (selection->is_deferred && !selection_is_sorted(selection)) {
+        measure_rows(selection);
+        selection_clear(selection);
+    }
+    if (selection_row_count(selection) / 2 >= limit_of(selection->request)) {
         sort_and_cut(selection);
         outdated = selection->owned;
         selection->owned = (struct arena){0};
         selection->owned_count = 0;
     }
-    for (; selection->owned_count < row_count_of(selection); selection->owned_count++) {
-        Pb__KeyValue *pair = &rows_of(selection)[selection->owned_count].pair;
-        pair->key.data = arena_copy(&selection->owned, message_view(pair->key));
-        pair->value.data = arena_copy(&selection->owned, message_view(pair->value));
-    }
+    own_rows(selection);
     arena_fini(&outdated);
 }
 
@@ -212,13 +262,45 @@ void selection_finish(struct selection *selection,
                          : selection->visited_count;
     uint64_t matched_count =
         selection->wanted_count == ALL_KEYS ? selection->matched_count : count;
+    if (selection->is_deferred) {
+        selection_keep(selection);
+    }
     sort_and_cut(selection);
+    size_t row_count = selection_row_count(selection);
+    for (size_t i = 0; request->keys_only && i < row_count; i++) {
+        selection_pair(selection, i)->value.len = 0;
+    }
+    selection->response = out;
     out->count = (int64_t)count;
     out->more = !request->count_only && matched_count > limit_of(request);
-    out->n_kvs = row_count_of(selection);
+    if (selection->is_deferred) {
+        measure_rows(selection);
+        return;
+    }
+    out->n_kvs = row_count;
     out->kvs = arena_reserve(arena, out->n_kvs * sizeof(Pb__KeyValue *));
     for (size_t i = 0; i < out->n_kvs; i++) {
-        out->kvs[i] = &rows_of(selection)[i].pair;
-        out->kvs[i]->value.len = request->keys_only ? 0 : out->kvs[i]->value.len;
+        out->kvs[i] = selection_pair(selection, i);
     }
+}
+
+bool selection_is_sorted(const struct selection *selection)
+{
+    return !is_in_key_order(selection->request);
+}
+
+void selection_rewind(struct selection *selection)
+{
+    selection->visited_count = 0;
+}
+
+Pb__KeyValue *selection_pair(const struct selection *selection, size_t index)
+{
+    return &rows_of(selection)[index].pair;
+}
+
+void selection_clear(struct selection *selection)
+{
+    selection_fini(selection);
+    selection->owned_count = 0;
 }

@@ -2,6 +2,9 @@
  * selection.h - the response to a RangeRequest, collected from native results: it filters, sorts,
  * cuts and counts as etcd does. With a limit, it holds at most twice that many keys and one page.
  *
+ * A deferred selection leaves its pairs out of the response, and counts their number and size. If
+ * it is sorted, it keeps a row for each, without a large value unless it sorts by value.
+ *
  * Thread: any; a selection belongs to its caller.
  */
 #ifndef CONSENS_FRONT_ETCD_SELECTION_H
@@ -9,6 +12,7 @@
 
 #include "api/request.h"
 #include "front/etcd/keys.h"
+#include "proto/parts.h"
 
 struct selection {
     const Pb__RangeRequest *request;
@@ -21,6 +25,12 @@ struct selection {
     struct cs_buffer rows;
     size_t owned_count; // these first rows point into `owned`; the others borrow
     struct arena owned;
+    uint64_t revision; // for its user
+    bool is_deferred;
+    enum parts_format format;
+    uint64_t late_count;         // of the pairs that the response lacks
+    uint64_t late_bytes;         // parts_pair_bytes() of those
+    Pb__RangeResponse *response; // of selection_finish()
 };
 
 /* The request has passed checks_range(). It and the arena must outlive the selection. */
@@ -36,7 +46,10 @@ void selection_add(struct selection *selection,
                    const struct key_result *result,
                    struct cs_view *out_last_key);
 bool selection_is_complete(const struct selection *selection);
-/* Copies the borrowed bytes. */
+void selection_defer(struct selection *selection, enum parts_format format);
+/* True if that operation needs only the sizes of large values. */
+bool selection_omits_values(const struct selection *selection);
+/* Copies the borrowed bytes that it still needs. */
 void selection_keep(struct selection *selection);
 uint64_t selection_bytes(const struct selection *selection);
 
@@ -44,5 +57,17 @@ uint64_t selection_bytes(const struct selection *selection);
 void selection_finish(struct selection *selection,
                       struct arena *arena,
                       Pb__RangeResponse *out);
+
+/* ---- the pairs of a deferred selection, after selection_finish() ---- */
+
+/* If not, it has no rows, and must read its pages again. */
+bool selection_is_sorted(const struct selection *selection);
+/* Makes selection_operation() and selection_add() begin again, with values. */
+void selection_rewind(struct selection *selection);
+size_t selection_row_count(const struct selection *selection);
+/* The `data` of a value that was left out is NULL. */
+Pb__KeyValue *selection_pair(const struct selection *selection, size_t index);
+/* Drops the rows. */
+void selection_clear(struct selection *selection);
 
 #endif

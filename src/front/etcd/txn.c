@@ -5,9 +5,9 @@
  */
 #include "api/txn.h"
 #include "base/check.h"
+#include "front/etcd/delivery.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/plan.h"
-#include "front/etcd/scan.h"
 #include "front/etcd/writes.h"
 #include "wire/client_response.h"
 
@@ -19,23 +19,22 @@ struct txn_state {
     struct selection *selections; // one for each leaf; only ranges use theirs
     size_t leaf_index;            // of the range being scanned
     struct scan scan;
+    struct delivery delivery;
 };
 
 static void close_txn(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    for (size_t i = 0; i < state->outline.leaf_count; i++) {
-        selection_fini(&state->selections[i]);
-    }
-    state->outline.leaf_count = 0;
+    delivery_fini(&state->delivery);
+    scan_fini(call, &state->scan);
 }
 
 static void reply(struct etcd_call *call)
 {
-    const struct txn_state *state = call->state;
+    struct txn_state *state = call->state;
     call->header.revision = state->revision;
     state->outline.response->header = &call->header;
-    call_reply(call, &state->outline.response->base);
+    delivery_begin(call, &state->delivery, &state->scan, &state->outline.response->base);
 }
 
 /* Within a txn, a header has only the revision. */
@@ -141,11 +140,9 @@ static void finish_scan(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     struct scan *scan = &state->scan;
-    selection_keep(scan->selection);
-    set_range(call, scan->selection, new_header(call, state->revision),
-              state->outline.leaves[state->leaf_index++].result);
-    scan->other_bytes += selection_bytes(scan->selection);
-    if (call_hold(call, scan->other_bytes)) {
+    if (scan_keep(call, scan)) {
+        set_range(call, scan->selection, new_header(call, state->revision),
+                  state->outline.leaves[state->leaf_index++].result);
         scan_next(call);
     }
 }
@@ -174,6 +171,8 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
         state->request, find_path(&state->plan, response->branch), &call->arena);
     state->selections =
         arena_alloc(&call->arena, state->outline.leaf_count * sizeof(struct selection));
+    state->scan.selections = state->selections;
+    state->scan.selection_count = state->outline.leaf_count;
     if (state->plan.has_writes) {
         finish_writes(call, response->results);
     } else {
@@ -185,9 +184,7 @@ static void begin(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     struct cs_buffer packed = {0};
-    close_txn(call); // of an earlier attempt
     state->leaf_index = 0;
-    state->scan.other_bytes = 0;
     if (call_pass(call, plan_make(state->request, &call->arena, &state->plan, &packed))) {
         struct request request = {
             .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)},

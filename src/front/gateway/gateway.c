@@ -23,7 +23,7 @@ enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
-    CALL_MS = 15 * 1000, // reached only if the engine is stuck; it has ETCD_TIMEOUT_MS
+    CALL_MS = 15 * 1000, // without progress; reached only if the engine is stuck
     LOADING_MS = 20,     // how often a worker checks whether the node has loaded its data
     SLICE_MS = 250,      // how often a waiting worker checks whether the server stops
 };
@@ -134,6 +134,11 @@ static bool has_ended(const struct relay *relay)
     return relay->has_ended;
 }
 
+static bool has_output(const struct relay *relay)
+{
+    return relay->has_ended || relay->is_full;
+}
+
 static bool is_judged(const struct relay *relay)
 {
     return relay->has_ended || etcd_call_is_trusted(relay->call);
@@ -143,14 +148,17 @@ static void run_until(struct exchange *exchange, bool (*is_done)(const struct re
 {
     struct relay *relay = &exchange->relay;
     struct pollfd polled = {.fd = etcd_link_descriptor(relay->link), .events = POLLIN};
-    uint64_t deadline_ms = clock_now_ms() + CALL_MS;
+    uint64_t deadline_ms = 0;
     while (!is_done(relay)) {
         // Read first: the engine has sent its last response before this is set.
         bool is_stopping = atomic_load(exchange->request->is_stopping);
         if (relay_advance(relay)) {
+            deadline_ms = 0;
             continue;
         }
-        if (clock_now_ms() >= deadline_ms || is_stopping) {
+        uint64_t now_ms = clock_now_ms();
+        deadline_ms = deadline_ms != 0 ? deadline_ms : now_ms + CALL_MS;
+        if (now_ms >= deadline_ms || is_stopping) {
             relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
         } else {
             (void)poll(&polled, 1, SLICE_MS);
@@ -265,6 +273,10 @@ static void put_output(struct exchange *exchange)
 {
     exchange->reply = relay_head(&exchange->relay);
     exchange->reply.body = view_of_buffer(&exchange->relay.output);
+    if (exchange->relay.announced_bytes > 0) {
+        exchange->reply.more_bytes =
+            exchange->relay.announced_bytes - exchange->reply.body.bytes;
+    }
 }
 
 static bool serve_call(struct worker *worker)
@@ -275,7 +287,7 @@ static bool serve_call(struct worker *worker)
         return false;
     }
     relay_read_body(&exchange->relay, exchange->request->body);
-    run_until(exchange, has_ended);
+    run_until(exchange, has_output);
     put_output(exchange);
     return true;
 }
@@ -363,6 +375,17 @@ static const struct http_reply *respond(void *state)
     return &exchange->reply;
 }
 
+// After an error the connection closes, and the client sees that the body is too short.
+static bool read_more(void *state, struct cs_view *out_part)
+{
+    struct exchange *exchange = &((struct worker *)state)->exchange;
+    exchange->relay.output.bytes = 0;
+    exchange->relay.is_full = false;
+    run_until(exchange, has_output);
+    *out_part = view_of_buffer(&exchange->relay.output);
+    return exchange->relay.code == ETCD_OK;
+}
+
 static void finish(void *state)
 {
     struct exchange *exchange = &((struct worker *)state)->exchange;
@@ -376,5 +399,6 @@ const struct http_handler gateway_handler = {
     .close = close_worker,
     .plan = plan,
     .respond = respond,
+    .read_more = read_more,
     .finish = finish,
 };

@@ -1,8 +1,11 @@
 #include "front/gateway/relay.h"
 
+#include "base/memory.h"
 #include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "proto/json.h"
+
+enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 
 void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
 {
@@ -19,6 +22,7 @@ void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
         errors_put_in_stream(&relay->output, code, text);
     } else {
         relay->output.bytes = 0;
+        relay->announced_bytes = 0;
         relay->has_response = false;
         errors_put(&relay->output, code, text);
     }
@@ -53,6 +57,29 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     }
 }
 
+static void announce(struct etcd_sink *sink, uint64_t bytes)
+{
+    struct relay *relay = (struct relay *)sink;
+    if (!relay->has_ended) {
+        relay->has_response = true;
+        relay->announced_bytes = bytes;
+    }
+}
+
+static struct cs_buffer *extend(struct etcd_sink *sink)
+{
+    struct relay *relay = (struct relay *)sink;
+    memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, relay->output.bytes);
+    return relay->has_ended ? NULL : &relay->output;
+}
+
+static bool is_full(struct etcd_sink *sink)
+{
+    struct relay *relay = (struct relay *)sink;
+    relay->is_full = relay->output.bytes >= FULL_BYTES;
+    return relay->is_full;
+}
+
 static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 {
     struct relay *relay = (struct relay *)sink;
@@ -77,10 +104,15 @@ void relay_open(struct relay *relay,
                 const struct etcd_method *method,
                 const struct etcd_caller *caller)
 {
-    *relay =
-        (struct relay){.sink = {.send = send_response, .end = end, .has_left = has_left},
-                       .method = method,
-                       .link = link};
+    *relay = (struct relay){.sink = {.send = send_response,
+                                     .announce = announce,
+                                     .extend = extend,
+                                     .is_full = is_full,
+                                     .format = PARTS_JSON,
+                                     .end = end,
+                                     .has_left = has_left},
+                            .method = method,
+                            .link = link};
     relay->call = etcd_call_open(link, method, caller, &relay->sink);
 }
 
@@ -142,7 +174,10 @@ bool relay_advance(struct relay *relay)
         pass_request(relay);
         return true;
     }
-    return etcd_link_receive(relay->link);
+    size_t output_bytes = relay->output.bytes;
+    etcd_call_resume(relay->call);
+    return relay->has_ended || relay->output.bytes > output_bytes ||
+           etcd_link_receive(relay->link);
 }
 
 struct http_reply relay_head(const struct relay *relay)
@@ -157,6 +192,7 @@ void relay_close(struct relay *relay)
     if (relay->call != NULL) {
         etcd_call_close(&relay->call);
     }
+    memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, 0);
     arena_fini(&relay->arena);
     buffer_fini(&relay->later);
     buffer_fini(&relay->output);

@@ -24,6 +24,10 @@ struct relay {             // must not move while it is open
     uint32_t watch_count;       // requested and not yet cancelled
     // The response, or a line for each one of a stream. An error comes last, without a newline.
     struct cs_buffer output;
+    uint64_t
+        announced_bytes; // of a response in parts, which its reader takes from `output`
+    uint64_t counted_bytes; // of that response, in the memory budget
+    bool is_full; // its next part waits until the reader empties `output` and clears this
     bool has_response;
     bool has_ended;
     enum etcd_code code; // once it has ended

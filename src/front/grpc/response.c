@@ -24,7 +24,7 @@ bool response_is_full(const struct stream *stream)
     return count_unsent(stream) >= FULL_BYTES;
 }
 
-// A stream of responses does not hold back other calls: a client may leave it unread.
+// Neither a stream nor a message in parts holds back other calls: a client may leave it unread.
 static void count_output(struct stream *stream, const struct etcd_method *method)
 {
     struct session *session = stream->session;
@@ -37,7 +37,7 @@ static void count_output(struct stream *stream, const struct etcd_method *method
     if (method->is_lasting) {
         session->lasting_bytes += change;
         hub->lasting_bytes += change;
-    } else if (!method->gives_stream) {
+    } else if (!method->gives_stream && !stream->is_in_parts) {
         session->unsent_bytes += change;
     }
 }
@@ -55,28 +55,77 @@ void response_count(struct stream *stream)
 
 /* ---- from the call ---- */
 
-static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
+static struct cs_buffer *extend(struct etcd_sink *sink)
 {
     struct stream *stream = (struct stream *)sink;
     struct cs_buffer *output = &stream->output;
     if (stream->has_ended) {
-        return;
+        return NULL;
     }
     if (stream->sent_bytes > count_unsent(stream)) {
         output->bytes = count_unsent(stream);
         memmove(output->data, output->data + stream->sent_bytes, output->bytes);
         stream->sent_bytes = 0;
     }
+    state_wake(stream);
+    return output;
+}
+
+// The flag is the highest byte, 0.
+static void store_prefix(uint8_t *to, uint64_t bytes)
+{
+    for (size_t i = 0; i < PREFIX_BYTES; i++) {
+        to[i] = (uint8_t)(bytes >> 8 * (PREFIX_BYTES - 1 - i));
+    }
+}
+
+static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
+{
+    struct stream *stream = (struct stream *)sink;
+    if (stream->has_ended) {
+        return;
+    }
+    struct cs_buffer *output = extend(sink);
     size_t start = output->bytes;
     (void)buffer_extend(output, PREFIX_BYTES);
     message_pack(output, message);
-    uint64_t bytes =
-        output->bytes - start - PREFIX_BYTES; // the flag is its highest byte, 0
-    for (size_t i = 0; i < PREFIX_BYTES; i++) {
-        output->data[start + i] = (uint8_t)(bytes >> 8 * (PREFIX_BYTES - 1 - i));
-    }
+    store_prefix(output->data + start, output->bytes - start - PREFIX_BYTES);
     response_count(stream);
-    state_wake(stream);
+}
+
+static void announce(struct etcd_sink *sink, uint64_t bytes)
+{
+    struct stream *stream = (struct stream *)sink;
+    if (stream->has_ended) {
+        return;
+    }
+    stream->is_in_parts = true;
+    stream->owed_bytes = PREFIX_BYTES + (size_t)bytes;
+    store_prefix(buffer_extend(extend(sink), PREFIX_BYTES), bytes);
+}
+
+static bool is_full(struct etcd_sink *sink)
+{
+    const struct stream *stream = (struct stream *)sink;
+    return response_is_full(stream) || stream->has_ended;
+}
+
+/*
+ * Go's client reports a message that is cut short as "unexpected EOF", whatever the status says,
+ * and does not repeat the call. So an unknown field of zeros fills it up, and the error follows.
+ */
+static void begin_padding(struct stream *stream)
+{
+    enum { UNKNOWN_TAG = 15 << 3 | 2, HEAD_BYTES = 6 };
+    size_t bytes = stream->owed_bytes - count_unsent(stream);
+    if (bytes >= HEAD_BYTES) {
+        uint8_t *head = buffer_extend(&stream->output, HEAD_BYTES);
+        head[0] = UNKNOWN_TAG;
+        for (size_t i = 1; i < HEAD_BYTES; i++) {
+            head[i] = (uint8_t)(((bytes - HEAD_BYTES) >> 7 * (i - 1) & 0x7f) |
+                                (i + 1 < HEAD_BYTES ? 0x80 : 0));
+        }
+    }
 }
 
 static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *text)
@@ -87,11 +136,19 @@ static void take_end(struct etcd_sink *sink, enum etcd_code code, const char *te
         stream->code = code;
         stream->is_unserved = strcmp(text, FAILURE_STOPPED.text) == 0;
         fields_append_message(&stream->message, text);
+        if (stream->owed_bytes > count_unsent(stream)) {
+            begin_padding(stream);
+        }
         state_wake(stream);
     }
 }
 
-const struct etcd_sink response_sink = {.send = take_message, .end = take_end};
+const struct etcd_sink response_sink = {.send = take_message,
+                                        .announce = announce,
+                                        .extend = extend,
+                                        .is_full = is_full,
+                                        .format = PARTS_PROTOBUF,
+                                        .end = take_end};
 
 bool response_fail(struct stream *stream, enum etcd_code code, const char *format, ...)
 {
@@ -179,7 +236,15 @@ static ssize_t read_data(nghttp2_session *http2,
     (void)context;
     struct stream *stream = source->ptr;
     size_t bytes = take_output(stream, out, capacity_bytes);
-    if (count_unsent(stream) > 0 || !stream->has_ended) {
+    if (stream->is_in_parts) {
+        if (bytes == 0 && stream->has_ended) {
+            bytes =
+                stream->owed_bytes < capacity_bytes ? stream->owed_bytes : capacity_bytes;
+            memset(out, 0, bytes);
+        }
+        stream->owed_bytes -= bytes;
+    }
+    if (count_unsent(stream) > 0 || stream->owed_bytes > 0 || !stream->has_ended) {
         return bytes > 0 ? (ssize_t)bytes : NGHTTP2_ERR_DEFERRED;
     }
     nghttp2_nv fields[FIELDS_MAX];

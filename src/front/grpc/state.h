@@ -108,6 +108,8 @@ struct stream {
     // The response:
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
+    bool is_in_parts;
+    size_t owed_bytes; // of a message in parts: those that nghttp2 has not taken yet
     bool has_response; // its header has been submitted
     bool has_ended;    // only `output` and the status are left to send
     bool is_unserved;  // the node stops, and has not applied the request

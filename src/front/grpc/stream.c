@@ -359,6 +359,7 @@ void stream_advance(struct stream *stream)
     }
     if (!stream->has_ended && start_call(stream)) {
         take_messages(stream);
+        etcd_call_resume(stream->call);
         (void)is_trusted(stream);
     }
     if (stream->link != NULL) {
@@ -388,6 +389,8 @@ void stream_tick(struct stream *stream)
                             LIMIT_GRPC_REQUEST_MS / 1000);
     } else if (stream->deadline_ms != 0 && now_ms >= stream->deadline_ms) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED, "context deadline exceeded");
+    } else if (stream->call != NULL && !stream->has_ended) {
+        etcd_call_resume(stream->call);
     }
 }
 

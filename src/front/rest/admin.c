@@ -1,5 +1,6 @@
 // admin.c - the small JSON endpoints under /-/.
 #include "base/json.h"
+#include "base/memory.h"
 #include "front/rest/endpoints.h"
 
 static struct json open_body(const struct exchange *exchange)
@@ -185,7 +186,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"etcd_request_bytes", LIMIT_ETCD_REQUEST_BYTES},
         {"etcd_txn_operations", LIMIT_ETCD_TXN_OPERATIONS},
         {"etcd_response_bytes", LIMIT_ETCD_RESPONSE_BYTES},
-        {"etcd_responses_bytes", LIMIT_ETCD_RESPONSES_BYTES},
+        {"etcd_responses_bytes", memory_budget()},
         {"etcd_stream_watches", LIMIT_ETCD_STREAM_WATCHES},
         {"etcd_links", LIMIT_ETCD_LINKS},
         {"etcd_lease_ms", LIMIT_LEASE_MS},

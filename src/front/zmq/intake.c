@@ -224,7 +224,7 @@ static void cancel(struct router *router,
                    struct request *request,
                    const struct router_handler *handler)
 {
-    if (router->caller.undo_step != UNDO_NONE) {
+    if (router->caller.undo_step != UNDO_NONE || router->caller.scan.id != 0) {
         request->caller = router->caller;
         handler->take(handler->context, (uint64_t)router->settings.number << HANDLE_BITS,
                       request);

@@ -80,6 +80,9 @@ void etcd_rig_run(uint64_t ms)
         receive_requests();
         nodes_run(etcd_rig.nodes, 1);
         for (struct etcd_rig_call *call = calls; call < calls + OPEN_CALLS_MAX; call++) {
+            if (call->call != NULL) {
+                etcd_call_resume(call->call);
+            }
             while (call->link != NULL && !call->is_stalled &&
                    etcd_link_receive(call->link)) {
             }
@@ -298,8 +301,38 @@ static void note_message(struct etcd_sink *sink, const ProtobufCMessage *message
     put_fields(begin_line(sink), message);
 }
 
+static void announce(struct etcd_sink *sink, uint64_t bytes)
+{
+    ((struct etcd_rig_call *)sink)->announced_bytes = bytes;
+}
+
+static struct cs_buffer *extend(struct etcd_sink *sink)
+{
+    return &((struct etcd_rig_call *)sink)->parts;
+}
+
+static bool is_full(struct etcd_sink *sink)
+{
+    return ((struct etcd_rig_call *)sink)->is_full;
+}
+
+static void note_parts(struct etcd_rig_call *call)
+{
+    bool is_txn = call->method->request == &pb__txn_request__descriptor;
+    assert_int_equal(call->parts.bytes, call->announced_bytes);
+    ProtobufCMessage *message = protobuf_c_message_unpack(
+        is_txn ? &pb__txn_response__descriptor : &pb__range_response__descriptor, NULL,
+        call->parts.bytes, call->parts.data);
+    assert_non_null(message);
+    note_message(&call->sink, message);
+    protobuf_c_message_free_unpacked(message, NULL);
+}
+
 static void note_end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 {
+    if (code == ETCD_OK && ((struct etcd_rig_call *)sink)->announced_bytes > 0) {
+        note_parts((struct etcd_rig_call *)sink);
+    }
     struct cs_buffer *out = begin_line(sink);
     ((struct etcd_rig_call *)sink)->has_ended = true;
     if (code == ETCD_OK) {
@@ -324,7 +357,11 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
     method = method != NULL ? method : etcd_method_of_grpc(view_of_text(path));
     CHECK(method != NULL);
     *call =
-        (struct etcd_rig_call){.sink = {.send = note_message, .end = note_end},
+        (struct etcd_rig_call){.sink = {.send = note_message,
+                                        .announce = announce,
+                                        .extend = extend,
+                                        .is_full = is_full,
+                                        .end = note_end},
                                .method = method,
                                .link = etcd_link_open(etcd_rig.etcd, method->is_lasting)};
     assert_non_null(call->link);
@@ -396,6 +433,7 @@ void etcd_rig_close(struct etcd_rig_call *call)
     etcd_call_close(&call->call);
     etcd_link_close(&call->link);
     buffer_fini(&call->output);
+    buffer_fini(&call->parts);
 }
 
 void etcd_rig_ask(const char *path, const char *request, const char *pattern)

@@ -34,6 +34,9 @@ struct etcd_rig_call {
     struct etcd_link *link;
     struct etcd_call *call;
     struct cs_buffer output; // since the last etcd_rig_expect()
+    struct cs_buffer parts;  // of a message; it joins the output once it is complete
+    uint64_t announced_bytes;
+    bool is_full; // the next part must wait
     bool has_ended;
     bool is_stalled; // its link is not read
 };

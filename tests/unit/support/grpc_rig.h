@@ -172,6 +172,11 @@ bool etcd_call_is_busy(const struct etcd_call *call)
     return call->request_count >= RIG_BUSY_REQUESTS;
 }
 
+void etcd_call_resume(struct etcd_call *call)
+{
+    (void)call;
+}
+
 void etcd_call_end_input(struct etcd_call *call)
 {
     if (!call->has_ended && !call->method->is_lasting) {

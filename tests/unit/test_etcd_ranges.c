@@ -1,0 +1,342 @@
+/* etcd's ranges of several pages: measured, then sent in parts at one revision. */
+#include "unit/support/etcd_rig.h"
+
+#include "base/memory.h"
+#include "front/etcd/call.h"
+#include "kv/history.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <stdlib.h>
+
+#include <cmocka.h>
+
+#define RANGE(request, pattern) etcd_rig_ask("/kv/range", "{" request "}", pattern)
+#define TXN(request, pattern)   etcd_rig_ask("/kv/txn", "{" request "}", pattern)
+#define STREAM                  "/etcdserverpb.KV/RangeStream"
+#define ALL                     "'key':<^>,'range_end':<^>"
+#define BY_VALUE                ALL ",'sort_target':'VALUE'"
+#define GET(fields)             "{'request_range':{" fields "}}"
+#define NEST(fields)            "{'request_txn':{" fields "}}"
+#define COMPACTED               "error 11: * has been compacted"
+#define TOO_FAST                "error 14: consens: the keys change too fast*"
+#define FILLED                  "r10 kvs:a=a* kvs:h=h*@4/4/1 kvs:z=old@10/10/1 count:9"
+
+enum { MIB = 1024 * 1024, VALUE_BYTES = 400000, SHOWN_BYTES = 24 };
+
+static uint32_t disturbances_left;
+
+static struct nodes_node *own_node(void)
+{
+    return &etcd_rig.nodes->node[etcd_rig.seat];
+}
+
+static const struct kv *own_state(void)
+{
+    return replica_state(own_node()->replica);
+}
+
+static void run_command(struct operation operation)
+{
+    const struct request request = {.ticket = ++etcd_rig.nodes->last_ticket,
+                                    .command.op = operation,
+                                    .timeout_ms = 1000};
+    nodes_request(etcd_rig.nodes, etcd_rig.seat, &request);
+    assert_false(response_is_error(
+        nodes_await(etcd_rig.nodes, request.ticket, 1000)->reply.result.status));
+}
+
+/* A value repeats its key. That of `e` is small. */
+static size_t value_bytes_of(char key)
+{
+    return key == 'e' ? 100 : VALUE_BYTES + (size_t)key;
+}
+
+static void put_large(char key)
+{
+    static uint8_t value[VALUE_BYTES + 128];
+    memset(value, key, sizeof value);
+    run_command((struct operation){.number = OP_PUT,
+                                   .key = view_of(&key, 1),
+                                   .value = view_of(value, value_bytes_of(key))});
+}
+
+static void fill(void)
+{
+    RANGE("'key':<a>", "r1");
+    for (const char *key = "cfhaebgd"; *key != '\0'; key++) {
+        put_large(*key);
+    }
+    etcd_rig_ask("/kv/put", "{'key':<z>,'value':<old>}", "r10");
+}
+
+static void limit_history(uint64_t bytes)
+{
+    union {
+        const struct kv *read;
+        struct kv *changed;
+    } kv = {own_state()};
+    kv_keep_history(kv.changed, (struct history_limits){.bytes_max = bytes});
+}
+
+static void set_clients_memory(uint64_t bytes)
+{
+    memory_set_budget(MEMORY_FIXED_BYTES + memory_used(MEMORY_DATA) +
+                      memory_used(MEMORY_HISTORY) + bytes);
+}
+
+static int teardown(void **state)
+{
+    etcd_rig_run(2);
+    assert_int_equal(kv_history(own_state())->hold.revision, 0);
+    assert_int_equal(atomic_load(&etcd_rig.etcd->scan_count), 0);
+    memory_set_budget(0);
+    int result = etcd_rig_teardown(state);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+    return result;
+}
+
+/* ---- contents ---- */
+
+/* Gives each pair in the output of a keys_only range its value. */
+static void add_values(struct cs_view output, char *out)
+{
+    for (size_t i = 0; i < output.bytes; i++) {
+        *out++ = (char)output.data[i];
+        char key = i > 0 && output.data[i] == '=' ? (char)output.data[i - 1] : '\0';
+        if (key == 'z') {
+            out = stpcpy(out, "old");
+        } else if (key != '\0') {
+            memset(out, key, SHOWN_BYTES);
+            out += SHOWN_BYTES +
+                   snprintf(out + SHOWN_BYTES, 16, "...%zu", value_bytes_of(key));
+        }
+    }
+    *out = '\0';
+}
+
+static void expect_as_in_one_page(const char *fields)
+{
+    char request[512];
+    char expected[1024];
+    struct etcd_rig_call *call = etcd_rig_open("/kv/range");
+    (void)snprintf(request, sizeof request, "{" ALL "%s,'keys_only':true}", fields);
+    etcd_rig_send(call, request);
+    while (!call->has_ended) {
+        etcd_rig_run(1);
+    }
+    add_values(view_of_buffer(&call->output), expected);
+    etcd_rig_close(call);
+    (void)snprintf(request, sizeof request, "{" ALL "%s}", fields);
+    call = etcd_rig_open("/kv/range");
+    etcd_rig_send(call, request);
+    etcd_rig_expect(call, expected);
+    etcd_rig_close(call);
+}
+
+static void a_large_range_has_the_keys_of_a_small_one(void **state)
+{
+    (void)state;
+    static const char *const ORDERS[] = {"", ",'sort_order':'DESCEND'",
+                                         ",'sort_target':'MOD'",
+                                         ",'sort_target':'CREATE','sort_order':'DESCEND'",
+                                         ",'sort_target':'VALUE','sort_order':'DESCEND'"};
+    static const char *const FILTERS[] = {"", ",'min_mod_revision':5", ",'revision':8",
+                                          ",'max_create_revision':1"};
+    static const int LIMITS[] = {0, 1, 5, 9};
+    fill();
+    for (size_t i = 0; i < 5 * 4 * 4; i++) {
+        char fields[256];
+        (void)snprintf(fields, sizeof fields, "%s%s,'limit':%d", ORDERS[i % 5],
+                       FILTERS[i / 5 % 4], LIMITS[i / 20]);
+        expect_as_in_one_page(fields);
+    }
+}
+
+static void a_stream_has_its_header_and_count_in_the_last_piece(void **state)
+{
+    (void)state;
+    fill();
+    etcd_rig_ask(
+        STREAM, "{" ALL ",'limit':5}",
+        "range_response{kvs:a* kvs:c=c*@2/2/1} | range_response{kvs:d* kvs:e*} | "
+        "range_response{r10 more count:9}");
+    etcd_rig_ask(STREAM, "{" ALL ",'sort_order':'DESCEND'}",
+                 "range_response{kvs:z*{kvs:a=a*} | range_response{r10 count:9}");
+    etcd_rig_ask(STREAM, "{'key':<z>}", "range_response{r10 kvs:z=old@10/10/1 count:1}");
+    etcd_rig_ask(STREAM, "{'key':<z>,'revision':11}", "error 11: *future revision");
+}
+
+static void a_txn_keeps_only_its_first_ranges(void **state)
+{
+    (void)state;
+    fill();
+    struct etcd_rig_call *call = etcd_rig_open("/kv/txn");
+    call->is_full = true;
+#define ONE(key) GET("'key':<" key ">") ","
+    etcd_rig_send(
+        call, "{'success':[" ONE("a") ONE("b") ONE("c") ONE("d") ONE("x")
+                  NEST("'success':[" ONE("f") GET(ALL ",'revision':3") "]") "," ONE("g")
+                      GET("'key':<h>,'keys_only':true") "]}");
+    etcd_rig_run(50);
+    assert_in_range(call->call->held_bytes, 3 * VALUE_BYTES, 7 * VALUE_BYTES);
+    assert_int_equal(kv_history(own_state())->hold.revision, 3);
+    call->is_full = false;
+    etcd_rig_expect(call,
+                    "r10 succeeded range{r10 kvs:a=a* range{r10 kvs:d=d*@9/9/1 count:1} "
+                    "range{r10} txn{r0 succeeded range{r10 kvs:f=f*@3/3/1 count:1} "
+                    "range{r10 kvs:c=c* kvs:f=f*@3/3/1 count:2}} range{r10 kvs:g=g* "
+                    "range{r10 kvs:h=@4/4/1 count:1} | ok");
+    etcd_rig_close(call);
+}
+
+/* ---- one revision ---- */
+
+static void write_between_pages(const struct request *request)
+{
+    if (request->command.op.listing.after.bytes > 0 && disturbances_left > 0) {
+        disturbances_left--;
+        run_command((struct operation){.number = OP_PUT,
+                                       .key = view_of_text("z"),
+                                       .value = view_of_text("new")});
+    }
+}
+
+static void compact_between_pages(const struct request *request)
+{
+    uint32_t before = disturbances_left;
+    write_between_pages(request);
+    if (disturbances_left < before) {
+        run_command((struct operation){.number = OP_COMPACT,
+                                       .amount = (int64_t)kv_revision(own_state())});
+    }
+}
+
+/* As loading a snapshot does. */
+static void forget_between_pages(const struct request *request)
+{
+    uint32_t before = disturbances_left;
+    write_between_pages(request);
+    if (disturbances_left < before) {
+        limit_history(LIMIT_HISTORY_BYTES);
+    }
+}
+
+static void disturb(void (*on_request)(const struct request *request), uint32_t count)
+{
+    etcd_rig.on_request = on_request;
+    disturbances_left = count;
+}
+
+static void all_pages_show_the_revision_of_the_header(void **state)
+{
+    (void)state;
+    fill();
+    disturb(write_between_pages, 2);
+    RANGE(ALL, FILLED);
+    disturb(write_between_pages, 1);
+    TXN("'success':[" GET(ALL ",'limit':4") "," GET("'key':<z>") "]",
+        "r12 succeeded range{r12 kvs:a* kvs:d=d*@9/9/1 more count:9} "
+        "range{r12 kvs:z=new@10/12/3 count:1}");
+    disturb(compact_between_pages, 1);
+    RANGE(ALL ",'revision':13", "r13 kvs:a* kvs:z=new@10/13/4 count:9");
+    RANGE(ALL ",'revision':13", COMPACTED);
+    TXN("'success':[" GET(ALL) "," GET(ALL ",'revision':13") "]", COMPACTED);
+
+    disturb(forget_between_pages, 1);
+    RANGE(ALL, "r15 kvs:a* kvs:z=new@10/15/6 count:9");
+    disturb(forget_between_pages, 1);
+    TXN("'success':[" GET("'key':<z>") "," GET(ALL) "]",
+        "r16 succeeded range{r16 kvs:z=new@10/16/7 count:1} range{r16 *16/7 count:9}");
+    disturb(forget_between_pages, 1);
+    RANGE(ALL ",'revision':16", COMPACTED);
+    disturb(forget_between_pages, 10);
+    RANGE(ALL, TOO_FAST);
+}
+
+static struct etcd_rig_call *open_unread(const char *request)
+{
+    struct etcd_rig_call *call = etcd_rig_open("/kv/range");
+    call->is_full = true;
+    etcd_rig_send(call, request);
+    etcd_rig_run(50);
+    assert_false(call->has_ended);
+    return call;
+}
+
+static void an_unread_range_holds_its_revision_and_no_values(void **state)
+{
+    (void)state;
+    fill();
+    struct etcd_rig_call *call = open_unread("{" ALL ",'sort_order':'DESCEND'}");
+    uint32_t request_count = etcd_rig.request_count;
+    etcd_rig_run(50);
+    assert_int_equal(etcd_rig.request_count, request_count);
+    assert_in_range(call->parts.bytes + call->call->held_bytes, 1, 8192);
+    assert_int_equal(kv_history(own_state())->hold.revision, 10);
+    put_large('a');
+    run_command((struct operation){.number = OP_DELETE, .key = view_of_text("b")});
+    call->is_full = false;
+    etcd_rig_expect(call, "r10 kvs:z* kvs:b=b*@7/7/1 kvs:a=a*@5/5/1 count:9 | ok");
+    etcd_rig_close(call);
+
+    call = open_unread("{" ALL "}");
+    etcd_rig_close(call); // the teardown finds no hold
+}
+
+static void a_range_that_loses_its_revision_fails(void **state)
+{
+    (void)state;
+    fill();
+    struct etcd_rig_call *calls[] = {open_unread("{" ALL "}"),
+                                     open_unread("{" ALL ",'sort_order':'DESCEND'}"),
+                                     open_unread("{" ALL ",'revision':10}")};
+    put_large('a');
+    limit_history(LIMIT_HISTORY_BYTES);
+    for (size_t i = 0; i < 3; i++) {
+        calls[i]->is_full = false;
+        etcd_rig_expect(calls[i], i < 2 ? TOO_FAST : COMPACTED);
+        etcd_rig_close(calls[i]);
+    }
+}
+
+/* ---- memory ---- */
+
+static void a_range_sorted_by_value_waits_for_memory(void **state)
+{
+    (void)state;
+    uint64_t taken_bytes = 0;
+    fill();
+    set_clients_memory(64 * MIB);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, call_hold_max() - 2 * MIB);
+    RANGE(ALL, FILLED);
+    RANGE(ALL ",'sort_order':'DESCEND'", "r10 kvs:z* kvs:a=a* count:9");
+    struct etcd_rig_call *call = open_unread("{" BY_VALUE "}");
+    assert_int_equal(call->announced_bytes + call->call->held_bytes, 0);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
+    call->is_full = false;
+    etcd_rig_expect(call, FILLED " | ok");
+    etcd_rig_close(call);
+
+    memory_count(MEMORY_WATCHES, &taken_bytes, memory_for_clients() - 2 * MIB);
+    RANGE(BY_VALUE,
+          "error 9: consens: sorting this range takes more than * Set `limit`*");
+    memory_count(MEMORY_WATCHES, &taken_bytes, 0);
+}
+
+#define RANGES_TEST(name) cmocka_unit_test_setup_teardown(name, etcd_rig_setup, teardown)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        RANGES_TEST(a_large_range_has_the_keys_of_a_small_one),
+        RANGES_TEST(a_stream_has_its_header_and_count_in_the_last_piece),
+        RANGES_TEST(a_txn_keeps_only_its_first_ranges),
+        RANGES_TEST(all_pages_show_the_revision_of_the_header),
+        RANGES_TEST(an_unread_range_holds_its_revision_and_no_values),
+        RANGES_TEST(a_range_that_loses_its_revision_fails),
+        RANGES_TEST(a_range_sorted_by_value_waits_for_memory),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
