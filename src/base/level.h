@@ -40,6 +40,8 @@ enum {
     LEVEL_ETCD = 4,
     // Members can be added and removed. The slot that raises the level is the switch (Z11).
     LEVEL_MEMBERS = 5,
+    // The keys that a list in a transaction only counts are not visited keys.
+    LEVEL_FREE_COUNTS = 6,
     // A peer that supports this level reads troubles in replies (Z12), at any level of the cluster.
     LEVEL_TROUBLES = 6,
     // Likewise, it reads the results of its renewals (T6).

@@ -1,6 +1,7 @@
 #include "kv/reads.h"
 
 #include "base/check.h"
+#include "base/level.h"
 #include "base/work.h"
 #include "kv/operations.h"
 #include "kv/page.h"
@@ -100,6 +101,8 @@ static void count_page(struct tally *tally, const struct operation *list)
     struct cs_view last = listing->after;
     uint64_t left = limit_of(list);
     uint32_t cursor = 0;
+    bool visits_all = listing->counts &&
+                      (listing->owner.bytes > 0 || tally->kv->level < LEVEL_FREE_COUNTS);
     struct item *item =
         items_find_from(items, view_compare(last, range.key) > 0 ? last : range.key);
     while (item != NULL && range_reaches(range, item_key(item)) && !is_exceeded(tally)) {
@@ -117,10 +120,10 @@ static void count_page(struct tally *tally, const struct operation *list)
             tally->bytes += bytes_of(item, group.bytes == 0 && !listing->keys_only);
             left--;
             last = entry;
-        } else if (is_new && !listing->counts) {
+        } else if (is_new && !visits_all) {
             return;
         }
-        bool skips = is_listed && group.bytes > 0 && !listing->counts;
+        bool skips = is_listed && group.bytes > 0 && !visits_all;
         item = skips ? items_find_after_prefix(items, group) : items_next(item);
     }
 }

@@ -227,6 +227,18 @@ static void a_request_that_visits_too_many_keys_changes_nothing(void **state)
     assert_int_equal(kv_item_count(kv), LIMIT_VISITED_KEYS / 4);
 }
 
+static void counted_keys_are_not_visited_from_their_level_on(void **state)
+{
+    (void)state;
+    assert_int_equal(cases_rig_fill(kv, OPERATION(PUT, "k"), LIMIT_VISITED_KEYS / 4),
+                     CS_OK);
+#define FIVE_COUNTS COUNT "," COUNT "," COUNT "," COUNT "," COUNT
+    kv_raise_level(kv, LEVEL_FREE_COUNTS - 1);
+    THEN(FIVE_COUNTS, "too_many");
+    kv_raise_level(kv, LEVEL_FREE_COUNTS);
+    THEN(FIVE_COUNTS, COUNTED "; " COUNTED "; " COUNTED "; " COUNTED "; " COUNTED);
+}
+
 static void a_request_that_reads_too_much_changes_nothing(void **state)
 {
     (void)state;
@@ -329,6 +341,7 @@ int main(void)
         TEST(a_put_keeps_the_value_or_requires_the_key),
         TEST(conditions_compare_numbers_and_each_key_of_a_range),
         TEST(a_request_that_visits_too_many_keys_changes_nothing),
+        TEST(counted_keys_are_not_visited_from_their_level_on),
         TEST(a_request_that_reads_too_much_changes_nothing),
         TEST(a_replay_marks_what_it_has_dropped),
         TEST(forms_and_sizes_that_earlier_releases_lack_need_their_level),
