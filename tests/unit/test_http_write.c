@@ -156,9 +156,14 @@ static void folders_are_listed_in_three_forms(void **state)
     expect_field("Link", "</d/?prefer-revision=9&after=d/e/>; rel=\"next\"");
     rig_ask(&rig, "GET /d/?revision=9" HOST "\r\n", &response);
     expect_field("Link", "</d/?revision=9&after=d/e/>; rel=\"next\"");
+    reply.result.has_count = true;
+    reply.result.count = 70000;
+    rig_set_reply(&rig, &reply);
+    rig_ask(&rig, "HEAD /d/" HOST "\r\n", &response); // one call, although there is more
+    expect_field("Consens-Count", "70000");
     reply.has_more = false;
     rig_set_reply(&rig, &reply);
-    rig_ask(&rig, "HEAD /d/" HOST "\r\n", &response);
+    rig_ask(&rig, "HEAD /d/?delimiter=/" HOST "\r\n", &response);
     expect_field("Consens-Count", "2");
     forget_reply();
     buffer_fini(&items);

@@ -58,27 +58,31 @@ static struct cs_view find_last_key(struct cs_view items)
     return last;
 }
 
-// Counts the items of a list, which may be groups of keys. That takes a call for each page.
+// Counts the items of a list. Groups of keys take a call for each page.
 static bool count_items(struct exchange *exchange, struct request *request)
 {
     struct options *options = &exchange->options;
     uint64_t deadline_ms = clock_now_ms() + options->request.timeout_ms;
     struct cs_buffer *last = &exchange->worker->notes;
     struct response response;
+    struct listing *listing = &request->command.op.listing;
+    listing->counts = listing->delimiter == 0 && !options->has_limit;
+    listing->limit = listing->counts ? 1 : listing->limit;
     do {
         if (!fetch_page(exchange, request, &response)) {
             return false;
         }
-        exchange->labels.count += response.list_count;
+        exchange->labels.count +=
+            listing->counts ? response.result.count : response.list_count;
         struct cs_view key = find_last_key(response.result.value);
         last->bytes = 0;
         buffer_append(last, key.data, key.bytes);
-        request->command.op.listing.after = view_of_buffer(last);
+        listing->after = view_of_buffer(last);
         request->past.preferred = request->past.revision == 0 ? response.revision : 0;
         request->wait_ms = 0;
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
-    } while (response.has_more && !options->has_limit);
+    } while (response.has_more && !options->has_limit && !listing->counts);
     exchange->labels.has_count = true;
     serve_put_body(exchange, CONTENT_NONE, view_of(NULL, 0));
     return true;
