@@ -260,8 +260,8 @@ mistakes: program ## what operators do to one machine: nothing is lost, the node
 	@TRIES=$(TRIES) TEST_TIMEOUT=$$((300 * $(TRIES))) EACH_JOBS=$$((2 * $(JOBS))) \
 	    tests/tools/each.sh $(MISTAKES) # they mostly wait
 
-kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults; from PATH, or by micromamba
-	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/run.sh
+kubernetes: deps-kubernetes program ## kube-apiserver on three nodes, with faults and OBJECTS_MB=1000; PARTS='run large'
+	@for part in $(or $(PARTS),run large); do TEST_TIMEOUT=1800 tests/tools/each.sh tests/kubernetes/$$part.sh || exit; done
 
 packages: deps-check-release deb ## install, use, upgrade and purge the packages in a debootstrap root
 	@TEST_TIMEOUT=1800 tests/tools/each.sh tests/packages/install.sh

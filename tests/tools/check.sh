@@ -86,7 +86,8 @@ tier_check_release() {
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh
-    step kubernetes counts "${make[@]}" kubernetes
+    step kubernetes counts "${make[@]}" PARTS=run kubernetes
+    step kubernetes-large counts "${make[@]}" PARTS=large kubernetes
     step upgrade-at-work counts tests/kubernetes/upgrade.sh
     step slow-disks counts env SYNC_MS=2000 FAULTS=all bash tests/system/64_slow_disks.sh
     step waiting-nodes counts env FAULTS=all bash tests/system/79_recover_while_nodes_wait.sh
