@@ -22,7 +22,7 @@ command -v node >/dev/null && command -v npm >/dev/null || node_packages='nodejs
 ui_packages='chromium fonts-dejavu-core'
 release_packages='spin tcc gcovr debootstrap lintian'
 soak_packages='libclang-rt-14-dev|libclang-rt-dev'
-bench_packages='etcd-server redis-server redis-tools python3 xz-utils' # measured beside us, in the same run
+bench_packages='etcd-server redis-server redis-tools python3 python3-grpcio xz-utils' # measured beside us, in the same run
 
 wanted=
 why=

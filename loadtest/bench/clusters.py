@@ -15,7 +15,8 @@ ROOT = Path(__file__).resolve().parents[2]
 OUT = ROOT / "build/bench"  # also holds the data: /tmp may be memory, where a sync costs nothing
 FIRST_PORT = 3800
 PEER_STEP, CLIENT_STEP = 10000, 20000  # a node derives these ports from its HTTP port
-PATIENCE_S = 60
+PATIENCE_S = 120
+ETCD = os.path.abspath(path) if (path := os.environ.get("ETCD_PROGRAM")) else "etcd"
 ENVIRONMENT = {"PATH": os.environ["PATH"]}  # no token, proxy or setting of the caller
 
 T = TypeVar("T")
@@ -121,6 +122,11 @@ class Cluster:
         process.kill()
         process.wait()
 
+    def stop(self, node: int) -> None:
+        self.processes[node].terminate()
+        wait_for("a node to stop", lambda: self.processes[node].poll() is not None)
+        del self.processes[node]
+
     def endpoint(self, protocol: str) -> str:
         """The leader's, for a protocol of the load generator."""
         if protocol == "zeromq":
@@ -146,8 +152,7 @@ class Cluster:
 
     def cpu_us(self, node: int) -> float:
         """Includes the threads that have ended."""
-        fields = (self.proc(node) / "stat").read_text().rpartition(")")[2].split()
-        return (int(fields[11]) + int(fields[12])) * 1e6 / os.sysconf("SC_CLK_TCK")
+        return time.clock_gettime_ns(~self.processes[node].pid << 3 | 2) / 1e3  # as clock_getcpuclockid() gives it
 
     def leader_threads_us(self) -> dict[str, float]:
         """The CPU time of each thread, by its name and id."""
@@ -163,6 +168,9 @@ class Cluster:
 
     def resident_mb(self, node: int) -> float:
         return int((self.proc(node) / "statm").read_text().split()[1]) * os.sysconf("SC_PAGE_SIZE") / 1e6
+
+    def peak_mb(self, node: int) -> float:
+        return int((self.proc(node) / "status").read_text().split("VmHWM:")[1].split()[0]) * 1024 / 1e6
 
 
 C = TypeVar("C", bound=Cluster)
@@ -220,12 +228,16 @@ class SecureConsens(Consens):
 class Etcd(Cluster):
     snapshot_metric = "etcd_debugging_snap_save_total_duration_seconds_count"
 
+    def __init__(self, size: int = 3, retention: str = "1m") -> None:
+        super().__init__(size)
+        self.retention = retention
+
     def start(self, node: int) -> None:
         client, peer = url(self.etcd_ports[node]), url(self.ports[node])
-        self.spawn(node, "etcd", "--name", f"e{node}", "--listen-client-urls", client,
+        self.spawn(node, ETCD, "--name", f"e{node}", "--listen-client-urls", client,
                    "--advertise-client-urls", client, "--listen-peer-urls", peer, "--initial-advertise-peer-urls", peer,
                    "--initial-cluster", ",".join(f"e{n}={url(self.ports[n])}" for n in self.nodes),
-                   "--auto-compaction-mode", "periodic", "--auto-compaction-retention", "1m")
+                   "--auto-compaction-mode", "periodic", "--auto-compaction-retention", self.retention)
 
     def status(self, node: int) -> dict[str, Any]:
         return json.loads(fetch(self.etcd_ports[node], "/v3/maintenance/status", {}))

@@ -16,8 +16,9 @@ from typing import Callable, Iterator
 from clusters import Cluster, Consens, Etcd, Failure, Redis, SecureConsens, fetch, run, wait_for
 from load import BUILD, Outcome, Workload, find_engine, generate, preload
 from members import Changing, CheckedLoad, probe_disk
+from scale import measure_objects, measure_pages
 
-OURS, BASE = "consens", "d24b885"
+OURS, BASE, EARLIER = "consens", "d24b885", "earlier"
 SLICES = 4  # of a run
 WALKS = 3  # through all changes of members, per run
 
@@ -34,7 +35,8 @@ class Bench:
     seconds: float
     runs: int
     stall_seconds: float
-    builds: dict[str, Path]  # of OURS and BASE
+    scale_mb: int
+    builds: dict[str, Path]  # of OURS, BASE and EARLIER
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
 
@@ -228,6 +230,39 @@ def etcd(bench: Bench) -> None:
                 bench.measure(row, system, cluster, workload)
 
 
+def scale(bench: Bench) -> None:
+    """The larger size runs once. etcd is spared its ten million keys, for which it needs 8 GB."""
+    def start(system: str) -> Cluster:
+        return Etcd(1, retention="1h") if system == "etcd" else Consens(bench.builds[OURS], 1, has_etcd_api=True)
+
+    tenth = bench.scale_mb // 10
+    for system in bench.alternate(OURS, "etcd"):
+        with start(system) as node:
+            bench.add("tenth", system, **measure_objects(node, tenth))
+    for row, system, measure, megabytes in (
+            ("full", OURS, measure_objects, 10 * tenth), ("full", "etcd", measure_objects, 10 * tenth),
+            ("tenth", OURS, measure_pages, tenth), ("tenth", "etcd", measure_pages, tenth),
+            ("full", OURS, measure_pages, 10 * tenth)):
+        print(f"  {measure.__name__}, {megabytes} MB: {system}", file=sys.stderr)
+        with start(system) as node:
+            bench.add(row, system, **measure(node, megabytes))
+    bench.add("full", OURS, size_mb=10 * tenth)
+
+
+def cost(bench: Bench) -> None:
+    """Among 100 million possible keys, nearly every put creates one."""
+    for has_port, (kind, keys) in itertools.product((False, True), {"old": 1000, "new": 100000000}.items()):
+        workloads = {"etcd": BATCHED_PUT, "grpc": GRPC_PUT} if has_port else {"plain": BATCHED_PUT}
+        for name, workload in workloads.items():
+            with Consens(bench.builds[OURS], 1, has_port) as ours, \
+                    Consens(bench.builds[EARLIER], 1, has_port) as earlier:
+                seeds = {OURS: itertools.count(1), EARLIER: itertools.count(1)}
+                for system in bench.interleave(OURS, EARLIER):
+                    outcome = generate(ours if system == OURS else earlier, replace(workload, keys=keys),
+                                       bench.slice_seconds, seed=next(seeds[system]))
+                    bench.record(f"cost_{name}_{kind}", system, outcome)
+
+
 def overload(bench: Bench) -> None:
     """The open loop has more requests in flight than a node admits, and warms up until its queues are full."""
     workloads = {"ZeroMQ": (replace(BATCHED_PUT, clients=64), 1024), "HTTP": (replace(HTTP_PUT, clients=256), 12000)}
@@ -296,4 +331,4 @@ def stalls(bench: Bench) -> None:
 
 
 GROUPS: dict[str, Callable[[Bench], None]] = {group.__name__: group for group in (
-    puts, requests, library, watches, large, million, failover, members, secure, etcd, overload, stalls)}
+    puts, requests, library, watches, large, million, failover, members, secure, etcd, scale, cost, overload, stalls)}

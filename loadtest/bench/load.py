@@ -31,7 +31,7 @@ class Outcome:
 
 
 def generate(cluster: Cluster, workload: Workload, seconds: float, *options: object,
-             warmup_s: float = WARMUP_S) -> Outcome:
+             warmup_s: float = WARMUP_S, seed: int = 1) -> Outcome:
     def read_counters() -> tuple[str, list[float], dict[str, float], int]:
         return (cluster.ballot(), [cluster.cpu_us(node) for node in cluster.nodes], cluster.leader_threads_us(),
                 sum(map(cluster.written_bytes, cluster.nodes)))
@@ -39,7 +39,7 @@ def generate(cluster: Cluster, workload: Workload, seconds: float, *options: obj
     connections = min(4, workload.clients) if workload.protocol == "grpc" else 1
     old_ballot, old_cpu, old_threads, old_written = read_counters()
     report = json.loads(run(
-        BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", 1, "--protocol", workload.protocol,
+        BUILD / "consens-loadtest", "--quiet", "--json", "-", "--seed", seed, "--protocol", workload.protocol,
         "--endpoints", cluster.endpoint(workload.protocol), "--connections", connections, "--mix", workload.mix,
         "--clients", workload.clients, "--batch", workload.batch, "--keys", workload.keys,
         "--value-size", workload.value_bytes, "--warmup", f"{warmup_s * 1000:.0f}ms",

@@ -5,8 +5,8 @@ measure  runs the groups, saves the samples of each as build/bench/GROUP.json, a
 report   makes build/bench/results.md and results.svg from the saved samples
 publish  reports, and copies the results into loadtest/README.md
 
-The settings of `measure` are environment variables: ROWS, RUNS, BENCH_SECONDS, STALL_SECONDS and BASE_BUILD.
-Exits with 1 if a measurement is invalid. loadtest/README.md describes the method."""
+The settings of `measure` are environment variables: ROWS, RUNS and others.
+Exits with 1 if a measurement is invalid. loadtest/README.md describes them and the method."""
 import json
 import os
 import platform
@@ -22,9 +22,11 @@ from typing import Any
 
 import plot
 import tables
-from clusters import OUT, ROOT, Failure, run
-from groups import BASE, GROUPS, OURS, Bench
+from clusters import ETCD, OUT, ROOT, Failure, run
+from groups import BASE, EARLIER, GROUPS, OURS, Bench
 from load import BUILD
+
+LAST_RELEASE = "4ccf815"  # 0.5.0
 
 Record = dict[str, Any]  # of one group: machine, method, samples, problems
 
@@ -34,6 +36,16 @@ def read_setting(name: str, default: float, least: float) -> float:
     if not re.fullmatch(r"\d+(\.\d+)?", text) or float(text) < least:
         sys.exit(f"bench: {name}={text}: expected a number, at least {least}")
     return float(text)
+
+
+class Builds(dict[str, Path]):
+    """Builds an earlier release when a group first needs it."""
+
+    def __missing__(self, system: str) -> Path:
+        variable, release = {BASE: ("BASE_BUILD", BASE), EARLIER: ("EARLIER_BUILD", LAST_RELEASE)}[system]
+        self[system] = Path(os.environ.get(variable) or Path(subprocess.check_output(
+            [ROOT / "tests/released/build.sh", release, "release"], text=True).strip()).parent).resolve()
+        return self[system]
 
 
 def describe_machine() -> str:
@@ -49,11 +61,12 @@ def measure() -> None:
         sys.exit(f"bench: ROWS={','.join(names)}: expected some of {','.join(GROUPS)}")
     seconds, runs = read_setting("BENCH_SECONDS", 2, 0.1), int(read_setting("RUNS", 3, 1))
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
-    base = os.environ.get("BASE_BUILD") or Path(subprocess.check_output(
-        [ROOT / "tests/released/build.sh", BASE, "release"], text=True).strip()).parent
-    etcd, redis = (re.findall(r"\d+\.\d+\.\d+", run(name, "--version"))[0] for name in ("etcd", "redis-server"))
-    about = {"machine": describe_machine(), "method": f"{runs} x {seconds:g} s, stall runs of {stall_seconds:g} s, "
-                                                      f"etcd {etcd}, Redis {redis}"}
+    scale_mb = int(read_setting("SCALE_MB", 1000, 10))
+    builds = Builds({OURS: BUILD})
+    peers = {"etcd": ETCD} | ({"Redis": "redis-server"} if "puts" in names else {})
+    versions = [name + " " + re.findall(r"\d+\.\d+\.\d+", run(path, "--version"))[0] for name, path in peers.items()]
+    about = {"machine": describe_machine(),
+             "method": ", ".join([f"{runs} x {seconds:g} s, stall runs of {stall_seconds:g} s", *versions])}
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     OUT.mkdir(parents=True, exist_ok=True)
@@ -61,7 +74,7 @@ def measure() -> None:
         (OUT / stale).unlink(missing_ok=True)
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
-        bench = Bench(seconds, runs, stall_seconds, {OURS: BUILD, BASE: Path(base).resolve()})
+        bench = Bench(seconds, runs, stall_seconds, scale_mb, builds)
         begun = time.monotonic()
         try:
             GROUPS[name](bench)

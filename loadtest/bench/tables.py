@@ -3,7 +3,7 @@ from dataclasses import dataclass
 from statistics import median
 from typing import Optional
 
-from groups import BASE, LARGE_PUT, OURS
+from groups import BASE, EARLIER, LARGE_PUT, OURS
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
 
@@ -28,6 +28,11 @@ class Table:
     systems: tuple[str, ...]
     rows: tuple[Row, ...]
     has_ratios: bool = True
+
+
+def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
+    return (Row(label, f"full.{figure}"), Row("with a tenth of the data", f"tenth.{figure}"),
+            Row("growth", f"full.{figure}", at_most=12, is_absolute=True, over=f"tenth.{figure}"))
 
 
 TABLES = (
@@ -80,6 +85,28 @@ TABLES = (
         Row("its p99, ms", "grpc_put.p99_ms"),
         Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate"),
         Row("put over JSON, 64 connections, /s", "json_put.rate"))),
+    Table("Kubernetes objects on one node", (OURS, "etcd"), (
+        Row("data, MB", "full.size_mb"),
+        *at_both_sizes("**writing them**, CPU, s", "load_s"),
+        *at_both_sizes("**a list of the pods in pages of 500**, CPU, s", "paged_s"),
+        *at_both_sizes("**whole lists of the pods and the secrets**, CPU, s", "whole_s"),
+        *at_both_sizes("**txns on a tenth of the pods, four `prev_kv` watchers**, CPU, s", "txns_s"),
+        *at_both_sizes("**the paged list again, at the revision before them**, CPU, s", "past_s"),
+        *at_both_sizes("**memory after writing**, MB", "memory_mb"),
+        *at_both_sizes("**peak of memory**, MB", "peak_mb"),
+        *at_both_sizes("**start to the first read**, CPU, s", "restart_s"),
+        Row("**SIGTERM to that read**, s", "full.outage_s"),
+        Row("with a tenth of the data", "tenth.outage_s"))),
+    Table("CPU time of a page of 500 small keys with its count", (OURS, "etcd"), (
+        Row("among 10,000 keys per MB of that data, ms", "full.page_ms", at_most=2, is_absolute=True),
+        Row("at a past revision, ms", "full.past_page_ms", at_most=2, is_absolute=True),
+        Row("among a tenth of them, ms", "tenth.page_ms"),
+        Row("at a past revision, ms", "tenth.past_page_ms"))),
+    Table("CPU time of a small put on one node, beside an earlier release", (OURS, EARLIER), tuple(
+        Row(f"{action}, {way}, µs", f"cost_{name}_{kind}.cpu_us", at_most=1.1)
+        for name, way in (("plain", "16 x 64"), ("etcd", "16 x 64, with an etcd port"),
+                          ("grpc", "gRPC, 1,024 in flight"))
+        for kind, action in (("old", "overwrite"), ("new", "new key")))),
     Table("Stalls at half load", (OURS, "etcd"), (
         Row("peak of puts over gRPC, /s", "stall_peak.rate"),
         Row("served at a fixed rate of half the peak, /s", "stall.rate"),
