@@ -175,6 +175,7 @@ size_t command_bytes_max(const struct command *command)
     bool has_branches = op_is_write(command->op.number) && !command_is_plain(command);
     return COMMAND_OVERHEAD_BYTES_MAX + command->op.key.bytes + command->op.value.bytes +
            command->op.owner.bytes + command->op.end.bytes + command->fence.bytes +
+           command->op.listing.after.bytes + command->op.listing.owner.bytes +
            command->branches.bytes + command->once.bytes +
            (has_branches ? BRANCHES_OVERHEAD_BYTES_MAX + command->op.key.bytes : 0);
 }

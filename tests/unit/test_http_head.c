@@ -219,14 +219,14 @@ static void a_head_that_does_not_begin_the_buffer_is_refused(void **state)
     assert_true(refusal.must_close);
 }
 
-// A head of so many bytes, in one field.
+// A head of so many bytes, in the one field that may hold a long key.
 static bool read_head_of(size_t bytes)
 {
     static char fields[PARSE_BUFFER_BYTES];
-    size_t fixed = strlen("GET /k HTTP/1.1\r\nA: \r\n" HOST "\r\n");
-    (void)snprintf(fields, sizeof(fields), "A: ");
-    memset(fields + strlen("A: "), 'v', bytes - fixed);
-    memcpy(fields + strlen("A: ") + bytes - fixed, "\r\n", 3);
+    size_t fixed = strlen("GET /k HTTP/1.1\r\nConsens-Fence: \r\n" HOST "\r\n");
+    (void)snprintf(fields, sizeof(fields), "Consens-Fence: ");
+    memset(fields + strlen("Consens-Fence: "), 'v', bytes - fixed);
+    memcpy(fields + strlen("Consens-Fence: ") + bytes - fixed, "\r\n", 3);
     return read_head(fields);
 }
 

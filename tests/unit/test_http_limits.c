@@ -35,6 +35,8 @@ static const char *const inner[] = {
     "client_inbox_messages",
     "client_inbox_bytes",
     "value_default_bytes",
+    "short_key_bytes",
+    "cases_short_bytes",
     // Only until all nodes run release 0.4.0.
     "cases_old_bytes",
     "results_old_bytes",
@@ -68,7 +70,8 @@ static bool read_name(const char *line, char out_name[NAME_BYTES])
 static void every_limit_that_a_user_can_meet_is_on_the_page(void **state)
 {
     (void)state;
-    static struct settings settings = {.limit_value_bytes = 65536,
+    static struct settings settings = {.limit_key_bytes = 1024,
+                                       .limit_value_bytes = 65536,
                                        .limit_memory_bytes = 12345678,
                                        .http_threads = 77};
     struct rest rest = {.settings = &settings};

@@ -215,6 +215,7 @@ bool admin_serve_limits(struct exchange *exchange)
         {"users", LIMIT_USERS},
         {"user_name_bytes", LIMIT_USER_NAME_BYTES},
         {"user_grants", LIMIT_USER_GRANTS},
+        {"user_prefix_bytes", LIMIT_USER_PREFIX_BYTES},
         {"users_text_bytes", LIMIT_USERS_TEXT_BYTES},
         {"log_bytes", LIMIT_LOG_BYTES},
         {"cluster_nodes", SETTINGS_NODES_MAX},

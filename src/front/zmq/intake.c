@@ -161,6 +161,14 @@ static bool has_disconnected(struct router *router,
            (op_is_write(request->command.op.number) && has_hung_up(request->descriptor));
 }
 
+static size_t count_held_bytes(const struct command *command)
+{
+    const struct operation *operation = &command->op;
+    return operation->key.bytes + operation->value.bytes + command->branches.bytes +
+           operation->owner.bytes + operation->end.bytes + command->fence.bytes +
+           operation->listing.after.bytes + operation->listing.owner.bytes;
+}
+
 static void submit(struct router *router,
                    struct call *call,
                    uint32_t index,
@@ -180,8 +188,7 @@ static void submit(struct router *router,
         .has_fence = command->fence.bytes > 0,
         .has_share = true,
         .operation = (uint8_t)command->op.number,
-        .held_bytes =
-            command->op.key.bytes + command->op.value.bytes + command->branches.bytes,
+        .held_bytes = count_held_bytes(command),
     };
     call->is_long_poll = call->is_long_poll || request->wait_ms > 0;
     part->held_bytes += index == 0 ? call->envelope.bytes : 0;
