@@ -19,7 +19,6 @@ enum {
     ETCD_FIRST_CLIENT = 1 << 29, // no operation has such a number
     ETCD_WATCHES = 6,
     ETCD_LIFE_MAX_MS = 3000, // of keys and leases
-    ETCD_BRANCHES_BYTES = 1536,
 };
 
 /* The situations that a run must reach: X(NAME, name, meaning). */
@@ -52,7 +51,6 @@ struct node;
 
 struct etcd_call {
     struct request request;
-    uint8_t branches[ETCD_BRANCHES_BYTES];
     bool is_logged;
     bool is_later_page;
     uint32_t node;

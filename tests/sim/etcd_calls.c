@@ -201,13 +201,12 @@ static void draw_txn(struct world *world, struct etcd_call *call, bool only_read
             call->is_logged = op_is_write(step++->number) || call->is_logged;
         }
     }
-    world->scratch.bytes = 0;
-    branches_pack(&world->scratch, &branches);
-    CHECK(world->scratch.bytes <= sizeof call->branches);
-    memcpy(call->branches, world->scratch.data, world->scratch.bytes);
+    static struct cs_buffer all_packed[ETCD_CALLS_MAX]; // reused by the next seed
+    struct cs_buffer *packed = &all_packed[call - world->etcd.calls];
+    packed->bytes = 0;
+    branches_pack(packed, &branches);
     call->request.command =
-        (struct command){.op.number = OP_TXN,
-                         .branches = view_of(call->branches, world->scratch.bytes)};
+        (struct command){.op.number = OP_TXN, .branches = view_of_buffer(packed)};
 }
 
 /* ---- other calls ---- */
