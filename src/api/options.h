@@ -137,6 +137,8 @@ enum option_form { // in msgpack; in HTTP and on the command line
       NUMBER(command.op.lease), NO_HTTP, NO_CLI)                                         \
     X(LONG_KEYS, "long_keys", TAKES_NOTHING, FORM_FLAG, 0, 0,                            \
       BOOL(wants_long_keys), NO_HTTP, NO_CLI)                                            \
+    X(QUIET, "quiet", TAKES_SINCE, FORM_FLAG, 0, 0,                                      \
+      BOOL(watching.is_quiet), NO_HTTP, NO_CLI)                                          \
     X(ETCD, "etcd", TAKES_NOTHING, FORM_FLAG, 0, 0, BOOL(is_etcd), NO_HTTP, NO_CLI)
 // clang-format on
 

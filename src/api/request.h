@@ -93,6 +93,7 @@ struct watching {   // the options of a watch
     uint64_t since; // it reports the changes after this revision; 0: all keys first
     bool is_exact;  // it watches one key, not a prefix
     bool is_every;  // it ends rather than skip changes
+    bool is_quiet;  // with `is_etcd`: it gets no sync after its first
 };
 
 struct request {

@@ -87,7 +87,6 @@ enum {
     LIMIT_CLIENT_FRAME_BYTES = LIMIT_CLIENT_MESSAGE_BYTES + 4096,
     // Whole and partial messages that the engine has not read (handshake/inbox.h).
     LIMIT_CLIENT_INBOX_BYTES = 32 * 1024 * 1024,
-    LIMIT_CLIENT_CONNECTIONS = 4096, // fewer if the limit of open files is lower
 
     /* ---- backups ---- */
     // Concurrent backups, counted separately for HTTP; further ones get 429. Each HTTP backup
@@ -112,10 +111,14 @@ enum {
     LIMIT_HISTORY_MS =
         300 * 1000, // its retention with an etcd port: Kubernetes compacts as often
 
-    /* ---- watches ---- */
-    LIMIT_WATCHES = 20000, // per node; each uses less than 1 KiB plus its prefix
-    // Each uses 24 KiB and two descriptors. Fewer if the limit of open files is low.
-    LIMIT_HTTP_STREAMS = 1000,
+    /* ---- watches and connections: memory.h and descriptors.h limit their number ---- */
+    LIMIT_OPEN_FILES = 1 << 18, // the node raises its soft limit up to this
+    // Not for clients: 16 for each peer, and 256 for the log, listeners, libraries and strangers.
+    LIMIT_OWN_FILES = 7 * 16 + 256,
+    // The memory of a watch in the service and the fronts, beside two copies of its range.
+    LIMIT_WATCH_BYTES = 960,
+    // Watches that wait for the node to be up to date. Further ones are sent elsewhere at once.
+    LIMIT_WATCHES_PENDING = 32768,
     // Buffered output for slow clients. Beyond it such a client loses its stream.
     LIMIT_HTTP_STREAM_BYTES = 64 * 1024 * 1024,
     LIMIT_HTTP_STREAM_UNREAD_MS = 60 * 1000, // then the client is disconnected
@@ -124,29 +127,27 @@ enum {
     LIMIT_ETCD_REQUEST_BYTES = 1536 * 1024, // etcd's default
     LIMIT_ETCD_TXN_OPERATIONS = 128,        // likewise; per list
     LIMIT_ETCD_RESPONSE_BYTES = 0x7fffffff, // of one gRPC message, as in etcd
-    LIMIT_ETCD_STREAM_WATCHES = 10000,      // half of LIMIT_WATCHES
-    LIMIT_ETCD_LINKS = 4096,       // watch streams and waiting locks; each has a socket
-    LIMIT_GRPC_CONNECTIONS = 8192, // fewer if the limit of open files is low
-    LIMIT_GRPC_STREAMS = 2048,     // per connection; clients wait at this limit
+    // Calls of one connection, beside its open-ended streams. Clients wait at this limit.
+    LIMIT_GRPC_CALLS = 2048,
+    LIMIT_GRPC_STREAM_BYTES = 3072, // the memory of such a stream
+    // Arriving requests, and unsent events, each get this fraction of the memory for clients.
+    LIMIT_GRPC_SHARES = 8,
     LIMIT_GRPC_MESSAGE_BYTES = 2 * 1024 * 1024, // of a request, as in etcd
     LIMIT_GRPC_HEADER_BYTES = 16 * 1024,
     LIMIT_GRPC_REQUEST_MS = 30 * 1000, // for a request to arrive, once it may be sent
-    // Large requests that are arriving, on one connection and on all. Further ones wait.
+    // Large requests that are arriving, on one connection. Further ones wait.
     LIMIT_GRPC_CONNECTION_INPUT_BYTES = 16 * 1024 * 1024,
-    LIMIT_GRPC_INPUT_BYTES = 128 * 1024 * 1024,
     // Unsent responses of one connection. Beyond it, its new calls wait.
     LIMIT_GRPC_UNSENT_BYTES = 16 * 1024 * 1024,
-    // The memory of all connections, and of those without an accepted credential. Beyond either,
-    // the largest of that kind is closed.
-    LIMIT_GRPC_MEMORY_BYTES = 512 * 1024 * 1024,
+    // The memory of all connections without an accepted credential. Beyond it, the largest closes.
     LIMIT_GRPC_STRANGERS_BYTES = 32 * 1024 * 1024,
     LIMIT_GRPC_STRANGER_MS = 30 * 1000, // to present a credential
 
     /* ---- others ---- */
     LIMIT_HTTP_THREADS = 4096,
-    // Beside one for each worker. Fewer if the limit of open files is low.
-    LIMIT_HTTP_CONNECTIONS = 16384,
-    // Connections of one address without a request. At the limit above, further ones close first.
+    // Connections without a request; at most half of the open files.
+    LIMIT_HTTP_ALL_STRANGERS = 16384,
+    // The same of one address. At a limit of connections, further ones close first.
     LIMIT_HTTP_STRANGERS = 256,
     // The wait for admission while server/http/threads requests are running.
     LIMIT_HTTP_QUEUE_MS = 1000,

@@ -1,12 +1,15 @@
 #include "base/memory.h"
 
 #include "base/check.h"
+#include "base/limits.h"
 
 #include <stdatomic.h>
 
 enum {
     DATA_FIFTHS = 3,   // of the budget
     RESERVE_SHARE = 4, // a quarter of the clients' memory is for transfers alone
+    OWNERS_MAX = 8,    // of watches and connections
+    NEW_CONNECTIONS_BYTES = 4 * 1024 * 1024,
 };
 
 static _Atomic uint64_t budget_bytes;
@@ -87,4 +90,21 @@ uint64_t memory_room(enum memory_part part)
 uint64_t memory_excess(void)
 {
     return less(lasting_bytes() + memory_used(MEMORY_TRANSFERS), memory_for_clients());
+}
+
+uint64_t memory_room_for_watches(void)
+{
+    return less(memory_room(MEMORY_WATCHES), NEW_CONNECTIONS_BYTES);
+}
+
+uint64_t memory_watches_max(void)
+{
+    return (memory_used(MEMORY_WATCHES) + memory_room_for_watches()) / LIMIT_WATCH_BYTES;
+}
+
+bool memory_must_shed(uint64_t own_bytes)
+{
+    uint64_t bytes = memory_for_clients();
+    return lasting_bytes() > bytes - bytes / RESERVE_SHARE / 2 &&
+           own_bytes * OWNERS_MAX >= lasting_bytes();
 }

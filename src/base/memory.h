@@ -66,4 +66,14 @@ static inline bool memory_allows(uint64_t held_bytes, uint64_t more_bytes)
            more_bytes <= memory_room(MEMORY_TRANSFERS);
 }
 
+/* memory_room() for a watch or a stream. They leave room for new connections with short calls. */
+uint64_t memory_room_for_watches(void);
+/* The number of watches with short keys that fit, including those that exist. */
+uint64_t memory_watches_max(void);
+/*
+ * True while an owner of this many bytes of watches or connections must end some: data or history
+ * have grown until half of the reserve for transfers is gone, and the owner is not a small one.
+ */
+bool memory_must_shed(uint64_t own_bytes);
+
 #endif

@@ -17,9 +17,7 @@
 enum {
     EXIT_CONFIGURATION = 2,
     EXIT_UNAVAILABLE = 69,
-    FILES_PER_NODE = 16,    // connections both ways, reconnecting, the sockets' eventfds
     HTTP_RESERVE_PART = 10, // one extra HTTP thread for /-/ per this many
-    FILES_BESIDES = 256,    // log segments, listeners, standard streams, libraries
     // With an etcd port, the default history has at least this size and at most this part of the
     // memory budget.
     ETCD_HISTORY_BYTES = 64 * 1024 * 1024,
@@ -377,8 +375,7 @@ uint64_t settings_count_files(const struct settings *settings)
     // With the etcd port, a worker has a second ZeroMQ socket.
     bool has_etcd = settings->nodes[settings->node_index].etcd[0] != '\0';
     uint64_t per_worker = SETTINGS_FILES_PER_THREAD + (has_etcd ? 1 : 0);
-    return per_worker * settings_http_workers(settings) +
-           (uint64_t)FILES_PER_NODE * SETTINGS_NODES_MAX + FILES_BESIDES;
+    return per_worker * settings_http_workers(settings) + LIMIT_OWN_FILES;
 }
 
 const char *settings_durability_word(uint32_t durability)

@@ -44,6 +44,7 @@ struct inbox {
     struct address address;
     bool is_curve;
     bool has_handover;
+    uint32_t descriptor_max;
     uint64_t capacity_bytes;
     _Atomic uint64_t held; // the sum of all accounts
     // The account of complete messages in ZMTP 1 and 2, which do not name their descriptor.
@@ -157,6 +158,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
         *inbox = (struct inbox){.address = read_address(socket),
                                 .is_curve = settings->is_curve,
                                 .has_handover = settings->has_handover,
+                                .descriptor_max = settings->descriptor_max,
                                 .capacity_bytes = settings->capacity_bytes,
                                 .is_empty = true};
         LIST_INSERT_HEAD(&inboxes, inbox, links);
@@ -379,6 +381,11 @@ static int renumber(int descriptor)
 static int open_account(struct inbox *inbox, int accepted)
 {
     int descriptor = renumber(accepted);
+    if (descriptor >= 0 && inbox->descriptor_max != 0 &&
+        (uint32_t)descriptor >= inbox->descriptor_max) {
+        (void)close(descriptor);
+        descriptor = -1;
+    }
     if (descriptor < 0) {
         errno = EMFILE;
         return -1;

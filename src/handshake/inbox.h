@@ -13,10 +13,12 @@
 #define CONSENS_HANDSHAKE_INBOX_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 #include "config/address.h"
 
 enum {
-    INBOX_DESCRIPTORS = 1 << 18, // a connection with a higher descriptor is refused
+    INBOX_DESCRIPTORS =
+        LIMIT_OPEN_FILES, // a connection with a higher descriptor is refused
     // A connection may begin a frame while it holds at most this fraction of the free capacity.
     INBOX_SHARES = 32,
     // It may always hold this much, so small requests pass a full inbox.
@@ -33,6 +35,8 @@ struct inbox_settings {
     const char *endpoint;
     bool is_curve;
     bool has_handover; // ZMQ_ROUTER_HANDOVER, without CURVE
+    uint32_t
+        descriptor_max; // a connection with this descriptor or above is refused; 0: none
     // Tiny frames take up to four times the memory that they are charged.
     uint64_t capacity_bytes;
 };

@@ -128,6 +128,14 @@ size_t connection_count_bytes(const struct connection *connection)
     return bytes;
 }
 
+void connection_begin_closing(struct connection *connection)
+{
+    tls_destroy(connection->tls);
+    connection->tls = NULL;
+    (void)shutdown(connection->descriptor, SHUT_WR);
+    buffer_fini(&connection->input);
+}
+
 void connection_end_request(struct connection *connection)
 {
     struct cs_buffer *input = &connection->input;

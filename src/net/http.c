@@ -24,6 +24,7 @@ enum {
 };
 
 static const struct listener_limits LIMITS = {
+    .connections = LIMIT_OPEN_FILES,
     .address_share = LIMIT_HTTP_STRANGERS,
     .grace_ms = 250, // a new or busy client sends its request sooner
     .handshakes = LIMIT_HTTP_HANDSHAKES,
@@ -80,12 +81,9 @@ static bool start_threads(struct http *http, struct sockets sockets)
                                        .requires_tls = http->requires_tls,
                                        .take_channel = http->fronts.take_channel,
                                        .context = http->fronts.channel_context};
-    struct listen_shares shares = listen_count_shares(http->settings);
-    struct listener_limits limits = LIMITS;
-    limits.connections = shares.connections;
     http->listener =
-        listener_start(sockets.http, &etcd, &limits, http->certificates, &http->queue);
-    http->streams = http->listener == NULL ? NULL : streams_start(shares.streams);
+        listener_start(sockets.http, &etcd, &LIMITS, http->certificates, &http->queue);
+    http->streams = http->listener == NULL ? NULL : streams_start();
     http->waits = http->streams == NULL ? NULL : waits_start(http);
     return http->waits != NULL &&
            scaler_start(http, settings_http_workers(http->settings));

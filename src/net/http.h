@@ -15,6 +15,7 @@
 
 #include "base/bytes.h"
 #include "base/error.h"
+#include "base/lanes.h"
 #include "base/limits.h"
 #include "base/validity.h"
 #include "config/settings.h"
@@ -109,8 +110,8 @@ struct http_wait {
 enum http_flow { HTTP_FLOW_IDLE, HTTP_FLOW_MORE, HTTP_FLOW_END };
 
 /*
- * A reply of unbounded length, which occupies no worker. It is called when `descriptor` becomes
- * readable, and four times a second while it has no descriptor or no head.
+ * A reply of unbounded length, which occupies no worker. It is called when its lane gets a
+ * message, and four times a second while it has sent nothing on that lane or has no head.
  */
 struct http_stream {
     /*
@@ -121,7 +122,9 @@ struct http_stream {
     /* Appends a bounded part of the body. Not called until the client has taken the last part. */
     enum http_flow (*read)(struct http_stream *stream, struct cs_buffer *out);
     void (*destroy)(struct http_stream *stream);
-    int descriptor;        // polled edge-triggered; -1: none yet
+    struct lane
+        lane; // to the engine; the server opens it before begin(); destroy() closes it
+    size_t bytes;          // the memory that the front holds for it
     const char *heartbeat; // sent after 20 s of silence; NULL: nothing
     /* The next begin() or read() must end the reply with this error, which is valid until then. */
     void (*refuse)(struct http_stream *stream, const struct refusal *refusal);

@@ -1,14 +1,12 @@
 #include "net/listen.h"
 
 #include "base/check.h"
-#include "base/limits.h"
 #include "base/text.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -16,7 +14,6 @@ enum {
     HOST_BYTES = 64,
     REASON_BYTES = 128,
     BACKLOG = 4096,
-    FILES_PER_STREAM = 2, // the connection and the source's descriptor
 };
 
 union endpoint {
@@ -143,41 +140,6 @@ uint32_t listen_port(int socket)
     socklen_t bytes = sizeof endpoint;
     CHECK(getsockname(socket, &endpoint.any, &bytes) == 0);
     return port_of(&endpoint);
-}
-
-static uint64_t at_most(uint64_t value, uint64_t limit)
-{
-    return value < limit ? value : limit;
-}
-
-// With the etcd port, gRPC gets up to half of the spare files, for channels and lasting calls.
-// Streams get up to half of what is left. Of the rest, a third stays for ZeroMQ's clients. The
-// node's own files include one connection for each worker.
-struct listen_shares listen_share_files(const struct settings *settings,
-                                        uint64_t open_files)
-{
-    uint64_t spare = open_files - at_most(settings_count_files(settings), open_files);
-    uint64_t quarter =
-        settings->nodes[settings->node_index].etcd[0] != '\0' ? spare / 4 : 0;
-    uint64_t channels = at_most(quarter, LIMIT_GRPC_CONNECTIONS);
-    uint64_t lasting_calls = at_most(quarter, LIMIT_ETCD_LINKS);
-    spare -= channels + lasting_calls;
-    uint64_t streams = at_most(spare / 2 / FILES_PER_STREAM, LIMIT_HTTP_STREAMS);
-    spare -= streams * FILES_PER_STREAM;
-    spare -= at_most(spare / 3, LIMIT_CLIENT_CONNECTIONS);
-    return (struct listen_shares){.connections =
-                                      settings_http_workers(settings) +
-                                      (uint32_t)at_most(spare, LIMIT_HTTP_CONNECTIONS),
-                                  .streams = (uint32_t)streams,
-                                  .channels = (uint32_t)channels,
-                                  .lasting_calls = (uint32_t)lasting_calls};
-}
-
-struct listen_shares listen_count_shares(const struct settings *settings)
-{
-    struct rlimit files = {0};
-    CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
-    return listen_share_files(settings, files.rlim_cur);
 }
 
 void listen_format_host(const struct sockaddr_storage *address,

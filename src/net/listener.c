@@ -6,7 +6,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/descriptors.h"
+#include "base/memory.h"
 #include "net/channel.h"
+#include "net/crowding.h"
 #include "net/handshakes.h"
 #include "net/listen.h"
 #include "net/seam.h"
@@ -61,6 +64,7 @@ struct listener {
     // Private to the thread:
     struct handshakes handshakes;
     struct tls_log log;
+    uint64_t counted; // bytes in MEMORY_CONNECTIONS
     pthread_mutex_t lock;
     // Under the lock:
     struct connection_list held[STATES]; // each ordered by since_ms
@@ -113,6 +117,7 @@ void listener_drop(struct listener *listener, struct connection *connection)
 {
     connection_destroy(connection);
     (void)atomic_fetch_sub(&listener->count, 1);
+    descriptors_count(DESCRIPTORS_HTTP, -1);
 }
 
 static void close_held(struct listener *listener, struct connection *connection)
@@ -204,15 +209,6 @@ static void receive(struct listener *listener, struct connection *connection)
 
 /* ---- handshakes -------------------------------------------------------------------- */
 
-// Ends the output. What the client still sends is then discarded, without TLS.
-static void begin_closing(struct connection *connection)
-{
-    tls_destroy(connection->tls);
-    connection->tls = NULL;
-    (void)shutdown(connection->descriptor, SHUT_WR);
-    buffer_fini(&connection->input);
-}
-
 // Computes without the lock: only this thread takes a connection from the listener.
 static void step_handshake(struct listener *listener, struct connection *connection)
 {
@@ -222,7 +218,7 @@ static void step_handshake(struct listener *listener, struct connection *connect
     }
     if (step == TLS_FAILED) {
         tls_explain(connection->tls, connection->address, &listener->log);
-        begin_closing(connection); // a reset could destroy the alert
+        connection_begin_closing(connection); // a reset could destroy the alert
     }
     CHECK(pthread_mutex_lock(&listener->lock) == 0);
     unlist(listener, connection);
@@ -349,10 +345,18 @@ static struct connection *find_victim(const struct listener *listener)
     return is_replaceable(listener, victim) ? victim : NULL;
 }
 
+static bool is_crowded(struct listener *listener)
+{
+    uint32_t count = atomic_load(&listener->count);
+    size_t bytes = listener->bytes[IDLE] + listener->bytes[LATER_HEAD];
+    return crowding_update(count, listener->strangers.count, bytes, &listener->counted) ||
+           count > listener->limits.connections;
+}
+
 // Gets back to the limit, which the last accepted connection may exceed. False: not yet possible.
 static bool make_room(struct listener *listener)
 {
-    while (atomic_load(&listener->count) > listener->limits.connections) {
+    while (is_crowded(listener)) {
         struct connection *victim = find_victim(listener);
         if (victim == NULL) {
             return false;
@@ -377,6 +381,7 @@ static void adopt(struct listener *listener,
     connection->is_new = listener->handshakes.certificates != NULL;
     listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
+    descriptors_count(DESCRIPTORS_HTTP, 1);
     strangers_add(&listener->strangers, &connection->stranger, address);
     hold(listener, connection, SILENT);
     await_input(listener, connection);
@@ -448,6 +453,7 @@ static void *run(void *context)
         }
         // These close other connections, so they must follow the events.
         enforce_limits(listener);
+        (void)make_room(listener);
         must_accept = accept_all(listener, turn);
         CHECK(pthread_mutex_unlock(&listener->lock) == 0);
         // Requests may be among the events that are still pending, so those come first.
@@ -551,6 +557,7 @@ void listener_destroy(struct listener **listener)
         }
     }
     CHECK(atomic_load(&ending->count) == 0);
+    memory_count(MEMORY_CONNECTIONS, &ending->counted, 0);
     handshakes_fini(&ending->handshakes);
     (void)close(ending->poll);
     free(ending);
@@ -588,6 +595,6 @@ void listener_keep(struct listener *listener, struct connection *connection)
 
 void listener_drain(struct listener *listener, struct connection *connection)
 {
-    begin_closing(connection);
+    connection_begin_closing(connection);
     take_back(listener, connection, connection->reserved_bytes > 0 ? SENDING : CLOSING);
 }

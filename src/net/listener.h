@@ -17,7 +17,8 @@
 #include "net/queue.h"
 
 struct listener_limits {
-    uint32_t connections;   // including those that workers hold
+    uint32_t
+        connections; // with those that workers hold; fewer if files or memory are short
     uint32_t address_share; // of strangers
     uint32_t grace_ms;      // a connection that has waited less is not replaced
     uint32_t handshakes;    // that have begun; further ones wait

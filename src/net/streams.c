@@ -2,9 +2,10 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/text.h"
-#include "base/tsan.h"
 #include "net/refusal.h"
 #include "net/render.h"
 
@@ -28,15 +29,15 @@ enum {
     TICK_MS = 250,
     HEARTBEAT_MS = 20 * 1000,
     EVENTS_MAX = 64,
-    KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
-    PROBE_S = 10,          // between TCP keepalive probes
+    STREAM_BYTES = 1024, // its state, and the engine's record of its lane
+    UNSENT_SHARES = 4,   // of the memory for clients
+    SHED_STREAMS = 64,   // in one turn
+    PROBE_S = 10,        // between TCP keepalive probes
 };
 
 LIST_HEAD(stream_list, stream);
 
 struct streams {
-    uint32_t count_max;
-    atomic_uint count;
     atomic_bool is_ending;
     int poll;
     int waker; // eventfd
@@ -46,7 +47,9 @@ struct streams {
     // Private to the thread:
     struct stream_list running;
     struct stream_list ended; // kept until no epoll event can refer to them
-    uint64_t unsent_bytes;    // of all streams
+    struct trunk trunk;
+    uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
+    uint64_t held_bytes;   // their other memory
 };
 
 struct stream {
@@ -56,7 +59,6 @@ struct stream {
     int connection;
     struct tls *tls; // or NULL
     bool is_chunked;
-    bool is_source_polled;
     bool has_head;    // in `unsent`, or sent
     bool is_complete; // nothing follows `unsent`
     bool has_ended;
@@ -64,6 +66,7 @@ struct stream {
     struct cs_buffer unsent;
     size_t sent_bytes;    // of `unsent`
     size_t counted_bytes; // in all->unsent_bytes
+    uint64_t held_bytes;  // in MEMORY_CONNECTIONS
     uint64_t active_ms;   // time of the last send; initially of the start
 };
 
@@ -160,10 +163,7 @@ static bool send_unsent(struct stream *stream)
     }
     if (count_unsent(stream) == 0) {
         stream->sent_bytes = 0;
-        unsent->bytes = 0;
-        if (unsent->capacity_bytes > KEPT_BYTES_MAX) {
-            buffer_fini(unsent);
-        }
+        buffer_fini(unsent);
     }
     return sent >= 0 || errno == EAGAIN || errno == EINTR;
 }
@@ -174,10 +174,11 @@ static bool account_unsent(struct stream *stream)
     struct streams *all = stream->all;
     size_t bytes = count_unsent(stream);
     bool is_more = bytes > stream->counted_bytes;
-    all->unsent_bytes += bytes;
-    all->unsent_bytes -= stream->counted_bytes;
+    memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
+                 all->unsent_bytes + bytes - stream->counted_bytes);
     stream->counted_bytes = bytes;
-    return !is_more || all->unsent_bytes <= LIMIT_HTTP_STREAM_BYTES;
+    return !is_more || (all->unsent_bytes <= LIMIT_HTTP_STREAM_BYTES &&
+                        all->unsent_bytes <= memory_for_clients() / UNSENT_SHARES);
 }
 
 static bool
@@ -202,12 +203,6 @@ static void discard_input(const struct stream *stream)
 
 static void update_polls(struct stream *stream, bool has_output)
 {
-    if (!stream->is_source_polled && stream->source->descriptor >= 0) {
-        // Edge-triggered: while the client does not read, data stays in the source.
-        CHECK(poll_for(stream, EPOLL_CTL_ADD, stream->source->descriptor,
-                       EPOLLIN | EPOLLET));
-        stream->is_source_polled = true;
-    }
     if (stream->polls_output != has_output) {
         CHECK(poll_for(stream, EPOLL_CTL_MOD, stream->connection,
                        events_of_leaving(stream) | (has_output ? EPOLLOUT : 0)));
@@ -245,8 +240,19 @@ static void advance(struct stream *stream)
 
 /* ---- the thread -------------------------------------------------------------------- */
 
+// While the client does not read, messages stay in the lane.
+static void wake(void *owner)
+{
+    struct stream *stream = owner;
+    if (!stream->has_ended && !stream->polls_output) {
+        advance(stream);
+    }
+}
+
 static void begin(struct stream *stream)
 {
+    stream->all->held_bytes += stream->held_bytes;
+    lane_open(&stream->source->lane, &stream->all->trunk, wake, stream);
     connection_keep_alive(stream->connection, PROBE_S, TCP_USER_TIMEOUT,
                           LIMIT_HTTP_STREAM_UNREAD_MS);
     LIST_INSERT_HEAD(&stream->all->running, stream, links);
@@ -301,9 +307,30 @@ static void tick(struct streams *all, uint64_t now_ms)
         if (is_silent) {
             put_chunk(stream, view_of_text(heartbeat));
         }
-        if (is_silent || !stream->has_head || !stream->is_source_polled) {
+        if (is_silent || !stream->has_head || !stream->source->lane.has_sent) {
             advance(stream);
         }
+    }
+}
+
+static bool refuse_for_memory(struct refusal *refusal)
+{
+    return refuse(refusal, CS_OVERLOADED,
+                  "this node has no memory for more streams (%u are open): use another "
+                  "node, or give this one more memory",
+                  descriptors_used(DESCRIPTORS_STREAMS));
+}
+
+// The newest streams go first. Their clients may resume on another node.
+static void maybe_shed(struct streams *all)
+{
+    struct refusal refusal;
+    if (!memory_must_shed(all->held_bytes)) {
+        return;
+    }
+    (void)refuse_for_memory(&refusal);
+    for (int i = 0; i < SHED_STREAMS && !LIST_EMPTY(&all->running); i++) {
+        end_with(LIST_FIRST(&all->running), &refusal);
     }
 }
 
@@ -312,19 +339,18 @@ static void destroy_ended(struct streams *all)
     struct stream *stream = NULL;
     while ((stream = LIST_FIRST(&all->ended)) != NULL) {
         LIST_REMOVE(stream, links);
-        all->unsent_bytes -= stream->counted_bytes;
+        memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
+                     all->unsent_bytes - stream->counted_bytes);
+        all->held_bytes -= stream->held_bytes;
+        memory_count(MEMORY_CONNECTIONS, &stream->held_bytes, 0);
         // close() is not enough: the worker may still have the connection's first descriptor.
         (void)poll_for(stream, EPOLL_CTL_DEL, stream->connection, 0);
-        if (stream->is_source_polled) { // libzmq closes its descriptor later
-            (void)poll_for(stream, EPOLL_CTL_DEL, stream->source->descriptor, 0);
-            TSAN_HAND_OVER(TSAN_DESCRIPTORS);
-        }
         stream->source->destroy(stream->source);
         tls_destroy(stream->tls);
         (void)close(stream->connection);
         buffer_fini(&stream->unsent);
         free(stream);
-        (void)atomic_fetch_sub(&all->count, 1);
+        descriptors_count(DESCRIPTORS_STREAMS, -1);
     }
 }
 
@@ -363,15 +389,20 @@ static void *run(void *context)
     uint64_t ticked_ms = 0;
     while (!atomic_load(&all->is_ending)) {
         int wait_ms = LIST_EMPTY(&all->running) ? -1 : TICK_MS;
-        int count = epoll_wait(all->poll, events, EVENTS_MAX, wait_ms);
+        bool has_work = all->trunk.may_have_input || memory_must_shed(all->held_bytes);
+        int count = epoll_wait(all->poll, events, EVENTS_MAX, has_work ? 0 : wait_ms);
         for (int i = 0; i < count; i++) {
             struct stream *stream = events[i].data.ptr;
             if (stream == NULL) {
                 begin_arrived(all);
+            } else if (events[i].data.ptr == &all->trunk) {
+                all->trunk.may_have_input = true;
             } else if (!stream->has_ended) { // an earlier event may have ended it
                 take_event(stream, events[i].events);
             }
         }
+        trunk_receive(&all->trunk);
+        maybe_shed(all);
         uint64_t now_ms = clock_now_ms();
         if (now_ms >= ticked_ms + TICK_MS) {
             ticked_ms = now_ms;
@@ -380,17 +411,18 @@ static void *run(void *context)
         destroy_ended(all);
     }
     end_all(all);
+    trunk_fini(&all->trunk);
     return NULL;
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
 
-struct streams *streams_start(uint32_t count_max)
+struct streams *streams_start(void)
 {
     struct streams *all = calloc(1, sizeof *all);
     CHECK(all != NULL);
-    all->count_max = count_max;
     all->poll = epoll_create1(EPOLL_CLOEXEC);
+    trunk_init(&all->trunk, all->poll, &all->trunk);
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
     CHECK(pthread_mutex_init(&all->lock, NULL) == 0);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL
@@ -415,11 +447,22 @@ void streams_stop(struct streams **streams)
     atomic_store(&all->is_ending, true);
     CHECK(eventfd_write(all->waker, 1) == 0);
     CHECK(pthread_join(all->thread, NULL) == 0);
-    CHECK(atomic_load(&all->count) == 0);
+    CHECK(all->held_bytes == 0);
     (void)close(all->poll);
     (void)close(all->waker);
     (void)pthread_mutex_destroy(&all->lock);
     free(all);
+}
+
+// -1: open files are used up.
+static int duplicate(int descriptor)
+{
+    if (!descriptors_take(DESCRIPTORS_STREAMS)) {
+        return -1;
+    }
+    int copy = fcntl(descriptor, F_DUPFD_CLOEXEC, 0);
+    descriptors_count(DESCRIPTORS_STREAMS, copy < 0 ? -1 : 0);
+    return copy;
 }
 
 bool streams_add(struct streams *streams,
@@ -428,13 +471,15 @@ bool streams_add(struct streams *streams,
                  bool is_chunked,
                  struct refusal *refusal)
 {
-    bool is_allowed = atomic_fetch_add(&streams->count, 1) < streams->count_max;
-    int descriptor = is_allowed ? fcntl(connection->descriptor, F_DUPFD_CLOEXEC, 0) : -1;
+    if (memory_room_for_watches() == 0) {
+        return refuse_for_memory(refusal);
+    }
+    int descriptor = duplicate(connection->descriptor);
     if (descriptor < 0) {
         return refuse(refusal, CS_OVERLOADED,
-                      "this node cannot open another stream (%u are open, the limit is "
-                      "%u): try again, or use another node",
-                      atomic_fetch_sub(&streams->count, 1) - 1, streams->count_max);
+                      "this node cannot open another stream (%u are open): use another "
+                      "node, or raise its limit of open files",
+                      descriptors_used(DESCRIPTORS_STREAMS));
     }
     struct stream *stream = malloc(sizeof *stream);
     CHECK(stream != NULL);
@@ -444,6 +489,9 @@ bool streams_add(struct streams *streams,
                               .tls = connection->tls,
                               .is_chunked = is_chunked};
     connection->tls = NULL;
+    memory_count(MEMORY_CONNECTIONS, &stream->held_bytes,
+                 STREAM_BYTES + source->bytes +
+                     (stream->tls != NULL ? TLS_STATE_BYTES : 0));
     if (stream->tls != NULL) {
         tls_move(stream->tls, descriptor);
     }

@@ -13,13 +13,13 @@
 #include "net/connection.h"
 
 /* Returns NULL if no thread or descriptor is available. */
-struct streams *streams_start(uint32_t count_max);
+struct streams *streams_start(void);
 /* Ends all streams. No stream may be added concurrently. */
 void streams_stop(struct streams **streams);
 
 /*
  * Takes over `source` and the connection's TLS, and duplicates its descriptor, which the caller
- * must close without writing. False: too many streams or descriptors are open; nothing is taken.
+ * must close without writing. False: open files or memory are used up; nothing is taken.
  */
 bool streams_add(struct streams *streams,
                  struct connection *connection,

@@ -1,4 +1,5 @@
 /* callbacks.c - performs the I/O that the replica and the service request. */
+#include "base/descriptors.h"
 #include "node/boot.h"
 
 #include "base/clock.h"
@@ -183,6 +184,7 @@ static void describe(void *engine, struct security_figures *out)
     founding_describe(engine, out);
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[FIGURES_WARNING_REALM]);
+    descriptors_explain(&out->warnings[FIGURES_WARNING_FILES]);
 }
 
 struct service_callbacks callbacks_of_service(struct engine *engine)

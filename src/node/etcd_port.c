@@ -2,7 +2,6 @@
 
 #include "front/gateway/gateway.h"
 #include "front/grpc/grpc.h"
-#include "net/listen.h"
 
 #include <poll.h>
 
@@ -18,15 +17,12 @@ bool etcd_port_start(struct etcd_port *port,
     if (settings->nodes[settings->node_index].etcd[0] == '\0') {
         return true;
     }
-    struct listen_shares shares = listen_count_shares(settings);
     port->etcd = etcd_new(zmq_context, settings, progress);
     port->gateway = gateway_new(port->etcd, settings);
     port->grpc = grpc_start(&(struct grpc_setup){
         .etcd = port->etcd,
         .progress = progress,
-        .has_strangers = settings_security(settings) == SETTINGS_SECURE,
-        .connections_max = shares.channels,
-        .lasting_calls_max = shares.lasting_calls});
+        .has_strangers = settings_security(settings) == SETTINGS_SECURE});
     fronts->etcd_handler = &gateway_handler;
     fronts->etcd_context = port->gateway;
     fronts->take_channel = grpc_take;

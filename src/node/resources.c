@@ -1,6 +1,7 @@
 #include "node/resources.h"
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/spare.h"
@@ -16,7 +17,6 @@
 
 enum {
     CLIENT_FILES_MIN = 64,  // for connections of ZeroMQ clients
-    FILES_PER_STREAM = 2,   // the connection, and the eventfd of its ZeroMQ socket
     SOCKETS_PER_NODE = 4,   // two dealers and both ends of a monitor
     OTHER_SOCKETS = 64,     // routers and internal threads
     DEFAULT_SOCKETS = 1023, // libzmq's default limit
@@ -56,30 +56,18 @@ struct resource_needs resources_count_needs(const struct settings *settings)
         .io_threads = 1 + peer_threads,
         .open_files = settings_count_files(settings) + CLIENT_FILES_MIN,
         .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * SETTINGS_NODES_MAX +
-                   settings->http_threads + LIMIT_HTTP_STREAMS + OTHER_SOCKETS,
+                   settings->http_threads + OTHER_SOCKETS,
         .threads =
             OTHER_THREADS + peer_threads + (has_ample_threads(workers) ? 0 : workers),
     };
     if (settings->nodes[settings->node_index].etcd[0] != '\0') {
-        needs.sockets += (uint64_t)workers + LIMIT_ETCD_LINKS;
+        needs.sockets += workers;
         needs.threads++; // gRPC
     }
     if (needs.sockets < DEFAULT_SOCKETS) {
         needs.sockets = DEFAULT_SOCKETS;
     }
     return needs;
-}
-
-/*
- * Adds files for ZeroMQ clients, HTTP and gRPC connections and streams, up to the hard limit
- * (front/zmq/conn_monitor.h, net/listen.h).
- */
-static rlim_t add_client_files(uint64_t open_files, rlim_t hard)
-{
-    rlim_t wanted = (rlim_t)open_files + LIMIT_CLIENT_CONNECTIONS - CLIENT_FILES_MIN +
-                    LIMIT_HTTP_CONNECTIONS + LIMIT_GRPC_CONNECTIONS + LIMIT_ETCD_LINKS +
-                    (rlim_t)FILES_PER_STREAM * LIMIT_HTTP_STREAMS;
-    return wanted < hard ? wanted : hard;
 }
 
 bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
@@ -90,11 +78,8 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
                          errno);
     }
     rlim_t hard = limit.rlim_max;
-    rlim_t wanted = add_client_files(open_files, hard);
-    if (limit.rlim_cur >= open_files && limit.rlim_cur >= wanted) {
-        return true;
-    }
-    limit.rlim_cur = wanted;
+    uint32_t count = hard < LIMIT_OPEN_FILES ? (uint32_t)hard : LIMIT_OPEN_FILES;
+    limit.rlim_cur = limit.rlim_cur > count ? limit.rlim_cur : count;
     if (hard < open_files || setrlimit(RLIMIT_NOFILE, &limit) != 0) {
         return error_set(
             out_error,
@@ -104,6 +89,7 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
             (unsigned long long)open_files, SETTINGS_FILES_PER_THREAD,
             (unsigned long long)hard);
     }
+    descriptors_set_pool(count > LIMIT_OWN_FILES ? count - LIMIT_OWN_FILES : 0);
     return true;
 }
 

@@ -45,7 +45,6 @@ static bool open_router(struct engine *engine,
     own.key_bytes_max = settings->limit_key_bytes;
     own.value_bytes_max = settings->limit_value_bytes;
     own.durability = settings_durability_word(settings->log_durability);
-    own.files_reserved = settings_count_files(settings);
     own.traffic = &engine->traffic;
     struct router *router =
         router_open(zmq_context, &own, out_error->text, sizeof out_error->text);

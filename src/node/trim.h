@@ -18,27 +18,30 @@ enum {
     TRIM_STRANGERS_MIN = 64, // fewer leave too little behind
     TRIM_DELAY_MS = 2000,    // for the rest to leave
     TRIM_FAULTS_MIN =
-        4096,              // new pages since the last trim; fewer leave too little behind
-    TRIM_IDLE_MS = 500,    // the node is idle if within this time ...
-    TRIM_IDLE_CPU_MS = 50, // ... it uses no more CPU time than this
+        4096, // new pages since the last trim; fewer leave too little behind
+    TRIM_LASTING_BYTES = 16 * 1024 * 1024, // freed by watches and connections
+    TRIM_IDLE_MS = 500,                    // the node is idle if within this time ...
+    TRIM_IDLE_CPU_MS = 50,                 // ... it uses no more CPU time than this
     TRIM_PERIOD_MS =
         20000, // for a busy node, and for memory that was freed without growth
 };
 
 struct trim_usage {
     uint32_t stranger_count;
+    uint64_t lasting_bytes; // of watches and connections
     // Of the process, since its start.
     uint64_t fault_count;
     uint64_t cpu_ms;
 };
 
-struct trim {             // starts zeroed
-    uint32_t peak;        // of strangers, since the last trim
-    uint64_t due_ms;      // after a flood; 0: no trim is due
-    uint64_t fault_count; // at the last trim
-    uint64_t trimmed_ms;  // its time, or that of the first call
-    uint64_t busy_ms;     // when the node was last seen busy ...
-    uint64_t busy_cpu_ms; // ... and its CPU time then
+struct trim {                    // starts zeroed
+    uint32_t peak;               // of strangers, since the last trim
+    uint64_t lasting_peak_bytes; // likewise
+    uint64_t due_ms;             // after a flood; 0: no trim is due
+    uint64_t fault_count;        // at the last trim
+    uint64_t trimmed_ms;         // its time, or that of the first call
+    uint64_t busy_ms;            // when the node was last seen busy ...
+    uint64_t busy_cpu_ms;        // ... and its CPU time then
 };
 
 /* The usage of this process, without strangers. */

@@ -6,13 +6,15 @@
  */
 #include "service/admission.h"
 
+#include "base/memory.h"
 #include "service/errors.h"
 #include "service/health.h"
 #include "service/watches.h"
 
 enum {
-    CHECK_MS = 10,  // between checks of the pending watches
-    TURN_ENDS = 256 // watches ended per turn: about 1 ms
+    CHECK_MS = 10,     // between checks of the pending watches
+    TURN_ENDS = 256,   // watches ended per turn: about 1 ms
+    TURN_STOPS = 4096, // the same on a node that stops
 };
 
 static bool is_up_to_date(const struct admission *admission)
@@ -79,6 +81,42 @@ static void maybe_end_served(struct admission *admission)
     }
 }
 
+static bool must_shed(const struct admission *admission)
+{
+    return admission->watches->count > 0 &&
+           memory_must_shed(admission->watches->counted_bytes);
+}
+
+static void explain_memory(const struct admission *admission, struct error *out_why)
+{
+    error_add(out_why,
+              "%s has no memory for more than its %u watches. Use another node, or give "
+              "this one more memory (server/limits/memory)",
+              replica_own_name(admission->replica), admission->watches->count);
+}
+
+/* The newest watches go first. The status is retryable, so their clients resume elsewhere. */
+static void maybe_shed(struct admission *admission)
+{
+    for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
+        struct error why = {0};
+        explain_memory(admission, &why);
+        watches_end(admission->watches,
+                    TAILQ_LAST(&admission->watches->all, watcher_list), CS_OVERLOADED,
+                    why.text);
+    }
+}
+
+static bool must_stop(const struct admission *admission)
+{
+    return admission->watches->count > 0 && replica_is_stopping(admission->replica);
+}
+
+void admission_stop(struct admission *admission)
+{
+    watches_stop(admission->watches, TURN_STOPS);
+}
+
 /* ---- new watches ---- */
 
 static enum cs_status find_refusal(const struct admission *admission,
@@ -97,9 +135,12 @@ static enum cs_status find_refusal(const struct admission *admission,
         error_add(out_why, "exact watches one key, so it cannot be combined with end");
         return CS_MALFORMED;
     }
-    if (admission->watches->count >= LIMIT_WATCHES) {
-        error_add(out_why, "%s has reached its limit of %u watches. Use another node",
-                  replica_own_name(admission->replica), admission->watches->count);
+    // A stream waits for its `progress`, so these are few, and its watches depend on them.
+    bool is_own_progress = request->command.op.number == OP_PROGRESS &&
+                           request->is_etcd &&
+                           admission->watches->asking.count < LIMIT_WATCHES_PENDING;
+    if (memory_room_for_watches() == 0 && !is_own_progress) {
+        explain_memory(admission, out_why);
         return CS_OVERLOADED;
     }
     return CS_OK;
@@ -115,10 +156,13 @@ void admission_add(struct admission *admission,
     if (refusal != CS_OK) {
         admission->responder->refused_count++;
         watches_end(admission->watches, watcher, refusal, why.text);
+    } else if (!is_ahead(admission, watcher) && is_up_to_date(admission)) {
+        watches_admit(admission->watches, watcher);
+    } else if (admission->watches->pending.count > LIMIT_WATCHES_PENDING) {
+        admission->responder->refused_count++;
+        end_unserved(admission, watcher);
     } else if (is_ahead(admission, watcher)) {
         admission->wants_read = true;
-    } else if (is_up_to_date(admission)) {
-        watches_admit(admission->watches, watcher);
     }
 }
 
@@ -152,7 +196,7 @@ static bool check_pending(struct admission *admission, struct watcher *watcher)
 
 static void maybe_check_pending(struct admission *admission)
 {
-    struct watcher *watcher = TAILQ_FIRST(&admission->watches->pending);
+    struct watcher *watcher = watcher_queue_first(&admission->watches->pending);
     if (watcher == NULL || replica_now_ms(admission->replica) < admission->check_ms) {
         return;
     }
@@ -167,6 +211,10 @@ static void maybe_check_pending(struct admission *admission)
 
 bool admission_flush(struct admission *admission)
 {
+    if (must_stop(admission)) {
+        admission_stop(admission);
+    }
+    maybe_shed(admission);
     maybe_check_pending(admission);
     maybe_end_served(admission);
     return admission->wants_read && is_up_to_date(admission);
@@ -189,7 +237,7 @@ void admission_advance(struct admission *admission, const struct read_barriers *
         return;
     }
     struct watcher *watcher = NULL;
-    TAILQ_FOREACH(watcher, &admission->watches->pending, links)
+    TAILQ_FOREACH(watcher, &admission->watches->pending.list, links)
     {
         if (is_asked && watcher->read_id == UINT64_MAX) {
             watcher->read_id = barriers->asked_id;
@@ -203,8 +251,11 @@ void admission_advance(struct admission *admission, const struct read_barriers *
 
 uint64_t admission_next_ms(const struct admission *admission)
 {
+    if (must_stop(admission) || must_shed(admission)) {
+        return replica_now_ms(admission->replica);
+    }
     uint64_t end_ms = admission->end_ms == 0 ? UINT64_MAX : admission->end_ms;
     uint64_t check_ms =
-        TAILQ_EMPTY(&admission->watches->pending) ? UINT64_MAX : admission->check_ms;
+        admission->watches->pending.count == 0 ? UINT64_MAX : admission->check_ms;
     return check_ms < end_ms ? check_ms : end_ms;
 }

@@ -1,7 +1,7 @@
 /*
  * admission.h - decides which watches a node serves (K9). watches.h serves them.
  *
- *   new --> pending --> served --> ended, if the node is stale for too long
+ *   new --> pending --> served --> ended, if the node is stale for too long, stops, or lacks memory
  *              +--> refused
  *
  * A node is up to date while it reaches a quorum and follows the leader's log. A watch is pending
@@ -34,6 +34,8 @@ struct admission {
 void admission_add(struct admission *admission,
                    uint64_t client,
                    const struct request *request);
+/* The node stops. Ends some watches now, and the others in the next turns. */
+void admission_stop(struct admission *admission);
 /* End of a turn. If it returns true, the caller must call replica_ask_barrier(). */
 bool admission_flush(struct admission *admission);
 void admission_advance(struct admission *admission, const struct read_barriers *barriers);

@@ -4,6 +4,8 @@
 
 #include <stdlib.h>
 
+enum { LINKS_PER_WATCHER = 2 };
+
 void chains_fini(struct chains *chains)
 {
     free(chains->ring);
@@ -12,25 +14,42 @@ void chains_fini(struct chains *chains)
 
 bool chains_has(const struct chains *chains, uint64_t number)
 {
-    return number != 0 && number + CHAIN_LINKS > chains->last;
+    return number > chains->lost;
+}
+
+static struct chain_link *link_of(const struct chains *chains, uint64_t number)
+{
+    return &chains->ring[number & (chains->capacity - 1)];
+}
+
+void chains_reserve(struct chains *chains, uint32_t watcher_count)
+{
+    if (chains->capacity >= (uint64_t)LINKS_PER_WATCHER * watcher_count) {
+        return;
+    }
+    struct chains old = *chains;
+    chains->capacity = old.capacity == 0 ? CHAIN_LINKS : 2 * old.capacity;
+    chains->ring = malloc(chains->capacity * sizeof *chains->ring);
+    CHECK(chains->ring != NULL);
+    for (uint64_t number = old.lost + 1; number <= old.last; number++) {
+        *link_of(chains, number) = *link_of(&old, number);
+    }
+    free(old.ring);
 }
 
 uint64_t chains_add(struct chains *chains, uint64_t last, uint64_t position)
 {
-    if (chains->ring == NULL) {
-        chains->ring = malloc(CHAIN_LINKS * sizeof *chains->ring);
-        CHECK(chains->ring != NULL);
-    }
     uint64_t number = ++chains->last;
+    chains->lost += number - chains->lost > chains->capacity ? 1 : 0;
     if (chains_has(chains, last)) {
-        chains->ring[last % CHAIN_LINKS].next = number;
+        link_of(chains, last)->next = number;
     }
-    chains->ring[number % CHAIN_LINKS] = (struct chain_link){.position = position};
+    *link_of(chains, number) = (struct chain_link){.position = position};
     return number;
 }
 
 struct chain_link chains_get(const struct chains *chains, uint64_t number)
 {
     CHECK(chains_has(chains, number));
-    return chains->ring[number % CHAIN_LINKS];
+    return *link_of(chains, number);
 }

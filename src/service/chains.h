@@ -11,19 +11,24 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-enum { CHAIN_LINKS = 128 * 1024 }; // 2 MiB; a watcher that lags further reads all changes
+// At least; 2 MiB. A watcher that lags further reads all changes.
+enum { CHAIN_LINKS = 128 * 1024 };
 
 struct chain_link {
     uint64_t position;
     uint64_t next; // the number of the next link in its chain; 0: none
 };
 
-struct chains {              // starts zeroed
-    struct chain_link *ring; // allocated with the first link
-    uint64_t last;           // the number of the newest link, from 1
+struct chains { // starts zeroed
+    struct chain_link *ring;
+    uint64_t last;     // the number of the newest link, from 1
+    uint64_t lost;     // the links up to this number have been overwritten
+    uint64_t capacity; // a power of two; 0: no ring
 };
 
 void chains_fini(struct chains *chains);
+/* Enlarges the ring for this many watchers, who may all wait for their turn. Call it first. */
+void chains_reserve(struct chains *chains, uint32_t watcher_count);
 /* Appends a link to the chain that ends at `last` (0: a new chain). Returns its number. */
 uint64_t chains_add(struct chains *chains, uint64_t last, uint64_t position);
 /* False for 0, and for a link that has been overwritten. Later links outlast earlier ones. */

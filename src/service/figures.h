@@ -23,6 +23,7 @@ enum figures_warning {
     FIGURES_WARNING_ALONE,       // the settings would found a new cluster
     FIGURES_WARNING_REALM,       // a node of another realm has called
     FIGURES_WARNING_HISTORY,     // it is too small; the service adds this one (misses.h)
+    FIGURES_WARNING_FILES,       // clients use nearly all open files
     FIGURES_WARNINGS,
 };
 

@@ -486,7 +486,7 @@ static void maybe_take_leave(struct service *service)
     if (replica_halt(service->replica) == PAXOS_HALT_REMOVED) {
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
-        watches_stop(&service->watches);
+        watches_stop(&service->watches, UINT32_MAX);
     }
 }
 
@@ -569,7 +569,7 @@ cs_slot service_shown_slot(const struct service *service)
 void service_stop(struct service *service, uint64_t now_ms)
 {
     refuse_held(&service->responder, CS_STOPPING); // clients can retry on another node
-    watches_stop(&service->watches);
+    admission_stop(&service->admission);
     replica_stop(service->replica, now_ms);
     if (replica_received(service->replica)->slot != 0) {
         // The node applies nothing more before it restarts.
@@ -582,7 +582,7 @@ bool service_is_drained(const struct service *service)
     const struct replica *replica = service->replica;
     uint32_t own_mask = 1u << replica_settings_of(replica)->core.seat;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
-    return service->responder.waiters.count == 0 &&
+    return service->responder.waiters.count == 0 && service->watches.count == 0 &&
            service->authorizer.undecided.count == 0 &&
            service->announcer.held_count == 0 && service->undo.count == 0 &&
            (!replica_is_candidate(replica) || is_alone);

@@ -5,21 +5,24 @@
 
 #include <stdlib.h>
 
-enum { BUCKETS = 16384 };
+enum { BUCKETS_MIN = 1024, BUCKETS_PER_TOPIC_MAX = 2 };
 
 struct topic {
     struct subscription_list list; // first, for subscription_list_number()
     uint64_t number;
     struct topic *next; // in its bucket
-    bool is_prefix;
+    uint32_t hash;
     uint32_t key_bytes;
+    bool is_prefix;
     uint8_t key[];
 };
 
 void subscriptions_init(struct subscriptions *subscriptions)
 {
     *subscriptions =
-        (struct subscriptions){.buckets = calloc(BUCKETS, sizeof(struct topic *))};
+        (struct subscriptions){.buckets = calloc(BUCKETS_MIN, sizeof(struct topic *)),
+                               .bucket_count = BUCKETS_MIN,
+                               .mask = BUCKETS_MIN - 1};
     CHECK(subscriptions->buckets != NULL);
 }
 
@@ -31,14 +34,69 @@ void subscriptions_fini(struct subscriptions *subscriptions)
     *subscriptions = (struct subscriptions){0};
 }
 
+static uint32_t hash_of(struct cs_view key, bool is_prefix)
+{
+    return (uint32_t)digest_64(key.data, key.bytes, is_prefix ? 1 : 0);
+}
+
+static struct topic **bucket_of(const struct subscriptions *subscriptions, uint32_t hash)
+{
+    uint32_t index = hash & subscriptions->mask;
+    bool exists = index < subscriptions->bucket_count;
+    return &subscriptions->buckets[exists ? index : index & subscriptions->mask / 2];
+}
+
+static void set_mask(struct subscriptions *subscriptions, uint32_t mask)
+{
+    struct topic **buckets = (struct topic **)realloc(
+        (void *)subscriptions->buckets, ((size_t)mask + 1) * sizeof(struct topic *));
+    CHECK(buckets != NULL);
+    subscriptions->buckets = buckets;
+    subscriptions->mask = mask;
+}
+
+/* Moves each topic of the bucket to where its hash now belongs. */
+static void redistribute(struct subscriptions *subscriptions, uint32_t index)
+{
+    struct topic *topic = subscriptions->buckets[index];
+    subscriptions->buckets[index] = NULL;
+    while (topic != NULL) {
+        struct topic *next = topic->next;
+        struct topic **bucket = bucket_of(subscriptions, topic->hash);
+        topic->next = *bucket;
+        *bucket = topic;
+        topic = next;
+    }
+}
+
+static void add_bucket(struct subscriptions *subscriptions)
+{
+    if (subscriptions->bucket_count > subscriptions->mask) {
+        set_mask(subscriptions, 2 * subscriptions->mask + 1);
+    }
+    uint32_t index = subscriptions->bucket_count++;
+    subscriptions->buckets[index] = NULL;
+    redistribute(subscriptions, index & subscriptions->mask / 2);
+}
+
+static void remove_bucket(struct subscriptions *subscriptions)
+{
+    subscriptions->bucket_count--;
+    redistribute(subscriptions, subscriptions->bucket_count);
+    if (subscriptions->bucket_count == subscriptions->mask / 2 + 1) {
+        set_mask(subscriptions, subscriptions->mask / 2);
+    }
+}
+
 static struct topic **
 find_place(const struct subscriptions *subscriptions, struct cs_view key, bool is_prefix)
 {
-    uint64_t hash = digest_64(key.data, key.bytes, is_prefix ? 1 : 0);
-    struct topic **at = &subscriptions->buckets[hash % BUCKETS];
+    uint32_t hash = hash_of(key, is_prefix);
+    struct topic **at = bucket_of(subscriptions, hash);
     while (*at != NULL) {
         const struct topic *topic = *at;
-        if (topic->is_prefix == is_prefix && topic->key_bytes == key.bytes &&
+        if (topic->hash == hash && topic->is_prefix == is_prefix &&
+            topic->key_bytes == key.bytes &&
             (key.bytes == 0 || memcmp(topic->key, key.data, key.bytes) == 0)) {
             break;
         }
@@ -51,7 +109,9 @@ static struct topic *make_topic(struct cs_view key, bool is_prefix)
 {
     struct topic *topic = malloc(sizeof *topic + key.bytes);
     CHECK(topic != NULL);
-    *topic = (struct topic){.is_prefix = is_prefix, .key_bytes = (uint32_t)key.bytes};
+    *topic = (struct topic){.hash = hash_of(key, is_prefix),
+                            .is_prefix = is_prefix,
+                            .key_bytes = (uint32_t)key.bytes};
     TAILQ_INIT(&topic->list);
     if (key.bytes > 0) {
         memcpy(topic->key, key.data, key.bytes);
@@ -85,10 +145,14 @@ void subscriptions_add(struct subscriptions *subscriptions,
         if (is_prefix) {
             count_prefix(subscriptions, (uint32_t)key.bytes);
         }
+        subscriptions->topic_count++;
     }
     subscription->topic = *place;
     TAILQ_INSERT_HEAD(&subscription->topic->list, subscription, links);
     subscriptions->count++;
+    if (subscriptions->topic_count > subscriptions->bucket_count) {
+        add_bucket(subscriptions);
+    }
 }
 
 void subscriptions_remove(struct subscriptions *subscriptions,
@@ -109,6 +173,12 @@ void subscriptions_remove(struct subscriptions *subscriptions,
         }
         *place = topic->next;
         free(topic);
+        subscriptions->topic_count--;
+    }
+    while (subscriptions->bucket_count > BUCKETS_MIN &&
+           subscriptions->bucket_count >
+               BUCKETS_PER_TOPIC_MAX * subscriptions->topic_count) {
+        remove_bucket(subscriptions);
     }
 }
 

@@ -1,11 +1,14 @@
 #include "service/undo.h"
 
 #include "base/check.h"
+#include "base/memory.h"
 #include "base/tree.h"
 
 #include <stdlib.h>
 
 #define NO_REVISION ((uint64_t)INT64_MAX) // no key has it
+
+enum { TURN_STEPS = 1024 };
 
 struct undo_write {
     RB_ENTRY(undo_write) links;
@@ -77,6 +80,8 @@ static struct undo_entry *add(struct undo *undo, const struct request *request)
     }
     (void)RB_INSERT(undo_entries, &undo->entries, entry);
     undo->count++;
+    memory_count(MEMORY_CONNECTIONS, &undo->counted_bytes,
+                 undo->counted_bytes + sizeof *entry + entry->key_bytes);
     return entry;
 }
 
@@ -122,6 +127,8 @@ static void forget(struct undo *undo, struct undo_entry *entry)
     dequeue(undo, entry);
     (void)RB_REMOVE(undo_entries, &undo->entries, entry);
     undo->count--;
+    memory_count(MEMORY_CONNECTIONS, &undo->counted_bytes,
+                 undo->counted_bytes - sizeof *entry - entry->key_bytes);
     free(entry);
 }
 
@@ -154,7 +161,7 @@ maybe_respond(struct undo *undo, struct undo_entry *entry, enum cs_status status
 void undo_add_write(struct undo *undo, uint64_t client, const struct request *request)
 {
     struct undo_entry *entry = find(undo, request->caller.undo_id);
-    if (entry == NULL && undo->count == UNDO_ENTRIES_MAX) {
+    if (entry == NULL && memory_room(MEMORY_CONNECTIONS) == 0) {
         responder_refuse(undo->responder, client, request->ticket, CS_OVERLOADED);
         return;
     }
@@ -243,7 +250,9 @@ void undo_flush(struct undo *undo)
 {
     uint64_t now_ms = replica_now_ms(undo->replica);
     struct undo_entry *entry = NULL;
-    while ((entry = TAILQ_FIRST(&undo->queue)) != NULL && entry->due_ms <= now_ms) {
+    for (uint32_t i = 0; i < TURN_STEPS && (entry = TAILQ_FIRST(&undo->queue)) != NULL &&
+                         entry->due_ms <= now_ms;
+         i++) {
         bool is_retry = entry->due_ms != 0;
         schedule_later(undo, entry);
         // A marked write whose request is pending may be submitted again, after the removal.

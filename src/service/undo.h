@@ -16,11 +16,7 @@
 
 #include "service/write_path.h"
 
-enum {
-    UNDO_RETRY_MS = 100,
-    // One for each call, and as many for calls that have ended.
-    UNDO_ENTRIES_MAX = 2 * LIMIT_ETCD_LINKS,
-};
+enum { UNDO_RETRY_MS = 100 };
 
 struct undo_entry;
 struct undo_write;
@@ -37,6 +33,7 @@ struct undo {
     struct undo_writes writes;   // those that may yet be applied, by request id
     struct undo_queue queue;     // the entries to undo, by the time of their next step
     uint32_t count;
+    uint64_t counted_bytes; // in MEMORY_CONNECTIONS
 };
 
 void undo_init(struct undo *undo, struct write_path *writes);

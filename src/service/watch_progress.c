@@ -19,26 +19,24 @@ static enum standing standing_of(const struct watcher *watcher, uint64_t revisio
     return is_current ? STANDING_CURRENT : STANDING_BEHIND;
 }
 
-static void move_to_front(struct subscription_list *list, struct subscription *member)
-{
-    TAILQ_REMOVE(list, member, links);
-    TAILQ_INSERT_HEAD(list, member, links);
-}
-
-/* A watcher that is not current moves to the front, so the next check ends at once. */
+/* Current watchers move to the end, so the next check begins with the one that is not. */
 static enum standing
 find_standing(struct watches *watches, uint64_t connection, uint64_t revision)
 {
     struct subscription_list *list = subscriptions_of(
         &watches->connections, view_of(&connection, sizeof connection), false);
-    struct subscription *member = list == NULL ? NULL : TAILQ_FIRST(list);
-    for (; member != NULL; member = TAILQ_NEXT(member, links)) {
+    const struct subscription *last =
+        list == NULL ? NULL : TAILQ_LAST(list, subscription_list);
+    for (bool is_done = last == NULL; !is_done;) {
+        struct subscription *member = TAILQ_FIRST(list);
         enum standing standing = standing_of(member->owner, revision);
         watches->work--;
         if (standing != STANDING_CURRENT) {
-            move_to_front(list, member);
             return standing;
         }
+        is_done = member == last;
+        TAILQ_REMOVE(list, member, links);
+        TAILQ_INSERT_TAIL(list, member, links);
     }
     return STANDING_CURRENT;
 }
@@ -66,10 +64,10 @@ static void check(struct watches *watches, struct watcher *request)
 
 void watch_progress_flush(struct watches *watches)
 {
-    const struct watcher *last = TAILQ_LAST(&watches->asking, watcher_queue);
+    const struct watcher *last = TAILQ_LAST(&watches->asking.list, watcher_list);
     bool is_done = last == NULL;
     while (!is_done && watches->work > 0) {
-        struct watcher *request = TAILQ_FIRST(&watches->asking);
+        struct watcher *request = watcher_queue_first(&watches->asking);
         is_done = request == last;
         watches->work--;
         if (!watches_maybe_end_revoked(watches, request)) {

@@ -1,5 +1,6 @@
 /* watchers.c - the table of watchers, and the messages sent to them. */
 #include "base/check.h"
+#include "base/memory.h"
 #include "service/cluster.h"
 #include "service/errors.h"
 #include "service/watches.h"
@@ -13,15 +14,27 @@ void watches_init(struct watches *watches, struct responder *responder)
 {
     *watches = (struct watches){.replica = responder->replica, .responder = responder};
     TAILQ_INIT(&watches->all);
-    TAILQ_INIT(&watches->pending);
-    TAILQ_INIT(&watches->due);
-    TAILQ_INIT(&watches->resyncing);
-    TAILQ_INIT(&watches->slow);
-    TAILQ_INIT(&watches->idle);
-    TAILQ_INIT(&watches->asking);
+    TAILQ_INIT(&watches->pending.list);
+    TAILQ_INIT(&watches->due.list);
+    TAILQ_INIT(&watches->resyncing.list);
+    TAILQ_INIT(&watches->slow.list);
+    TAILQ_INIT(&watches->idle.list);
+    TAILQ_INIT(&watches->quiet.list);
+    TAILQ_INIT(&watches->asking.list);
     subscriptions_init(&watches->connections);
     subscriptions_init(&watches->subscriptions);
     subscriptions_init(&watches->names);
+}
+
+static void leave_queue(struct watcher *watcher)
+{
+    TAILQ_REMOVE(&watcher->queue->list, watcher, links);
+    watcher->queue->count--;
+}
+
+static uint64_t count_bytes(const struct watcher *watcher)
+{
+    return LIMIT_WATCH_BYTES + 2 * ((uint64_t)watcher->key_bytes + watcher->end_bytes);
 }
 
 void watches_move(const struct watches *watches,
@@ -29,11 +42,12 @@ void watches_move(const struct watches *watches,
                   struct watcher_queue *queue)
 {
     if (watcher->queue != NULL) {
-        TAILQ_REMOVE(watcher->queue, watcher, links);
+        leave_queue(watcher);
     }
     watcher->queue = queue;
     watcher->at_ms = replica_now_ms(watches->replica);
-    TAILQ_INSERT_TAIL(queue, watcher, links);
+    TAILQ_INSERT_TAIL(&queue->list, watcher, links);
+    queue->count++;
 }
 
 void watches_admit(struct watches *watches, struct watcher *watcher)
@@ -77,7 +91,7 @@ void watches_read_from(struct watches *watches,
 
 static void forget(struct watches *watches, struct watcher *watcher)
 {
-    TAILQ_REMOVE(watcher->queue, watcher, links);
+    leave_queue(watcher);
     TAILQ_REMOVE(&watches->all, watcher, all_links);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
@@ -85,25 +99,30 @@ static void forget(struct watches *watches, struct watcher *watcher)
     subscriptions_remove(&watches->connections, &watcher->membership);
     recovery_end(watches, watcher);
     buffer_fini(&watcher->cursor);
+    memory_count(MEMORY_WATCHES, &watches->counted_bytes,
+                 watches->counted_bytes - count_bytes(watcher));
     free(watcher);
     watches->count--;
+    if (watches->count == 0 && watches->chains.capacity > CHAIN_LINKS) {
+        chains_fini(&watches->chains);
+    }
 }
 
 struct watcher *watches_find_served(const struct watches *watches)
 {
-    const struct watcher_queue *const queues[] = {&watches->due, &watches->resyncing,
-                                                  &watches->slow, &watches->idle,
-                                                  &watches->asking};
+    const struct watcher_queue *const queues[] = {&watches->due,   &watches->resyncing,
+                                                  &watches->slow,  &watches->idle,
+                                                  &watches->quiet, &watches->asking};
     struct watcher *watcher = NULL;
     for (size_t i = 0; i < sizeof queues / sizeof queues[0] && watcher == NULL; i++) {
-        watcher = TAILQ_FIRST(queues[i]);
+        watcher = watcher_queue_first(queues[i]);
     }
     return watcher;
 }
 
 static struct watcher *find_any(const struct watches *watches)
 {
-    struct watcher *pending = TAILQ_FIRST(&watches->pending);
+    struct watcher *pending = watcher_queue_first(&watches->pending);
     return pending != NULL ? pending : watches_find_served(watches);
 }
 
@@ -138,6 +157,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     watcher->is_etcd = request->is_etcd;
     watcher->needs_short_keys = request->needs_short_keys;
     watcher->watching.is_every |= request->is_etcd;
+    watcher->watching.is_quiet &= request->is_etcd;
     watcher->is_progress = request->command.op.number == OP_PROGRESS;
     watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
@@ -164,6 +184,9 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     watches_move(watches, watcher, &watches->pending);
     TAILQ_INSERT_TAIL(&watches->all, watcher, all_links);
     watches->count++;
+    chains_reserve(&watches->chains, watches->count);
+    memory_count(MEMORY_WATCHES, &watches->counted_bytes,
+                 watches->counted_bytes + count_bytes(watcher));
     watches->anonymous_count += identity_is_anonymous(&watcher->identity);
     return watcher;
 }
@@ -245,12 +268,12 @@ void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket)
     }
 }
 
-void watches_stop(struct watches *watches)
+void watches_stop(struct watches *watches, uint32_t count)
 {
     struct watcher *watcher = NULL;
     struct error why = {0};
     errors_set_status(watches->replica, CS_STOPPING, NULL, &why);
-    while ((watcher = find_any(watches)) != NULL) {
+    for (uint32_t i = 0; i < count && (watcher = find_any(watches)) != NULL; i++) {
         watches_end(watches, watcher, CS_STOPPING, why.text);
     }
 }

@@ -19,10 +19,13 @@ enum {
     PERIOD_MS = 2,             // after PERIOD_WORK, events wait for the period's end
     PERIOD_WORK = 4 * WATCH_MESSAGE_WORK, // 2,000 messages a second
     SYNC_MS = 1000,                       // between syncs while the revision rises
-    ETCD_SYNC_MS = 5000,   // ... for etcd's API, as its progress notifications
-    QUIET_SYNC_MS = 15000, // ... and while it does not
-    SLOW_MS = 10,          // between checks of clients with too many unread messages
-    SLOW_CHECKS = 256,     // watchers per check
+    ETCD_SYNC_MS = 5000,     // ... for etcd's API, as its progress notifications
+    QUIET_SYNC_MS = 15000,   // ... and while it does not
+    SLOW_MS = 10,            // between checks of clients with too many unread messages
+    SLOW_CHECKS = 256,       // watchers per check, at least
+    SLOW_ROUND_CHECKS = 100, // visit them all
+    SYNCS_PER_MS = 20,       // with more watchers, their syncs are further apart
+    TURN_SYNCS = 32,         // even in a turn whose work is spent on events
 };
 
 /* ---- changes ---- */
@@ -47,7 +50,7 @@ static void wake(struct watches *watches,
         }
         TAILQ_REMOVE(list, &watcher->subscription, links);
         TAILQ_INSERT_TAIL(list, &watcher->subscription, links);
-        if (watcher->queue == &watches->idle) {
+        if (watcher->queue == &watches->idle || watcher->queue == &watches->quiet) {
             watches_move(watches, watcher, &watches->due);
         }
         watcher = TAILQ_FIRST(list)->owner;
@@ -218,13 +221,22 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
     return true;
 }
 
+/* The time after which an idle watcher may need a sync. */
+static uint64_t idle_ms_of(const struct watches *watches)
+{
+    uint64_t idle_ms = (watches->count - watches->quiet.count) / SYNCS_PER_MS;
+    idle_ms = idle_ms > SYNC_MS ? idle_ms : SYNC_MS;
+    return idle_ms < QUIET_SYNC_MS ? idle_ms : QUIET_SYNC_MS;
+}
+
 /* False: the client reads too slowly. */
 static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
 {
     uint64_t revision = kv_revision(replica_state(watches->replica));
     uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
     uint64_t period_ms = watcher->is_etcd ? ETCD_SYNC_MS : SYNC_MS;
-    bool is_due = watcher->owes_sync || age_ms >= QUIET_SYNC_MS ||
+    bool is_due = watcher->owes_sync ||
+                  age_ms + idle_ms_of(watches) >= QUIET_SYNC_MS + SYNC_MS ||
                   (age_ms >= period_ms && revision > watcher->synced);
     // A client that resumed from another node may be ahead of this one.
     if (!is_due || revision < watcher->sent_revision ||
@@ -298,7 +310,7 @@ static bool send_due(struct watches *watches, struct watcher *watcher)
         return true;
     }
     if (!watcher->is_resyncing) {
-        return maybe_send_sync(watches, watcher);
+        return watcher->watching.is_quiet || maybe_send_sync(watches, watcher);
     }
     if (watcher->queue != &watches->resyncing) {
         return true;
@@ -328,18 +340,21 @@ static void serve(struct watches *watches, struct watcher *watcher)
     } else if (watcher->is_resyncing) {
         watches_move(watches, watcher, &watches->resyncing);
     } else {
-        watches_move(watches, watcher, &watches->idle);
+        watches_move(watches, watcher,
+                     watcher->watching.is_quiet ? &watches->quiet : &watches->idle);
     }
 }
 
-/* Idle watchers become due when they may need a sync. */
-static void wake_idle(struct watches *watches)
+/* An idle watcher becomes due when it may need a sync. False: none does. */
+static bool wake_idle(struct watches *watches)
 {
-    struct watcher *watcher = NULL;
-    while ((watcher = TAILQ_FIRST(&watches->idle)) != NULL &&
-           replica_now_ms(watches->replica) >= watcher->at_ms + SYNC_MS) {
-        watches_move(watches, watcher, &watches->due);
+    struct watcher *watcher = watcher_queue_first(&watches->idle);
+    if (watcher == NULL ||
+        replica_now_ms(watches->replica) < watcher->at_ms + idle_ms_of(watches)) {
+        return false;
     }
+    watches_move(watches, watcher, &watches->due);
+    return true;
 }
 
 /*
@@ -354,8 +369,9 @@ static void check_slow(struct watches *watches)
         return;
     }
     watches->check_ms = replica_now_ms(watches->replica) + SLOW_MS;
-    for (int i = 0; i < SLOW_CHECKS && (watcher = TAILQ_FIRST(&watches->slow)) != NULL;
-         i++) {
+    uint32_t checks = SLOW_CHECKS + watches->slow.count / SLOW_ROUND_CHECKS;
+    for (uint32_t i = 0;
+         i < checks && (watcher = watcher_queue_first(&watches->slow)) != NULL; i++) {
         bool is_due = callbacks->can_send == NULL ||
                       callbacks->can_send(callbacks->context, watcher->client);
         watches_move(watches, watcher, is_due ? &watches->due : &watches->slow);
@@ -385,7 +401,7 @@ static int64_t count_resync_work(struct watches *watches)
 static void serve_all(struct watches *watches, const struct watcher_queue *queue)
 {
     struct watcher *watcher = NULL;
-    while (watches->work > 0 && (watcher = TAILQ_FIRST(queue)) != NULL) {
+    while (watches->work > 0 && (watcher = watcher_queue_first(queue)) != NULL) {
         watches->work--;
         serve(watches, watcher);
     }
@@ -401,10 +417,14 @@ static void serve_due(struct watches *watches)
         watches->period_end_ms = replica_now_ms(watches->replica) + PERIOD_MS;
         watches->period_work = 0;
     }
+    for (uint32_t i = 0; i < TURN_SYNCS && wake_idle(watches); i++) {
+    }
     watches->work = TURN_WORK;
-    serve_all(watches, &watches->due);
+    do { // further syncs get the work that events leave
+        serve_all(watches, &watches->due);
+    } while (watches->work > 0 && wake_idle(watches));
     watches->period_work += TURN_WORK - watches->work;
-    if (watches->period_work >= PERIOD_WORK && TAILQ_EMPTY(&watches->due)) {
+    if (watches->period_work >= PERIOD_WORK && watches->work > 0) {
         watches->serve_ms = watches->period_end_ms;
     }
 }
@@ -415,7 +435,6 @@ void watches_flush(struct watches *watches)
         return;
     }
     check_slow(watches);
-    wake_idle(watches);
     if (replica_now_ms(watches->replica) >= watches->serve_ms) {
         serve_due(watches);
     }
@@ -428,23 +447,22 @@ void watches_flush(struct watches *watches)
 
 uint64_t watches_next_ms(const struct watches *watches)
 {
-    const struct watcher *idle = TAILQ_FIRST(&watches->idle);
+    const struct watcher *idle = watcher_queue_first(&watches->idle);
     if (watches->count == 0 || !watches_can_serve(watches)) {
         return UINT64_MAX;
     }
-    if (!TAILQ_EMPTY(&watches->due) &&
-        replica_now_ms(watches->replica) >= watches->serve_ms) {
+    if (watches->due.count > 0 && replica_now_ms(watches->replica) >= watches->serve_ms) {
         return replica_now_ms(watches->replica);
     }
-    if (!TAILQ_EMPTY(&watches->resyncing)) {
+    if (watches->resyncing.count > 0) {
         bool is_busy = watches->responder->waiters.count > 0 && watches->resync_work <= 0;
         return replica_now_ms(watches->replica) + (is_busy ? 1 : 0);
     }
     if (replica_now_ms(watches->replica) < watches->serve_ms) {
         return watches->serve_ms;
     }
-    bool has_checks = !TAILQ_EMPTY(&watches->slow) || !TAILQ_EMPTY(&watches->asking);
+    bool has_checks = watches->slow.count > 0 || watches->asking.count > 0;
     uint64_t slow_ms = !has_checks ? UINT64_MAX : watches->check_ms;
-    uint64_t idle_ms = idle == NULL ? UINT64_MAX : idle->at_ms + SYNC_MS;
+    uint64_t idle_ms = idle == NULL ? UINT64_MAX : idle->at_ms + idle_ms_of(watches);
     return slow_ms < idle_ms ? slow_ms : idle_ms;
 }

@@ -20,7 +20,10 @@
 
 #include "wire/client_response.h"
 
-TAILQ_HEAD(watcher_queue, watcher);
+struct watcher_queue {
+    TAILQ_HEAD(watcher_list, watcher) list;
+    uint32_t count;
+};
 
 struct watcher {
     TAILQ_ENTRY(watcher) links;
@@ -72,14 +75,16 @@ struct watches {
     const struct replica *replica;
     struct responder *responder;
     uint32_t count;
-    uint32_t anonymous_count;       // of those, the ones without a credential
-    struct watcher_queue all;       // by all_links, for revocation.c
+    uint32_t anonymous_count; // of those, the ones without a credential
+    struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it
+    uint64_t counted_bytes;   // in MEMORY_WATCHES
     struct watcher_queue pending;   // not admitted yet
     struct watcher_queue due;       // to be served
     struct watcher_queue resyncing; // to be served within resync_work
     struct watcher_queue slow;      // their clients have too many unread messages
     uint64_t check_ms;              // next check of the slow watchers
     struct watcher_queue idle;      // up to date
+    struct watcher_queue quiet;     // likewise, and they need no syncs
     struct watcher_queue asking;    // `progress` requests
     struct subscriptions subscriptions;
     struct subscriptions names;
@@ -175,14 +180,19 @@ void watches_end_lost(struct watches *watches, struct watcher *watcher);
 bool watches_maybe_end_revoked(struct watches *watches, struct watcher *watcher);
 /* Does nothing if that watch has already ended. */
 void watches_cancel(struct watches *watches, uint64_t client, uint64_t ticket);
-/* Ends all watches with CS_STOPPING. Their clients can resume on another node. */
-void watches_stop(struct watches *watches);
+/* Ends up to `count` watches with CS_STOPPING. Their clients can resume on another node. */
+void watches_stop(struct watches *watches, uint32_t count);
 
 enum {
     WATCH_MESSAGE_WORK = 40, // the cost of sending one message
     // libconsens accepts no larger message.
     WATCH_MESSAGE_BYTES = LIMIT_CLIENT_ANSWER_BYTES - 4096,
 };
+
+static inline struct watcher *watcher_queue_first(const struct watcher_queue *queue)
+{
+    return TAILQ_FIRST(&queue->list);
+}
 
 static inline struct key_range watcher_range(const struct watcher *watcher)
 {

@@ -8,7 +8,7 @@
 #include "fuzz/input.h"
 #include "unit/support/grpc_rig.h"
 
-enum { FRAME_HEADER_BYTES = 9, LASTING_CALLS_MAX = 3 };
+enum { FRAME_HEADER_BYTES = 9 };
 enum { STEP_UNREAD = 1, STEP_HELD = 2, STEP_TICK = 4, STEP_RARE_SHIFT = 3 };
 
 static void check_frames(struct cs_view out)
@@ -35,7 +35,7 @@ static void check_bounds(const struct session *session)
     }
     CHECK(reserved_bytes == hub->reserved_bytes &&
           reserved_bytes <= LIMIT_GRPC_CONNECTION_INPUT_BYTES);
-    CHECK(fake.link_count <= 1 + LASTING_CALLS_MAX);
+    CHECK(fake.link_count <= 1 + session->open_ended_count);
     CHECK(session->is_trusted || (fake.link_count == 1 && reserved_bytes == 0));
 }
 
@@ -74,7 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct cs_buffer out = {0};
     struct hub hub;
     fake.is_secure = (input_take_byte(&input) & 1) != 0;
-    CHECK(hub_init(&hub, NULL, LASTING_CALLS_MAX));
+    CHECK(hub_init(&hub, NULL));
     hub.now_ms = 1;
     struct session session = {.hub = &hub,
                               .address = "::1",

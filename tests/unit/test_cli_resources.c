@@ -85,7 +85,7 @@ static void the_soft_limit_of_open_files_is_raised_and_never_lowered(void **stat
     assert_true(resources_raise_open_files(100, &error));
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
     rlim_t raised = limit.rlim_cur;
-    assert_true(raised == hard || raised >= 100 + LIMIT_CLIENT_CONNECTIONS - 64);
+    assert_true(raised == hard || raised >= LIMIT_OPEN_FILES);
     assert_int_equal(limit.rlim_max, hard);
     assert_true(resources_raise_open_files(50, &error));
     assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);

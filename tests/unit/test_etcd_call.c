@@ -223,8 +223,6 @@ static void a_call_may_end_at_any_time(void **state)
     assert_non_null(etcd_method_of_json(view_of_text("/v3beta/kv/lease/revoke")));
     assert_null(etcd_method_of_json(view_of_text("/v2/kv/put")));
     assert_null(etcd_method_of_json(view_of_text("/v3")));
-    atomic_store(&etcd_rig.etcd->lasting_count, LIMIT_ETCD_LINKS);
-    assert_null(etcd_link_open(etcd_rig.etcd, true));
     atomic_store(&etcd_rig.progress.is_over, false);
     ASK("/kv/put", "'key':<a>", "error 14: etcdserver: request timed out");
 }

@@ -70,9 +70,9 @@ bool etcd_is_loading(const struct etcd *etcd)
     return loading_checks > 0;
 }
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
 {
-    (void)etcd, (void)is_lasting;
+    (void)etcd, (void)lane;
     only_link.open_count++;
     return &only_link;
 }

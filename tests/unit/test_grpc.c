@@ -1,5 +1,6 @@
 // also under: tsan
 // The gRPC transport with a fake of etcd's calls. The test writes frames, and reads a transcript.
+#include "base/descriptors.h"
 #include "front/grpc/grpc.h"
 
 #include "base/log.h"
@@ -183,7 +184,7 @@ static void pass_time(uint64_t ms)
 static void start(bool is_secure)
 {
     fake.is_secure = is_secure;
-    assert_true(hub_init(&hub, NULL, 200));
+    assert_true(hub_init(&hub, NULL));
     hub.now_ms = 1;
     session = (struct session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
     session_init(&session);
@@ -343,12 +344,12 @@ static void unread_output_holds_back_new_calls_and_all_watches(void **state)
     send_unread();
     assert_int_equal(fake.request_count, LIMIT_GRPC_UNSENT_BYTES / MIB + 1);
     fake.echo_count = 0;
-    hub.lasting_bytes += LASTING_BYTES_MAX; // of other connections
+    hub.lasting_bytes += state_share_bytes(); // of other connections
     put_header(id, "/Watch", "");
     put_data(id, 0, message_of(1, 1));
     send_unread();
     assert_int_equal(fake.echo_count, 0);
-    hub.lasting_bytes -= LASTING_BYTES_MAX;
+    hub.lasting_bytes -= state_share_bytes();
     send_unread();
     assert_int_equal(fake.echo_count, 1);
 }
@@ -357,7 +358,6 @@ static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state
 {
     (void)state;
     start(true);
-    hub.lasting_calls_max = 1;
     fake.is_held = true;
     struct cs_view start_of_large = view_of(message_of(MIB, 1).data, 100);
     put_header(1, "/Watch", "token=bad");
@@ -375,11 +375,45 @@ static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state
     assert_string_equal(talk(), "");
     assert_int_equal(fake.link_count, 2);
     assert_int_equal(hub.strangers_bytes, 0);
-    put_header(9, "/Watch", "token=good");
-    assert_non_null(
-        strstr(talk(), "9 fields 200 8 this node cannot serve another watch"));
     pass_time((uint64_t)2 * LIMIT_GRPC_STRANGER_MS);
     assert_string_equal(talk(), "");
+}
+
+static void open_streams_leave_room_for_calls(void **state)
+{
+    (void)state;
+    enum { STREAMS = 6 * LIMIT_GRPC_CALLS }; // more than the credit for frames
+    start(false);
+    uint32_t id = 1;
+    while (id < 2 * STREAMS) {
+        put_header(id, id % 4 == 1 ? "/Watch" : "/Renew", "");
+        id += 2;
+        if (id % LIMIT_GRPC_CALLS == 1) {
+            assert_string_equal(talk(), "");
+            assert_true(session.streams_max >= id / 2 + LIMIT_GRPC_CALLS / 2);
+        }
+    }
+    put_call(id, "", 1);
+    assert_non_null(strstr(talk(), " fields 0;"));
+    for (id = 1; id < 2 * STREAMS; id += 2) {
+        put_control(NGHTTP2_RST_STREAM, id, NGHTTP2_CANCEL);
+    }
+    assert_string_equal(talk(), "");
+    assert_int_equal(memory_used(MEMORY_CONNECTIONS), SESSION_BYTES);
+}
+
+static void without_memory_a_stream_is_refused_and_a_call_is_served(void **state)
+{
+    (void)state;
+    start(false);
+    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    memory_set(MEMORY_WATCHES, memory_room_for_watches());
+    put_header(1, "/Watch", "");
+    assert_non_null(strstr(talk(), "1 fields 200 8 consens: this node has no memory"));
+    put_call(3, "", 1);
+    assert_non_null(strstr(talk(), "3 fields 0;"));
+    memory_set(MEMORY_WATCHES, 0);
+    memory_set_budget(0);
 }
 
 static void a_stranger_has_little_time(void **state)
@@ -421,7 +455,7 @@ static void all_calls_can_be_canceled_but_not_endlessly(void **state)
     uint32_t id = 1;
     for (int round = 0; round < 3; round++) {
         assert_false(session.is_broken);
-        for (int i = 0; i < LIMIT_GRPC_STREAMS - 1; i++, id += 2) {
+        for (int i = 0; i < LIMIT_GRPC_CALLS - 1; i++, id += 2) {
             put_call(id, "", 1);
             put_control(NGHTTP2_RST_STREAM, id, NGHTTP2_CANCEL);
         }
@@ -481,9 +515,9 @@ static void the_thread_replaces_strangers_drains_and_stops(void **state)
     (void)state;
     static struct progress progress;
     fake.is_secure = true;
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress,
-                                                        .has_strangers = true,
-                                                        .connections_max = 2});
+    descriptors_set_pool(2);
+    struct grpc *grpc =
+        grpc_start(&(struct grpc_setup){.progress = &progress, .has_strangers = true});
     assert_non_null(grpc);
     // The response is larger than the socket's buffer.
     put_control(NGHTTP2_WINDOW_UPDATE, 0, 2 * MIB);
@@ -519,9 +553,9 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     (void)state;
     static struct progress progress;
     fake.is_secure = true;
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress,
-                                                        .has_strangers = true,
-                                                        .connections_max = 3});
+    descriptors_set_pool(3);
+    struct grpc *grpc =
+        grpc_start(&(struct grpc_setup){.progress = &progress, .has_strangers = true});
     assert_non_null(grpc);
     static const size_t PERCENTS[] = {30, 45, 30};
     struct cs_view incomplete = view_of(message_of(60000, 1).data, 60000);
@@ -565,8 +599,8 @@ static void a_node_that_catches_up_greets_no_client_and_sends_others_away(void *
     (void)state;
     enum { SILENT_MS = 100 };
     static struct progress progress = {.is_catching_up = true};
-    struct grpc *grpc =
-        grpc_start(&(struct grpc_setup){.progress = &progress, .connections_max = 1});
+    descriptors_set_pool(1);
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress});
     assert_non_null(grpc);
     put_call(1, "", 1);
     int client = connect_to(grpc);
@@ -598,6 +632,8 @@ int main(void)
         TEST(an_unread_watch_holds_back_only_its_own_link),
         TEST(unread_output_holds_back_new_calls_and_all_watches),
         TEST(a_stranger_gets_no_link_and_no_window_until_it_is_known),
+        TEST(open_streams_leave_room_for_calls),
+        TEST(without_memory_a_stream_is_refused_and_a_call_is_served),
         TEST(a_stranger_has_little_time),
         TEST(a_call_behind_goaway_does_not_run),
         TEST(all_calls_can_be_canceled_but_not_endlessly),

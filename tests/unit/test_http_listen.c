@@ -1,3 +1,4 @@
+#include "config/settings.h"
 #include "net/listen.h"
 
 #include <arpa/inet.h>
@@ -71,19 +72,6 @@ static void a_bad_address_is_named(void **state)
     }
 }
 
-static void connections_leave_files_for_streams_and_other_clients(void **state)
-{
-    (void)state;
-    const struct settings settings = {.http_threads = 256, .node_count = 3};
-    struct listen_shares shares = listen_share_files(&settings, 20000);
-    assert_in_range(shares.connections, 10000, 20000 - 2000 - 4096);
-    assert_int_equal(shares.streams, 1000);
-    shares = listen_share_files(&settings, settings_count_files(&settings));
-    assert_int_equal(shares.connections, settings_http_workers(&settings));
-    assert_int_equal(shares.streams, 0);
-    assert_in_range(listen_share_files(&settings, UINT64_MAX).connections, 16384, 17000);
-}
-
 static void a_single_node_reserves_the_files_of_the_largest_cluster(void **state)
 {
     (void)state;
@@ -99,7 +87,6 @@ int main(void)
         cmocka_unit_test(a_busy_port_is_named_with_what_to_do),
         cmocka_unit_test(a_foreign_address_is_named),
         cmocka_unit_test(a_bad_address_is_named),
-        cmocka_unit_test(connections_leave_files_for_streams_and_other_clients),
         cmocka_unit_test(a_single_node_reserves_the_files_of_the_largest_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

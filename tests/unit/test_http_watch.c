@@ -1,5 +1,6 @@
 // also under: tsan
 // Streams of changes over HTTP, before an engine that tells what the test says.
+#include "base/descriptors.h"
 #include "unit/support/http_rig.h"
 #include "wire/client_response.h"
 
@@ -9,7 +10,6 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -258,11 +258,8 @@ static void past_the_limit_clients_come_again_later(void **state)
 // With few files there are few streams.
 static int start(void **state)
 {
-    struct rlimit files = {0};
     (void)state;
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &files), 0);
-    files.rlim_cur = 600;
-    assert_int_equal(setrlimit(RLIMIT_NOFILE, &files), 0);
+    descriptors_set_pool(128);
     rig_start(&rig);
     return 0;
 }

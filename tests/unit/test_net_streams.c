@@ -30,7 +30,7 @@ static const struct http_reply *refuse_at_once(struct http_stream *stream,
 
 static void note_destroyed(struct http_stream *stream)
 {
-    (void)stream;
+    lane_close(&stream->lane);
     (void)eventfd_write(destroyed, 1);
 }
 
@@ -63,10 +63,8 @@ static void a_stream_that_ends_before_its_worker_closes_is_no_longer_polled(void
     (void)state;
     int ends[2];
     struct refusal refusal;
-    struct http_stream source = {.begin = refuse_at_once,
-                                 .destroy = note_destroyed,
-                                 .descriptor = -1};
-    struct streams *streams = streams_start(1);
+    struct http_stream source = {.begin = refuse_at_once, .destroy = note_destroyed};
+    struct streams *streams = streams_start();
     destroyed = eventfd(0, EFD_CLOEXEC);
     assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM, 0, ends), 0);
     struct connection connection = {.descriptor = ends[0]};

@@ -62,6 +62,7 @@ static enum http_flow read_stream(struct http_stream *stream, struct cs_buffer *
 
 static void destroy_stream(struct http_stream *stream)
 {
+    lane_close(&stream->lane);
     free(stream);
     open_count--;
 }
@@ -76,8 +77,7 @@ static struct http_stream *open_stream(size_t bytes)
 {
     struct source *source = malloc(sizeof *source);
     *source = (struct source){
-        .stream = {begin_stream, read_stream, destroy_stream, .descriptor = -1,
-                   .refuse = refuse_stream},
+        .stream = {begin_stream, read_stream, destroy_stream, .refuse = refuse_stream},
         .reply = {.status = 200, .content_fields = "", .stream = &source->stream},
         .left_bytes = bytes};
     open_count++;

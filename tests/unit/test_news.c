@@ -18,6 +18,7 @@ static void a_chain_is_read_from_any_link_that_is_not_overwritten(void **state)
 {
     (void)state;
     struct chains chains = {0};
+    chains_reserve(&chains, 1);
     uint64_t first = chains_add(&chains, 0, 7);
     uint64_t other = chains_add(&chains, 0, 8);
     uint64_t second = chains_add(&chains, first, 9);
@@ -30,6 +31,10 @@ static void a_chain_is_read_from_any_link_that_is_not_overwritten(void **state)
         last = chains_add(&chains, 0, 10);
     }
     assert_int_equal(last - first, CHAIN_LINKS);
+    chains_reserve(&chains, CHAIN_LINKS); // it grows, and keeps its links
+    assert_false(chains_has(&chains, first));
+    assert_int_equal(chains_get(&chains, second).position, 9);
+    assert_int_equal(chains_get(&chains, last).position, 10);
     (void)chains_add(&chains, first, 11); // `last` has taken the place of `first`
     assert_int_equal(chains_get(&chains, last).next, 0);
     assert_int_equal(chains_get(&chains, second).position, 9);

@@ -1,6 +1,7 @@
 /*
  * The door of the client port, with connections that say nothing at all.
  */
+#include "base/descriptors.h"
 #include "front/zmq/conn_monitor.h"
 
 #include "base/clock.h"
@@ -16,14 +17,13 @@
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <unistd.h>
 #include <zmq.h>
 
 #include <cmocka.h>
 
-enum { PATIENCE_MS = 10 * 1000, QUIET_MS = 200, ROOM = 40, CONNECTIONS = 30 };
+enum { PATIENCE_MS = 10 * 1000, QUIET_MS = 200, ROOM = 7, CONNECTIONS = 30 };
 
 struct world {
     void *context;
@@ -33,27 +33,17 @@ struct world {
     int connections[CONNECTIONS];
 };
 
-static int lowest_free(void)
-{
-    int descriptor = dup(STDERR_FILENO);
-    assert_true(descriptor >= 0);
-    (void)close(descriptor);
-    return descriptor;
-}
-
 static int set_up(void **state)
 {
     struct world *world = calloc(1, sizeof *world);
-    struct rlimit limit;
     char endpoint[64];
     size_t bytes = sizeof endpoint;
     assert_non_null(world);
     (void)signal(SIGPIPE, SIG_IGN);
     world->context = zmq_ctx_new();
     world->router = zmq_socket(world->context, ZMQ_ROUTER);
-    assert_int_equal(getrlimit(RLIMIT_NOFILE, &limit), 0);
-    uint64_t kept = limit.rlim_cur - (uint64_t)(lowest_free() + ROOM);
-    assert_true(conn_monitor_open(&world->door, world->context, world->router, kept));
+    descriptors_set_pool(ROOM);
+    assert_true(conn_monitor_open(&world->door, world->context, world->router));
     assert_int_equal(zmq_bind(world->router, "tcp://127.0.0.1:*"), 0);
     (void)zmq_getsockopt(world->router, ZMQ_LAST_ENDPOINT, endpoint, &bytes);
     world->address.sin_family = AF_INET;
@@ -122,7 +112,7 @@ static bool ends(struct world *world, int index, uint64_t within_ms)
 static void connections_leave_descriptors_to_others(void **state)
 {
     struct world *world = *state;
-    for (int i = 0; i < CONNECTIONS; i++) { // each takes two: both ends are ours
+    for (int i = 0; i < CONNECTIONS; i++) {
         start_connection(world, i);
     }
     assert_true(ends(world, CONNECTIONS - 1, PATIENCE_MS));
@@ -130,7 +120,8 @@ static void connections_leave_descriptors_to_others(void **state)
     assert_true(world->door.logged_ms > 0);
     drop(world, 1, CONNECTIONS);
     uint64_t until_ms = clock_now_ms() + PATIENCE_MS; // for their other ends to close
-    while ((uint64_t)lowest_free() + 2 > world->door.descriptor_max - ROOM / 2) {
+    while (descriptors_used(DESCRIPTORS_ZMQ) > 1) {
+        watch(world);
         assert_true(clock_now_ms() < until_ms);
     }
     start_connection(world, 1);

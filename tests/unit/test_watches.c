@@ -2,6 +2,7 @@
  * Watches on real replicas. Each watcher here keeps a copy of its keys as a client would, from
  * nothing but the lines. At each sync that copy must be the state of the node.
  */
+#include "base/memory.h"
 #include "kv/state.h"
 #include "replica/internal.h"
 #include "service/state.h"
@@ -525,12 +526,37 @@ static void what_cannot_be_watched_is_refused(void **state)
     const struct copy *none = watch(1, "", &(struct watching){.is_exact = true});
     assert_int_equal(nodes_status_of(nodes, none->ticket), CS_MALFORMED);
     struct request request = {.command = {.op.number = OP_WATCH}};
-    for (int i = 0; i <= LIMIT_WATCHES; i++) {
+    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    memory_set(MEMORY_CONNECTIONS,
+               memory_room_for_watches() - (uint64_t)100 * LIMIT_WATCH_BYTES);
+    for (int i = 0; i <= 100; i++) {
         request.ticket = ++nodes->last_ticket;
         nodes_request(nodes, 1, &request);
     }
     assert_int_equal(nodes->answer_count, 2);
     assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
+    memory_set(MEMORY_CONNECTIONS, 0);
+    memory_set_budget(0);
+}
+
+static void the_newest_watches_yield_their_memory_to_the_data(void **state)
+{
+    (void)state;
+    enum { WATCHES = 40000 }; // more than fit into MEMORY_CLIENTS_MIN_BYTES
+    const struct watches *watches = &nodes->node[1].service->watches;
+    struct request request = {.command = {.op.number = OP_WATCH}};
+    const struct copy *oldest = watch(1, "", &FROM_NOW_ON);
+    for (int i = 0; i < WATCHES; i++) {
+        request.ticket = ++nodes->last_ticket;
+        nodes_request(nodes, 1, &request);
+    }
+    assert_int_equal(watches->count, WATCHES + 1);
+    memory_set_budget(MEMORY_FIXED_BYTES); // as if the data took all
+    (void)admission_flush(&nodes->node[1].service->admission);
+    assert_in_range(watches->count, WATCHES - 1000, WATCHES - 1); // a few in each turn
+    assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
+    assert_int_equal(TAILQ_FIRST(&watches->all)->ticket, oldest->ticket);
+    memory_set_budget(0);
 }
 
 int main(void)
@@ -554,6 +580,7 @@ int main(void)
         ON_NODES(a_cancelled_watch_has_a_last_answer),
         ON_NODES(a_node_that_stops_lets_its_watchers_go),
         ON_NODES(what_cannot_be_watched_is_refused),
+        ON_NODES(the_newest_watches_yield_their_memory_to_the_data),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

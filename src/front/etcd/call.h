@@ -22,8 +22,7 @@ struct etcd {
     const struct progress *progress;
     enum settings_security security;
     uint64_t member_id;
-    _Atomic uint32_t lasting_count; // of links
-    _Atomic uint32_t scan_count;    // of calls that read large ranges
+    _Atomic uint32_t scan_count; // of calls that read large ranges
     _Atomic uint64_t last_scan_id;
     _Atomic uint64_t last_undo_id;
     // The streams with more than their own share of renewals in flight, and those further renewals.

@@ -12,6 +12,7 @@
 #ifndef CONSENS_FRONT_ETCD_ETCD_H
 #define CONSENS_FRONT_ETCD_ETCD_H
 
+#include "base/lanes.h"
 #include "base/progress.h"
 #include "config/settings.h"
 #include "proto/parts.h"
@@ -59,8 +60,8 @@ struct etcd_method {
     const ProtobufCMessageDescriptor *request;
     bool takes_stream; // of requests
     bool gives_stream; // of responses
-    // It may last for hours, and needs a link of its own. The transport reads that link only as
-    // fast as the client reads, which holds the engine back.
+    // It may last for hours, and needs a link on a lane of its own. The transport reads that link
+    // only as fast as the client reads, which holds the engine back.
     bool is_lasting;
     bool is_public;                     // it needs no credential, and ignores a bad one
     const struct etcd_handler *handler; // NULL: the method is not offered
@@ -74,11 +75,14 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path);
 
 /* ---- links ---- */
 
-/* NULL: the node has LIMIT_ETCD_LINKS lasting ones, or no socket is left. */
-struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting);
+/*
+ * Without a lane, the link has a socket of its own; NULL: none is left. A lane must be open before
+ * a call gets its first request, and the transport closes it after the link.
+ */
+struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane);
 /* Its calls must have been closed. */
 void etcd_link_close(struct etcd_link **link);
-/* Edge-triggered. Sending may consume an edge, so also drain the link after any use of a call. */
+/* Of its own socket. Edge-triggered; sending may consume an edge, so drain the link after that. */
 int etcd_link_descriptor(const struct etcd_link *link);
 /* Passes one response of the engine to its call. False: the link is drained. */
 bool etcd_link_receive(struct etcd_link *link);

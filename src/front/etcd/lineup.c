@@ -163,11 +163,13 @@ static uint32_t ask_watch(struct lineup *lineup,
                           struct cs_view key,
                           uint64_t since)
 {
-    struct request request = {
-        .command.op = {.number = OP_WATCH,
-                       .key = key.bytes > 0 ? key : lineup->prefix,
-                       .listing.keys_only = !is_observer(lineup)},
-        .watching = {.has_since = true, .since = since, .is_exact = key.bytes > 0}};
+    struct request request = {.command.op = {.number = OP_WATCH,
+                                             .key = key.bytes > 0 ? key : lineup->prefix,
+                                             .listing.keys_only = !is_observer(lineup)},
+                              .watching = {.has_since = true,
+                                           .since = since,
+                                           .is_exact = key.bytes > 0,
+                                           .is_quiet = true}};
     return call_ask(call, &request, take_event, lineup);
 }
 

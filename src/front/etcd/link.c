@@ -1,6 +1,7 @@
 #include "front/etcd/link.h"
 
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/socket.h"
 #include "base/tsan.h"
 #include "wire/caller.h"
@@ -22,8 +23,8 @@ struct entry {
 
 struct etcd_link {
     struct etcd *etcd;
-    bool is_lasting;
-    void *socket;
+    struct lane *lane;
+    void *socket; // if it has no lane
     zmq_msg_t received;
     struct cs_buffer packed;
     struct entry *entries; // by ticket, which is reused only after its final response
@@ -49,19 +50,19 @@ static void *open_socket(void *zmq_context)
     return socket;
 }
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
 {
-    uint32_t weight = is_lasting ? 1 : 0;
-    bool is_admitted =
-        atomic_fetch_add(&etcd->lasting_count, weight) < LIMIT_ETCD_LINKS || !is_lasting;
-    void *socket = is_admitted ? open_socket(etcd->zmq_context) : NULL;
-    if (socket == NULL) {
-        (void)atomic_fetch_sub(&etcd->lasting_count, weight);
+    if (lane == NULL && !descriptors_take(DESCRIPTORS_WORKERS)) {
+        return NULL;
+    }
+    void *socket = lane == NULL ? open_socket(etcd->zmq_context) : NULL;
+    if (lane == NULL && socket == NULL) {
+        descriptors_count(DESCRIPTORS_WORKERS, -1);
         return NULL;
     }
     struct etcd_link *link = malloc(sizeof *link);
     CHECK(link != NULL);
-    *link = (struct etcd_link){.etcd = etcd, .is_lasting = is_lasting, .socket = socket};
+    *link = (struct etcd_link){.etcd = etcd, .lane = lane, .socket = socket};
     (void)zmq_msg_init(&link->received);
     return link;
 }
@@ -73,9 +74,11 @@ void etcd_link_close(struct etcd_link **link)
     if (closing == NULL) {
         return;
     }
-    (void)atomic_fetch_sub(&closing->etcd->lasting_count, closing->is_lasting ? 1 : 0);
     (void)zmq_msg_close(&closing->received);
-    (void)zmq_close(closing->socket);
+    if (closing->socket != NULL) {
+        (void)zmq_close(closing->socket);
+        descriptors_count(DESCRIPTORS_WORKERS, -1);
+    }
     buffer_fini(&closing->packed);
     free(closing->entries);
     free(closing);
@@ -113,20 +116,30 @@ static void grow(struct etcd_link *link)
     }
 }
 
+static bool send_bytes(const struct etcd_link *link, struct cs_view bytes)
+{
+    if (link->lane != NULL) {
+        return lane_send(link->lane, link->etcd->zmq_context, CLIENT_INNER_ENDPOINT,
+                         bytes);
+    }
+    int sent = 0;
+    do {
+        sent = zmq_send(link->socket, bytes.data, bytes.bytes, ZMQ_DONTWAIT);
+    } while (sent < 0 && errno == EINTR);
+    return sent >= 0;
+}
+
 bool etcd_link_transmit(struct etcd_link *link, const struct request *request)
 {
     struct cs_buffer *packed = &link->packed;
     packed->bytes = 0;
     caller_pack(packed, &request->caller);
     client_request_pack(packed, request);
-    int sent = 0;
-    do {
-        sent = zmq_send(link->socket, packed->data, packed->bytes, ZMQ_DONTWAIT);
-    } while (sent < 0 && errno == EINTR);
-    if (packed->capacity_bytes > KEPT_BYTES_MAX) {
+    bool is_sent = send_bytes(link, view_of_buffer(packed));
+    if (packed->capacity_bytes > KEPT_BYTES_MAX || link->lane != NULL) {
         buffer_fini(packed);
     }
-    return sent >= 0;
+    return is_sent;
 }
 
 uint32_t
@@ -180,9 +193,26 @@ void etcd_link_abandon(struct etcd_link *link, struct etcd_call *call)
 {
     link->last_call = link->last_call == call ? NULL : link->last_call;
     while (call->first_ticket != 0) {
-        etcd_link_cancel(link, call->first_ticket);
+        // The end of a lane cancels all its watches with one message.
+        if (link->lane == NULL ||
+            link->entries[call->first_ticket].pending.operation != OP_WATCH) {
+            etcd_link_cancel(link, call->first_ticket);
+        }
         detach(link, call->first_ticket);
     }
+}
+
+static bool receive(struct etcd_link *link)
+{
+    if (link->lane != NULL) {
+        return lane_take(link->lane, &link->received);
+    }
+    while (zmq_msg_recv(&link->received, link->socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            return false;
+        }
+    }
+    return true;
 }
 
 bool etcd_link_take(struct etcd_link *link,
@@ -190,10 +220,8 @@ bool etcd_link_take(struct etcd_link *link,
                     struct pending *out_pending)
 {
     zmq_msg_t *message = &link->received;
-    while (zmq_msg_recv(message, link->socket, ZMQ_DONTWAIT) < 0) {
-        if (errno != EINTR) {
-            return false;
-        }
+    if (!receive(link)) {
+        return false;
     }
     TSAN_TAKE_OVER(zmq_msg_data(message));
     bool is_unpacked = response_unpack(

@@ -1,5 +1,5 @@
 /*
- * link.h - a DEALER socket to the engine, and the table of its pending requests. The engine
+ * link.h - a socket or a lane to the engine, and the table of its pending requests. The engine
  * responds to each request exactly once and within its timeout, so a link needs no timers.
  *
  * Thread: one at a time.

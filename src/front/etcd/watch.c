@@ -3,7 +3,7 @@
  *
  * The stream handles one request at a time, so responses have the order of the requests. The engine
  * confirms a watch with a first sync, and its further syncs drive `progress_notify`: they come
- * every 5 s while the revision rises.
+ * every 5 s while the revision rises. Without that option, the watch is quiet.
  */
 #include "base/check.h"
 #include "base/clock.h"
@@ -259,10 +259,6 @@ static const char *find_refusal(struct stream *stream, const Pb__WatchCreate *cr
     if (create->watch_id != 0 && find(stream, create->watch_id) != NULL) {
         return "mvcc: duplicate watch ID provided on the WatchStream";
     }
-    if (stream->count >= LIMIT_ETCD_STREAM_WATCHES) {
-        return "consens: this stream has reached its limit of watches. Cancel some, or "
-               "watch a prefix";
-    }
     return NULL;
 }
 
@@ -314,7 +310,8 @@ static void create_watch(struct etcd_call *call, const Pb__WatchCreate *create)
                        .flags = create->prev_kv ? OPERATION_PREV_ITEM : 0},
         .watching = {.has_since = has_start,
                      .since = has_start ? (uint64_t)create->start_revision - 1 : 0,
-                     .is_exact = range.end.bytes == 0}};
+                     .is_exact = range.end.bytes == 0,
+                     .is_quiet = !create->progress_notify}};
     stream->awaited = watch_new(create);
     stream->awaited->ticket = call_ask(call, &request, take, stream->awaited);
     arena_fini(&arena);

@@ -101,7 +101,7 @@ static bool open_call(struct worker *worker, uint64_t timeout_ms)
         return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
     }
     if (worker->link == NULL) {
-        worker->link = etcd_link_open(worker->gateway->etcd, false);
+        worker->link = etcd_link_open(worker->gateway->etcd, NULL);
     }
     if (worker->link == NULL) {
         return refuse_link(exchange);
@@ -292,12 +292,11 @@ static bool serve_call(struct worker *worker)
     return true;
 }
 
-static bool serve_stream(struct worker *worker)
+static void serve_stream(struct worker *worker)
 {
     struct exchange *exchange = &worker->exchange;
     exchange->reply.stream = stream_open(worker->gateway->etcd, exchange->target.method,
                                          &exchange->caller, exchange->request);
-    return exchange->reply.stream != NULL || refuse_link(exchange);
 }
 
 static bool is_serving(struct worker *worker)
@@ -339,9 +338,11 @@ static bool serve(struct worker *worker)
         serve_page(worker);
         return true;
     }
-    return needs_stream(exchange->target.method, exchange->request->body)
-               ? serve_stream(worker)
-               : serve_call(worker);
+    if (needs_stream(exchange->target.method, exchange->request->body)) {
+        serve_stream(worker);
+        return true;
+    }
+    return serve_call(worker);
 }
 
 static void put_refusal(struct exchange *exchange, const struct refusal *refusal)

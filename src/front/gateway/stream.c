@@ -11,6 +11,7 @@ enum {
     STEPS_MAX = 64, // in one read(), so that the other streams get their turn
     // Delays the refusal of a node that stops: Patroni repeats its watch without a pause.
     UNAVAILABLE_MS = 1000,
+    STREAM_BYTES = 3072, // its state, its link and its call
 };
 
 struct stream {
@@ -98,6 +99,7 @@ static void destroy(struct http_stream *http)
     struct stream *stream = (struct stream *)http;
     relay_close(&stream->relay);
     etcd_link_close(&stream->link);
+    lane_close(&http->lane);
     free(stream);
 }
 
@@ -106,21 +108,18 @@ struct http_stream *stream_open(struct etcd *etcd,
                                 const struct etcd_caller *caller,
                                 const struct http_request *request)
 {
-    struct etcd_link *link = etcd_link_open(etcd, true);
-    if (link == NULL) {
-        return NULL;
-    }
     struct stream *stream = malloc(sizeof *stream);
     CHECK(stream != NULL);
     *stream = (struct stream){.http = {.begin = begin,
                                        .read = read_part,
                                        .refuse = refuse_stream,
                                        .destroy = destroy,
-                                       .descriptor = etcd_link_descriptor(link)},
-                              .link = link,
+                                       .bytes = STREAM_BYTES + 2 * request->body.bytes},
+
                               .needs_leader = caller->needs_leader,
                               .is_stopping = request->is_stopping};
-    relay_open(&stream->relay, link, method, caller);
+    stream->link = etcd_link_open(etcd, &stream->http.lane);
+    relay_open(&stream->relay, stream->link, method, caller);
     relay_read_body(&stream->relay, request->body);
     return &stream->http;
 }

@@ -6,6 +6,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/socket.h"
@@ -26,6 +27,9 @@ enum {
     REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
     CLOSING_MS = 1000,     // for the client to close after the last frame
     STALLED_MS = 2000, // for which unread events may hold up the lasting calls of others
+    TURN_CLOSES = 16,  // for lack of memory
+    STRANGERS_SHARE = 4, // of the open files
+    STRANGERS_MIN = 16,
     STOP_MS = 500,
     HOLDING_MS = 10, // how often held connections are reconsidered
     LOG_EVERY_MS = 10 * 1000,
@@ -49,8 +53,7 @@ STAILQ_HEAD(channel_list, channel);
 struct grpc {
     struct grpc_setup setup;
     pthread_t thread;
-    int waker;         // eventfd
-    atomic_uint count; // of channels, with those in `arrived` and `held`
+    int waker; // eventfd
     pthread_mutex_t lock;
     // Under the lock:
     struct channel_list arrived;
@@ -64,17 +67,19 @@ struct grpc {
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
     uint64_t ticked_ms;
-    uint64_t flowed_ms; // the links of lasting calls could last be read
+    uint64_t flowed_ms;     // the links of lasting calls could last be read
+    uint64_t counted_bytes; // in MEMORY_TRANSFERS
+    uint64_t search_ms;     // until then, no idle connection is found to replace
     uint64_t stop_ms;
     uint64_t next_log_ms;
 };
 
 /* ---- one connection ---- */
 
-static void drop(struct grpc *grpc, struct channel *channel)
+static void drop(struct channel *channel)
 {
     channel_destroy(&channel);
-    (void)atomic_fetch_sub(&grpc->count, 1);
+    descriptors_count(DESCRIPTORS_GRPC, -1);
 }
 
 static void close_client(struct grpc *grpc, struct client *client)
@@ -82,7 +87,7 @@ static void close_client(struct grpc *grpc, struct client *client)
     session_fini(&client->session);
     TAILQ_REMOVE(&grpc->clients, client, links);
     grpc->client_count--;
-    drop(grpc, client->channel);
+    drop(client->channel);
     buffer_fini(&client->unsent);
     free(client);
 }
@@ -222,6 +227,21 @@ static void close_largest(struct grpc *grpc,
     close_client(grpc, largest);
 }
 
+// GOAWAY leads the client to another node.
+static void dismiss(struct grpc *grpc, struct client *client)
+{
+    session_drain(&client->session);
+    (void)send_frames(grpc, client);
+    close_client(grpc, client);
+}
+
+// Others may have caused the excess, and must then shed it.
+static bool has_excess(struct grpc *grpc)
+{
+    memory_count(MEMORY_TRANSFERS, &grpc->counted_bytes, grpc->hub.memory_bytes);
+    return grpc->hub.memory_bytes > state_share_bytes() && memory_excess() > 0;
+}
+
 static void limit_memory(struct grpc *grpc)
 {
     const struct hub *hub = &grpc->hub;
@@ -229,16 +249,24 @@ static void limit_memory(struct grpc *grpc)
         close_largest(grpc, count_strangers_memory,
                       "connections without a credential use too much memory");
     }
-    while (hub->memory_bytes > LIMIT_GRPC_MEMORY_BYTES) {
+    for (int i = 0; i < TURN_CLOSES && memory_must_shed(hub->standing_bytes); i++) {
+        struct client *newest = TAILQ_LAST(&grpc->clients, client_list);
+        log_closing(
+            grpc, newest->channel->address,
+            "the data needs the memory of connections, and this one is the newest");
+        dismiss(grpc, newest);
+    }
+    // Watches and connections are shed first, which takes a few turns.
+    while (has_excess(grpc) && !memory_must_shed(hub->standing_bytes)) {
         close_largest(grpc, count_memory,
                       "gRPC clients use too much memory, and this one uses the most");
     }
-    while (hub->lasting_bytes >= LASTING_BYTES_MAX &&
+    while (hub->lasting_bytes >= hub->lasting_bytes_max &&
            hub->now_ms - grpc->flowed_ms >= STALLED_MS) {
         close_largest(grpc, count_unread_events,
                       "unread events hold up all watches, and this client has the most");
     }
-    if (hub->lasting_bytes < LASTING_BYTES_MAX) {
+    if (hub->lasting_bytes < hub->lasting_bytes_max || TAILQ_EMPTY(&hub->waiting)) {
         grpc->flowed_ms = hub->now_ms;
     }
 }
@@ -263,18 +291,36 @@ static struct client *find_replaceable(const struct grpc *grpc)
     return idlest;
 }
 
+// Why a new connection must replace another; NULL: it need not.
+static const char *find_shortage(const struct grpc *grpc, const struct channel *channel)
+{
+    size_t strangers_bytes = grpc->hub.strangers_bytes;
+    if (grpc->client_count >= descriptors_max(DESCRIPTORS_GRPC) ||
+        strangers_bytes / SESSION_BYTES >=
+            STRANGERS_MIN + descriptors_pool() / STRANGERS_SHARE) {
+        return "gRPC connections are at their limit, which depends on open files";
+    }
+    if (memory_room(MEMORY_CONNECTIONS) <
+        strangers_bytes + state_session_bytes(channel->tls != NULL)) {
+        return "the node has no memory for more connections";
+    }
+    return NULL;
+}
+
 static bool make_room(struct grpc *grpc, const struct channel *channel)
 {
-    if (grpc->client_count < grpc->setup.connections_max) {
+    const char *shortage = find_shortage(grpc, channel);
+    if (shortage == NULL) {
         return true;
     }
-    struct client *victim = find_replaceable(grpc);
-    log_closing(grpc, (victim != NULL ? victim->channel : channel)->address,
-                "gRPC connections are at their limit, which depends on open files");
+    // A search visits all connections, and refused clients come again and again.
+    bool may_find = grpc->hub.strangers_bytes > 0 || grpc->hub.now_ms >= grpc->search_ms;
+    struct client *victim = may_find ? find_replaceable(grpc) : NULL;
+    log_closing(grpc, (victim != NULL ? victim->channel : channel)->address, shortage);
     if (victim != NULL) {
-        session_drain(&victim->session);
-        (void)send_frames(grpc, victim);
-        close_client(grpc, victim);
+        dismiss(grpc, victim);
+    } else if (may_find) {
+        grpc->search_ms = grpc->hub.now_ms + SESSION_TICK_MS;
     }
     return victim != NULL;
 }
@@ -335,7 +381,7 @@ static void adopt_held(struct grpc *grpc)
         if (grpc->phase == SERVING && make_room(grpc, channel)) {
             adopt(grpc, channel);
         } else {
-            drop(grpc, channel);
+            drop(channel);
         }
     }
 }
@@ -349,7 +395,7 @@ static void drop_abandoned(struct grpc *grpc)
     STAILQ_FOREACH_SAFE(channel, &held, links, next)
     {
         if (has_hung_up(channel->descriptor)) {
-            drop(grpc, channel);
+            drop(channel);
         } else {
             STAILQ_INSERT_TAIL(&grpc->held, channel, links);
         }
@@ -420,8 +466,9 @@ static void *run(void *context)
            (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
         int wait_ms = grpc->client_count > 0 ? SESSION_TICK_MS : -1;
         wait_ms = STAILQ_EMPTY(&grpc->held) ? wait_ms : HOLDING_MS;
-        int count =
-            epoll_wait(hub->poll, events, EVENTS_MAX, hub_has_work(hub) ? 0 : wait_ms);
+        int count = epoll_wait(
+            hub->poll, events, EVENTS_MAX,
+            hub_has_work(hub) || memory_must_shed(hub->standing_bytes) ? 0 : wait_ms);
         hub->now_ms = clock_now_ms();
         take_events(grpc, events, count);
         if (hub->now_ms - grpc->ticked_ms >= SESSION_TICK_MS) {
@@ -441,6 +488,7 @@ static void *run(void *context)
     {
         close_client(grpc, client);
     }
+    memory_count(MEMORY_TRANSFERS, &grpc->counted_bytes, 0);
     return NULL;
 }
 
@@ -458,7 +506,7 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
     STAILQ_INIT(&grpc->held);
     TAILQ_INIT(&grpc->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &grpc->polled};
-    if (!hub_init(&grpc->hub, setup->etcd, setup->lasting_calls_max) || grpc->waker < 0 ||
+    if (!hub_init(&grpc->hub, setup->etcd) || grpc->waker < 0 ||
         epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, grpc->waker, &event) != 0 ||
         pthread_create(&grpc->thread, NULL, run, grpc) != 0) {
         grpc_destroy(&grpc);
@@ -469,8 +517,9 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
 void grpc_take(void *grpc_pointer, struct channel *channel)
 {
     struct grpc *grpc = grpc_pointer;
-    bool has_room =
-        atomic_fetch_add(&grpc->count, 1) < grpc->setup.connections_max + ARRIVALS_MAX;
+    descriptors_count(DESCRIPTORS_GRPC, 1);
+    bool has_room = descriptors_used(DESCRIPTORS_GRPC) <=
+                    descriptors_max(DESCRIPTORS_GRPC) + ARRIVALS_MAX;
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
     bool is_taken = has_room && grpc->wanted_phase == SERVING;
     if (is_taken) {
@@ -480,7 +529,7 @@ void grpc_take(void *grpc_pointer, struct channel *channel)
     if (is_taken) {
         CHECK(eventfd_write(grpc->waker, 1) == 0);
     } else {
-        drop(grpc, channel);
+        drop(channel);
     }
 }
 
@@ -507,7 +556,7 @@ void grpc_destroy(struct grpc **grpc)
 {
     struct grpc *ending = *grpc;
     *grpc = NULL;
-    CHECK(atomic_load(&ending->count) == 0);
+    CHECK(STAILQ_EMPTY(&ending->arrived) && STAILQ_EMPTY(&ending->held));
     hub_fini(&ending->hub);
     if (ending->waker >= 0) {
         (void)close(ending->waker);

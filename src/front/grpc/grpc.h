@@ -16,8 +16,6 @@ struct grpc_setup {
     // connections wait and others get GOAWAY.
     struct progress *progress;
     bool has_strangers; // the node demands a credential
-    uint32_t connections_max;
-    uint32_t lasting_calls_max;
 };
 
 /* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */

@@ -10,13 +10,16 @@ enum { // of the shared link, in one turn
     RESPONSE_BYTES_MAX = 1024 * 1024,
 };
 
-bool hub_init(struct hub *hub, struct etcd *etcd, uint32_t lasting_calls_max)
+enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
+
+bool hub_init(struct hub *hub, struct etcd *etcd)
 {
     *hub = (struct hub){.etcd = etcd,
                         .poll = epoll_create1(EPOLL_CLOEXEC),
-                        .link = etcd_link_open(etcd, false),
+                        .link = etcd_link_open(etcd, NULL),
                         .polled = {SOURCE_SHARED_LINK, hub},
-                        .lasting_calls_max = lasting_calls_max};
+                        .trunk_polled = {SOURCE_TRUNK, hub}};
+    trunk_init(&hub->trunk, hub->poll, &hub->trunk_polled);
     TAILQ_INIT(&hub->ready);
     TAILQ_INIT(&hub->due);
     TAILQ_INIT(&hub->waiting);
@@ -32,6 +35,7 @@ void hub_fini(struct hub *hub)
     if (hub->link != NULL) {
         etcd_link_close(&hub->link);
     }
+    trunk_fini(&hub->trunk);
     if (hub->poll >= 0) {
         (void)close(hub->poll);
     }
@@ -41,8 +45,8 @@ void hub_notice(struct hub *hub, const struct polled *polled)
 {
     if (polled->source == SOURCE_SHARED_LINK) {
         hub->may_have_responses = true;
-    } else if (polled->source == SOURCE_OWN_LINK) {
-        state_wake(polled->owner);
+    } else if (polled->source == SOURCE_TRUNK) {
+        hub->trunk.may_have_input = true;
     }
 }
 
@@ -67,11 +71,23 @@ static void move_streams(struct stream_queue *from, struct stream_queue *to)
     }
 }
 
+// Half of the memory that other transfers leave, but no more than pacing needs.
+static uint64_t find_lasting_bytes_max(const struct hub *hub)
+{
+    uint64_t half = memory_room(MEMORY_TRANSFERS) / 2 + hub->lasting_bytes / 2;
+    uint64_t ample =
+        state_share_bytes() > AMPLE_BYTES ? state_share_bytes() : AMPLE_BYTES;
+    half = half > RESPONSE_BYTES_MAX ? half : RESPONSE_BYTES_MAX;
+    return half < ample ? half : ample;
+}
+
 void hub_advance(struct hub *hub)
 {
+    hub->lasting_bytes_max = find_lasting_bytes_max(hub);
     if (hub->may_have_responses) {
         (void)read_link(hub);
     }
+    trunk_receive(&hub->trunk);
     hub->has_released = false;
     // The waiting streams are older, so they go first. One that is queued again gets the next turn.
     move_streams(&hub->waiting, &hub->due);
@@ -86,7 +102,7 @@ void hub_advance(struct hub *hub)
 // Any use of a call may have consumed the link's edge, so the link is read last.
 bool hub_has_work(struct hub *hub)
 {
-    return hub->may_have_responses || read_link(hub) || !TAILQ_EMPTY(&hub->ready) ||
-           !TAILQ_EMPTY(&hub->dirty) ||
+    return hub->may_have_responses || read_link(hub) || hub->trunk.may_have_input ||
+           !TAILQ_EMPTY(&hub->ready) || !TAILQ_EMPTY(&hub->dirty) ||
            (hub->has_released && !TAILQ_EMPTY(&hub->waiting));
 }

@@ -11,11 +11,11 @@
 #include "front/grpc/state.h"
 
 /* Opens the epoll descriptor and the shared link. False: one is not available; call hub_fini(). */
-bool hub_init(struct hub *hub, struct etcd *etcd, uint32_t lasting_calls_max);
+bool hub_init(struct hub *hub, struct etcd *etcd);
 /* All sessions must have ended. */
 void hub_fini(struct hub *hub);
 
-/* Notes the event of a link, and ignores others. Call it before any stream can be destroyed. */
+/* Notes the event of the shared link or the trunk, and ignores others. */
 void hub_notice(struct hub *hub, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream once. */
 void hub_advance(struct hub *hub);

@@ -49,8 +49,8 @@ void response_count(struct stream *stream)
         count_output(stream, stream->fields.method);
     }
     state_count(session, &stream->counted_bytes,
-                STREAM_BYTES + stream->fields.token.bytes + stream->input.bytes +
-                    stream->request_bytes + stream->output.bytes);
+                (stream->is_open_ended ? 0 : STREAM_BYTES) + stream->fields.token.bytes +
+                    stream->input.bytes + stream->request_bytes + stream->output.bytes);
 }
 
 /* ---- from the call ---- */
@@ -213,7 +213,7 @@ static size_t take_output(struct stream *stream, uint8_t *out, size_t capacity_b
     if (count_unsent(stream) == 0) {
         stream->sent_bytes = 0;
         stream->output.bytes = 0;
-        if (stream->output.capacity_bytes > KEPT_BYTES_MAX) {
+        if (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->link != NULL) {
             buffer_fini(&stream->output);
         }
     }

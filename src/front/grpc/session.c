@@ -8,12 +8,11 @@
 enum {
     // The windows of the streams bound the input, so this one only has to be large.
     CONNECTION_WINDOW_BYTES = 16 * 1024 * 1024,
-    SESSION_BYTES = 32 * 1024, // nghttp2's buffers and header tables
     QUEUED_FRAME_BYTES = 256,
-    QUEUED_FRAMES_MAX = 4 * LIMIT_GRPC_STREAMS,
+    QUEUED_FRAMES_MAX = 4 * LIMIT_GRPC_CALLS,
     // A frame without data costs one credit, and a connection without credit is closed. That stops
     // floods of pings, settings and resets. Responses earn credit, since clients react to them.
-    CREDIT_MAX = 4 * LIMIT_GRPC_STREAMS,
+    CREDIT_MAX = 4 * LIMIT_GRPC_CALLS,
     CREDIT_PER_TICK = 500,
     CREDIT_PER_RESPONSE_FRAME = 4,
     STRANGER_GRACE_MS = 2000, // from its GOAWAY until it is closed
@@ -21,8 +20,9 @@ enum {
 
 static void earn(struct session *session, int32_t credit)
 {
-    session->credit =
-        session->credit < CREDIT_MAX - credit ? session->credit + credit : CREDIT_MAX;
+    int32_t max =
+        CREDIT_MAX + CREDIT_PER_RESPONSE_FRAME * (int32_t)session->open_ended_count;
+    session->credit = session->credit < max - credit ? session->credit + credit : max;
 }
 
 /* ---- nghttp2's callbacks ---- */
@@ -118,6 +118,10 @@ on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
         return 0;
     }
     earn(context, CREDIT_PER_RESPONSE_FRAME);
+    struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    if (stream != NULL && stream->awaits_output) {
+        state_wake(stream);
+    }
     // After the trailers, the client need not send the rest of its request.
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
         nghttp2_session_get_stream_remote_close(http2, id) == 0) {
@@ -167,10 +171,11 @@ static void open_http2(struct session *session)
 void session_init(struct session *session)
 {
     static const nghttp2_settings_entry SETTINGS[] = {
-        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, LIMIT_GRPC_STREAMS},
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, LIMIT_GRPC_CALLS},
         {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_GRPC_HEADER_BYTES}};
     TAILQ_INIT(&session->streams);
     session->credit = CREDIT_MAX;
+    session->streams_max = LIMIT_GRPC_CALLS;
     session->opened_ms = session->hub->now_ms;
     session->active_ms = session->hub->now_ms;
     open_http2(session);
@@ -192,6 +197,7 @@ void session_fini(struct session *session)
         stream_destroy(stream);
     }
     state_count(session, &session->counted_bytes, 0);
+    state_set_standing(session, 0);
     state_mark_clean(session);
 }
 
@@ -232,8 +238,10 @@ void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
 void session_count(struct session *session, size_t unsent_bytes)
 {
     size_t frames = nghttp2_session_get_outbound_queue_size(session->http2);
+    size_t stranger_bytes = session->is_trusted ? 0 : SESSION_BYTES;
+    state_count_standing(session);
     state_count(session, &session->counted_bytes,
-                SESSION_BYTES + frames * QUEUED_FRAME_BYTES + unsent_bytes);
+                stranger_bytes + frames * QUEUED_FRAME_BYTES + unsent_bytes);
 }
 
 bool session_is_over(const struct session *session)

@@ -11,6 +11,7 @@
 #define CONSENS_FRONT_GRPC_STATE_H
 
 #include "base/limits.h"
+#include "base/memory.h"
 #include "front/grpc/fields.h"
 
 #include <nghttp2/nghttp2.h>
@@ -22,12 +23,11 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
-    // With more unsent output of lasting calls, none of their links is read. A large value with
-    // many watchers is thus sent to some of them at a time.
-    LASTING_BYTES_MAX = LIMIT_GRPC_MEMORY_BYTES / 4,
+    SESSION_BYTES = 32 * 1024, // nghttp2's buffers and header tables
+    SESSION_TLS_BYTES = 16 * 1024,
 };
 
-enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_OWN_LINK };
+enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_TRUNK };
 
 struct polled { // the data of an epoll event
     enum source source;
@@ -44,8 +44,8 @@ struct hub {
     struct etcd_link *link; // shared by the calls that do not last
     struct polled polled;
     bool may_have_responses; // on that link
-    uint32_t lasting_calls_max;
-    uint32_t lasting_calls;
+    struct trunk trunk;      // each lasting call has a lane on it
+    struct polled trunk_polled;
     uint32_t stream_count;
     struct stream_queue ready; // these have work to do
     struct stream_queue
@@ -55,8 +55,12 @@ struct hub {
     struct session_queue dirty; // these may have output
     size_t reserved_bytes;      // for large requests
     size_t lasting_bytes;       // unsent output of lasting calls
-    size_t memory_bytes;
-    size_t strangers_bytes; // the part of that in sessions that are not trusted
+    // Beyond this, none of their links is read. A large value with many watchers is thus sent to
+    // some of them at a time.
+    uint64_t lasting_bytes_max;
+    size_t memory_bytes;     // for MEMORY_TRANSFERS
+    uint64_t standing_bytes; // of the sessions
+    size_t strangers_bytes;  // the part of that in sessions that are not trusted
 };
 
 struct session {
@@ -69,10 +73,14 @@ struct session {
     TAILQ_ENTRY(session) dirty_links;
     bool is_dirty;
     bool is_trusted;
-    bool is_draining;   // GOAWAY has been submitted
-    bool is_broken;     // it closes after one more attempt to send
-    bool is_distrusted; // its certificate is no longer valid
-    int32_t credit;     // for frames without data
+    bool is_draining;          // GOAWAY has been submitted
+    bool is_broken;            // it closes after one more attempt to send
+    bool is_distrusted;        // its certificate is no longer valid
+    int32_t credit;            // for frames without data
+    uint32_t open_ended_count; // of its streams
+    uint32_t streams_max;      // as last announced
+    // Once it is trusted: its own memory and that of those streams, in MEMORY_CONNECTIONS.
+    uint64_t standing_bytes;
     uint64_t opened_ms;
     uint64_t active_ms; // the last stream closed
     size_t reserved_bytes;
@@ -104,7 +112,9 @@ struct stream {
     bool is_probe; // it only checks the credential
     bool is_authenticating;
     struct etcd_link *link; // of a lasting call
-    struct polled polled;
+    struct lane lane;       // likewise
+    bool is_open_ended;     // it does not count against LIMIT_GRPC_CALLS
+    bool awaits_output;     // its link is read again once its output has been sent
     // The response:
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
@@ -131,6 +141,31 @@ state_count(struct session *session, size_t *counted_bytes, size_t bytes)
         hub->strangers_bytes = hub->strangers_bytes - *counted_bytes + bytes;
     }
     *counted_bytes = bytes;
+}
+
+/* The limit of large requests that are arriving. */
+static inline uint64_t state_share_bytes(void)
+{
+    return memory_for_clients() / LIMIT_GRPC_SHARES;
+}
+
+static inline size_t state_session_bytes(bool is_tls)
+{
+    return SESSION_BYTES + (is_tls ? SESSION_TLS_BYTES : 0);
+}
+
+static inline void state_set_standing(struct session *session, uint64_t bytes)
+{
+    session->hub->standing_bytes += bytes - session->standing_bytes; // may wrap around
+    memory_count(MEMORY_CONNECTIONS, &session->standing_bytes, bytes);
+}
+
+/* A stranger's memory has its own limit, and must not displace the watches of others. */
+static inline void state_count_standing(struct session *session)
+{
+    uint64_t bytes = state_session_bytes(session->is_tls) +
+                     (uint64_t)session->open_ended_count * LIMIT_GRPC_STREAM_BYTES;
+    state_set_standing(session, session->is_trusted ? bytes : 0);
 }
 
 static inline void state_mark_dirty(struct session *session)

@@ -2,13 +2,14 @@
 
 #include "base/check.h"
 #include "base/limits.h"
-#include "base/tsan.h"
 #include "front/grpc/response.h"
 
 #include <stdlib.h>
-#include <sys/epoll.h>
 
-enum { RESPONSES_MAX = 256 }; // of a lasting call's link, in one turn
+enum {
+    RESPONSES_MAX = 256, // of a lasting call's link, in one turn
+    SESSION_SHARES = 8,  // of the limit of unsent events
+};
 
 // Any method that is neither lasting nor public can check a credential. It gets no request.
 #define PROBE_PATH "/etcdserverpb.KV/Put"
@@ -20,8 +21,7 @@ struct stream *stream_new(struct session *session, int32_t id)
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
-                              .awaited_ms = session->hub->now_ms,
-                              .polled = {SOURCE_OWN_LINK, stream}};
+                              .awaited_ms = session->hub->now_ms};
     TAILQ_INSERT_TAIL(&session->streams, stream, siblings);
     session->hub->stream_count++;
     response_count(stream);
@@ -74,25 +74,51 @@ static void open_call(struct stream *stream, const struct etcd_method *method)
                        &caller, &stream->sink);
 }
 
-static bool open_link(struct stream *stream)
+// Clients wait at the announced limit of streams, so it rises with the open-ended ones.
+static void keep_room_for_calls(struct session *session)
+{
+    if (session->open_ended_count + LIMIT_GRPC_CALLS / 2 <= session->streams_max) {
+        return;
+    }
+    session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
+    const nghttp2_settings_entry entry = {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
+                                          session->streams_max};
+    (void)nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, &entry, 1);
+    state_mark_dirty(session);
+}
+
+// Admits a stream that its client may keep open for hours. False: it has been refused.
+static bool admit_open_ended(struct stream *stream)
+{
+    struct session *session = stream->session;
+    // Refused renewals would cost a client its leases, so they may use the room of connections.
+    uint64_t room_bytes = stream->fields.method->is_lasting
+                              ? memory_room_for_watches()
+                              : memory_room(MEMORY_CONNECTIONS);
+    if (room_bytes == 0) {
+        return response_fail(
+            stream, ETCD_RESOURCE_EXHAUSTED,
+            "consens: this node has no memory for another stream or "
+            "waiting lock. Use another node, or give this one more memory");
+    }
+    stream->is_open_ended = true;
+    session->open_ended_count++;
+    session->credit++; // for its header, since it may get no response for long
+    state_count_standing(session);
+    keep_room_for_calls(session);
+    return true;
+}
+
+static void wake(void *stream)
+{
+    state_wake(stream);
+}
+
+static void open_link(struct stream *stream)
 {
     struct hub *hub = stream->session->hub;
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = &stream->polled};
-    if (hub->lasting_calls < hub->lasting_calls_max) {
-        stream->link = etcd_link_open(hub->etcd, true);
-    }
-    if (stream->link != NULL) {
-        hub->lasting_calls++;
-        if (epoll_ctl(hub->poll, EPOLL_CTL_ADD, etcd_link_descriptor(stream->link),
-                      &event) == 0) {
-            return true;
-        }
-    }
-    return response_fail(
-        stream, ETCD_RESOURCE_EXHAUSTED,
-        "this node cannot serve another watch stream or waiting lock (%u are open "
-        "over gRPC): try again, or use another node",
-        hub->lasting_calls);
+    lane_open(&stream->lane, &hub->trunk, wake, stream);
+    stream->link = etcd_link_open(hub->etcd, &stream->lane);
 }
 
 // False: the call cannot take requests yet, or has ended.
@@ -110,7 +136,14 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
-    if (stream->call == NULL && (!method->is_lasting || open_link(stream))) {
+    if ((method->is_lasting || method->gives_stream) && !stream->is_open_ended &&
+        is_trusted(stream) && !admit_open_ended(stream)) {
+        return false;
+    }
+    if (stream->call == NULL && method->is_lasting) {
+        open_link(stream);
+    }
+    if (stream->call == NULL) {
         open_call(stream, method);
     }
     return !stream->has_ended;
@@ -129,17 +162,13 @@ static void release_memory(struct stream *stream)
 
 static void close_call(struct stream *stream)
 {
-    struct hub *hub = stream->session->hub;
     (void)is_trusted(stream);
     if (stream->call != NULL) {
         etcd_call_close(&stream->call);
     }
-    if (stream->link != NULL) { // libzmq closes its descriptor later
-        (void)epoll_ctl(hub->poll, EPOLL_CTL_DEL, etcd_link_descriptor(stream->link),
-                        NULL);
-        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
+    if (stream->link != NULL) {
         etcd_link_close(&stream->link);
-        hub->lasting_calls--;
+        lane_close(&stream->lane);
     }
     release_memory(stream);
     buffer_fini(&stream->input);
@@ -156,6 +185,11 @@ void stream_destroy(struct stream *stream)
     buffer_fini(&stream->output);
     response_count(stream);
     state_count(session, &stream->counted_bytes, 0);
+    if (stream->is_open_ended) {
+        session->open_ended_count--;
+        session->credit++; // for its reset: a client may cancel all at once
+        state_count_standing(session);
+    }
     TAILQ_REMOVE(&session->streams, stream, siblings);
     session->hub->stream_count--;
     session->active_ms = session->hub->now_ms;
@@ -237,7 +271,7 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
         return false;
     }
     if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
-        session->hub->reserved_bytes + bytes > LIMIT_GRPC_INPUT_BYTES) {
+        session->hub->reserved_bytes + bytes > state_share_bytes()) {
         return wait_a_turn(stream);
     }
     stream->reserved_bytes = bytes;
@@ -285,7 +319,9 @@ static bool may_deliver(struct stream *stream)
                        ? etcd_call_is_busy(stream->call)
                        : stream->session->unsent_bytes > LIMIT_GRPC_UNSENT_BYTES;
     stream->awaited_ms = 0;
-    return !response_is_full(stream) && (!is_held || wait_a_turn(stream));
+    // A busy call with a lane is woken by its responses.
+    return !response_is_full(stream) &&
+           (!is_held || (stream->link == NULL && wait_a_turn(stream)));
 }
 
 static void deliver(struct stream *stream, struct cs_view bytes)
@@ -335,9 +371,17 @@ static void take_messages(struct stream *stream)
 static void read_link(struct stream *stream)
 {
     const struct hub *hub = stream->session->hub;
+    uint64_t bytes_max = hub->lasting_bytes_max;
     uint32_t count = 0;
+    stream->awaits_output = false;
     while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream)) {
-        if (hub->lasting_bytes >= LASTING_BYTES_MAX) {
+        // The unread streams of one client leave most of the limit to the others.
+        if (stream->counted_unsent_bytes > 0 &&
+            stream->session->lasting_bytes >= bytes_max / SESSION_SHARES) {
+            stream->awaits_output = true;
+            break;
+        }
+        if (hub->lasting_bytes >= bytes_max) {
             state_queue(stream, &stream->session->hub->waiting);
             return;
         }

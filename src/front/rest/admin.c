@@ -1,4 +1,5 @@
 // admin.c - the small JSON endpoints under /-/.
+#include "base/descriptors.h"
 #include "base/json.h"
 #include "base/memory.h"
 #include "front/rest/endpoints.h"
@@ -136,7 +137,8 @@ bool admin_serve_member(struct exchange *exchange)
     return serve_order(exchange, "member", view_of(route->key, route->key_bytes));
 }
 
-// Lists every limit that a user can reach. The names follow base/limits.h.
+// Lists every limit that a user can reach. The names follow base/limits.h. The numbers of watches
+// and connections are those that memory and open files allow now, beside the other clients.
 // NOLINTNEXTLINE(readability-function-size): it is one table
 bool admin_serve_limits(struct exchange *exchange)
 {
@@ -172,13 +174,13 @@ bool admin_serve_limits(struct exchange *exchange)
         {"http_threads", settings->http_threads},
         {"http_requests_with_wait", settings->http_threads},
         {"http_queue_ms", LIMIT_HTTP_QUEUE_MS},
-        {"http_connections", LIMIT_HTTP_CONNECTIONS},
+        {"http_connections", descriptors_max(DESCRIPTORS_HTTP)},
         {"http_strangers", LIMIT_HTTP_STRANGERS},
         {"http_idle_ms", LIMIT_HTTP_IDLE_MS},
         {"http_partial_bytes", LIMIT_HTTP_PARTIAL_BYTES},
-        {"watches", LIMIT_WATCHES},
+        {"watches", memory_watches_max()},
         {"http_handshakes", LIMIT_HTTP_HANDSHAKES},
-        {"http_streams", LIMIT_HTTP_STREAMS},
+        {"http_streams", descriptors_max(DESCRIPTORS_STREAMS)},
         {"http_stream_bytes", LIMIT_HTTP_STREAM_BYTES},
         {"http_stream_unread_ms", LIMIT_HTTP_STREAM_UNREAD_MS},
         {"http_head_bytes", HTTP_HEAD_BYTES_MAX},
@@ -187,21 +189,22 @@ bool admin_serve_limits(struct exchange *exchange)
         {"etcd_txn_operations", LIMIT_ETCD_TXN_OPERATIONS},
         {"etcd_response_bytes", LIMIT_ETCD_RESPONSE_BYTES},
         {"etcd_responses_bytes", memory_budget()},
-        {"etcd_stream_watches", LIMIT_ETCD_STREAM_WATCHES},
-        {"etcd_links", LIMIT_ETCD_LINKS},
+        {"etcd_stream_watches", memory_watches_max()},
+        {"etcd_links", memory_watches_max() * LIMIT_WATCH_BYTES /
+                           (LIMIT_WATCH_BYTES + LIMIT_GRPC_STREAM_BYTES)},
         {"etcd_lease_ms", LIMIT_LEASE_MS},
-        {"grpc_connections", LIMIT_GRPC_CONNECTIONS},
-        {"grpc_streams", LIMIT_GRPC_STREAMS},
+        {"grpc_connections", descriptors_max(DESCRIPTORS_GRPC)},
+        {"grpc_streams", LIMIT_GRPC_CALLS},
         {"grpc_message_bytes", LIMIT_GRPC_MESSAGE_BYTES},
         {"grpc_header_bytes", LIMIT_GRPC_HEADER_BYTES},
         {"grpc_request_ms", LIMIT_GRPC_REQUEST_MS},
         {"grpc_connection_input_bytes", LIMIT_GRPC_CONNECTION_INPUT_BYTES},
-        {"grpc_input_bytes", LIMIT_GRPC_INPUT_BYTES},
+        {"grpc_input_bytes", memory_for_clients() / LIMIT_GRPC_SHARES},
         {"grpc_unsent_bytes", LIMIT_GRPC_UNSENT_BYTES},
-        {"grpc_memory_bytes", LIMIT_GRPC_MEMORY_BYTES},
+        {"grpc_memory_bytes", memory_for_clients()},
         {"grpc_strangers_bytes", LIMIT_GRPC_STRANGERS_BYTES},
         {"grpc_stranger_ms", LIMIT_GRPC_STRANGER_MS},
-        {"client_connections", LIMIT_CLIENT_CONNECTIONS},
+        {"client_connections", descriptors_max(DESCRIPTORS_ZMQ)},
         {"client_message_bytes", LIMIT_CLIENT_MESSAGE_BYTES},
         {"client_answer_bytes", LIMIT_CLIENT_ANSWER_BYTES},
         {"client_requests_waiting", LIMIT_CLIENT_REQUESTS_WAITING},

@@ -4,6 +4,7 @@
 #include "base/bell.h"
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/socket.h"
 #include "base/tsan.h"
 #include "wire/caller.h"
@@ -14,7 +15,9 @@
 #include <zmq.h>
 
 struct engine_client {
-    void *socket;
+    void *socket; // NULL: it uses a lane
+    struct lane *lane;
+    void *zmq_context;
     bool is_connected;
     bool has_bell;
     struct bell bell;
@@ -31,8 +34,12 @@ struct engine_client {
 struct engine_client *engine_client_open(void *zmq_context)
 {
     CHECK(zmq_context != NULL);
+    if (!descriptors_take(DESCRIPTORS_WORKERS)) {
+        return NULL;
+    }
     void *socket = zmq_socket(zmq_context, ZMQ_DEALER);
     if (socket == NULL) {
+        descriptors_count(DESCRIPTORS_WORKERS, -1);
         return NULL;
     }
     socket_set(socket, ZMQ_LINGER, 0);
@@ -45,6 +52,17 @@ struct engine_client *engine_client_open(void *zmq_context)
     return client;
 }
 
+struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
+{
+    struct engine_client *client = malloc(sizeof(*client));
+    CHECK(client != NULL);
+    *client = (struct engine_client){.lane = lane,
+                                     .zmq_context = zmq_context,
+                                     .is_connected = true};
+    (void)zmq_msg_init(&client->received);
+    return client;
+}
+
 void engine_client_close(struct engine_client **client)
 {
     struct engine_client *closing = *client;
@@ -53,7 +71,10 @@ void engine_client_close(struct engine_client **client)
         return;
     }
     (void)zmq_msg_close(&closing->received);
-    (void)zmq_close(closing->socket);
+    if (closing->socket != NULL) {
+        (void)zmq_close(closing->socket);
+        descriptors_count(DESCRIPTORS_WORKERS, -1);
+    }
     buffer_fini(&closing->packed);
     free(closing);
 }
@@ -97,6 +118,15 @@ static bool is_below_limit(struct engine_client *client)
     return client->pending_count < ENGINE_UNANSWERED_MAX;
 }
 
+static bool send_packed(const struct engine_client *client)
+{
+    struct cs_view bytes = view_of_buffer(&client->packed);
+    return client->lane != NULL
+               ? lane_send(client->lane, client->zmq_context, CLIENT_INNER_ENDPOINT,
+                           bytes)
+               : zmq_send(client->socket, bytes.data, bytes.bytes, ZMQ_DONTWAIT) >= 0;
+}
+
 static void send_cancel(struct engine_client *client)
 {
     const struct request cancel = {.ticket = client->last_ticket,
@@ -105,8 +135,7 @@ static void send_cancel(struct engine_client *client)
     client->packed.bytes = 0;
     client_request_pack(&client->packed, &cancel);
     // This fails only if the context is terminating, which also ends the request.
-    (void)zmq_send(client->socket, client->packed.data, client->packed.bytes,
-                   ZMQ_DONTWAIT);
+    (void)send_packed(client);
 }
 
 // Waits until the socket is readable or the HTTP client disconnects.
@@ -211,9 +240,8 @@ bool engine_client_send(struct engine_client *client, struct request *request)
     packed->bytes = 0;
     caller_pack(packed, &request->caller);
     client_request_pack(packed, request);
-    bool is_sent =
-        zmq_send(client->socket, packed->data, packed->bytes, ZMQ_DONTWAIT) >= 0;
-    if (packed->capacity_bytes > HTTP_KEPT_BYTES_MAX) {
+    bool is_sent = send_packed(client);
+    if (packed->capacity_bytes > HTTP_KEPT_BYTES_MAX || client->lane != NULL) {
         buffer_fini(packed);
     }
     client->last_id += is_sent ? 1 : 0;
@@ -224,7 +252,9 @@ bool engine_client_send(struct engine_client *client, struct request *request)
 
 bool engine_client_take(struct engine_client *client, struct response *out_response)
 {
-    if (zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT) < 0) {
+    if (client->lane != NULL
+            ? !lane_take(client->lane, &client->received)
+            : zmq_msg_recv(&client->received, client->socket, ZMQ_DONTWAIT) < 0) {
         return false;
     }
     unpack_response(client, out_response);

@@ -1,6 +1,6 @@
 /*
  * engine_client.h - the connection to the engine: a DEALER socket that speaks the client protocol
- * (include/consens/protocol.md) over inproc. Each worker, long poll and watch has one.
+ * (include/consens/protocol.md) over inproc. Each worker and long poll has one, a watch a lane.
  *
  * Ids match responses to calls, so a late response to a timed-out call is dropped. Each such call
  * leaves a message in a queue; after ENGINE_UNANSWERED_MAX of them, calls fail until a response
@@ -22,6 +22,8 @@ enum {
 
 /* The first request connects. Returns NULL if the context is out of sockets or terminating. */
 struct engine_client *engine_client_open(void *zmq_context);
+/* A client without a socket, for send and take. The lane's owner closes it after the client. */
+struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane);
 void engine_client_close(struct engine_client **client);
 /*
  * Once *is_stopping is true, calls time out within ENGINE_SLICE_MS, so that the process can exit

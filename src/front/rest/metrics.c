@@ -1,4 +1,6 @@
 // metrics.c - GET /-/metrics: the engine's metrics, followed by those of HTTP, process and disk.
+#include "base/descriptors.h"
+#include "base/memory.h"
 #include "front/rest/endpoints.h"
 #include "wire/exposition.h"
 
@@ -81,6 +83,18 @@ static void write_files(struct cs_buffer *out)
     }
 }
 
+static void write_clients(struct cs_buffer *out)
+{
+    metric_write_gauge(out, "consens_watches_max",
+                       "Watches for which the node has memory.", memory_watches_max());
+    metric_write_gauge(out, "consens_zmq_connections", "Connections of ZeroMQ clients.",
+                       descriptors_used(DESCRIPTORS_ZMQ));
+    metric_write_gauge(out, "consens_client_files", "Open files that clients use.",
+                       descriptors_used_by_all());
+    metric_write_gauge(out, "consens_client_files_max",
+                       "Open files that the node has for clients.", descriptors_pool());
+}
+
 static uint64_t us_of(struct timeval time)
 {
     return (uint64_t)time.tv_sec * 1000000u + (uint64_t)time.tv_usec;
@@ -150,6 +164,7 @@ bool metrics_serve(struct exchange *exchange)
                        atomic_load(&shared->progress->grpc_connections));
     metric_write_gauge(out, "consens_grpc_streams", "gRPC calls and streams in progress.",
                        atomic_load(&shared->progress->grpc_streams));
+    write_clients(out);
     write_memory(out);
     write_files(out);
     write_times(out, shared);

@@ -24,6 +24,7 @@ enum {
     EVENTS_HEAD_MS = 200,    // a browser's 200 waits this long for the engine
     MARGIN_MS = 1000,        // other clients wait this much longer than their timeout
     BATCH_BYTES = 64 * 1024, // per turn, for fairness between streams
+    BUFFER_BYTES = 512,      // of its client and its head
 };
 
 struct watch {
@@ -48,12 +49,9 @@ static bool maybe_subscribe(struct watch *watch)
     if (watch->client != NULL || !atomic_load(&watch->rest->progress->is_over)) {
         return true;
     }
-    watch->client = engine_client_open(watch->rest->zmq_context);
-    if (watch->client == NULL || !engine_client_send(watch->client, &watch->request)) {
-        return false;
-    }
-    watch->stream.descriptor = engine_client_descriptor(watch->client);
-    return true;
+    watch->client =
+        engine_client_open_lane(watch->rest->zmq_context, &watch->stream.lane);
+    return engine_client_send(watch->client, &watch->request);
 }
 
 static bool receive(struct watch *watch)
@@ -175,10 +173,8 @@ static void take_refusal(struct http_stream *stream, const struct refusal *refus
 static void destroy(struct http_stream *stream)
 {
     struct watch *watch = (struct watch *)stream;
-    if (watch->client != NULL) {
-        engine_client_cancel(watch->client);
-        engine_client_close(&watch->client);
-    }
+    engine_client_close(&watch->client);
+    lane_close(&stream->lane); // this cancels the watch
     buffer_fini(&watch->fields);
     buffer_fini(&watch->error_body);
     (void)atomic_fetch_sub(&watch->rest->watch_count, 1);
@@ -200,7 +196,8 @@ bool watch_serve(struct exchange *exchange)
                                          .read = read_events,
                                          .destroy = destroy,
                                          .refuse = take_refusal,
-                                         .descriptor = -1,
+                                         .bytes = sizeof *watch + key_bytes + end.bytes +
+                                                  BUFFER_BYTES,
                                          .heartbeat = is_events ? ":\n\n" : NULL};
     watch->rest = exchange->worker->shared;
     watch->is_stopping = exchange->request->is_stopping;

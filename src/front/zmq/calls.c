@@ -12,6 +12,14 @@ enum {                     // larger buffers are freed when a call ends
     KEPT_ENVELOPE_BYTES_MAX = 256,
 };
 
+enum { SLOTS_MIN = 64 };
+
+struct call_slot {
+    struct call *call; // NULL: it is free
+    uint32_t generation;
+    uint32_t next_free;
+};
+
 // Bits 62 and 63 of a handle are the router's number.
 #define GENERATION_MASK (UINT32_MAX >> 2)
 
@@ -41,18 +49,35 @@ void calls_init(struct calls *calls)
 {
     *calls = (struct calls){.table = calloc(CALLS_MAX, sizeof *calls->table)};
     CHECK(calls->table != NULL);
+    STAILQ_INIT(&calls->abandoned);
+}
+
+static void free_contents(struct call *call)
+{
+    buffer_fini(&call->envelope);
+    buffer_fini(&call->bytes);
+    if (call->parts != &call->one) {
+        free(call->parts);
+    }
 }
 
 void calls_fini(struct calls *calls)
 {
     for (uint32_t i = 0; i < calls->used; i++) {
-        struct call *call = &calls->table[i];
-        buffer_fini(&call->envelope);
-        buffer_fini(&call->bytes);
-        if (call->parts != &call->one) {
-            free(call->parts);
+        free_contents(&calls->table[i]);
+    }
+    for (uint32_t i = 0; i < calls->slot_count; i++) {
+        if (calls->slots[i].call != NULL) {
+            free_contents(calls->slots[i].call);
+            free(calls->slots[i].call);
         }
     }
+    while (!STAILQ_EMPTY(&calls->abandoned)) {
+        struct watch_calls *watches = STAILQ_FIRST(&calls->abandoned);
+        STAILQ_REMOVE_HEAD(&calls->abandoned, links);
+        free(watches);
+    }
+    free(calls->slots);
     free(calls->table);
     *calls = (struct calls){0};
 }
@@ -95,16 +120,80 @@ struct call *calls_begin(struct calls *calls, struct client *client, uint32_t pa
     return call;
 }
 
+static uint32_t take_slot(struct calls *calls)
+{
+    if (calls->free_slot != 0) {
+        uint32_t index = calls->free_slot - 1;
+        calls->free_slot = calls->slots[index].next_free;
+        return index;
+    }
+    if (calls->slot_count == calls->slot_capacity) {
+        calls->slot_capacity = SLOTS_MIN + 2 * calls->slot_capacity;
+        struct call_slot *slots =
+            realloc(calls->slots, calls->slot_capacity * sizeof *slots);
+        CHECK(slots != NULL);
+        calls->slots = slots;
+    }
+    calls->slots[calls->slot_count] = (struct call_slot){0};
+    return calls->slot_count++;
+}
+
+struct call *calls_begin_watch(struct calls *calls, struct client *client)
+{
+    uint32_t index = take_slot(calls);
+    struct call *call = malloc(sizeof *call);
+    CHECK(call != NULL);
+    *call = (struct call){.index = CALLS_MAX + index,
+                          .generation = calls->slots[index].generation,
+                          .client = client,
+                          .part_count = 1,
+                          .open_count = 1,
+                          .parts = &call->one};
+    calls->slots[index].call = call;
+    client->call_count++;
+    return call;
+}
+
+static bool is_watch(const struct call *call)
+{
+    return call->index >= CALLS_MAX;
+}
+
+static struct waiting_calls *tree_of(const struct call *call)
+{
+    return call->watches != NULL ? &call->watches->tree : &call->client->waiting;
+}
+
 static void forget_waiting(struct call *call)
 {
     if (call->is_waiting) {
-        RB_REMOVE(waiting_calls, &call->client->waiting, call);
+        RB_REMOVE(waiting_calls, tree_of(call), call);
+        call->is_orphan = call_is_orphan(call);
+        call->watches = NULL;
         call->is_waiting = false;
     }
 }
 
+static void end_watch(struct calls *calls, struct call *call)
+{
+    uint32_t index = call->index - CALLS_MAX;
+    calls->slots[index] =
+        (struct call_slot){.generation = call->generation, .next_free = calls->free_slot};
+    calls->free_slot = index + 1;
+    free_contents(call);
+    free(call);
+}
+
 void calls_end(struct calls *calls, struct call *call)
 {
+    forget_waiting(call);
+    call->client->call_count--;
+    call->client = NULL;
+    call->generation = (call->generation + 1) & GENERATION_MASK;
+    if (is_watch(call)) {
+        end_watch(calls, call);
+        return;
+    }
     if (call->parts != &call->one) {
         free(call->parts);
         call->parts = &call->one;
@@ -115,29 +204,36 @@ void calls_end(struct calls *calls, struct call *call)
     if (call->envelope.capacity_bytes > KEPT_ENVELOPE_BYTES_MAX) {
         buffer_fini(&call->envelope);
     }
-    forget_waiting(call);
-    call->client->call_count--;
-    call->client = NULL;
-    call->generation = (call->generation + 1) & GENERATION_MASK;
     call->free_next = calls->free_first;
     calls->free_first = call;
+}
+
+static struct watch_calls *watches_of(struct client *client)
+{
+    if (client->watches == NULL) {
+        client->watches = calloc(1, sizeof *client->watches);
+        CHECK(client->watches != NULL);
+        client->watches->client = client;
+    }
+    return client->watches;
 }
 
 void calls_note_waiting(struct call *call)
 {
     CHECK(!call->is_batch);
-    (void)RB_INSERT(waiting_calls, &call->client->waiting, call);
+    call->watches = is_watch(call) ? watches_of(call->client) : NULL;
+    (void)RB_INSERT(waiting_calls, tree_of(call), call);
     call->is_waiting = true;
 }
 
-struct call *
-calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *envelope)
+static struct call *
+take_from(struct waiting_calls *tree, uint64_t id, const struct cs_buffer *envelope)
 {
     struct call wanted; // only what compare() reads
     wanted.one.id = id;
     wanted.envelope = *envelope;
     wanted.index = 0;
-    struct call *call = RB_NFIND(waiting_calls, &client->waiting, &wanted);
+    struct call *call = RB_NFIND(waiting_calls, tree, &wanted);
     if (call == NULL || compare_ids(call, &wanted) != 0) {
         return NULL;
     }
@@ -145,9 +241,47 @@ calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *e
     return call;
 }
 
+struct call *
+calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *envelope)
+{
+    struct call *call = take_from(&client->waiting, id, envelope);
+    return call != NULL || client->watches == NULL
+               ? call
+               : take_from(&client->watches->tree, id, envelope);
+}
+
 struct call *calls_take_any(struct client *client)
 {
     struct call *call = RB_ROOT(&client->waiting);
+    if (call != NULL) {
+        forget_waiting(call);
+    }
+    return call;
+}
+
+void calls_abandon_watches(struct calls *calls, struct client *client, bool is_orphan)
+{
+    struct watch_calls *watches = watches_of(client);
+    client->watches = NULL;
+    client->call_count++; // keeps its record
+    watches->is_orphan = is_orphan;
+    STAILQ_INSERT_TAIL(&calls->abandoned, watches, links);
+}
+
+struct call *calls_take_abandoned(struct calls *calls, struct clients *clients)
+{
+    struct watch_calls *watches = NULL;
+    while ((watches = STAILQ_FIRST(&calls->abandoned)) != NULL &&
+           RB_EMPTY(&watches->tree)) {
+        struct client *client = watches->client;
+        STAILQ_REMOVE_HEAD(&calls->abandoned, links);
+        free(watches);
+        client->call_count--;
+        if (client->is_lane && client->call_count == 0) {
+            clients_forget(clients, client);
+        }
+    }
+    struct call *call = watches != NULL ? RB_ROOT(&watches->tree) : NULL;
     if (call != NULL) {
         forget_waiting(call);
     }
@@ -162,7 +296,10 @@ uint64_t calls_handle(const struct call *call)
 struct call *calls_find(const struct calls *calls, uint64_t handle)
 {
     uint32_t index = (uint32_t)handle;
-    CHECK(index < calls->used);
-    struct call *call = &calls->table[index];
-    return call->client != NULL && call->generation == handle >> 32 ? call : NULL;
+    CHECK(index < calls->used || index - CALLS_MAX < calls->slot_count);
+    struct call *call =
+        index < CALLS_MAX ? &calls->table[index] : calls->slots[index - CALLS_MAX].call;
+    return call != NULL && call->client != NULL && call->generation == handle >> 32
+               ? call
+               : NULL;
 }

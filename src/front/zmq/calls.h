@@ -11,8 +11,8 @@
 #include "front/zmq/clients.h"
 #include "wire/client_request.h"
 
-// Every call but the newest has a request or a watch pending in the service.
-enum { CALLS_MAX = LIMIT_REQUESTS_WAITING + LIMIT_WATCHES + 1 };
+// Calls other than watches. The service holds requests in its table, and a few thousand before it.
+enum { CALLS_MAX = LIMIT_REQUESTS_WAITING + LIMIT_REQUESTS_WAITING / 2 };
 
 struct part { // one request
     uint64_t id;
@@ -33,12 +33,21 @@ struct part { // one request
     size_t bytes;
 };
 
+// The watches of one client. When it disconnects, they are cancelled over several turns.
+struct watch_calls {
+    struct waiting_calls tree;
+    struct client *client;
+    bool is_orphan; // as in a call
+    STAILQ_ENTRY(watch_calls) links;
+};
+
 struct call {
-    uint32_t index;      // in the table
+    uint32_t index;      // in the table; from CALLS_MAX on, in the slots
     uint32_t generation; // earlier uses of this table entry; 30 bits, wraps
     struct client *client;
-    bool is_waiting; // the client can cancel it
-    bool is_orphan;  // its client has disconnected, so no response is sent
+    struct watch_calls *watches; // that contain it; or NULL
+    bool is_waiting;             // the client can cancel it
+    bool is_orphan;              // its client has disconnected, so no response is sent
     bool is_batch;
     bool is_long_poll; // a request has `wait`, so the call's duration is not a latency
     bool is_in_order;  // the responses have come in the order of the requests
@@ -57,12 +66,20 @@ struct calls {
     struct call *table; // CALLS_MAX
     uint32_t used;      // table[used..] has never been used
     struct call *free_first;
+    // The call of a watch is allocated singly, and has a slot.
+    struct call_slot *slots;
+    uint32_t slot_count;
+    uint32_t slot_capacity;
+    uint32_t free_slot; // its index + 1; 0: none
+    STAILQ_HEAD(watch_calls_queue, watch_calls) abandoned;
 };
 
 void calls_init(struct calls *calls);
 void calls_fini(struct calls *calls);
 /* NULL: the table is full. */
 struct call *calls_begin(struct calls *calls, struct client *client, uint32_t part_count);
+/* Begins the call of one watch. The service limits their number. */
+struct call *calls_begin_watch(struct calls *calls, struct client *client);
 void calls_end(struct calls *calls, struct call *call);
 /* Registers a call with one blocking request or watch, so that it can be cancelled. */
 void calls_note_waiting(struct call *call);
@@ -72,8 +89,18 @@ void calls_note_waiting(struct call *call);
  */
 struct call *
 calls_take_waiting(struct client *client, uint64_t id, const struct cs_buffer *envelope);
-/* Unregisters any such call of the client. */
+/* Unregisters any blocking request of the client. */
 struct call *calls_take_any(struct client *client);
+/* Queues all watches of the client for calls_take_abandoned(), in constant time. */
+void calls_abandon_watches(struct calls *calls, struct client *client, bool is_orphan);
+/* Unregisters one of them. NULL: none is left. It also frees the records of ended lanes. */
+struct call *calls_take_abandoned(struct calls *calls, struct clients *clients);
+
+/* True if its client has disconnected, so that nothing is sent. */
+static inline bool call_is_orphan(const struct call *call)
+{
+    return call->is_orphan || (call->watches != NULL && call->watches->is_orphan);
+}
 
 /* A handle of 62 bits. It recurs only after 2^30 uses of the same table entry. */
 uint64_t calls_handle(const struct call *call);

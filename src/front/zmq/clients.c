@@ -61,7 +61,7 @@ void clients_init(struct clients *clients, bool has_shares)
     RB_INIT(&clients->tree);
 }
 
-static void forget(struct clients *clients, struct client *client)
+void clients_forget(struct clients *clients, struct client *client)
 {
     RB_REMOVE(client_tree, &clients->tree, client);
     clients->count--;
@@ -69,13 +69,14 @@ static void forget(struct clients *clients, struct client *client)
     unread_release(client->unread);
     unread_release(client->events);
     chunk_release(&client->chunk);
+    free(client->watches);
     free(client);
 }
 
 void clients_fini(struct clients *clients)
 {
     while (!RB_EMPTY(&clients->tree)) {
-        forget(clients, RB_ROOT(&clients->tree));
+        clients_forget(clients, RB_ROOT(&clients->tree));
     }
     unread_release(clients->unread);
     unread_release(clients->events);
@@ -102,7 +103,7 @@ static void sweep(struct clients *clients)
     while (client != NULL) {
         struct client *next = RB_NEXT(client_tree, &clients->tree, client);
         if (is_idle(client)) {
-            forget(clients, client);
+            clients_forget(clients, client);
         }
         client = next;
     }
@@ -278,7 +279,7 @@ void client_make_response(struct clients *clients,
                           void *out_message)
 {
     uint64_t all_bytes = bytes.bytes + envelope_bytes;
-    bool is_last = client->call_count <= 1;
+    bool is_last = client->call_count <= 1 || client->is_lane; // which keeps no chunk
     if (client->unread != NULL && !is_uncounted(client, all_bytes)) {
         size_t weight = all_bytes > CLIENT_SMALL_RESPONSE_BYTES
                             ? all_bytes

@@ -53,7 +53,9 @@ RB_HEAD(waiting_calls, call);
 struct client {
     RB_ENTRY(client) links;
     uint32_t call_count;          // pending messages
-    struct waiting_calls waiting; // those that can be cancelled
+    struct waiting_calls waiting; // its blocking requests, which can be cancelled
+    struct watch_calls *watches;  // likewise; NULL: none since it has connected
+    bool is_lane;                 // its name ends with the tag of a lane (base/lanes.h)
     bool has_connection;          // `descriptor` identifies its connection
     uint32_t descriptor;
     struct unread *unread;  // NULL: an HTTP worker
@@ -107,6 +109,9 @@ void clients_fini(struct clients *clients);
  * length of an id from the network.
  */
 struct client *clients_get(struct clients *clients, struct cs_view name);
+
+/* Frees the record, which must have no calls. */
+void clients_forget(struct clients *clients, struct client *client);
 
 /* Call this for a request of etcd's API. Without shares, the client is then a link. */
 void clients_note_link(struct clients *clients, struct client *client);

@@ -1,7 +1,9 @@
 #include "front/zmq/conn_monitor.h"
 
 #include "base/clock.h"
+#include "base/descriptors.h"
 #include "base/log.h"
+#include "base/memory.h"
 #include "base/socket.h"
 
 #include <arpa/inet.h>
@@ -9,7 +11,6 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/resource.h>
 #include <sys/socket.h>
 #include <zmq.h>
 
@@ -19,19 +20,34 @@ enum {
     LOG_INTERVAL_MS = 10 * 1000,
     SILENT_MS = 25 * 1000,   // the time that socket_keep_alive() allows idle clients
     SCAN_INTERVAL_MS = 1000, // between two scans
-    SCAN_DESCRIPTORS = 512,  // descriptors per scan, which take 0.1 ms
-    ESTABLISHED = 1,         // Linux's TCP_ESTABLISHED
+    SCAN_DESCRIPTORS = 512,  // descriptors per scan at least, which take 0.1 ms
+    SCANS_PER_ROUND = 8,
+    SHED_INTERVAL_MS = 20, // for libzmq to close the last ones
+    SHED_CONNECTIONS = 64,
+    ESTABLISHED = 1, // Linux's TCP_ESTABLISHED
 };
 
-// Clients get half of the descriptors if the limit of open files could not be raised at startup.
-static uint64_t find_descriptor_max(uint64_t files_reserved)
+static void add_connections(struct conn_monitor *monitor, int32_t change)
 {
-    struct rlimit limit = {0};
-    if (getrlimit(RLIMIT_NOFILE, &limit) != 0 || limit.rlim_cur == RLIM_INFINITY) {
-        return UINT64_MAX;
+    monitor->count += (uint32_t)change;
+    descriptors_count(DESCRIPTORS_ZMQ, change);
+    memory_count(MEMORY_CONNECTIONS, &monitor->counted_bytes,
+                 (uint64_t)monitor->count * CONN_MONITOR_CONNECTION_BYTES);
+}
+
+static bool is_open(const struct conn_monitor *monitor, uint32_t descriptor)
+{
+    return descriptor < monitor->is_open.bytes && monitor->is_open.data[descriptor] != 0;
+}
+
+static void set_open(struct conn_monitor *monitor, uint32_t descriptor, bool is_now_open)
+{
+    while (monitor->is_open.bytes <= descriptor) {
+        *buffer_extend(&monitor->is_open, 1) = 0;
     }
-    uint64_t all = limit.rlim_cur;
-    return all > files_reserved ? all - files_reserved : all / 2;
+    add_connections(monitor,
+                    (int32_t)is_now_open - (int32_t)is_open(monitor, descriptor));
+    monitor->is_open.data[descriptor] = is_now_open;
 }
 
 /* The monitor's messages have two frames: event and descriptor, then the endpoint. */
@@ -56,10 +72,7 @@ static bool take_event(struct conn_monitor *monitor, struct conn_event *out_even
     return is_there;
 }
 
-/*
- * The descriptor may have been reused. If it belongs to another client's connection, that one is
- * above the limit too.
- */
+/* The descriptor may have been reused. */
 static bool is_own_connection(const struct conn_monitor *monitor, int descriptor)
 {
     char endpoint[ENDPOINT_BYTES] = "";
@@ -100,16 +113,12 @@ static bool is_dead(const struct conn_monitor *monitor, int descriptor)
            info.tcpi_last_ack_recv >= monitor->silent_ms;
 }
 
-bool conn_monitor_open(struct conn_monitor *monitor,
-                       void *zmq_context,
-                       void *socket,
-                       uint64_t files_reserved)
+bool conn_monitor_open(struct conn_monitor *monitor, void *zmq_context, void *socket)
 {
     char name[NAME_BYTES];
-    *monitor =
-        (struct conn_monitor){.socket = socket,
-                              .descriptor_max = find_descriptor_max(files_reserved),
-                              .silent_ms = SILENT_MS};
+    *monitor = (struct conn_monitor){.socket = socket,
+
+                                     .silent_ms = SILENT_MS};
     (void)snprintf(name, sizeof name, "inproc://monitor-%p", (void *)monitor);
     int events = ZMQ_EVENT_ACCEPTED | ZMQ_EVENT_DISCONNECTED;
     if (zmq_socket_monitor(socket, name, events) != 0) {
@@ -133,6 +142,8 @@ void conn_monitor_close(struct conn_monitor *monitor)
     if (monitor->events != NULL) {
         (void)zmq_close(monitor->events);
     }
+    add_connections(monitor, -(int32_t)monitor->count);
+    buffer_fini(&monitor->is_open);
     *monitor = (struct conn_monitor){0};
 }
 
@@ -141,12 +152,21 @@ static void log_closed(struct conn_monitor *monitor)
     uint64_t now_ms = clock_now_ms();
     if (now_ms >= monitor->logged_ms + LOG_INTERVAL_MS) {
         log_line(LOG_LEVEL_WARN,
-                 "event=clients_closed count=%llu reason=open_files descriptor_max=%llu",
+                 "event=clients_closed count=%llu reason=%s connections=%u",
                  (unsigned long long)monitor->closed_count,
-                 (unsigned long long)monitor->descriptor_max);
+                 memory_room(MEMORY_CONNECTIONS) < CONN_MONITOR_CONNECTION_BYTES
+                     ? "memory"
+                     : "open_files",
+                 monitor->count);
         monitor->closed_count = 0;
         monitor->logged_ms = now_ms;
     }
+}
+
+static bool is_excess(void)
+{
+    return descriptors_used(DESCRIPTORS_ZMQ) > descriptors_max(DESCRIPTORS_ZMQ) ||
+           memory_room(MEMORY_CONNECTIONS) == 0;
 }
 
 bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_event)
@@ -159,7 +179,8 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
     }
     uint32_t descriptor = out_event->descriptor;
     monitor->highest = descriptor > monitor->highest ? descriptor : monitor->highest;
-    if (!out_event->has_ended && descriptor >= monitor->descriptor_max) {
+    set_open(monitor, descriptor, !out_event->has_ended);
+    if (!out_event->has_ended && is_excess()) {
         shut_down(monitor, descriptor);
     }
     return true;
@@ -172,17 +193,41 @@ void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor)
     }
 }
 
+void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms)
+{
+    if (monitor->count == 0 || now_ms < monitor->shed_at_ms ||
+        !memory_must_shed(monitor->counted_bytes)) {
+        return;
+    }
+    monitor->shed_at_ms = now_ms + SHED_INTERVAL_MS;
+    uint32_t count = 0;
+    for (uint32_t above = monitor->highest + 1; above > 0 && count < SHED_CONNECTIONS;
+         above--) {
+        if (is_open(monitor, above - 1)) {
+            shut_down(monitor, above - 1);
+            count++;
+        }
+    }
+}
+
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms)
 {
     if (now_ms < monitor->scan_at_ms) {
         return;
     }
     monitor->scan_at_ms = now_ms + SCAN_INTERVAL_MS;
-    for (uint32_t i = 0; i < SCAN_DESCRIPTORS && i <= monitor->highest; i++) {
-        int descriptor = (int)monitor->next;
+    uint32_t count = SCAN_DESCRIPTORS + monitor->highest / SCANS_PER_ROUND;
+    for (uint32_t i = 0; i < count && i <= monitor->highest; i++) {
+        uint32_t descriptor = monitor->next;
         monitor->next = monitor->next < monitor->highest ? monitor->next + 1 : 0;
-        if (is_dead(monitor, descriptor)) {
-            conn_monitor_shut_down(monitor, descriptor);
+        if (!is_open(monitor, descriptor)) {
+            continue;
+        }
+        if (!is_own_connection(monitor, (int)descriptor)) {
+            set_open(monitor, descriptor,
+                     false); // libzmq reports no end that it causes itself
+        } else if (is_dead(monitor, (int)descriptor)) {
+            conn_monitor_shut_down(monitor, (int)descriptor);
         }
     }
 }

@@ -2,10 +2,9 @@
  * conn_monitor.h - reports connections that open and close, and closes two kinds that libzmq would
  * keep.
  *
- * Excess connections: libzmq accepts every connection, so clients could use up the file descriptors
- * that the log, the peers and HTTP need. The kernel assigns the lowest free descriptor, so a new
- * descriptor shows how many files are open. A connection above the limit is shut down as soon as
- * libzmq reports it, and its client reconnects later.
+ * Excess connections: libzmq accepts every connection. One beyond the pool of open files
+ * (base/descriptors.h) or the memory budget is shut down as soon as libzmq reports it, and its
+ * client reconnects later.
  *
  * Dead connections: a host that loses power or its network never closes them. TCP keepalive detects
  * idle ones within 25 s, but TCP retransmits a response in flight for about 15 minutes.
@@ -15,26 +14,31 @@
 #ifndef CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 #define CONSENS_FRONT_ZMQ_CONN_MONITOR_H
 
+#include "base/bytes.h"
+
 #include <stdbool.h>
 #include <stdint.h>
 
+// libzmq's buffers and pipes, and the router's record of the client.
+enum { CONN_MONITOR_CONNECTION_BYTES = 40 * 1024 };
+
 struct conn_monitor {
     void *socket;
-    void *events;            // receives libzmq's events
-    uint64_t descriptor_max; // connections with this number or above are closed
-    uint64_t closed_count;   // since the last log line
-    uint64_t logged_ms;      // time of that log line
-    uint32_t silent_ms;      // a client that acknowledges nothing for so long is dead
-    uint32_t highest;        // the highest descriptor of any connection so far
-    uint32_t next;           // the next descriptor to scan
+    void *events;             // receives libzmq's events
+    struct cs_buffer is_open; // a byte for each descriptor
+    uint32_t count;           // of open connections
+    uint64_t counted_bytes;   // in MEMORY_CONNECTIONS
+    uint64_t closed_count;    // since the last log line
+    uint64_t logged_ms;       // time of that log line
+    uint32_t silent_ms;       // a client that acknowledges nothing for so long is dead
+    uint32_t highest;         // the highest descriptor of any connection so far
+    uint32_t next;            // the next descriptor to scan
     uint64_t scan_at_ms;
+    uint64_t shed_at_ms;
 };
 
-/* Call this before the ROUTER is bound. `files_reserved` descriptors stay free for other uses. */
-bool conn_monitor_open(struct conn_monitor *monitor,
-                       void *zmq_context,
-                       void *socket,
-                       uint64_t files_reserved);
+/* Call this before the ROUTER is bound. */
+bool conn_monitor_open(struct conn_monitor *monitor, void *zmq_context, void *socket);
 /* Call this before the ROUTER is closed. */
 void conn_monitor_close(struct conn_monitor *monitor);
 
@@ -49,5 +53,7 @@ bool conn_monitor_take(struct conn_monitor *monitor, struct conn_event *out_even
 void conn_monitor_shut_down(const struct conn_monitor *monitor, int descriptor);
 /* Scans the next few connections and closes those of dead clients. */
 void conn_monitor_close_dead(struct conn_monitor *monitor, uint64_t now_ms);
+/* Closes a few connections while memory_must_shed(). */
+void conn_monitor_shed(struct conn_monitor *monitor, uint64_t now_ms);
 
 #endif

@@ -215,7 +215,7 @@ static void submit(struct router *router,
     if (may_wait && !call->is_batch) {
         calls_note_waiting(call);
     }
-    if (is_watch) { // LIMIT_WATCHES bounds them
+    if (is_watch) { // the service limits them
         responses_release_share(router, call, part);
     }
     if (is_watch || op_takes(command->op.number, TAKES_REVISION)) {
@@ -270,7 +270,11 @@ static struct call *begin_call(struct router *router,
             cancel(router, client, &out_message->first, handler);
             return NULL;
         }
-        call = calls_begin(&router->calls, client, out_message->request_count);
+        bool is_watch =
+            !out_message->is_batch &&
+            op_row_of(out_message->first.command.op.number)->kind == OP_IS_WATCH;
+        call = is_watch ? calls_begin_watch(&router->calls, client)
+                        : calls_begin(&router->calls, client, out_message->request_count);
         refusal.status = CS_OVERLOADED;
         refusal.reason =
             "too many messages are pending; no request of this one was applied";
@@ -358,6 +362,20 @@ static uint32_t serve_message(struct router *router,
     return scan_work + router->work;
 }
 
+/* If the frame in router->message is the tag of a lane, appends it to the id and reads on. */
+static bool take_lane(struct router *router, uint8_t *id, int *id_bytes)
+{
+    zmq_msg_t *message = &router->message;
+    if (!router->settings.is_inner || !zmq_msg_more(message) ||
+        !lane_is_tag(view_of(zmq_msg_data(message), zmq_msg_size(message))) ||
+        *id_bytes + LANE_TAG_BYTES > CLIENT_NAME_BYTES_MAX) {
+        return false;
+    }
+    memcpy(id + *id_bytes, zmq_msg_data(message), LANE_TAG_BYTES);
+    *id_bytes += LANE_TAG_BYTES;
+    return inbox_receive(router->inbox, router->socket, message);
+}
+
 /*
  * Receives one message, whose request is then in router->message. False: there is none. *out_client
  * is its sender, or NULL if the message is dropped or refused.
@@ -383,15 +401,19 @@ static bool receive_message(struct router *router,
     }
     router->envelope.bytes = 0;
     // At least one frame follows a routing id.
-    bool is_whole =
-        inbox_receive(router->inbox, router->socket, message) &&
-        envelope_receive(router->inbox, router->socket, message, &router->envelope);
+    bool has_frame = inbox_receive(router->inbox, router->socket, message);
+    bool is_lane = has_frame && take_lane(router, id, &id_bytes);
+    bool is_whole = has_frame && envelope_receive(router->inbox, router->socket, message,
+                                                  &router->envelope);
     // libzmq does not check the length of an id from the network.
     struct client *client =
         (size_t)id_bytes <= sizeof id
             ? senders_find(router, view_of(id, (size_t)id_bytes), handler)
             : NULL;
     router->sender = client;
+    if (client != NULL) {
+        client->is_lane = is_lane;
+    }
     if (client != NULL && !is_whole) {
         responses_refuse_message(router, client, 0, &refusal);
     }
@@ -405,6 +427,10 @@ uint32_t router_receive(struct router *router, const struct router_handler *hand
     if (!receive_message(router, handler, &client)) {
         return 0;
     }
+    if (client != NULL && client->is_lane && zmq_msg_size(&router->message) == 0) {
+        senders_end_lane(router, client, handler);
+        return REQUEST_WORK;
+    }
     return client != NULL ? serve_message(router, client, handler) : REQUEST_WORK;
 }
 
@@ -417,8 +443,10 @@ static void drop_first(struct router *router)
 
 void router_resume(struct router *router, const struct router_handler *handler)
 {
+    router->abandoned_count = 0;
+    senders_cancel_orphans(router, handler);
     router->work = 0;
-    while (router_has_remainders(router) && router->work < WORK_OF_TURN) {
+    while (!STAILQ_EMPTY(&router->remainders) && router->work < WORK_OF_TURN) {
         struct remainder *remainder = STAILQ_FIRST(&router->remainders);
         struct client_load *own = &remainder->call->client->load;
         router->arrival_us = clock_now_us();
@@ -437,12 +465,12 @@ void router_resume(struct router *router, const struct router_handler *handler)
 
 bool router_has_remainders(const struct router *router)
 {
-    return !STAILQ_EMPTY(&router->remainders);
+    return !STAILQ_EMPTY(&router->remainders) || !STAILQ_EMPTY(&router->calls.abandoned);
 }
 
 void intake_fini(struct router *router)
 {
-    while (router_has_remainders(router)) {
+    while (!STAILQ_EMPTY(&router->remainders)) {
         drop_first(router);
     }
 }

@@ -7,6 +7,7 @@
 #define CONSENS_FRONT_ZMQ_INTERNAL_H
 
 #include "base/bell.h"
+#include "base/lanes.h"
 #include "base/work.h"
 #include "front/zmq/calls.h"
 #include "front/zmq/conn_monitor.h"
@@ -53,6 +54,7 @@ struct router {
     struct cs_buffer results;          // scratch: of a txn, without its reads
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes
     struct cs_buffer orphans; // handles of calls to cancel, whose connections have closed
+    uint32_t abandoned_count; // of the watches cancelled in this turn
     struct bell_set bells;    // of the HTTP workers that have new responses
     char error[256];
     // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
@@ -108,7 +110,8 @@ static inline struct cs_view routing_id_of(const struct router *router,
                                            const struct client *client)
 {
     size_t user_id_bytes = router_is_curve(router) ? USER_ID_TEXT_BYTES : 0;
-    return view_of(client->name, client->name_bytes - user_id_bytes);
+    size_t tag_bytes = client->is_lane ? LANE_TAG_BYTES : 0;
+    return view_of(client->name, client->name_bytes - user_id_bytes - tag_bytes);
 }
 
 static inline bool router_is_rebinding(const struct router *router)

@@ -33,6 +33,8 @@ send_head(struct router *router, const struct client *client, struct cs_view env
         bell_set_add(&router->bells, id);
     }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
+           (!client->is_lane ||
+            zmq_send(router->socket, id.data + id.bytes, LANE_TAG_BYTES, more) >= 0) &&
            envelope_send(router->socket, envelope);
 }
 
@@ -106,7 +108,7 @@ static void finish(struct router *router, struct call *call, struct cs_view byte
     if (router->settings.traffic != NULL) {
         count_responses(router->settings.traffic, call);
     }
-    if (!call->is_orphan) {
+    if (!call_is_orphan(call)) {
         send_response(router, call->client, view_of_buffer(&call->envelope), bytes);
     }
     trim_scratch(router);
@@ -358,6 +360,9 @@ bool router_send_event(struct router *router,
 {
     struct call *call = calls_find(&router->calls, client & HANDLE_MASK);
     CHECK(call != NULL); // a watch lasts until its final response
+    if (call_is_orphan(call)) {
+        return true;
+    }
     struct cs_view envelope = view_of_buffer(&call->envelope);
     uint64_t envelope_bytes = envelope_cost(envelope);
     if (!clients_may_send_event(&router->clients, call->client,

@@ -2,6 +2,7 @@
  * router.c - opens and closes the ROUTER socket.
  */
 #include "base/check.h"
+#include "base/descriptors.h"
 #include "base/memory.h"
 #include "base/socket.h"
 #include "front/zmq/internal.h"
@@ -13,6 +14,9 @@
 enum {
     HANDSHAKE_MS = 5 * 1000, // the time limit of the ZMTP handshake
     LISTEN_BACKLOG = 1024,
+    // Of the node's own descriptors, this many may lie among those of clients. The others stay free
+    // even if connections arrive faster than the monitor closes them.
+    OWN_DESCRIPTORS = 192,
     CLOSE_LINGER_MS = 50, // for the last responses to leave
 };
 
@@ -46,6 +50,8 @@ static bool bind_tcp(struct router *router)
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
     const struct inbox_settings inbox = {.endpoint = router->settings.endpoint,
                                          .is_curve = router_is_curve(router),
+                                         .descriptor_max =
+                                             descriptors_pool() + OWN_DESCRIPTORS,
                                          .has_handover = !router_is_curve(router),
                                          .capacity_bytes = choose_inbox_bytes()};
     router->inbox = inbox_open(socket, &inbox);
@@ -59,8 +65,7 @@ static bool open_sockets(struct router *router, void *zmq_context)
     router->socket = zmq_socket(zmq_context, ZMQ_ROUTER);
     return router->socket != NULL &&
            (settings->is_inner ||
-            conn_monitor_open(&router->monitor, zmq_context, router->socket,
-                              settings->files_reserved));
+            conn_monitor_open(&router->monitor, zmq_context, router->socket));
 }
 
 static bool
@@ -156,6 +161,7 @@ void *router_monitor_socket(struct router *router)
 bool router_tick(struct router *router, uint64_t now_ms)
 {
     conn_monitor_close_dead(&router->monitor, now_ms);
+    conn_monitor_shed(&router->monitor, now_ms);
     inbox_review(router->inbox, now_ms);
     memory_count(MEMORY_TRANSFERS, &router->counted_bytes,
                  router->clients.load.response_bytes +

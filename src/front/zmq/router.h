@@ -51,7 +51,6 @@ struct router_settings {
     uint64_t key_bytes_max; // of a long key that a write stores
     uint64_t value_bytes_max;
     const char *durability;  // named in every response; NULL: sync, which is not named
-    uint64_t files_reserved; // descriptors that connections must leave free
     struct traffic *traffic; // may be shared by several routers; NULL: none
     struct router_curve curve;
 };
@@ -67,7 +66,7 @@ void *router_socket(struct router *router);
 /* Poll this too, unless is_inner, then call router_read_monitor(). */
 void *router_monitor_socket(struct router *router);
 /*
- * Closes new connections if too few file descriptors are left. For each closed connection, passes
+ * Closes new connections if open files or memory are used up. For each closed connection, passes
  * the handler an OP_CANCEL for every blocking request and watch. With CURVE, call it between a poll
  * and the next response: another user may by then have the routing id of a closed connection.
  */
@@ -97,7 +96,7 @@ void router_change_key(struct router *router,
  * WORK_OF_TURN is left to router_resume().
  */
 uint32_t router_receive(struct router *router, const struct router_handler *handler);
-/* Passes on requests of such remainders, up to WORK_OF_TURN. Call it every turn. */
+/* Continues such remainders, and the cancelling of many watches. Call it every turn. */
 void router_resume(struct router *router, const struct router_handler *handler);
 bool router_has_remainders(const struct router *router);
 

@@ -11,6 +11,8 @@
 #include <stdio.h>
 #include <string.h>
 
+enum { TURN_CANCELS = 2048 }; // of abandoned watches: about 2 ms
+
 struct user_id {
     uint8_t key[CURVE_KEY_BYTES];
     uint64_t serial;
@@ -83,11 +85,15 @@ void senders_cancel(struct router *router,
     handler->take(handler->context, handle_of(router, call), &request);
 }
 
-/* Queues the blocking requests of a client that has disconnected; `client` may be NULL. */
+/* Queues the calls of a client that has disconnected; `client` may be NULL. */
 static void orphan_calls(struct router *router, struct client *client)
 {
     struct call *call = NULL;
-    while (client != NULL && (call = calls_take_any(client)) != NULL) {
+    if (client == NULL) {
+        return;
+    }
+    calls_abandon_watches(&router->calls, client, true);
+    while ((call = calls_take_any(client)) != NULL) {
         uint64_t handle = calls_handle(call);
         call->is_orphan = true;
         buffer_append(&router->orphans, &handle, sizeof handle);
@@ -108,6 +114,21 @@ void senders_cancel_orphans(struct router *router, const struct router_handler *
         }
     }
     orphans->bytes = 0;
+    struct call *watch = NULL;
+    while (router->abandoned_count < TURN_CANCELS &&
+           (watch = calls_take_abandoned(&router->calls, &router->clients)) != NULL) {
+        router->abandoned_count++;
+        router->arrival_us = clock_now_us();
+        senders_cancel(router, watch, handler);
+    }
+}
+
+void senders_end_lane(struct router *router,
+                      struct client *client,
+                      const struct router_handler *handler)
+{
+    orphan_calls(router, client);
+    senders_cancel_orphans(router, handler);
 }
 
 static void take_events(struct router *router)
@@ -174,7 +195,11 @@ void senders_dismiss_all(struct router *router, const struct router_handler *han
         while (client != NULL && (call = calls_take_any(client)) != NULL) {
             senders_cancel(router, call, handler);
         }
+        if (client != NULL) {
+            calls_abandon_watches(&router->calls, client, false);
+        }
     }
+    senders_cancel_orphans(router, handler);
 }
 
 void senders_end_connections(struct router *router, const struct router_handler *handler)

@@ -22,6 +22,7 @@ static const char *const URLS[] = {"http://a:1", "http://b:1", "http://c:1"};
 struct etcd_rig etcd_rig;
 static void *zmq_context;
 static struct etcd_rig_call calls[OPEN_CALLS_MAX];
+static struct trunk trunk = {.poll = -1};
 static struct service_callbacks own_callbacks; // of nodes.h, for its requests
 
 /* ---- the engine ---- */
@@ -67,9 +68,15 @@ static bool send_event(void *context, uint64_t client, const struct response *re
                              : own_callbacks.send_event(context, client, response);
 }
 
+static void ignore_wake(void *owner)
+{
+    (void)owner;
+}
+
 static void receive_requests(void)
 {
     const struct router_handler handler = {.take = take};
+    router_resume(etcd_rig.router, &handler);
     while (router_receive(etcd_rig.router, &handler) > 0) {
     }
 }
@@ -79,6 +86,9 @@ void etcd_rig_run(uint64_t ms)
     for (uint64_t i = 0; i < ms; i++) {
         receive_requests();
         nodes_run(etcd_rig.nodes, 1);
+        for (trunk.may_have_input = trunk.socket != NULL; trunk.may_have_input;) {
+            trunk_receive(&trunk);
+        }
         for (struct etcd_rig_call *call = calls; call < calls + OPEN_CALLS_MAX; call++) {
             if (call->call != NULL) {
                 etcd_call_resume(call->call);
@@ -161,6 +171,7 @@ int etcd_rig_teardown(void **state)
         etcd_rig_close(&calls[i]);
     }
     nodes_free(&etcd_rig.nodes);
+    trunk_fini(&trunk);
     router_close(&etcd_rig.router);
     etcd_destroy(&etcd_rig.etcd);
     return zmq_ctx_term(zmq_context);
@@ -356,14 +367,16 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
     const struct etcd_method *method = etcd_method_of_json(view_of_text(json_path));
     method = method != NULL ? method : etcd_method_of_grpc(view_of_text(path));
     CHECK(method != NULL);
-    *call =
-        (struct etcd_rig_call){.sink = {.send = note_message,
-                                        .announce = announce,
-                                        .extend = extend,
-                                        .is_full = is_full,
-                                        .end = note_end},
-                               .method = method,
-                               .link = etcd_link_open(etcd_rig.etcd, method->is_lasting)};
+    *call = (struct etcd_rig_call){.sink = {.send = note_message,
+                                            .announce = announce,
+                                            .extend = extend,
+                                            .is_full = is_full,
+                                            .end = note_end},
+                                   .method = method};
+    if (method->is_lasting) {
+        lane_open(&call->lane, &trunk, ignore_wake, NULL);
+    }
+    call->link = etcd_link_open(etcd_rig.etcd, method->is_lasting ? &call->lane : NULL);
     assert_non_null(call->link);
     call->call = etcd_call_open(call->link, method, &etcd_rig.caller, &call->sink);
     return call;
@@ -432,6 +445,7 @@ void etcd_rig_close(struct etcd_rig_call *call)
 {
     etcd_call_close(&call->call);
     etcd_link_close(&call->link);
+    lane_close(&call->lane);
     buffer_fini(&call->output);
     buffer_fini(&call->parts);
 }

@@ -69,13 +69,13 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     return NULL;
 }
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, bool is_lasting)
+struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
 {
     (void)etcd;
     struct etcd_link *link = malloc(sizeof *link);
     CHECK(link != NULL);
-    *link = (struct etcd_link){.descriptor = eventfd(0, EFD_CLOEXEC),
-                               .is_lasting = is_lasting};
+    *link = (struct etcd_link){.descriptor = lane == NULL ? eventfd(0, EFD_CLOEXEC) : -1,
+                               .is_lasting = lane != NULL};
     TAILQ_INIT(&link->calls);
     fake.link_count++;
     return link;
@@ -222,7 +222,7 @@ static void rig_fini(struct session *session)
     session_fini(session);
     CHECK(hub->memory_bytes == 0 && hub->strangers_bytes == 0 &&
           hub->reserved_bytes == 0);
-    CHECK(hub->lasting_bytes == 0 && hub->lasting_calls == 0 && hub->stream_count == 0);
+    CHECK(hub->lasting_bytes == 0 && hub->standing_bytes == 0 && hub->stream_count == 0);
     CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
           TAILQ_EMPTY(&hub->dirty));
     hub_fini(hub);

@@ -1,0 +1,234 @@
+#include "base/lanes.h"
+
+#include "base/check.h"
+#include "base/socket.h"
+#include "base/tsan.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <sys/epoll.h>
+
+enum { SLOTS_MIN = 64, TURN_MESSAGES = 4096, INDEX_AT = 1, GENERATION_AT = 5 };
+
+struct lane_slot { // index 0 is not used
+    struct lane *lane;
+    uint32_t generation; // so that a late message reaches no later lane
+    uint32_t next_free;
+};
+
+struct lane_message {
+    zmq_msg_t content;
+    STAILQ_ENTRY(lane_message) links;
+};
+
+void trunk_init(struct trunk *trunk, int poll, void *event_data)
+{
+    *trunk = (struct trunk){.poll = poll, .event_data = event_data};
+}
+
+static bool change_poll(const struct trunk *trunk, int operation)
+{
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET,
+                                .data.ptr = trunk->event_data};
+    int descriptor = -1;
+    size_t bytes = sizeof descriptor;
+    return trunk->poll < 0 ||
+           (zmq_getsockopt(trunk->socket, ZMQ_FD, &descriptor, &bytes) == 0 &&
+            epoll_ctl(trunk->poll, operation, descriptor, &event) == 0);
+}
+
+static void close_socket(struct trunk *trunk)
+{
+    if (trunk->socket != NULL) {
+        (void)change_poll(trunk, EPOLL_CTL_DEL); // libzmq closes the descriptor later
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
+        (void)zmq_close(trunk->socket);
+        trunk->socket = NULL;
+    }
+}
+
+static void open_socket(struct trunk *trunk, void *zmq_context, const char *endpoint)
+{
+    trunk->socket = zmq_socket(zmq_context, ZMQ_DEALER);
+    if (trunk->socket == NULL) {
+        return;
+    }
+    socket_set(trunk->socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
+    socket_set(trunk->socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
+    socket_set(trunk->socket, ZMQ_RCVHWM, 0);
+    if (zmq_connect(trunk->socket, endpoint) != 0 || !change_poll(trunk, EPOLL_CTL_ADD)) {
+        close_socket(trunk);
+    }
+}
+
+void trunk_fini(struct trunk *trunk)
+{
+    close_socket(trunk);
+    free(trunk->slots);
+    *trunk = (struct trunk){.poll = -1};
+}
+
+/* ---- messages ---- */
+
+static bool receive_frame(const struct trunk *trunk, zmq_msg_t *frame)
+{
+    while (zmq_msg_recv(frame, trunk->socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// NULL: the lane has been closed.
+static struct lane *find_lane(const struct trunk *trunk, struct cs_view tag)
+{
+    CHECK(lane_is_tag(tag));
+    uint32_t index = load_u32(tag.data + INDEX_AT);
+    CHECK(index < trunk->slot_count);
+    const struct lane_slot *slot = &trunk->slots[index];
+    return slot->generation == load_u32(tag.data + GENERATION_AT) ? slot->lane : NULL;
+}
+
+static void deliver(struct lane *lane, zmq_msg_t *content)
+{
+    struct lane_message *message = malloc(sizeof *message);
+    CHECK(message != NULL);
+    (void)zmq_msg_init(&message->content);
+    (void)zmq_msg_move(&message->content, content);
+    bool was_empty = STAILQ_EMPTY(&lane->messages);
+    STAILQ_INSERT_TAIL(&lane->messages, message, links);
+    if (was_empty) {
+        lane->wake(lane->owner);
+    }
+}
+
+static bool receive_message(const struct trunk *trunk, zmq_msg_t *frame)
+{
+    if (!receive_frame(trunk, frame)) {
+        return false;
+    }
+    struct lane *lane =
+        find_lane(trunk, view_of(zmq_msg_data(frame), zmq_msg_size(frame)));
+    if (!receive_frame(trunk, frame)) {
+        return false;
+    }
+    if (lane != NULL) {
+        deliver(lane, frame);
+    }
+    return true;
+}
+
+void trunk_receive(struct trunk *trunk)
+{
+    zmq_msg_t frame;
+    (void)zmq_msg_init(&frame);
+    for (uint32_t i = 0; i < TURN_MESSAGES && trunk->may_have_input; i++) {
+        trunk->may_have_input = receive_message(trunk, &frame);
+    }
+    (void)zmq_msg_close(&frame);
+}
+
+static bool send_frame(const struct trunk *trunk, struct cs_view frame, int flags)
+{
+    int sent = 0;
+    do {
+        sent = zmq_send(trunk->socket, frame.data, frame.bytes, flags | ZMQ_DONTWAIT);
+    } while (sent < 0 && errno == EINTR);
+    return sent >= 0;
+}
+
+static bool send_message(const struct lane *lane, struct cs_view bytes)
+{
+    struct trunk *trunk = lane->trunk;
+    uint8_t tag[LANE_TAG_BYTES] = {LANE_TAG_MARK};
+    store_u32(tag + INDEX_AT, lane->index);
+    store_u32(tag + GENERATION_AT, trunk->slots[lane->index].generation);
+    trunk->may_have_input = true; // sending may consume the edge of the descriptor
+    return send_frame(trunk, view_of(tag, sizeof tag), ZMQ_SNDMORE) &&
+           send_frame(trunk, bytes, 0);
+}
+
+bool lane_send(struct lane *lane,
+               void *zmq_context,
+               const char *endpoint,
+               struct cs_view bytes)
+{
+    if (lane->trunk != NULL && lane->trunk->socket == NULL) {
+        open_socket(lane->trunk, zmq_context, endpoint);
+    }
+    if (lane->trunk == NULL || lane->trunk->socket == NULL) {
+        return false;
+    }
+    lane->has_sent = true;
+    return send_message(lane, bytes);
+}
+
+bool lane_take(struct lane *lane, void *message)
+{
+    struct lane_message *first = STAILQ_FIRST(&lane->messages);
+    if (first == NULL) { // otherwise the last event would count as unread
+        (void)zmq_msg_close(message);
+        (void)zmq_msg_init(message);
+        return false;
+    }
+    STAILQ_REMOVE_HEAD(&lane->messages, links);
+    (void)zmq_msg_move(message, &first->content);
+    free(first);
+    return true;
+}
+
+/* ---- lanes ---- */
+
+static void free_slot(struct trunk *trunk, uint32_t index, uint32_t generation)
+{
+    trunk->slots[index] =
+        (struct lane_slot){.generation = generation, .next_free = trunk->first_free};
+    trunk->first_free = index;
+}
+
+static void grow(struct trunk *trunk)
+{
+    uint32_t first = trunk->slot_count == 0 ? 1 : trunk->slot_count;
+    trunk->slot_count = trunk->slot_count == 0 ? SLOTS_MIN : 2 * trunk->slot_count;
+    struct lane_slot *slots = realloc(trunk->slots, trunk->slot_count * sizeof *slots);
+    CHECK(slots != NULL);
+    trunk->slots = slots;
+    for (uint32_t index = trunk->slot_count - 1; index >= first; index--) {
+        free_slot(trunk, index, 0);
+    }
+}
+
+void lane_open(struct lane *lane,
+               struct trunk *trunk,
+               void (*wake)(void *owner),
+               void *owner)
+{
+    if (trunk->first_free == 0) {
+        grow(trunk);
+    }
+    *lane = (struct lane){.trunk = trunk,
+                          .index = trunk->first_free,
+                          .wake = wake,
+                          .owner = owner};
+    STAILQ_INIT(&lane->messages);
+    trunk->first_free = trunk->slots[lane->index].next_free;
+    trunk->slots[lane->index].lane = lane;
+}
+
+void lane_close(struct lane *lane)
+{
+    struct trunk *trunk = lane->trunk;
+    if (trunk == NULL) {
+        return;
+    }
+    zmq_msg_t dropped;
+    (void)zmq_msg_init(&dropped);
+    while (lane_take(lane, &dropped)) {
+    }
+    if (lane->has_sent) {
+        (void)send_message(lane, view_of_text("")); // a stopped engine needs no message
+    }
+    free_slot(trunk, lane->index, trunk->slots[lane->index].generation + 1);
+    *lane = (struct lane){0};
+}

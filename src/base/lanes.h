@@ -1,0 +1,73 @@
+/*
+ * lanes.h - many streams share one inproc socket to the engine, and each keeps its own
+ * back-pressure. The socket is the trunk, and a stream's part of it is a lane.
+ *
+ * In both directions, a frame with the lane's tag precedes each message:
+ *
+ *   0xc1, index (4 bytes), generation (4 bytes)
+ *
+ * An empty message ends the lane. The engine treats each lane as a client of its own, whose events
+ * count as unread until their messages are closed (front/zmq/clients.h). So the trunk is always
+ * drained, and the messages of a slow stream wait in its lane.
+ *
+ * Thread: a trunk and its lanes belong to one.
+ */
+#ifndef CONSENS_BASE_LANES_H
+#define CONSENS_BASE_LANES_H
+
+#include "base/bytes.h"
+
+#include <bsd/sys/queue.h>
+
+enum { LANE_TAG_BYTES = 9, LANE_TAG_MARK = 0xc1 };
+
+static inline bool lane_is_tag(struct cs_view frame)
+{
+    return frame.bytes == LANE_TAG_BYTES && frame.data[0] == LANE_TAG_MARK;
+}
+
+struct trunk {
+    int poll;
+    void *event_data;
+    void *socket;        // opened for the first message
+    bool may_have_input; // its owner sets this on an event; sending does too
+    struct lane_slot *slots;
+    uint32_t slot_count;
+    uint32_t first_free; // 0: none
+};
+
+struct lane { // zeroed while it is closed
+    struct trunk *trunk;
+    uint32_t index;
+    bool has_sent;
+    void (*wake)(void *owner);
+    void *owner;
+    STAILQ_HEAD(lane_messages, lane_message) messages;
+};
+
+/* The trunk adds its socket to the epoll instance `poll`, with `event_data`. -1: to none. */
+void trunk_init(struct trunk *trunk, int poll, void *event_data);
+/* Its lanes must have been closed. */
+void trunk_fini(struct trunk *trunk);
+/* Moves some messages into their lanes. Call it in each turn while `may_have_input` is true. */
+void trunk_receive(struct trunk *trunk);
+
+/* The lane must not move. trunk_receive() calls `wake` when the empty lane gets a message. */
+void lane_open(struct lane *lane,
+               struct trunk *trunk,
+               void (*wake)(void *owner),
+               void *owner);
+/* The engine cancels the lane's watches and blocking requests. Accepts a closed lane. */
+void lane_close(struct lane *lane);
+/*
+ * All lanes of a trunk must name the same context and endpoint. False: the lane is closed, no
+ * socket is available, or the context is terminating.
+ */
+bool lane_send(struct lane *lane,
+               void *zmq_context,
+               const char *endpoint,
+               struct cs_view bytes);
+/* Replaces the content of `message`, a zmq_msg_t. False: the lane is empty, and so is `message`. */
+bool lane_take(struct lane *lane, void *message);
+
+#endif
