@@ -56,17 +56,19 @@ struct long_key request_find_long_key(const struct consens_request *request)
     }
     size_t bytes = operation_longest_key(&command->op);
     bytes = command->fence.bytes > bytes ? command->fence.bytes : bytes;
-    return bytes > LIMIT_SHORT_KEY_BYTES
-               ? (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED}
-               : request->in_parts;
+    if (bytes > LIMIT_SHORT_KEY_BYTES) {
+        return (struct long_key){bytes, LIMIT_SHORT_KEY_BYTES, CONSENS_MALFORMED};
+    }
+    return request->in_parts;
 }
 
 /* Its refusal is CONSENS_OK if the request is valid or has another defect. */
 static struct long_key find_unwanted_key(const struct consens_request *request)
 {
-    return request->base.wants_long_keys || request->refusal != CONSENS_OK
-               ? (struct long_key){0}
-               : request_find_long_key(request);
+    if (request->base.wants_long_keys || request->refusal != CONSENS_OK) {
+        return (struct long_key){0};
+    }
+    return request_find_long_key(request);
 }
 
 bool request_may_get_long_keys(const struct consens_request *request)
