@@ -129,11 +129,16 @@ static void a_list_in_a_txn_counts_the_bytes_of_long_keys_as_visits(void **state
     };
     static uint8_t key[LIMIT_KEY_BYTES];
     struct kv *kv = txn_rig_new(LEVEL_LONG_KEYS);
+    const struct cs_view owner = view_of_text("owner");
+    const struct operation put = {.number = OP_PUT,
+                                  .key = view_of(key, sizeof key),
+                                  .owner = owner};
+    (void)apply(kv, (struct command){.op = {.number = OP_PUT, .key = owner}});
     for (uint32_t i = 0; i < KEYS; i++) {
         key[sizeof key - 1] = (uint8_t)i;
-        (void)apply(kv, (struct command){.op = {OP_PUT, view_of(key, sizeof key)}});
+        (void)apply(kv, (struct command){.op = put});
         steps[i] = (struct operation){.number = OP_LIST,
-                                      .listing = {.limit = 1, .counts = true}};
+                                      .listing = {.owner = owner, .limit = 1}};
     }
     assert_int_equal(apply(kv, txn_of(NULL, LISTS)).trace.cause, CAUSE_NONE);
     assert_int_equal(apply(kv, txn_of(NULL, LISTS + 1)).trace.cause,
