@@ -7,13 +7,22 @@
 // Enough to free the memory of the largest command by moving the smallest items.
 enum { IN_STEP_WORK = 4 * WORK_OF_TURN };
 
+static void relink_item(struct kv *kv, struct item *old, struct item *moved)
+{
+    if (item_is_kept(moved)) {
+        history_move_item(&kv->history, moved->created_revision, moved);
+    } else {
+        items_relink(&kv->items, old, moved);
+    }
+}
+
 static uint64_t relink(void *context, enum cell_kind kind, void *from, void *to)
 {
     struct kv *kv = context;
     if (kind == CELL_ITEM) {
-        items_relink(&kv->items, from, to);
+        relink_item(kv, from, to);
     } else if (kind == CELL_EXPIRY_AND_ITEM) {
-        items_relink(&kv->items, item_of_expiry(from), item_of_expiry(to));
+        relink_item(kv, item_of_expiry(from), item_of_expiry(to));
     } else if (kind == CELL_LEASE) {
         leases_relink(&kv->items.leases, from, to);
     } else if (kind == CELL_RESPONSE) {
@@ -46,6 +55,7 @@ void compact_in_step(struct kv *kv)
 
 uint64_t kv_footprint_bytes(const struct kv *kv)
 {
-    return kv->items.cells.pages.resident_bytes + hash_index_bytes(&kv->items.index) +
-           kv->deletions.bytes + sessions_bytes(&kv->sessions) + kv->users.bytes;
+    return kv->items.cells.pages.resident_bytes - kv->items.kept_bytes +
+           hash_index_bytes(&kv->items.index) + kv->deletions.bytes +
+           sessions_bytes(&kv->sessions) + kv->users.bytes;
 }

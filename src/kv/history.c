@@ -1,136 +1,127 @@
-/*
- * A record is contiguous and aligned; one that does not fit before the ring's end begins at its
- * start:
- *
- *   struct header, key, new value, [extras of the new item]
- *   extras: struct extras, the owner's key
- *
- * The new item's revisions and version follow from the header, so they are not stored. An old
- * value is contiguous, too, and is followed by the extras of its item. It is lost when a ring's
- * length has been written since its start.
- */
-#include "kv/history.h"
-
-#include "base/check.h"
-#include "base/prefetch.h"
+/* history.c - appends and reads records. history_trim.c drops them. */
+#include "base/alloc.h"
+#include "base/digest.h"
+#include "base/limits.h"
+#include "base/work.h"
+#include "kv/history_store.h"
+#include "kv/past.h"
 
 #include <stdlib.h>
 
 enum {
-    ALIGN_BYTES = 8,       // also the unit of the index
-    INDEXED_BYTES = 128,   // of memory for each place in the index
-    OLD_VALUE_EIGHTHS = 3, // of the memory
+    // Past this size, or a quarter of the cap, a revision takes over old items of TAKEN_BYTES_MIN.
+    // Copies would take long, and double the memory until the table has returned its own.
+    COPIED_BYTES_MAX = 4 * 1024 * 1024,
+    TAKEN_BYTES_MIN = 512,
+    TAKEN_KEY_BYTES_MIN = 128, // a shorter key is copied anyway
 };
 
-#define RING_BYTES_MAX ((uint64_t)UINT32_MAX * ALIGN_BYTES)
+_Static_assert(LIMIT_VALUE_BYTES < 1 << 24 && LIMIT_KEY_BYTES < 1 << 16 &&
+                   CHANGE_REASONS <= 1 << 2,
+               "the fields of a header hold any");
 
-struct header {
-    uint64_t revision;
-    uint64_t time_ms;
-    uint64_t old_created;
-    uint64_t old_modified; // of a creation: the revision of the key's tombstone
-    uint64_t old_version;  // 0: the key was created
-    uint64_t old_value_at; // values_end before this record
-    uint32_t value_bytes;
-    uint32_t old_value_bytes;
-    uint16_t key_bytes;
-    uint16_t old_extras_bytes;
-    uint8_t reason;
-    uint8_t deleted_reason;
-    bool has_extras;
-};
-
-struct extras { // most items have none
-    uint64_t ttl_ms;
-    uint64_t lease;
-    uint64_t owner_bytes;
-};
-
-void history_init(struct history *history)
+void history_init(struct history *history, struct items *items)
 {
-    *history = (struct history){.first = 1, .end = 1};
+    *history = (struct history){.first = 1,
+                                .end = 1,
+                                .tail = 1,
+                                .first_value = 1,
+                                .items = items,
+                                .index = past_index_new()};
 }
 
 void history_fini(struct history *history)
 {
-    free(history->ring);
-    free(history->index);
-    free(history->values);
-    history_init(history);
+    history_forget(history, 0);
+    past_index_destroy(&history->index);
+    fifo_fini(&history->records);
+    fifo_fini(&history->values);
+    fifo_fini(&history->blocks);
+    free(history->directory);
 }
 
-void history_forget(struct history *history, uint64_t revision)
-{
-    history->floor = revision;
-    history->first = history->end;
-    history->head_bytes = 0;
-}
+/* ---- blocks -------------------------------------------------------------------------- */
 
-void history_resize(struct history *history, uint64_t bytes, uint64_t revision)
+static void grow_directory(struct history *history)
 {
-    bytes = bytes < INDEXED_BYTES ? INDEXED_BYTES : bytes;
-    bytes = bytes > RING_BYTES_MAX ? RING_BYTES_MAX : bytes;
-    free(history->ring);
-    free(history->index);
-    free(history->values);
-    history->values_bytes = bytes / 8 * OLD_VALUE_EIGHTHS;
-    history->index_count = 1;
-    while (2 * history->index_count <= bytes / INDEXED_BYTES) {
-        history->index_count *= 2;
+    uint64_t mask = 2 * history->directory_mask + 1;
+    struct block_entry *directory = alloc_zeroed(mask + 1, sizeof *directory);
+    for (uint64_t i = history->first_block; i < history->end_block; i++) {
+        directory[i & mask] = *entry_at(history, i);
     }
-    size_t index_bytes = history->index_count * sizeof *history->index;
-    history->ring_bytes =
-        (bytes - index_bytes - history->values_bytes) / ALIGN_BYTES * ALIGN_BYTES;
-    // They are not initialized, so the system provides their pages only as they are used.
-    history->ring = malloc(history->ring_bytes);
-    history->index = malloc(index_bytes);
-    history->values = malloc(history->values_bytes);
-    CHECK(history->ring != NULL && history->index != NULL && history->values != NULL);
-    history->values_head_bytes = history->values_end % history->values_bytes;
-    history_forget(history, revision);
+    free(history->directory);
+    history->directory = directory;
+    history->directory_mask = mask;
 }
 
-static size_t offset_of(const struct history *history, uint64_t position)
+static void add_header(struct history *history, struct header *header)
 {
-    return (size_t)history->index[position & (history->index_count - 1)] * ALIGN_BYTES;
+    const uint64_t number = history->end / BLOCK_RECORDS;
+    if (number == history->end_block) {
+        if (number - history->first_block >= history->directory_mask) {
+            grow_directory(history);
+        }
+        struct block *block = fifo_push(&history->blocks, sizeof *block);
+        memset(block->buckets, 0, sizeof block->buckets);
+        entry_at(history, history->end_block++)->block = block;
+    }
+    struct block_entry *entry = entry_at(history, number);
+    entry->last_revision = header->revision;
+    entry->block->headers[history->end++ % BLOCK_RECORDS] = header;
 }
 
-static const struct header *header_of(const struct history *history, uint64_t position)
+/* The first block that reaches this revision, or else the last. There must be one. */
+static uint64_t find_block(const struct history *history, uint64_t revision)
 {
-    CHECK(position >= history->first && position < history->end);
-    return (const void *)(history->ring + offset_of(history, position));
+    uint64_t number = history->first_block;
+    for (uint64_t count = history->end_block - number; count > 1; count -= count / 2) {
+        bool is_later =
+            entry_at(history, number + count / 2 - 1)->last_revision < revision;
+        number += is_later ? count / 2 : 0;
+    }
+    return number;
+}
+
+/* A block has few puts beside those of its last revision, so no chain can be long. */
+static uint32_t *bucket_of(const struct history *history,
+                           uint64_t number,
+                           struct cs_view key,
+                           uint64_t revision)
+{
+    uint64_t hash = digest_64(key.data, key.bytes, 0) + revision;
+    return &entry_at(history, number)->block->buckets[hash % BLOCK_RECORDS];
+}
+
+/* The newest record replaces the item that a put of this revision wrote. */
+static void
+link_successor(struct history *history, struct header *header, uint64_t revision)
+{
+    uint64_t number = find_block(history, revision);
+    uint32_t *bucket = bucket_of(history, number, header_key(header), revision);
+    header->next = *bucket;
+    *bucket = (uint32_t)(history->end - number * BLOCK_RECORDS);
+}
+
+struct header *history_find_successor(const struct history *history,
+                                      const struct header *header)
+{
+    const struct cs_view key = header_key(header);
+    const uint64_t number = find_block(history, header->revision);
+    const uint64_t version = header_numbers(header).version + 1;
+    uint32_t link = *bucket_of(history, number, key, header->revision);
+    while (link != 0 && number * BLOCK_RECORDS + link > history->tail) {
+        struct header *later = header_at(history, number * BLOCK_RECORDS + link - 1);
+        const struct numbers old = header_numbers(later);
+        if (old.modified == header->revision && old.version == version &&
+            view_compare(header_key(later), key) == 0) {
+            return later;
+        }
+        link = later->next;
+    }
+    return NULL;
 }
 
 /* ---- appending ----------------------------------------------------------------------- */
-
-/* The free bytes between the newest record and the oldest, around the ring's end. */
-static size_t free_bytes(const struct history *history, uint64_t first)
-{
-    size_t offset = offset_of(history, first);
-    return offset - history->head_bytes +
-           (offset < history->head_bytes ? history->ring_bytes : 0);
-}
-
-/* Discards the oldest records as needed, and returns the place for a new one. */
-static uint8_t *allocate(struct history *history, size_t bytes)
-{
-    size_t rest_bytes = history->ring_bytes - history->head_bytes;
-    size_t offset = bytes <= rest_bytes ? history->head_bytes : 0;
-    size_t needed_bytes = bytes <= rest_bytes ? bytes : rest_bytes + bytes;
-    uint64_t first = history->first;
-    first += history->end - first == history->index_count ? 1 : 0;
-    while (first < history->end && free_bytes(history, first) < needed_bytes) {
-        first++;
-    }
-    if (first > history->first) {
-        history->floor = header_of(history, first - 1)->revision;
-        history->first = first;
-    }
-    history->index[history->end++ & (history->index_count - 1)] =
-        (uint32_t)(offset / ALIGN_BYTES);
-    history->head_bytes = offset + bytes;
-    return history->ring + offset;
-}
 
 static size_t extras_bytes(const struct kv_item *item)
 {
@@ -146,231 +137,307 @@ static uint8_t *put_view(uint8_t *to, struct cs_view view)
     return to + view.bytes;
 }
 
-static inline void put_extras(uint8_t *to, const struct kv_item *item)
+static void put_extras(uint8_t *to, const struct kv_item *item)
 {
-    if (extras_bytes(item) > 0) {
-        const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
-        (void)put_view(put_view(to, view_of(&extras, sizeof extras)), item->owner);
+    const struct extras extras = {item->ttl_ms, item->lease, item->owner.bytes};
+    (void)put_view(put_view(to, view_of(&extras, sizeof extras)), item->owner);
+}
+
+static struct numbers numbers_of(const struct history_change *change)
+{
+    const struct kv_item *old = change->old;
+    return (struct numbers){old->created_revision,
+                            old->version > 0 ? old->modified_revision
+                                             : change->deleted_revision,
+                            old->version};
+}
+
+static inline struct header header_of(const struct history_change *change)
+{
+    const struct numbers old = numbers_of(change);
+    const uint64_t created_age =
+        old.created == 0 ? 0 : change->revision + 1 - old.created;
+    const uint64_t modified_age =
+        old.modified == 0 ? 0 : change->revision + 1 - old.modified;
+    return (struct header){
+        .revision = change->revision,
+        .time_ms = change->time_ms & 0xffffffffffff,
+        .key_bytes = (uint16_t)change->item->key.bytes,
+        .created_age = (uint32_t)created_age,
+        .modified_age = (uint32_t)modified_age,
+        .version = (uint32_t)old.version,
+        .old_value_bytes = change->old->value.bytes & 0xffffff,
+        .value_bytes = change->item->value.bytes & 0xffffff,
+        .reason = change->reason & 3U,
+        .deleted_reason = change->deleted_reason & 3U,
+        .is_wide = (created_age | modified_age | old.version) > UINT32_MAX,
+        .has_ttl = change->item->ttl_ms != 0,
+        .has_old_extras = extras_bytes(change->old) > 0,
+    };
+}
+
+static inline struct header *add_record(struct history *history,
+                                        const struct header *header,
+                                        const struct history_change *change)
+{
+    const size_t bytes = align_record(
+        extras_offset(header) + (header->has_own_extras ? extras_bytes(change->old) : 0));
+    struct header *added = fifo_push(&history->records, bytes);
+    uint8_t *record = (uint8_t *)added;
+    *added = *header;
+    if (header->is_key_apart) {
+        history->apart_bytes += header->key_bytes;
+    } else {
+        memcpy(added + 1, change->item->key.data, header->key_bytes);
     }
-}
-
-/* The offset of an old value that was appended when the newest one ended at `head_bytes`. */
-static size_t value_offset(const struct history *history, size_t head_bytes, size_t bytes)
-{
-    return bytes <= history->values_bytes - head_bytes ? head_bytes : 0;
-}
-
-/* Divides only once in each lap of the ring. */
-static void advance_values(struct history *history, size_t bytes)
-{
-    history->values_end += bytes;
-    history->values_head_bytes += bytes;
-    if (history->values_head_bytes >= history->values_bytes) {
-        history->values_head_bytes %= history->values_bytes;
+    if (header->is_wide) {
+        const struct numbers numbers = numbers_of(change);
+        memcpy(record + numbers_offset(header), &numbers, sizeof numbers);
     }
+    if (header->has_ttl) {
+        memcpy(record + ttl_offset(header), &change->item->ttl_ms, sizeof(uint64_t));
+    }
+    if (header->has_own_extras) {
+        put_extras(record + extras_offset(header), change->old);
+    }
+    history->used_bytes += record_cost(header, bytes);
+    history->change_bytes += record_cost(header, bytes) + header->value_bytes;
+    add_header(history, added);
+    return added;
 }
 
-/* Returns the bytes copied. A revision that has lost an old value copies no more of them. */
-static size_t append_old_value(struct history *history, const struct kv_item *old)
+static bool should_take(const struct history *history,
+                        const struct history_change *change)
+{
+    const uint64_t bytes = history_last_bytes(history);
+    return change->old->key.bytes + change->old->value.bytes >= TAKEN_BYTES_MIN &&
+           change->old_item != NULL &&
+           (bytes > COPIED_BYTES_MAX || bytes > history->limits.bytes_max / 4);
+}
+
+static void
+take_old_item(struct history *history, struct header *header, struct item *item)
+{
+    const size_t bytes = sizeof *item + header->old_value_bytes;
+    header->place = VALUE_IN_ITEM;
+    header->old = item;
+    header->has_own_extras = header->has_old_extras;
+    header->is_key_apart = header->key_bytes >= TAKEN_KEY_BYTES_MIN;
+    history->used_bytes += bytes;
+    history->apart_bytes += bytes;
+}
+
+static void
+copy_old_value(struct history *history, struct header *header, const struct kv_item *old)
 {
     const size_t bytes = old->value.bytes + extras_bytes(old);
-    const size_t head_bytes = history->values_head_bytes;
-    if (bytes == 0) {
+    if (header->is_spared) {
+        header->place = VALUE_IN_HEAP;
+        header->old = alloc_bytes(bytes);
+        history->apart_bytes += bytes;
+    } else {
+        header->place = VALUE_IN_FIFO;
+        header->old = fifo_push(&history->values, bytes);
+    }
+    uint8_t *end = put_view(header->old, old->value);
+    if (header->has_old_extras) {
+        put_extras(end, old);
+    }
+    history->used_bytes += bytes;
+}
+
+/* Returns the bytes copied. */
+static size_t place_old_value(struct history *history,
+                              struct header *header,
+                              const struct history_change *change)
+{
+    const size_t bytes = change->old->value.bytes + extras_bytes(change->old);
+    const bool is_lost = change->revision <= history->lost_revision;
+    if (is_lost && (bytes == 0 || change->old->modified_revision <= history->floor)) {
         return 0;
     }
-    if (bytes > history->values_bytes ||
-        history->values_end - history->revision_values > history->values_bytes) {
-        advance_values(history, history->values_bytes + 1);
+    header->is_spared = is_lost;
+    history->spared_count += is_lost ? 1 : 0;
+    if (should_take(history, change)) {
+        take_old_item(history, header, change->old_item);
         return 0;
     }
-    size_t offset = value_offset(history, head_bytes, bytes);
-    size_t gap_bytes = offset == head_bytes ? 0 : history->values_bytes - head_bytes;
-    put_extras(put_view(history->values + offset, old->value), old);
-    advance_values(history, gap_bytes + bytes);
+    if (bytes > 0) {
+        copy_old_value(history, header, change->old);
+    }
     return bytes;
 }
 
-/* The rings are larger than the processor's cache, so each write would wait for memory. */
-static inline __attribute__((always_inline)) void
-prefetch_ahead(const uint8_t *ring, size_t ring_bytes, size_t head_bytes)
+struct history_appended history_append(struct history *history,
+                                       const struct history_change *change)
 {
-    enum { DISTANCE_BYTES = 1024, SMALL_RECORD_BYTES = 192 };
-    if (head_bytes + DISTANCE_BYTES + SMALL_RECORD_BYTES <= ring_bytes) {
-        prefetch(ring + head_bytes + DISTANCE_BYTES, SMALL_RECORD_BYTES);
-    }
-}
-
-size_t history_append(struct history *history, const struct history_change *change)
-{
-    const struct kv_item *item = change->item;
-    const struct kv_item *old = change->old;
-    size_t bytes =
-        sizeof(struct header) + item->key.bytes + item->value.bytes + extras_bytes(item);
-    bytes = (bytes + ALIGN_BYTES - 1) / ALIGN_BYTES * ALIGN_BYTES;
-    // A revision that has lost a record is of no use, so it copies at most one ring.
-    if (bytes > history->ring_bytes || change->revision <= history->floor) {
-        history->end++;
-        history_forget(history, change->revision);
-        return 0;
-    }
+    struct header header = header_of(change);
+    const struct history_need need = {.revision = change->revision,
+                                      .time_ms = change->time_ms,
+                                      .record_bytes = extras_offset(&header) + SLOT_BYTES,
+                                      .value_bytes = change->item->value.bytes,
+                                      .old_bytes = change->old->value.bytes +
+                                                   extras_bytes(change->old)};
     if (change->revision != history->last_revision) {
         history->last_revision = change->revision;
-        history->revision_values = history->values_end;
+        history->revision_start_bytes = history->appended_bytes;
     }
-    uint8_t *to = allocate(history, bytes);
-    *(struct header *)(void *)to = (struct header){
-        .revision = change->revision,
-        .time_ms = change->time_ms,
-        .old_created = old->created_revision,
-        .old_modified =
-            old->version > 0 ? old->modified_revision : change->deleted_revision,
-        .old_version = old->version,
-        .old_value_at = history->values_end,
-        .value_bytes = (uint32_t)item->value.bytes,
-        .old_value_bytes = (uint32_t)old->value.bytes,
-        .key_bytes = (uint16_t)item->key.bytes,
-        .reason = (uint8_t)change->reason,
-        .deleted_reason = (uint8_t)change->deleted_reason,
-        .has_extras = extras_bytes(item) > 0,
-        .old_extras_bytes = (uint16_t)extras_bytes(old),
-    };
-    to = put_view(put_view(to + sizeof(struct header), item->key), item->value);
-    put_extras(to, item);
-    bytes += append_old_value(history, old);
-    prefetch_ahead(history->ring, history->ring_bytes, history->head_bytes);
-    prefetch_ahead(history->values, history->values_bytes, history->values_head_bytes);
-    return bytes;
+    history->last_ms = change->time_ms;
+    history->appended_bytes += need.record_bytes + need.old_bytes;
+    uint64_t work = history_make_room(history, &need);
+    if (change->revision <= history->floor) { // a part of a revision is of no use
+        (void)add_record(history, &(struct header){.revision = change->revision}, change);
+        history->first = history->end;
+        return (struct history_appended){.work = work};
+    }
+    size_t bytes = need.record_bytes;
+    if (change->is_old_value_lost) {
+        history->lost_revision = change->revision;
+        header.has_old_extras = true; // so the value does not count as empty
+    } else {
+        bytes += place_old_value(history, &header, change);
+    }
+    struct header *added = add_record(history, &header, change);
+    if (change->old->modified_revision > history->floor) {
+        link_successor(history, added, change->old->modified_revision);
+    }
+    return (struct history_appended){.work = work + bytes / WORK_COPIED_BYTES,
+                                     .takes_old_item = header.place == VALUE_IN_ITEM};
+}
+
+void history_move_item(struct history *history, uint64_t position, struct item *item)
+{
+    struct header *header = header_at(history, position);
+    CHECK(header->place == VALUE_IN_ITEM);
+    header->old = item;
 }
 
 /* ---- reading ------------------------------------------------------------------------- */
 
+static const struct header *get_header(const struct history *history, uint64_t position)
+{
+    CHECK(position >= history->first);
+    return header_at(history, position);
+}
+
 uint64_t history_revision(const struct history *history, uint64_t position)
 {
-    return header_of(history, position)->revision;
+    return get_header(history, position)->revision;
 }
 
 struct cs_view history_key(const struct history *history, uint64_t position)
 {
-    const struct header *header = header_of(history, position);
-    return view_of(header + 1, header->key_bytes);
+    return header_key(get_header(history, position));
 }
 
-/* The first position whose record passes the test. All later ones must pass it, too. */
-static uint64_t find_first(const struct history *history,
-                           bool (*passes)(const struct header *header, uint64_t number),
-                           uint64_t number)
+uint64_t history_find_after(const struct history *history, uint64_t revision)
 {
     uint64_t low = history->first;
     uint64_t high = history->end;
-    while (low < high) {
+    CHECK(revision >= history->floor);
+    while (low < high && revision < history->last_revision) {
         uint64_t middle = low + (high - low) / 2;
-        if (passes(header_of(history, middle), number)) {
+        if (history_revision(history, middle) > revision) {
             high = middle;
         } else {
             low = middle + 1;
         }
     }
-    return low;
-}
-
-static bool is_after(const struct header *header, uint64_t revision)
-{
-    return header->revision > revision;
-}
-
-uint64_t history_find_after(const struct history *history, uint64_t revision)
-{
-    CHECK(revision >= history->floor);
-    return find_first(history, is_after, revision);
-}
-
-static uint64_t values_start(const struct history *history)
-{
-    uint64_t end = history->values_end;
-    return end > history->values_bytes ? end - history->values_bytes : 0;
-}
-
-static bool has_old_value(const struct header *header, uint64_t start)
-{
-    return header->old_value_at >= start;
+    return high;
 }
 
 uint64_t history_oldest_readable(const struct history *history)
 {
-    uint64_t position = find_first(history, has_old_value, values_start(history));
-    return position == history->first ? history->floor
-                                      : history_revision(history, position - 1);
-}
-
-static struct cs_view take_view(const uint8_t **at, size_t bytes)
-{
-    *at += bytes;
-    return view_of(*at - bytes, bytes);
-}
-
-static void take_extras(const uint8_t **at, struct kv_item *item)
-{
-    struct extras extras;
-    memcpy(&extras, take_view(at, sizeof extras).data, sizeof extras);
-    item->ttl_ms = extras.ttl_ms;
-    item->lease = extras.lease;
-    item->owner = take_view(at, extras.owner_bytes);
-}
-
-struct history_record history_read(const struct history *history, uint64_t position)
-{
-    const struct header *header = header_of(history, position);
-    const uint8_t *at = (const uint8_t *)(header + 1);
-    struct history_record record = {.revision = header->revision,
-                                    .time_ms = header->time_ms,
-                                    .reason = (enum change_reason)header->reason,
-                                    .item.key = take_view(&at, header->key_bytes)};
-    if (record.reason == REASON_WRITTEN) {
-        record.item.value = take_view(&at, header->value_bytes);
-        record.item.created_revision =
-            header->old_version > 0 ? header->old_created : header->revision;
-        record.item.modified_revision = header->revision;
-        record.item.version = header->old_version + 1;
-    }
-    if (header->old_version > 0) {
-        record.old = (struct kv_item){.key = record.item.key,
-                                      .created_revision = header->old_created,
-                                      .modified_revision = header->old_modified,
-                                      .version = header->old_version};
-    } else {
-        record.deleted_revision = header->old_modified;
-        record.deleted_reason = (enum change_reason)header->deleted_reason;
-    }
-    if (header->has_extras) {
-        take_extras(&at, &record.item);
-    }
-    size_t old_bytes = (size_t)header->old_value_bytes + header->old_extras_bytes;
-    record.is_old_value_lost =
-        old_bytes > 0 && !has_old_value(header, values_start(history));
-    if (old_bytes > 0 && !record.is_old_value_lost) {
-        size_t head_bytes = header->old_value_at % history->values_bytes;
-        at = history->values + value_offset(history, head_bytes, old_bytes);
-        record.old.value = take_view(&at, header->old_value_bytes);
-        if (header->old_extras_bytes > 0) {
-            take_extras(&at, &record.old);
-        }
-    }
-    return record;
-}
-
-struct history_record history_read_old(const struct history *history, uint64_t position)
-{
-    return history_read(history, position);
-}
-
-uint64_t history_bytes(const struct history *history)
-{
-    return history->ring_bytes + history->values_bytes +
-           history->index_count * sizeof *history->index;
+    return history->lost_revision > history->floor ? history->lost_revision
+                                                   : history->floor;
 }
 
 uint64_t history_oldest_ms(const struct history *history)
 {
     return history->first == history->end ? 0
-                                          : header_of(history, history->first)->time_ms;
+                                          : get_header(history, history->first)->time_ms;
+}
+
+uint64_t history_bytes(const struct history *history)
+{
+    return history->records.bytes + history->values.bytes + history->blocks.bytes +
+           history->apart_bytes + past_index_bytes(history->index);
+}
+
+/* Fills in the value, the TTL, the lease and the owner. False: they are lost. */
+static bool read_old_value(const struct header *header, struct kv_item *item)
+{
+    if (header->place == VALUE_NOWHERE) {
+        return header->old_value_bytes == 0 && !header->has_old_extras;
+    }
+    item->value = header->place == VALUE_IN_ITEM
+                      ? item_value(header->old)
+                      : view_of(header->old, header->old_value_bytes);
+    if (header->has_old_extras) {
+        const uint8_t *at = header->has_own_extras
+                                ? (const uint8_t *)header + extras_offset(header)
+                                : item->value.data + item->value.bytes;
+        struct extras extras;
+        memcpy(&extras, at, sizeof extras);
+        item->ttl_ms = extras.ttl_ms;
+        item->lease = extras.lease;
+        item->owner = view_of(at + sizeof extras, extras.owner_bytes);
+    }
+    return true;
+}
+
+struct history_record history_read_old(const struct history *history, uint64_t position)
+{
+    const struct header *header = get_header(history, position);
+    const struct numbers old = header_numbers(header);
+    struct history_record record = {.revision = header->revision,
+                                    .time_ms = header->time_ms,
+                                    .reason = (enum change_reason)header->reason,
+                                    .item.key = header_key(header)};
+    if (record.reason == REASON_WRITTEN) {
+        record.item.value.bytes = header->value_bytes;
+        record.item.created_revision = old.version > 0 ? old.created : header->revision;
+        record.item.modified_revision = header->revision;
+        record.item.version = old.version + 1;
+    }
+    if (header->has_ttl) {
+        memcpy(&record.item.ttl_ms, (const uint8_t *)header + ttl_offset(header),
+               sizeof(uint64_t));
+    }
+    if (old.version == 0) {
+        record.deleted_revision = old.modified;
+        record.deleted_reason = (enum change_reason)header->deleted_reason;
+        return record;
+    }
+    record.old = (struct kv_item){.key = record.item.key,
+                                  .created_revision = old.created,
+                                  .modified_revision = old.modified,
+                                  .version = old.version};
+    record.is_old_value_lost = !read_old_value(header, &record.old);
+    return record;
+}
+
+/* A renewal changes the TTL without a record, so each record has its own. */
+struct history_record history_read(const struct history *history, uint64_t position)
+{
+    struct history_record record = history_read_old(history, position);
+    if (record.reason != REASON_WRITTEN) {
+        return record;
+    }
+    const struct header *later =
+        history_find_successor(history, header_at(history, position));
+    struct kv_item written = {0};
+    if (later != NULL) {
+        bool is_there = read_old_value(later, &written);
+        CHECK(is_there);
+    } else {
+        const struct item *item =
+            hash_index_find(&history->items->index, record.item.key);
+        CHECK(item != NULL && item->modified_revision == record.revision);
+        written = item_view(item);
+    }
+    record.item.value = written.value;
+    record.item.lease = written.lease;
+    record.item.owner = written.owner;
+    return record;
 }

@@ -1,47 +1,66 @@
 /*
- * history.h - the most recent changes of keys, in a ring of a fixed size. Watchers follow it, and
- * reads of past revisions undo it (page.h).
+ * history.h - the most recent changes of keys. Watchers follow it, and reads of past revisions undo
+ * it (page.h).
  *
  * The history is local: it is neither in the digest nor in snapshots, and no write depends on it.
  *
- * Records have consecutive positions, from 1. The ring holds every change whose revision is above
- * the floor (V1), except those of keys that are still marked (pace.h): the sweep appends these.
+ * Records have consecutive positions, from 1. The history holds every change whose revision is
+ * above the floor (V1), except those of keys that are still marked (pace.h): the sweep appends
+ * these. A record stores only the old value. Its new value is the old value of the key's next
+ * record, or else that of the live item.
  *
- * Old values have a ring of their own, so that deleting large values does not push out the changes.
- * So there are two limits: `floor` for changes, and history_oldest_readable() for old values.
+ * Old values can be dropped before their records, so that deleting large values does not push out
+ * the changes. So there are two limits: `floor` for changes with their new values, and
+ * history_oldest_readable() for old values.
  *
  * Thread: engine only.
  */
 #ifndef CONSENS_KV_HISTORY_H
 #define CONSENS_KV_HISTORY_H
 
+#include "kv/fifo.h"
 #include "kv/kv.h"
 
-struct history_hold {
-    uint64_t revision; // 0: none
-    uint64_t extra_bytes;
+struct item;
+struct items;
+
+enum history_holder { HISTORY_READS, HISTORY_WATCHERS, HISTORY_HOLDERS };
+
+struct history_hold { // keeps the changes after this revision, with their old values
+    uint64_t revision;
+    uint64_t extra_bytes; // by which the history may exceed its cap for that; 0: no hold
 };
 
 struct history {
-    struct history_limits limits;
-    struct history_hold hold;
     uint64_t floor; // the oldest revision that can be watched from
     uint64_t first; // the position of the oldest record
     uint64_t end;   // the position that the next record will get
-    uint8_t *ring;
-    size_t ring_bytes;
-    size_t head_bytes; // the offset at which the newest record ends
-    uint32_t *index;   // the offsets of records, by position modulo index_count
-    uint64_t index_count;
-    uint8_t *values; // the ring of old values
-    size_t values_bytes;
-    uint64_t values_end;      // the bytes that have ever passed through it
-    size_t values_head_bytes; // values_end modulo values_bytes
-    uint64_t last_revision;   // of the newest record
-    uint64_t revision_values; // values_end when that revision began
+    struct history_limits limits;
+    struct history_hold holds[HISTORY_HOLDERS];
+    uint64_t appended_bytes; // of all records and old values so far, even dropped ones
+    // The rest is private (history_store.h).
+    struct items *items;
+    struct past_index *index;
+    struct fifo records;
+    struct fifo values;
+    struct fifo blocks;
+    struct block_entry *directory; // a ring of the blocks from first_block to end_block
+    uint64_t directory_mask;
+    uint64_t first_block;
+    uint64_t end_block;
+    uint64_t tail;          // the records from here to `first` are dropped, but not freed
+    uint64_t first_value;   // earlier records have given up their old values
+    uint64_t lost_revision; // of the newest record that has
+    uint64_t spared_count; // old values that stay only as the new values of other records
+    uint64_t used_bytes;   // of all records and old values
+    uint64_t apart_bytes;  // the part of those that is outside the fifos
+    uint64_t change_bytes; // of all records and their new values, wherever these are
+    uint64_t last_revision; // of the newest record
+    uint64_t last_ms;
+    uint64_t revision_start_bytes; // appended_bytes when that revision began
 };
 
-/* Views are valid until the next apply or sweep. Items have no deadline. */
+/* Views are valid until the next apply, sweep or trim. Items have no deadline. */
 struct history_record {
     uint64_t revision;
     uint64_t time_ms; // log time
@@ -66,24 +85,45 @@ struct history_change {
     uint64_t deleted_revision;
     enum change_reason reason;
     enum change_reason deleted_reason;
+    bool is_old_value_lost;
+    struct item
+        *old_item; // if not NULL, the history may take it over instead of copying it
 };
 
-/* An empty history that keeps nothing. */
-void history_init(struct history *history);
+struct history_appended {
+    uint64_t work;       // base/work.h
+    bool takes_old_item; // the caller must detach it from the table, and not free it
+};
+
+/* An empty history of this table that keeps nothing. The table must outlive it. */
+void history_init(struct history *history, struct items *items);
 void history_fini(struct history *history);
-/* Discards all records, and uses at most `bytes` of memory from now on. */
-void history_resize(struct history *history, uint64_t bytes, uint64_t revision);
-/* Discards all records, and raises the floor to the state's revision. */
+/* Discards all records, and sets the floor. */
 void history_forget(struct history *history, uint64_t revision);
 
 /*
- * Appends a change at the position `end`, and returns the bytes that it copied. A record or a
- * revision that is larger than the ring only raises the floor; its positions are used up anyway.
+ * Appends a change at the position `end`, after dropping the oldest ones as the limits require. A
+ * revision that is larger than the history only raises the floor; its positions are used up anyway.
  */
-size_t history_append(struct history *history, const struct history_change *change);
+struct history_appended history_append(struct history *history,
+                                       const struct history_change *change);
+/* An item that it took over with the record at this position has moved. */
+void history_move_item(struct history *history, uint64_t position, struct item *item);
+
+/* True if history_trim() has something to do at this log time. */
+bool history_needs_trim(const struct history *history, uint64_t time_ms);
+/* Drops and frees what the limits and holds no longer cover, for about this much work. */
+void history_trim(struct history *history, uint64_t time_ms, uint64_t work);
 
 /* The memory that it holds. */
 uint64_t history_bytes(const struct history *history);
+/* True if it would drop nothing without its holds, apart from revisions that are too old. */
+bool history_fits_cap(const struct history *history);
+/* The newest revision's part of appended_bytes. */
+static inline uint64_t history_last_bytes(const struct history *history)
+{
+    return history->appended_bytes - history->revision_start_bytes;
+}
 /* The log time of the oldest record; 0: there is none. */
 uint64_t history_oldest_ms(const struct history *history);
 /* The oldest revision after which the history has all changes and their old values. */

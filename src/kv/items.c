@@ -57,11 +57,27 @@ static size_t cell_bytes(size_t key_bytes, size_t value_bytes, bool has_expiry)
            value_bytes + (value_bytes > LARGE_BYTES ? sizeof(struct cs_digest) : 0);
 }
 
-static void release(struct items *items, struct item *item)
+void items_release(struct items *items, struct item *item)
 {
+    if (item_is_kept(item)) {
+        items->kept_bytes -= sizeof *item + item->key_bytes + item->value_bytes;
+    }
     void *cell = (uint8_t *)item - expiry_bytes(item->value_bytes, item->has_expiry);
     cells_give(&items->cells, cell,
                cell_bytes(item->key_bytes, item->value_bytes, item->has_expiry));
+}
+
+/* The item has left the table. */
+static void release_or_keep(struct items *items, struct item *item)
+{
+    if (item != items->kept) {
+        items_release(items, item);
+        return;
+    }
+    item->removal = CHANGE_REASONS;
+    items->kept_bytes += sizeof *item + item->key_bytes + item->value_bytes;
+    item->created_revision = items->kept_tag;
+    items->kept = NULL;
 }
 
 /* Frees each item after its children, without rebalancing the tree. */
@@ -76,7 +92,7 @@ void items_fini(struct items *items)
         *child = NULL;
         if (next == NULL) {
             next = item->links.parent;
-            release(items, item);
+            items_release(items, item);
         }
         item = next;
     }
@@ -357,7 +373,7 @@ static struct item *resize(struct items *items, struct item *old, size_t value_b
     struct item *item = allocate(items, old->key_bytes, value_bytes, false);
     memcpy(item, old, sizeof(*item) + old->key_bytes);
     take_place(items, old, item);
-    release(items, old);
+    release_or_keep(items, old);
     return item;
 }
 
@@ -390,7 +406,7 @@ items_replace(struct items *items, struct item *old, const struct kv_item *to)
     unlink_expiry(items, old);
     link_expiry(items, item, view_of(owner, to->owner.bytes));
     take_place(items, old, item);
-    release(items, old);
+    release_or_keep(items, old);
     count_in(items, item, key);
     return item;
 }
@@ -423,7 +439,7 @@ void items_remove(struct items *items, struct item *item)
     unlink_expiry(items, item);
     hash_index_remove(&items->index, item);
     item_tree_remove(&items->tree, item);
-    release(items, item);
+    release_or_keep(items, item);
 }
 
 bool items_load(struct items *items, const struct kv_item *item, struct item **last)
@@ -431,7 +447,7 @@ bool items_load(struct items *items, const struct kv_item *item, struct item **l
     struct item *loaded = copy(items, item);
     if ((*last == NULL || !item_tree_insert_after(&items->tree, loaded, *last)) &&
         !item_tree_insert(&items->tree, loaded)) {
-        release(items, loaded);
+        items_release(items, loaded);
         return false;
     }
     link_expiry(items, loaded, item->owner);

@@ -44,6 +44,11 @@ struct items {
     struct cells cells;
     struct expiries expiries;
     struct leases leases;
+    // This item is not freed when it is removed or replaced. It keeps its key and value until
+    // items_release(), and gets the tag as its created_revision.
+    const struct item *kept;
+    uint64_t kept_tag;
+    uint64_t kept_bytes; // of all items that were kept, and are not released yet
 };
 
 static inline bool item_needs_expiry(const struct kv_item *item)
@@ -80,6 +85,11 @@ static inline struct cs_view item_key(const struct item *item)
 static inline struct cs_view item_value(const struct item *item)
 {
     return view_of(item->bytes + item->key_bytes, item->value_bytes);
+}
+
+static inline bool item_is_kept(const struct item *item)
+{
+    return item->removal == CHANGE_REASONS;
 }
 
 static inline bool item_is_marked(const struct item *item)
@@ -179,6 +189,8 @@ void items_mark(struct items *items, struct item *item, enum change_reason reaso
 void items_remove(struct items *items, struct item *item);
 /* Redirects all indexes from an item to a copy of its cell (compact.h). */
 void items_relink(struct items *items, struct item *old, struct item *moved);
+/* Frees an item that was kept. */
+void items_release(struct items *items, struct item *item);
 
 /*
  * Adds a copy, without a search if its key follows that of *last, the previously loaded item or

@@ -22,7 +22,7 @@ struct kv *kv_new(void)
     sessions_init(&kv->sessions);
     idempotency_init(&kv->idempotency, &kv->items.cells);
     deletions_init(&kv->deletions);
-    history_init(&kv->history);
+    history_init(&kv->history, &kv->items);
     kv->scratch = calloc(1, sizeof *kv->scratch);
     CHECK(kv->scratch != NULL);
     kv->mark_at_work = UINT64_MAX;
@@ -36,12 +36,12 @@ void kv_destroy(struct kv **kv)
     }
     kv_save_abandon(*kv);
     idempotency_fini(&(*kv)->idempotency); // its cells belong to the items
+    history_fini(&(*kv)->history);
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
     users_fini(&(*kv)->users);
     urls_fini(&(*kv)->urls);
     deletions_fini(&(*kv)->deletions);
-    history_fini(&(*kv)->history);
     CHECK(LIST_EMPTY(&(*kv)->scratch->scans));
     buffer_fini(&(*kv)->scratch->names);
     buffer_fini(&(*kv)->scratch->texts);
@@ -63,12 +63,23 @@ void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms)
 void kv_keep_history(struct kv *kv, struct history_limits limits)
 {
     kv->history.limits = limits;
-    history_resize(&kv->history, limits.bytes_max, kv->revision);
+    history_forget(&kv->history, kv->revision);
 }
 
 void kv_hold_history(struct kv *kv, uint64_t revision, uint64_t extra_bytes)
 {
-    kv->history.hold = (struct history_hold){revision, extra_bytes};
+    kv->history.holds[HISTORY_READS] =
+        (struct history_hold){revision, revision > 0 ? extra_bytes : 0};
+}
+
+void kv_hold_changes(struct kv *kv, uint64_t revision, uint64_t extra_bytes)
+{
+    kv->history.holds[HISTORY_WATCHERS] = (struct history_hold){revision, extra_bytes};
+}
+
+void kv_trim_history(struct kv *kv, uint64_t time_ms, uint64_t work)
+{
+    history_trim(&kv->history, time_ms, work);
 }
 
 const struct history *kv_history(const struct kv *kv)

@@ -65,6 +65,10 @@ void kv_keep_history(struct kv *kv, struct history_limits limits);
  * replaces the previous hold. Revision 0: no hold.
  */
 void kv_hold_history(struct kv *kv, uint64_t revision, uint64_t extra_bytes);
+/* A second hold, for watchers that have the changes up to `revision`. No extra bytes: no hold. */
+void kv_hold_changes(struct kv *kv, uint64_t revision, uint64_t extra_bytes);
+/* See history_trim(). Like kv_apply(), it ends the validity of views into the history. */
+void kv_trim_history(struct kv *kv, uint64_t time_ms, uint64_t work);
 const struct history *kv_history(const struct kv *kv);
 
 /*

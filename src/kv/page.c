@@ -1,11 +1,13 @@
 /*
  * Each item of revision R is in exactly one place: still in the table, or the old item of a change
- * after R. A scan first collects the old items from the history. Then it walks the table in key
- * order, skips newer items, and merges the old ones in.
+ * after R. A scan walks the table in key order and skips newer items. In step with that it walks
+ * the old items in the history (past.h).
  *
- * An item that changes while the scan runs comes from state.c directly, and counts as old unless
- * the walk has passed it. So a scan needs only the records that existed when it began, and no
+ * An item that changes while the scan runs comes from state.c directly, and waits for the walk
+ * unless that has passed it. So a scan needs only the records that existed when it began, and no
  * write load can make a scan of the current revision fail.
+ *
+ * The count is that of the table, minus the growth of the range since R.
  *
  * An entry is an element of the page: an item, or a common prefix that stands for all its keys.
  */
@@ -15,6 +17,9 @@
 #include "base/limits.h"
 #include "base/tree.h"
 #include "base/work.h"
+#include "kv/bound.h"
+#include "kv/pace.h"
+#include "kv/past.h"
 #include "kv/state.h"
 #include "wire/client_response.h"
 
@@ -41,19 +46,16 @@ static struct cs_view entry_key(const struct old_entry *entry)
 
 KEY_TREE_DEFINE(old_tree, old_entry, entry_key);
 
-struct bound { // a place between two keys
-    enum { BEFORE_KEY, AFTER_KEY, AFTER_PREFIX } side;
-    struct cs_view key;
-};
-
 struct page_scan {
     const struct kv *kv;
     struct page_query query;
     uint64_t revision;
-    uint64_t position; // the records from here to end_position are still to be read
-    uint64_t end_position;
-    struct bound cursor; // the walk has passed the keys before it
+    bool has_begun;
+    struct past_walk past;
+    bool has_table_count; // page.count is that of the table when the scan began
+    struct bound cursor;  // the walk has passed the keys before it
     bool is_done;
+    bool is_lost;
     struct old_tree old; // at most one page; the smallest keys
     uint64_t old_count;
     uint64_t old_bytes;
@@ -82,19 +84,6 @@ struct response_item response_item_of(const struct kv_item *item, bool has_value
 }
 
 /* ---- entries ------------------------------------------------------------------------- */
-
-/* The key up to and including the first delimiter after the range's prefix; empty: none. */
-static struct cs_view common_prefix_of(const struct page_query *query, struct cs_view key)
-{
-    const uint8_t *end = NULL;
-    if (query->listing.delimiter != 0) {
-        size_t from = range_common_prefix(query->range).bytes;
-        end = key.bytes <= from
-                  ? NULL
-                  : memchr(key.data + from, query->listing.delimiter, key.bytes - from);
-    }
-    return view_of(key.data, end == NULL ? 0 : (size_t)(end - key.data) + 1);
-}
 
 static struct response_item entry_of(const struct page_scan *scan,
                                      const struct kv_item *item)
@@ -239,16 +228,18 @@ static void merge_old(struct page_scan *scan, const struct cs_view *key)
     }
 }
 
-/* True if the key is in the range, and the walk has not passed it. */
+/* Negative: the walk has passed the key. Positive: the key follows the range. */
+static int place_of(const void *context, struct cs_view key)
+{
+    const struct page_scan *scan = context;
+    return !bound_precedes(scan->cursor, key)      ? -1
+           : range_reaches(scan->query.range, key) ? 0
+                                                   : 1;
+}
+
 static bool is_ahead(const struct page_scan *scan, struct cs_view key)
 {
-    const struct bound *cursor = &scan->cursor;
-    int order = view_compare(key, cursor->key);
-    bool is_after = cursor->side == BEFORE_KEY ? order >= 0
-                    : cursor->side == AFTER_KEY
-                        ? order > 0
-                        : order > 0 && !view_begins_with(key, cursor->key);
-    return is_after && range_reaches(scan->query.range, key);
+    return place_of(scan, key) == 0;
 }
 
 /* True if the item existed at the scan's revision, with the owner that the query asks for. */
@@ -267,7 +258,7 @@ uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
     {
         scan->page.work = WORK_OF_VISIT;
         if (!scan->is_done && kv->revision > scan->revision && is_wanted(scan, old) &&
-            is_ahead(scan, old->key)) {
+            scan->has_begun && is_ahead(scan, old->key)) {
             add_old(scan, old);
         }
         work += scan->page.work;
@@ -275,53 +266,44 @@ uint64_t page_note_change(const struct kv *kv, const struct kv_item *old)
     return work;
 }
 
-/* False: the history has dropped something that the scan needs. */
-static bool read_history(struct page_scan *scan, uint64_t work)
+/* Takes the next old item from the history. False: its value is lost, and so is the scan. */
+static bool take_past(struct page_scan *scan, struct kv_item *out_item)
 {
-    const struct history *history = &scan->kv->history;
-    for (; scan->position < scan->end_position && scan->page.work < work;
-         scan->position++) {
-        if (scan->position < history->first) {
-            return false;
-        }
-        const struct cs_view key = history_key(history, scan->position);
-        scan->page.work += WORK_OF_VISIT + visits_of_long_key(key.bytes);
-        if (is_ahead(scan, key)) {
-            const struct history_record record = history_read(history, scan->position);
-            if (record.is_old_value_lost &&
-                record.old.modified_revision <= scan->revision) {
-                return false;
-            }
-            if (is_wanted(scan, &record.old)) {
-                add_old(scan, &record.old);
-            }
-        }
-    }
-    return true;
+    const struct history_record record =
+        history_read_old(&scan->kv->history, past_walk_peek(&scan->past));
+    past_walk_advance(&scan->past);
+    scan->page.work += 2 * (WORK_OF_VISIT + visits_of_long_key(record.old.key.bytes));
+    scan->is_lost = record.is_old_value_lost;
+    *out_item = record.old;
+    return !scan->is_lost;
 }
 
 /* ---- the walk ------------------------------------------------------------------------ */
 
-static void visit(struct page_scan *scan, const struct item *item)
+static void visit(struct page_scan *scan, const struct kv_item *item)
+{
+    scan->page.count += scan->query.listing.counts ? 1 : 0;
+    if (scan->page.has_more) {
+        return;
+    }
+    const struct response_item entry = entry_of(scan, item);
+    note_lease(scan, item);
+    merge_old(scan, &entry.key);
+    if (admit(scan, entry.key, entry.is_prefix)) {
+        response_item_pack(scan->items, &entry);
+    }
+}
+
+static void visit_live(struct page_scan *scan, const struct item *item)
 {
     const struct kv_item view = item_view(item);
     scan->page.work += WORK_OF_VISIT + visits_of_long_key(view.key.bytes) +
                        visits_of_long_key(scan->query.listing.owner.bytes);
     scan->page.visited_count++;
     // A marked item was deleted in the current revision.
-    if ((item_is_marked(item) && scan->revision == scan->kv->revision) ||
-        !is_wanted(scan, &view)) {
-        return;
-    }
-    scan->page.count += scan->query.listing.counts ? 1 : 0;
-    if (scan->page.has_more) {
-        return;
-    }
-    const struct response_item entry = entry_of(scan, &view);
-    note_lease(scan, &view);
-    merge_old(scan, &entry.key);
-    if (admit(scan, entry.key, entry.is_prefix)) {
-        response_item_pack(scan->items, &entry);
+    if ((!item_is_marked(item) || scan->revision < scan->kv->revision) &&
+        is_wanted(scan, &view)) {
+        visit(scan, &view);
     }
 }
 
@@ -332,17 +314,8 @@ static bool needs_more(const struct page_scan *scan)
 
 static struct item *seek(struct page_scan *scan)
 {
-    const struct items *items = &scan->kv->items;
     scan->page.work += WORK_OF_STEP;
-    switch (scan->cursor.side) {
-    case BEFORE_KEY:
-        return items_find_from(items, scan->cursor.key);
-    case AFTER_KEY:
-        return items_find_after(items, scan->cursor.key);
-    case AFTER_PREFIX:
-        break;
-    }
-    return items_find_after_prefix(items, scan->cursor.key);
+    return bound_find_item(scan->cursor, &scan->kv->items);
 }
 
 /* At a past revision, the marked items still exist. */
@@ -352,23 +325,56 @@ static struct item *skip_deleted(const struct page_scan *scan, struct item *item
     return is_current ? items_skip_marked(&scan->kv->items, item) : item;
 }
 
+/* True if the next old item of the history comes before this live one, which may be NULL. */
+static bool is_past_next(const struct page_scan *scan, const struct item *item)
+{
+    const uint64_t position = past_walk_peek(&scan->past);
+    return position != 0 &&
+           (item == NULL ||
+            view_compare(history_key(&scan->kv->history, position), item_key(item)) <= 0);
+}
+
+/* Moves the cursor past a key that was visited. True: it has skipped a common prefix. */
+static bool pass(struct page_scan *scan, struct cs_view key)
+{
+    merge_old(scan, &key); // so a page of old items ends the walk, too
+    bool skips = !scan->query.listing.counts && is_covered(scan, key);
+    scan->cursor = skips ? (struct bound){AFTER_PREFIX, scan->last_prefix}
+                         : (struct bound){AFTER_KEY, key};
+    return skips;
+}
+
 /* False: the work is spent, or more keys than allowed were visited. It visits at least one. */
 static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
     struct item *item = skip_deleted(scan, seek(scan));
-    while (item != NULL && needs_more(scan) &&
-           range_reaches(scan->query.range, item_key(item))) {
-        const struct cs_view key = item_key(item);
-        visit(scan, item);
-        merge_old(scan, &key); // so a page of old items ends the walk, too
-        bool skips = !scan->query.listing.counts && is_covered(scan, key);
-        scan->cursor = skips ? (struct bound){AFTER_PREFIX, scan->last_prefix}
-                             : (struct bound){AFTER_KEY, key};
-        if (scan->page.work >= work || scan->page.visited_count > visited_max) {
+    uint32_t new_count = 0; // consecutive items that were created later
+    while (needs_more(scan)) {
+        struct kv_item old;
+        if (is_past_next(scan, item)) {
+            new_count = 0;
+            if (take_past(scan, &old) && is_ahead(scan, old.key)) {
+                visit(scan, &old);
+                item = pass(scan, old.key) ? seek(scan) : item;
+            }
+        } else if (item != NULL && range_reaches(scan->query.range, item_key(item))) {
+            visit_live(scan, item);
+            new_count = item->created_revision > scan->revision ? new_count + 1 : 0;
+            if (new_count == scan->past.skip_count && new_count > 0 &&
+                kv_marked_count(scan->kv) == 0) {
+                item = past_walk_skip_new(&scan->past, item, work, &scan->page.work);
+                new_count = 0;
+            }
+            item = skip_deleted(scan, pass(scan, item_key(item)) ? seek(scan)
+                                                                 : items_next(item));
+        } else {
+            break;
+        }
+        if (scan->page.work >= work || scan->page.visited_count > visited_max ||
+            scan->is_lost) {
             scan->cursor.key = copy_key(scan->cursor_bytes, scan->cursor.key);
             return false;
         }
-        item = skip_deleted(scan, skips ? seek(scan) : items_next(item));
     }
     return true;
 }
@@ -398,7 +404,7 @@ static void walk_owned(struct page_scan *scan, const struct owner *owner)
     qsort((void *)sorted, count, sizeof(struct item *), compare_items);
     uint64_t visited_count = scan->page.visited_count + owner->owned_count;
     for (size_t i = 0; i < count && needs_more(scan); i++) {
-        visit(scan, sorted[i]);
+        visit_live(scan, sorted[i]);
     }
     scan->page.visited_count = visited_count;
     scan->page.work += owner->owned_count * WORK_OF_VISIT + count * WORK_OF_STEP / 2;
@@ -425,21 +431,6 @@ static void walk(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 
 /* ---- scans --------------------------------------------------------------------------- */
 
-static struct bound start_of(const struct page_query *query)
-{
-    const struct cs_view after = query->listing.after;
-    bool is_prefix = after.bytes > 0 &&
-                     view_begins_with(after, range_common_prefix(query->range)) &&
-                     common_prefix_of(query, after).bytes == after.bytes;
-    if (is_prefix && view_begins_with(query->range.key, after)) {
-        return (struct bound){AFTER_PREFIX, after}; // the range begins within this prefix
-    }
-    if (after.bytes == 0 || view_compare(after, query->range.key) < 0) {
-        return (struct bound){BEFORE_KEY, query->range.key};
-    }
-    return (struct bound){is_prefix ? AFTER_PREFIX : AFTER_KEY, after};
-}
-
 static struct page_scan scan_of(const struct kv *kv,
                                 const struct page_query *query,
                                 struct cs_buffer *items,
@@ -448,7 +439,7 @@ static struct page_scan scan_of(const struct kv *kv,
     return (struct page_scan){.kv = kv,
                               .query = *query,
                               .revision = kv->revision,
-                              .cursor = start_of(query),
+                              .cursor = bound_at_start(query),
                               .items = items,
                               .start_bytes = items->bytes,
                               .cursor_bytes = keys,
@@ -459,8 +450,8 @@ static struct page_scan scan_of(const struct kv *kv,
 static void maybe_count(struct page_scan *scan)
 {
     struct listing *listing = &scan->query.listing;
-    if (listing->counts && listing->owner.bytes == 0 &&
-        scan->revision == scan->kv->revision) {
+    if (listing->counts && listing->owner.bytes == 0) {
+        scan->has_table_count = true;
         scan->page.count =
             items_count_from(&scan->kv->items, seek(scan), scan->query.range);
         listing->counts = false;
@@ -481,6 +472,50 @@ bool page_read(const struct kv *kv,
     return scan.page.visited_count <= visited_max;
 }
 
+/* The table does not count marked keys, so a count of the past waits for the sweep. */
+static void maybe_begin(struct page_scan *scan)
+{
+    const struct kv *kv = scan->kv;
+    const bool is_past = scan->revision < kv->revision;
+    scan->is_lost = scan->revision < kv->history.floor && is_past;
+    if (scan->is_lost ||
+        (is_past && scan->query.listing.counts && kv_marked_count(kv) > 0)) {
+        return;
+    }
+    scan->has_begun = true;
+    maybe_count(scan);
+    if (is_past) {
+        past_walk_init(&scan->past, &kv->history, scan->revision,
+                       (struct past_range){place_of, scan});
+    }
+}
+
+/* True once the walk can start. The keys of an owner have no order, so it collects the old ones. */
+static bool prepare(struct page_scan *scan, uint64_t work)
+{
+    if (!scan->has_begun) {
+        maybe_begin(scan);
+    }
+    scan->is_lost |= past_walk_is_lost(&scan->past);
+    if (!scan->has_begun || scan->is_lost) {
+        scan->page.work = scan->is_lost ? 0 : work;
+        return false;
+    }
+    if (!past_walk_prepare(&scan->past, work, &scan->page.work)) {
+        return false;
+    }
+    while (scan->query.listing.owner.bytes > 0 && past_walk_peek(&scan->past) != 0) {
+        struct kv_item old;
+        if (scan->page.work >= work || !take_past(scan, &old)) {
+            return false;
+        }
+        if (is_wanted(scan, &old)) {
+            add_old(scan, &old);
+        }
+    }
+    return true;
+}
+
 struct page_scan *page_scan_new(const struct kv *kv,
                                 const struct page_query *query,
                                 uint64_t revision,
@@ -491,9 +526,7 @@ struct page_scan *page_scan_new(const struct kv *kv,
     CHECK(scan != NULL);
     *scan = scan_of(kv, query, items, (uint8_t *)(scan + 1));
     scan->revision = revision;
-    scan->position = history_find_after(&kv->history, revision);
-    scan->end_position = kv->history.end;
-    maybe_count(scan);
+    maybe_begin(scan);
     LIST_INSERT_HEAD(&kv->scratch->scans, scan, links);
     return scan;
 }
@@ -508,6 +541,7 @@ void page_scan_destroy(struct page_scan **scan)
         remove_old(*scan, RB_ROOT(&(*scan)->old));
     }
     LIST_REMOVE(*scan, links);
+    past_walk_fini(&(*scan)->past);
     buffer_fini(&(*scan)->packed);
     free(*scan);
     *scan = NULL;
@@ -518,10 +552,10 @@ page_scan_continue(struct page_scan *scan, uint64_t work, struct page *out_page)
 {
     CHECK(work > 0 && !scan->is_done);
     scan->page.work = 0;
-    bool is_lost = !read_history(scan, work);
-    if (scan->position == scan->end_position) {
+    if (prepare(scan, work)) {
         walk(scan, work, UINT64_MAX);
     }
     *out_page = scan->page;
-    return is_lost ? SCAN_LOST : scan->is_done ? SCAN_DONE : SCAN_RUNNING;
+    out_page->count -= scan->has_table_count ? (uint64_t)scan->past.growth : 0;
+    return scan->is_lost ? SCAN_LOST : scan->is_done ? SCAN_DONE : SCAN_RUNNING;
 }

@@ -45,7 +45,7 @@ bool page_read(const struct kv *kv,
 enum scan_state {
     SCAN_RUNNING,
     SCAN_DONE,
-    SCAN_LOST, // the history has dropped a record; impossible for the current revision
+    SCAN_LOST, // the history has dropped its revision; impossible for the current one
 };
 
 struct page_scan;

@@ -37,7 +37,10 @@ static void remember(struct kv *kv, struct history_change *change)
     if (!LIST_EMPTY(&kv->scratch->scans)) {
         kv->work += page_note_change(kv, change->old);
     }
-    kv->work += history_append(&kv->history, change) / WORK_COPIED_BYTES;
+    const struct history_appended appended = history_append(&kv->history, change);
+    kv->work += appended.work;
+    kv->items.kept = appended.takes_old_item ? change->old_item : NULL;
+    kv->items.kept_tag = kv->history.end - 1;
 }
 
 static inline void
@@ -55,7 +58,7 @@ notify(const struct kv *kv, struct kv_item item, enum change_reason reason)
 static struct item *overwrite(struct kv *kv, struct item *item, const struct kv_item *to)
 {
     save_before_change(kv, item);
-    bool is_plain = !item->has_expiry && !item_needs_expiry(to);
+    bool is_plain = !item->has_expiry && !item_needs_expiry(to) && kv->items.kept == NULL;
     return is_plain ? items_update(&kv->items, item, to->value, to->modified_revision)
                     : items_replace(&kv->items, item, to);
 }
@@ -74,9 +77,10 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
         item = items_create(&kv->items, to);
     } else {
         const struct kv_item old = item_view(item);
-        remember(
-            kv,
-            &(struct history_change){.revision = kv->revision, .item = to, .old = &old});
+        remember(kv, &(struct history_change){.revision = kv->revision,
+                                              .item = to,
+                                              .old = &old,
+                                              .old_item = item});
         item = overwrite(kv, item, to);
     }
     notify(kv, item_view(item), REASON_WRITTEN);
@@ -107,7 +111,8 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
     remember(kv, &(struct history_change){.revision = kv->revision,
                                           .reason = reason,
                                           .item = &deleted,
-                                          .old = &old});
+                                          .old = &old,
+                                          .old_item = item});
     deletions_add(&kv->deletions, deleted.key, kv->revision, reason);
     notify(kv, deleted, reason);
     items_remove(&kv->items, item);

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/work.h"
 #include "kv/compact.h"
+#include "kv/history.h"
 #include "kv/pace.h"
 #include "replica/internal.h"
 #include "wal/fields.h"
@@ -61,6 +62,13 @@ void replica_hold_history(struct replica *replica,
                           uint64_t extra_bytes)
 {
     kv_hold_history(replica->kv, revision, extra_bytes);
+}
+
+void replica_hold_changes(struct replica *replica,
+                          uint64_t revision,
+                          uint64_t extra_bytes)
+{
+    kv_hold_changes(replica->kv, revision, extra_bytes);
 }
 
 struct replica *replica_new(const struct replica_settings *settings,
@@ -136,6 +144,7 @@ void replica_load(struct replica *replica, struct kv **kv)
     replica->saving.base_revision = kv_revision(replica->kv);
     replica->applied = replica->saving.base.slot;
     replica->applied_time_ms = replica->saving.base.time_ms;
+    replica->applied_at_ms = replica->now_ms;
     checkpoints_begin(&replica->reports.checkpoints, replica->applied);
     replica->awaits_cluster = has_restored_base(replica);
     apply_enter_cluster(replica);
@@ -463,12 +472,19 @@ static uint64_t next_compaction_ms(const struct replica *replica, bool is_busy)
                : UINT64_MAX;
 }
 
+/* An idle cluster logs no time, but its history ages all the same. */
+static uint64_t history_time_ms(const struct replica *replica)
+{
+    return replica->applied_time_ms + (replica->now_ms - replica->applied_at_ms);
+}
+
 void replica_flush_background(struct replica *replica, bool is_busy)
 {
     if (replica->now_ms >= next_compaction_ms(replica, is_busy)) {
         replica->compacted_ms = replica->now_ms;
         kv_compact(replica->kv, COMPACT_WORK);
     }
+    kv_trim_history(replica->kv, history_time_ms(replica), WORK_OF_TURN / 5);
     saves_flush(replica, is_busy);
     space_flush(replica);
     reports_flush(replica);
@@ -477,7 +493,8 @@ void replica_flush_background(struct replica *replica, bool is_busy)
 
 uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)
 {
-    if (replica->backlog.count > 0) {
+    if (replica->backlog.count > 0 ||
+        history_needs_trim(kv_history(replica->kv), history_time_ms(replica))) {
         return replica->now_ms;
     }
     uint64_t next_ms = replica->view.next_tick_ms;

@@ -109,6 +109,10 @@ void replica_observe(struct replica *replica, const struct replica_observer *obs
 void replica_hold_history(struct replica *replica,
                           uint64_t revision,
                           uint64_t extra_bytes);
+/* Likewise for kv_hold_changes(). */
+void replica_hold_changes(struct replica *replica,
+                          uint64_t revision,
+                          uint64_t extra_bytes);
 
 /*
  * Takes the state of the snapshot recovery.base. Without this call the replica requests a snapshot

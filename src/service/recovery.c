@@ -121,7 +121,7 @@ static bool read_history(struct watches *watches, struct watcher *watcher)
         }
         if (view_compare(key, view_of_buffer(&watcher->cursor)) >= 0) {
             const struct history_record record =
-                history_read(history, recovery->position);
+                history_read_old(history, recovery->position);
             examine_record(watches, watcher, &record);
         }
     }

@@ -523,6 +523,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     replica_flush_background(replica, service->responder.waiters.count > 0);
     if (is_revision_complete(replica)) {
         watches_flush(&service->watches);
+        bursts_flush(&service->watches);
     }
 }
 

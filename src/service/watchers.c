@@ -89,10 +89,38 @@ void watches_read_from(struct watches *watches,
     watcher->link = 0;
 }
 
+/* The number of a connection's list is watcher_read_ms() times 2, plus this flag. */
+enum { CONNECTION_IS_SPLIT = 1 };
+
+static uint64_t *connection_number(const struct watcher *watcher)
+{
+    return subscription_list_number(subscription_list_of(&watcher->membership));
+}
+
+uint64_t watcher_read_ms(const struct watcher *watcher)
+{
+    return *connection_number(watcher) / 2;
+}
+
+void watcher_set_split(struct watcher *watcher, bool is_split)
+{
+    if (watcher->is_etcd && watcher->is_split != is_split) {
+        *connection_number(watcher) ^= CONNECTION_IS_SPLIT;
+    }
+    watcher->is_split = is_split;
+}
+
+bool watcher_must_wait(const struct watcher *watcher)
+{
+    return watcher->is_etcd && !watcher->is_split &&
+           (*connection_number(watcher) & CONNECTION_IS_SPLIT) != 0;
+}
+
 static void forget(struct watches *watches, struct watcher *watcher)
 {
     leave_queue(watcher);
     TAILQ_REMOVE(&watches->all, watcher, all_links);
+    watcher_set_split(watcher, false);
     subscriptions_remove(&watches->subscriptions, &watcher->subscription);
     subscriptions_remove(&watches->names, &watcher->name);
     watches->anonymous_count -= identity_is_anonymous(&watcher->identity);
@@ -315,6 +343,14 @@ struct response_item watch_item_of(const struct kv_item *item)
     return result;
 }
 
+void watches_clear_message(struct watches *watches)
+{
+    watches->work -= (int64_t)(watches->message.bytes / WORK_BYTES);
+    watches->message.bytes = 0;
+    watches->message_items = 0;
+    watches->is_message_full = false;
+}
+
 bool watches_send(struct watches *watches,
                   struct watcher *watcher,
                   enum watch_event event,
@@ -331,10 +367,8 @@ bool watches_send(struct watches *watches,
         .result.value = view_of_buffer(&watches->message),
     };
     describe_node(watches, watcher, &response);
-    watches->work -= WATCH_MESSAGE_WORK + (int64_t)(watches->message.bytes / WORK_BYTES);
-    watches->message.bytes = 0;
-    watches->message_items = 0;
-    watches->is_message_full = false;
+    watches->work -= WATCH_MESSAGE_WORK;
+    watches_clear_message(watches);
     size_t long_key_bytes = watcher->needs_short_keys
                                 ? response_items_find_long_key(response.result.value)
                                 : 0;
@@ -343,6 +377,11 @@ bool watches_send(struct watches *watches,
         watcher->is_lost = true;
         return false;
     }
-    return watches->responder->callbacks.send_event(watches->responder->callbacks.context,
-                                                    watcher->client, &response);
+    const struct service_callbacks *callbacks = &watches->responder->callbacks;
+    if (!callbacks->send_event(callbacks->context, watcher->client, &response)) {
+        return false;
+    }
+    uint64_t *number = connection_number(watcher);
+    *number = 2 * replica_now_ms(watches->replica) + (*number & CONNECTION_IS_SPLIT);
+    return true;
 }

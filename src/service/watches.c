@@ -18,6 +18,7 @@ enum {
     RESYNC_WORK_PER_MS = 1000, // takes a tenth of the time
     PERIOD_MS = 2,             // after PERIOD_WORK, events wait for the period's end
     PERIOD_WORK = 4 * WATCH_MESSAGE_WORK, // 2,000 messages a second
+    FEW_REVISIONS = 64,                   // a watcher that is no further behind keeps up
     SYNC_MS = 1000,                       // between syncs while the revision rises
     ETCD_SYNC_MS = 5000,     // ... for etcd's API, as its progress notifications
     QUIET_SYNC_MS = 15000,   // ... and while it does not
@@ -61,6 +62,9 @@ void watches_note_change(struct watches *watches, const struct kv_change *change
 {
     struct subscription_list *list = NULL;
     uint32_t length = SUBSCRIPTION_KEY;
+    if (watches->count > 0) {
+        bursts_note_change(watches);
+    }
     while ((list = subscriptions_find(&watches->subscriptions, change->item.key,
                                       &length)) != NULL) {
         uint64_t *last = subscription_list_number(list);
@@ -128,9 +132,6 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
     uint64_t known = watcher->sent_revision;
     uint64_t revision = history_revision(history, watcher->position);
     do {
-        if (watches->message.bytes >= LIMIT_LIST_BYTES && !watcher->watching.is_every) {
-            return false; // a resync sends them in smaller messages
-        }
         watches->work--;
         if (revision > known &&
             is_for(watcher, history_key(history, watcher->position)) &&
@@ -138,7 +139,8 @@ static bool take_revision(struct watches *watches, struct watcher *watcher)
             return false;
         }
         if (watches->is_message_full) {
-            return true; // sent_revision stays below this revision
+            watcher->sent_revision = revision - 1;
+            return watcher->watching.is_every; // the others are promised whole revisions
         }
         advance(watches, watcher);
     } while (watcher->position != 0 &&
@@ -180,6 +182,15 @@ static void catch_up(struct watches *watches, struct watcher *watcher, uint64_t 
     }
 }
 
+/* True if the watcher's links were overwritten although its client keeps up. */
+static bool has_met_large_revision(const struct watches *watches,
+                                   const struct watcher *watcher)
+{
+    return watcher->is_split || watches->burst.bytes > 0 ||
+           kv_revision(replica_state(watches->replica)) <=
+               watcher->sent_revision + FEW_REVISIONS;
+}
+
 /* False: the client reads too slowly. */
 static bool send_events(struct watches *watches, struct watcher *watcher)
 {
@@ -191,7 +202,11 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
     }
     if (watcher->position != 0 && watcher->link != 0 &&
         !chains_has(&watches->chains, watcher->link)) {
-        catch_up(watches, watcher, watcher->position);
+        if (has_met_large_revision(watches, watcher)) {
+            watches_read_from(watches, watcher, watcher->position);
+        } else {
+            catch_up(watches, watcher, watcher->position);
+        }
         return true;
     }
     while (watcher->position != 0 && watches->work > 0) {
@@ -199,8 +214,7 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
         uint64_t link = watcher->link;
         uint64_t sent_revision = watcher->sent_revision;
         if (!take_revision(watches, watcher)) {
-            watches->message.bytes = 0;
-            watches->message_items = 0;
+            watches_clear_message(watches);
             fall_behind(watches, watcher);
             return true;
         }
@@ -213,7 +227,7 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
             watcher->sent_revision = sent_revision;
             return false;
         }
-        watcher->is_split = is_split;
+        watcher_set_split(watcher, is_split);
         if (watcher->position == 0) {
             watches_subscribe(watches, watcher);
         }
@@ -297,6 +311,9 @@ static void begin(struct watches *watches, struct watcher *watcher)
 /* False: the client reads too slowly. */
 static bool send_due(struct watches *watches, struct watcher *watcher)
 {
+    if (watcher_must_wait(watcher)) {
+        return false;
+    }
     if (watcher->opening != WATCH_EVENT_NONE) {
         if (!watches_send(watches, watcher, watcher->opening, watcher->since)) {
             return false;

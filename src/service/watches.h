@@ -71,6 +71,14 @@ struct watcher {
     uint8_t key[]; // followed by the end of its range
 };
 
+struct burst {
+    uint64_t served_bytes; // the history's appended_bytes when watchers were last served
+    uint64_t data_bytes;   // kv_bytes() before the burst
+    uint64_t bytes;        // its size; 0: there is none
+    uint64_t revision;     // the history keeps the changes after it
+    uint64_t check_ms;
+};
+
 struct watches {
     const struct replica *replica;
     struct responder *responder;
@@ -90,6 +98,7 @@ struct watches {
     struct subscriptions names;
     struct subscriptions connections;
     struct chains chains;
+    struct burst burst;
     uint64_t recovered_bytes; // held by all recoveries
     int64_t work;             // budget left in this turn, in units of about 0.1 us
     int64_t resync_work;      // budget for resyncs; negative after an overrun
@@ -113,6 +122,13 @@ bool watches_can_serve(const struct watches *watches);
 void watches_flush(struct watches *watches);
 /* The time of the next scheduled work; UINT64_MAX: none. */
 uint64_t watches_next_ms(const struct watches *watches);
+
+/* ---- bursts.c ---- */
+
+/* Called after each change. */
+void bursts_note_change(struct watches *watches);
+/* Called at the end of each turn whose revision is complete. */
+void bursts_flush(struct watches *watches);
 
 /* ---- watch_progress.c ---- */
 
@@ -206,6 +222,12 @@ static inline bool watcher_has_unsent(const struct watcher *watcher)
     return watcher->position != 0 || watcher->opening != WATCH_EVENT_NONE;
 }
 
+/* The last time at which a message for a watcher of its connection was accepted. */
+uint64_t watcher_read_ms(const struct watcher *watcher);
+/* Sets is_split. The parts of a revision of etcd's API follow each other on their connection. */
+void watcher_set_split(struct watcher *watcher, bool is_split);
+/* True while another watcher of its connection is between such parts. */
+bool watcher_must_wait(const struct watcher *watcher);
 bool watcher_has_key(const struct watcher *watcher, struct cs_view key);
 /* Whether the changes of this revision must have their previous items. */
 bool watcher_needs_previous(const struct watcher *watcher, uint64_t revision);
@@ -219,6 +241,8 @@ void watcher_pack_item(const struct watcher *watcher,
 void watches_add_item(struct watches *watches,
                       const struct watcher *watcher,
                       struct response_item *item);
+/* Counts the work of building it. */
+void watches_clear_message(struct watches *watches);
 /* Returns false if the client has too many unread messages. Always clears the message. */
 bool watches_send(struct watches *watches,
                   struct watcher *watcher,

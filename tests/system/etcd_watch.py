@@ -207,6 +207,23 @@ def test_large_revision(node):
     parts.responses.cancel()
 
 
+def test_huge_revision(node):
+    for i in range(70):
+        node.put(b"huge%d" % i, b"v" * 1000000)
+    stream = Stream(node)
+    stream.ask({1: {1: b"huge", 2: b"hugf", 6: 1, 7: 1}}, {1: {1: b"huge", 2: b"hugf", 7: 2}})
+    revision = node.clear(b"huge", b"hugf")
+    ids, revisions, is_open = [], [], False
+    while len(revisions) < 2 * 70:
+        response = next(stream.responses)
+        ids += [] if is_open and response[2] == ids[-1] else [response[2]]
+        revisions += [event.part(2)[3] for event in response.all(11)]
+        is_open = response[7]
+    check("a revision above the history's size arrives", [revision] * 140, revisions)
+    check("with no response between its fragments", ([1, 2], False), (sorted(ids), bool(is_open)))
+    stream.responses.cancel()
+
+
 def test_lock(node, other):
     lock = "/v3lockpb.Lock/Lock"
     for lease in (26, -27, 28, 29):
@@ -283,6 +300,7 @@ def main():
     test_requests(node)
     test_events(node)
     test_large_revision(node)
+    test_huge_revision(node)
     test_lock(node, other)
     test_late_withdrawal(node, other)
     test_election(node, other)

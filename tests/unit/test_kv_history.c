@@ -19,14 +19,16 @@
 
 enum {
     KEYS = 3 + 9 + 27, // of up to three letters
-    STATES = 512,      // more revisions than the largest ring holds, or a scan lasts
+    STATES = 4096,     // more revisions than the largest history holds, or a scan lasts
+    RECORDS = 2 * STATES,
     SCANS = 3,
     ROUNDS = 2500,
     LEASE = 7,
+    LONG_BYTES = 130, // of each letter b, in some runs
 };
 
 static uint8_t noise[LIMIT_VALUE_BYTES];
-static char keys[KEYS][4]; // in order
+static char keys[KEYS][3 * LONG_BYTES + 1]; // in order
 
 struct lister {
     struct page_scan *scan;
@@ -43,6 +45,8 @@ static struct world {
     struct kv_item states[STATES][KEYS]; // by revision; version 0: absent
     struct lister listers[SCANS];
     uint64_t next_position;
+    struct kv_item written[RECORDS]; // by position
+    struct cs_view owners[2];
     uint64_t counts[SCAN_LOST + 1];
 } world;
 
@@ -71,6 +75,15 @@ static struct cs_view value_of(size_t bytes)
     return view_of(noise + bytes, bytes);
 }
 
+static struct kv_item lasting_copy(struct kv_item item)
+{
+    item.key = view_of_text(keys[index_of(item.key)]);
+    item.value = value_of(item.value.bytes);
+    item.owner = item.owner.bytes == 0 ? view_of(NULL, 0)
+                                       : view_of_text(keys[index_of(item.owner)]);
+    return item;
+}
+
 static void record_state(void)
 {
     for (size_t i = 0; i < KEYS; i++) {
@@ -78,14 +91,13 @@ static void record_state(void)
         *item = (struct kv_item){0};
         (void)kv_get(world.kv, view_of_text(keys[i]), item);
         item->key = view_of_text(keys[i]);
-        item->value = value_of(item->value.bytes);
-        item->owner = item->owner.bytes == 0 ? view_of(NULL, 0)
-                                             : view_of_text(keys[index_of(item->owner)]);
+        *item = lasting_copy(*item);
     }
 }
 
 static void assert_same_item(const struct kv_item *item, const struct kv_item *other)
 {
+    assert_int_equal(view_compare(item->key, other->key), 0);
     assert_int_equal(item->version, other->version);
     assert_int_equal(item->created_revision, other->created_revision);
     assert_int_equal(item->modified_revision, other->modified_revision);
@@ -100,6 +112,7 @@ static void check_change(void *context, const struct kv_change *change)
     (void)context;
     const struct history *history = kv_history(world.kv);
     assert_int_equal(change->position, world.next_position++);
+    world.written[change->position % RECORDS] = lasting_copy(change->item);
     if (change->position < history->first) {
         assert_int_equal(history->floor, change->revision);
         return;
@@ -107,8 +120,27 @@ static void check_change(void *context, const struct kv_change *change)
     const struct history_record record = history_read(history, change->position);
     assert_int_equal(record.revision, change->revision);
     assert_int_equal(record.reason, change->reason);
-    assert_int_equal(view_compare(record.item.key, change->item.key), 0);
     assert_same_item(&record.item, &change->item);
+}
+
+/* Every record keeps its new item, whatever has become of the key and of old values. */
+static void check_records(void)
+{
+    const struct history *history = kv_history(world.kv);
+    assert_in_range(history->end - history->first, 0, RECORDS);
+    for (uint64_t position = history->first; position < history->end; position++) {
+        const struct history_record record = history_read(history, position);
+        assert_same_item(&record.item, &world.written[position % RECORDS]);
+        assert_true(record.revision > history->floor);
+        if (record.is_old_value_lost) {
+            assert_true(record.revision <= history_oldest_readable(history));
+        } else if (record.old.version > 0 &&
+                   record.old.modified_revision < record.revision) {
+            assert_same_item(
+                &record.old,
+                &world.states[(record.revision - 1) % STATES][index_of(record.old.key)]);
+        }
+    }
 }
 
 static struct operation draw_operation(void)
@@ -119,11 +151,11 @@ static struct operation draw_operation(void)
     } else if (chance(6)) {
         operation.number = OP_DELETE;
     } else {
-        operation.value = value_of(draw_below(&world.seed, chance(60) ? 3000 : 40));
+        operation.value = value_of(draw_below(&world.seed, chance(20) ? 3000 : 40));
         operation.ttl_ms = chance(5) ? 1 + draw_below(&world.seed, 1000) : 0;
         operation.lease = operation.ttl_ms == 0 && chance(8) ? LEASE : 0;
         if (operation.lease == 0 && operation.key.bytes > 1 && chance(2)) {
-            operation.owner = view_of_text(chance(3) ? "a" : "b");
+            operation.owner = world.owners[chance(3) ? 0 : 1];
         }
     }
     return operation;
@@ -151,7 +183,7 @@ static struct page_query draw_query(void)
         query.range.end = chance(3) ? view_of("", 1) : draw_key();
     }
     query.listing.after = chance(3) ? draw_key() : view_of(NULL, 0);
-    query.listing.owner = chance(5) ? view_of_text("b") : view_of(NULL, 0);
+    query.listing.owner = chance(5) ? world.owners[1] : view_of(NULL, 0);
     query.listing.limit = draw_below(&world.seed, chance(2) ? 5 : KEYS);
     query.listing.delimiter = chance(3) ? '/' : 0;
     query.listing.keys_only = chance(4);
@@ -250,7 +282,7 @@ static void read_once(struct lister *lister)
     const uint64_t work = is_whole ? UINT32_MAX : 1 + draw_below(&world.seed, 30);
     const enum scan_state state = page_scan_continue(lister->scan, work, &page);
     world.counts[state]++;
-    assert_true(!is_whole || state == SCAN_DONE);
+    assert_true(!is_whole || state == SCAN_DONE || kv_marked_count(world.kv) > 0);
     assert_true(!lister->is_current || state != SCAN_LOST);
     if (state == SCAN_DONE) {
         assert_expected(lister, &page);
@@ -260,7 +292,41 @@ static void read_once(struct lister *lister)
     }
 }
 
-static void run(uint64_t seed, uint64_t ring_bytes)
+/* Holds come and go, and the history is trimmed as if it were old. */
+static void disturb(void)
+{
+    const struct history *history = kv_history(world.kv);
+    if (chance(100)) {
+        kv_hold_history(world.kv, chance(2) ? kv_revision(world.kv) : 0,
+                        history->limits.bytes_max / 2);
+    }
+    if (chance(10)) {
+        kv_trim_history(world.kv, CASES_RIG_NOW_MS + (chance(100) ? 100000 : 0),
+                        1 + draw_below(&world.seed, 500));
+    }
+    if (chance(20)) {
+        check_records();
+    }
+}
+
+static void make_keys(size_t b_bytes)
+{
+    size_t count = 0;
+    memset(keys, 0, sizeof keys);
+    for (uint32_t i = 0; i < 4 * 4 * 4; i++) {
+        const char text[3] = {"\0/ab"[i / 16], "\0/ab"[i / 4 % 4], "\0/ab"[i % 4]};
+        if (text[0] != 0 && (text[1] != 0 || text[2] == 0)) {
+            for (size_t at = 0; at < 3; at++) {
+                memset(keys[count] + strlen(keys[count]), text[at],
+                       text[at] == 'b' ? b_bytes : 1);
+            }
+            count++;
+        }
+    }
+    assert_int_equal(count, KEYS);
+}
+
+static void run(uint64_t seed, uint64_t bytes, size_t b_bytes)
 {
     const struct command grant = {
         .op = {.number = OP_LEASE_GRANT, .amount = 5000, .lease = LEASE}};
@@ -268,9 +334,14 @@ static void run(uint64_t seed, uint64_t ring_bytes)
     memset(&world, 0, sizeof world);
     world.kv = kv_new();
     world.seed = seed;
+    make_keys(b_bytes);
+    world.owners[0] = view_of_text(keys[KEYS / 3]);
+    world.owners[1] = view_of_text(keys[2 * KEYS / 3]);
     world.next_position = 1;
     kv_raise_level(world.kv, LEVEL_OWN);
-    kv_keep_history(world.kv, (struct history_limits){.bytes_max = ring_bytes});
+    kv_keep_history(world.kv, (struct history_limits){.bytes_max = bytes,
+                                                      .bytes_min = bytes / 2,
+                                                      .retention_ms = 1});
     kv_observe(world.kv, check_change, NULL);
     kv_apply(world.kv, &grant, CASES_RIG_NOW_MS, &response);
     assert_int_equal(response.result.status, CS_CREATED);
@@ -282,10 +353,11 @@ static void run(uint64_t seed, uint64_t ring_bytes)
         for (size_t i = 0; i < SCANS; i++) {
             read_once(&world.listers[i]);
         }
+        disturb();
     }
     assert_in_range(world.counts[SCAN_DONE], ROUNDS / 2, UINT32_MAX);
     assert_in_range(world.counts[SCAN_RUNNING], ROUNDS / 2, UINT32_MAX);
-    assert_in_range(world.counts[SCAN_LOST], 1, ROUNDS / 4);
+    assert_in_range(world.counts[SCAN_LOST], 1, ROUNDS / 2);
     for (size_t i = 0; i < SCANS; i++) {
         page_scan_destroy(&world.listers[i].scan);
         buffer_fini(&world.listers[i].items);
@@ -298,18 +370,12 @@ static void pages_of_the_past_equal_the_recorded_states(void **state)
 {
     (void)state;
     uint64_t seed = 1;
-    size_t count = 0;
     draw_bytes(&seed, noise, 6000);
-    for (uint32_t i = 0; i < 4 * 4 * 4; i++) {
-        const char text[4] = {"\0/ab"[i / 16], "\0/ab"[i / 4 % 4], "\0/ab"[i % 4], 0};
-        if (text[0] != 0 && (text[1] != 0 || text[2] == 0)) {
-            memcpy(keys[count++], text, sizeof text);
-        }
-    }
-    assert_int_equal(count, KEYS);
-    run(1, 1500);
-    run(2, 4000);
-    run(3, 16000);
+    run(1, 1500, 1);
+    run(2, 4000, LONG_BYTES);
+    run(3, 16000, 1);
+    run(4, 16000, LONG_BYTES);
+    run(5, 300000, 7); // more than one block
 }
 
 static struct kv *new_state(uint64_t bytes)
@@ -323,25 +389,29 @@ static struct kv *new_state(uint64_t bytes)
 static void deleting_large_values_loses_only_the_old_values(void **state)
 {
     (void)state;
-    enum { COUNT = 40, RING_BYTES = 64 * 1024 };
-    struct kv *kv = new_state(RING_BYTES);
+    enum { COUNT = 40, BYTES = 64 * 1024 };
+    struct kv *kv = new_state(BYTES);
     const struct history *history = kv_history(kv);
     struct operation large = OPERATION(PUT, "k");
-    large.value = view_of(noise, RING_BYTES / 8);
+    large.value = view_of(noise, BYTES / 8);
     assert_int_equal(cases_rig_fill(kv, large, COUNT), CS_OK);
-    assert_int_equal(history->floor, 1); // the revision is larger than the ring
-    assert_int_equal(history->first, history->end);
+    large.key = view_of_text("k000007");
+    large.value = view_of(noise + 1, BYTES / 8);
+    assert_int_equal(APPLY(kv, large), CS_OK);
+    assert_int_equal(history->floor, 0); // creations copy no value
 
     assert_int_equal(APPLY(kv, OPERATION(CLEAR, "k")), CS_OK);
     assert_int_equal(history->floor, 1);
-    assert_int_equal(history->end - history_find_after(history, 1), COUNT);
-    assert_int_equal(history_oldest_readable(history), 2);
-    assert_true(history_read(history, history->first).is_old_value_lost);
-    assert_int_equal(history_read(history, history->first).old.modified_revision, 1);
+    assert_int_equal(history->end - history_find_after(history, 2), COUNT);
+    assert_int_equal(history_oldest_readable(history), 3);
+    const struct history_record put = history_read(history, history->first);
+    assert_int_equal(view_compare(put.item.value, large.value), 0);
+    assert_true(history_read(history, history->first + 1).is_old_value_lost);
+    assert_int_equal(history_read(history, history->first + 1).old.modified_revision, 1);
 
     assert_int_equal(APPLY(kv, OPERATION(PUT, "k000001")), CS_OK);
     const struct history_record created = history_read(history, history->end - 1);
-    assert_int_equal(created.deleted_revision, 2);
+    assert_int_equal(created.deleted_revision, 3);
     assert_int_equal(created.deleted_reason, REASON_DELETED);
     kv_destroy(&kv);
 }

@@ -14,7 +14,7 @@
 
 #include <cmocka.h>
 
-enum { RING_BYTES = 8192 }; // 64 records
+enum { HISTORY_BYTES = 8192 }; // 119 creations
 
 #define READ(name, text, ...)                                                            \
     ask((struct request){.command.op.number = OP_##name,                                 \
@@ -31,7 +31,7 @@ static int start(void **state)
     (void)state;
     nodes = nodes_new(1);
     replica = nodes->node[nodes_run_until_led(nodes)].replica;
-    kv_keep_history(replica->kv, (struct history_limits){.bytes_max = RING_BYTES});
+    kv_keep_history(replica->kv, (struct history_limits){.bytes_max = HISTORY_BYTES});
     nodes_run(nodes, 100);
     return 0;
 }
@@ -92,7 +92,7 @@ static void a_past_revision_is_read_until_the_history_drops_it(void **state)
     got = await(READ(LIST, "", .past.preferred = first, .min_revision = second));
     assert_int_equal(got.revision, last);
 
-    fill("k", 63);
+    fill("k", 119);
     got = await(READ(GET, "a", .past.revision = first));
     assert_int_equal(got.result.status, CS_CHANGES_LOST);
     assert_in_range(got.oldest_revision, second, last + 1);
@@ -154,7 +154,7 @@ static void counts_are_exact_while_every_turn_overwrites_the_history(void **stat
     (void)put("o", "");
     fill_owned(KEYS);
     const uint64_t named = kv_revision(replica->kv);
-    fill_owned(60);
+    fill_owned(120);
     replica->settings.turn_work = 240 * WORK_OF_STEP;
     const uint64_t exact = READ(GET, "k000059", .past.revision = named, LOCAL);
     const uint64_t preferred = READ(LIST, "k", .past.preferred = named, LOCAL);

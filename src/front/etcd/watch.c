@@ -4,9 +4,13 @@
  * The stream handles one request at a time, so responses have the order of the requests. The engine
  * confirms a watch with a first sync, and its further syncs drive `progress_notify`: they come
  * every 5 s while the revision rises. Without that option, the watch is quiet.
+ *
+ * Go's client loses responses that come between the fragments of a revision. The engine sends no
+ * events of other watches there (V7), and responses without events wait in the stream.
  */
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/memory.h"
 #include "base/tree.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/keys.h"
@@ -18,6 +22,8 @@ enum {
     NO_WATCH_ID = -1, // of a refusal, and of the progress of all watches
     BATCH_BYTES =
         256 * 1024, // revisions that are at hand share a response up to this size
+    WHOLE_BYTES_MAX =
+        64 * 1024 * 1024, // a larger revision is sent in fragments, asked or not
     // Between notifications while the revision stays. Syncs are 15 s apart, so at most 10 minutes.
     QUIET_NOTIFY_MS = 9 * 60 * 1000 + 30 * 1000,
 };
@@ -35,14 +41,22 @@ struct watch {
 
 RB_HEAD(watch_tree, watch);
 
+struct waiting { // a response without events; its reason follows, with a zero byte
+    Pb__WatchResponse reply;
+    Pb__Header header;
+    size_t reason_bytes;
+};
+
 struct stream {
     struct watch_tree watches; // the created ones
     uint32_t count;
     int64_t next_id;
-    struct watch *awaited;  // the current request creates or cancels it
-    struct watch *batching; // it has complete revisions that are not sent yet
-    const char *refusal;    // of the current request
-    uint64_t held_bytes;    // by the events of all watches
+    struct watch *awaited;     // the current request creates or cancels it
+    struct watch *batching;    // it has complete revisions that are not sent yet
+    struct watch *fragmenting; // it has sent a part of a revision
+    struct cs_buffer waiting;  // for the last fragment
+    const char *refusal;       // of the current request
+    uint64_t held_bytes;       // by the events of all watches
     bool has_input_ended;
 };
 
@@ -104,12 +118,37 @@ static void send_batch(struct etcd_call *call)
 static void
 respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse reply)
 {
+    struct stream *stream = call->state;
     Pb__Header header = call->header;
     send_batch(call);
     header.revision = (int64_t)revision;
     reply.header = &header;
     reply.watch_id = id;
-    call_send(call, &reply.base);
+    if (stream->fragmenting == NULL) {
+        call_send(call, &reply.base);
+        return;
+    }
+    const struct waiting waiting = {reply, header, strlen(reply.cancel_reason) + 1};
+    buffer_append(&stream->waiting, &waiting, sizeof waiting);
+    buffer_append(&stream->waiting, reply.cancel_reason, waiting.reason_bytes);
+    stream->held_bytes += sizeof waiting + waiting.reason_bytes;
+    (void)call_hold(call, stream->held_bytes);
+}
+
+static void end_fragments(struct etcd_call *call)
+{
+    struct stream *stream = call->state;
+    struct waiting waiting;
+    stream->fragmenting = NULL;
+    for (size_t at = 0; at < stream->waiting.bytes;
+         at += sizeof waiting + waiting.reason_bytes) {
+        memcpy(&waiting, stream->waiting.data + at, sizeof waiting);
+        waiting.reply.header = &waiting.header;
+        waiting.reply.cancel_reason = (char *)stream->waiting.data + at + sizeof waiting;
+        call_send(call, &waiting.reply.base);
+    }
+    stream->held_bytes -= stream->waiting.bytes;
+    buffer_fini(&stream->waiting);
 }
 
 static void send_progress(struct etcd_call *call, int64_t id, uint64_t revision)
@@ -176,11 +215,22 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
     }
     watch_events_add(&watch->events, response);
     stream->held_bytes += response->result.value.bytes;
-    if (response->has_more) {
-        (void)call_hold(call, stream->held_bytes);
-    } else {
+    if (!response->has_more) {
         stream->batching = watch;
+        if (stream->fragmenting == watch) {
+            send_batch(call);
+            end_fragments(call);
+        }
+        return;
     }
+    const size_t bytes = watch->events.items.bytes; // sending them takes as much again
+    if (watch->events.may_fragment || stream->fragmenting == watch ||
+        bytes > WHOLE_BYTES_MAX || 2 * bytes > memory_room(MEMORY_TRANSFERS)) {
+        stream->fragmenting = watch;
+        stream->held_bytes -= bytes;
+        watch_events_send_part(&watch->events, call, watch->id, response);
+    }
+    (void)call_hold(call, stream->held_bytes);
 }
 
 static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t revision)
@@ -197,6 +247,7 @@ static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t r
 static void
 take_end(struct etcd_call *call, struct watch *watch, const struct response *response)
 {
+    const struct stream *stream = call->state;
     enum cs_status status = response->result.status;
     Pb__WatchResponse reply = watch_response_empty();
     reply.canceled = true;
@@ -220,6 +271,9 @@ take_end(struct etcd_call *call, struct watch *watch, const struct response *res
         send_refusal(call, reason.text);
     } else {
         end_stream(call, response);
+    }
+    if (stream->fragmenting == watch) {
+        end_fragments(call);
     }
     forget(call, watch);
 }
@@ -386,6 +440,7 @@ static void close_stream(struct etcd_call *call)
         forget(call, watch);
         watch = next;
     }
+    buffer_fini(&stream->waiting);
 }
 
 const struct etcd_handler etcd_watch_handler = {.state_bytes = sizeof(struct stream),

@@ -22,14 +22,19 @@ void watch_events_fini(struct watch_events *events)
     events->item_count = 0;
 }
 
+static void end_revision(struct watch_events *events, uint64_t revision)
+{
+    const struct revision_end end = {revision, events->item_count};
+    buffer_append(&events->revisions, &end, sizeof end);
+}
+
 void watch_events_add(struct watch_events *events, const struct response *response)
 {
     buffer_append(&events->items, response->result.value.data,
                   response->result.value.bytes);
     events->item_count += response->list_count;
     if (!response->has_more) {
-        const struct revision_end end = {response->revision, events->item_count};
-        buffer_append(&events->revisions, &end, sizeof end);
+        end_revision(events, response->revision);
     }
 }
 
@@ -103,8 +108,11 @@ static size_t count_fitting(Pb__Event *const *events, size_t count)
     return count;
 }
 
-uint64_t
-watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t id)
+/* Returns the last revision, or 0 if it has sent nothing. */
+static uint64_t send_events(struct watch_events *events,
+                            struct etcd_call *call,
+                            int64_t id,
+                            bool has_more)
 {
     struct arena arena = {0};
     Pb__Header header = call->header;
@@ -112,14 +120,34 @@ watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t i
     reply.header = &header;
     reply.watch_id = id;
     convert_all(events, &arena, &reply);
-    uint64_t revision = reply.n_events > 0 ? (uint64_t)header.revision : 0;
-    for (size_t left = reply.n_events; left > 0; reply.events += reply.n_events) {
-        reply.n_events = events->may_fragment ? count_fitting(reply.events, left) : left;
+    const bool splits = events->may_fragment || events->is_fragmented || has_more;
+    // The filters may leave nothing of the last part, but clients wait for it.
+    const bool sends = reply.n_events > 0 || (events->is_fragmented && !has_more);
+    size_t left = reply.n_events;
+    for (bool is_due = sends; is_due; is_due = left > 0) {
+        reply.n_events = splits ? count_fitting(reply.events, left) : left;
         left -= reply.n_events;
-        reply.fragment = left > 0;
+        reply.fragment = left > 0 || has_more;
         call_send(call, &reply.base);
+        reply.events += reply.n_events;
     }
     arena_fini(&arena);
     watch_events_fini(events);
-    return revision;
+    events->is_fragmented = has_more && (sends || events->is_fragmented);
+    return sends ? (uint64_t)header.revision : 0;
+}
+
+void watch_events_send_part(struct watch_events *events,
+                            struct etcd_call *call,
+                            int64_t id,
+                            const struct response *response)
+{
+    end_revision(events, response->revision + 1);
+    (void)send_events(events, call, id, true);
+}
+
+uint64_t
+watch_events_send(struct watch_events *events, struct etcd_call *call, int64_t id)
+{
+    return send_events(events, call, id, false);
 }
