@@ -11,6 +11,7 @@
 #include "kv/record.h"
 #include "node/explain.h"
 #include "node/routers.h"
+#include "node/saved_history.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
 #include "wal/halted.h"
@@ -491,6 +492,9 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
     if (kv != NULL) {
         replica_load(engine->replica, &kv);
         replica_note_snapshot(engine->replica, file_bytes);
+    }
+    if (code == ENGINE_EXIT_OK) {
+        saved_history_load(&engine->files, engine->replica);
     }
     cs_slot length = engine->recovery.core.length;
     cs_slot slot = engine->recovery.base.slot + 1;

@@ -9,6 +9,7 @@
 #include "node/boot.h"
 #include "node/explain.h"
 #include "node/routers.h"
+#include "node/saved_history.h"
 #include "paxos/disks.h"
 #include "service/health.h"
 #include "wal/halted.h"
@@ -120,6 +121,7 @@ bool engine_load(struct engine *engine,
 
 void engine_ask_stop(struct engine *engine)
 {
+    engine->stop_requested_ms = clock_now_ms();
     atomic_store(&engine->is_stop_requested, true);
     uint64_t one = 1;
     // The write fails only if the counter is full, which wakes the engine anyway.
@@ -133,14 +135,24 @@ static bool wants_restart(const struct engine *engine)
            replica_received(engine->replica)->slot != 0;
 }
 
+static void free_state(struct engine *engine)
+{
+    replica_destroy(&engine->replica);
+    if (engine->has_files) {
+        files_close_directory(&engine->files);
+    }
+    free(engine);
+}
+
 int engine_close(struct engine **engine_slot)
 {
     struct engine *engine = *engine_slot;
     if (engine == NULL) {
         return ENGINE_EXIT_OK;
     }
-    if (engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
-        atomic_load(&engine->is_stop_requested)) {
+    bool is_graceful = engine->replica != NULL && engine->exit_code == ENGINE_EXIT_OK &&
+                       atomic_load(&engine->is_stop_requested);
+    if (is_graceful) {
         book_store_note_stop(&engine->book_store, engine->recovery.boot);
     }
     book_store_fini(&engine->book_store);
@@ -165,13 +177,14 @@ int engine_close(struct engine **engine_slot)
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
     service_destroy(&engine->service);
-    replica_destroy(&engine->replica);
     step_trace_close(&engine->step_trace);
-    if (engine->has_files) {
-        files_close_directory(&engine->files);
-    }
     (void)close(engine->wake_fd);
-    free(engine);
+    bool saves_history = is_graceful && status == WAL_OK && !wants_restart(engine) &&
+                         replica_halt(engine->replica) == PAXOS_HALT_NONE;
+    if (!saves_history ||
+        saved_history_write(&engine->files, engine->replica, engine->stop_requested_ms)) {
+        free_state(engine);
+    }
     *engine_slot = NULL;
     return status == WAL_OK ? ENGINE_EXIT_OK : ENGINE_EXIT_DISK_FAILED;
 }

@@ -5,7 +5,9 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "base/limits.h"
 #include "kv/record.h"
+#include "node/saved_history.h"
 #include "node/state_file.h"
 
 #include <stdlib.h>
@@ -182,12 +184,27 @@ void keeping_deliver(struct node *node, uint64_t now_ms)
 
 /* ---- a process begins and ends ----------------------------------------------------- */
 
-void keeping_begin(struct node *node)
+void keeping_begin(struct node *node, struct kv **kv)
 {
     struct keeping *keeping = &node->keeping;
     keeping->files = node->files;
     keeping->keeper = snapshot_worker_new(&keeping->files, KV_RECORD_NEWEST);
     keeping->first = keeping->done = keeping->count = 0;
+    if (*kv != NULL) {
+        replica_load(node->replica, kv);
+    }
+    const struct history_anchor anchor = saved_history_anchor(node->replica);
+    (void)history_file_load(&node->files, replica_loaded_state(node->replica), &anchor,
+                            LIMIT_HISTORY_BYTES);
+}
+
+static void save_history(const struct node *node)
+{
+    const struct history_saving saving = {.anchor = saved_history_anchor(node->replica),
+                                          .until_ms = UINT64_MAX,
+                                          .block_bytes = 2000};
+    (void)history_file_save(&node->files, kv_history(replica_state(node->replica)),
+                            &saving);
 }
 
 /* The process exits by itself: its keeper first does what was ordered. */
@@ -198,6 +215,10 @@ void keeping_finish(struct node *node)
         (void)carry_out(keeping);
     }
     snapshot_worker_destroy(&keeping->keeper);
+    if (replica_halt(node->replica) == PAXOS_HALT_NONE) {
+        save_history(
+            node); // also before a peer's snapshot is installed, which makes it stale
+    }
 }
 
 static int keep_file(void *context, const char *name)

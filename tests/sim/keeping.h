@@ -37,7 +37,8 @@ bool keeping_load(struct world *world,
                   struct node *node,
                   const struct wal_recovery *recovery,
                   struct kv **out_kv);
-void keeping_begin(struct node *node);
+/* Gives the replica that state, if there is one, and its saved history. */
+void keeping_begin(struct node *node, struct kv **kv);
 void keeping_order(struct world *world,
                    struct node *node,
                    const struct snapshot_order *order);

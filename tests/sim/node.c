@@ -106,6 +106,7 @@ static void make_settings(struct world *world,
         .snapshot_slots = swarm->snapshot_slots,
         .snapshot_part_bytes = swarm->snapshot_part_bytes,
         .history_bytes = swarm->history_bytes,
+        .absence_ms = world->seed % 4 == 3 ? 2000 : 0,
         .checkpoint_slots = 16,
         .level_max = world->now_us < swarm->upgrade_us ? LEVEL_MEMBERS - 1 : 0,
     };
@@ -200,10 +201,7 @@ void node_start(struct world *world, struct node *node)
     make_service(node, &world->swarm);
     node->is_up = true;
     node->stop_until_ms = NEVER;
-    keeping_begin(node);
-    if (kv != NULL) {
-        replica_load(node->replica, &kv);
-    }
+    keeping_begin(node, &kv);
     if (!replay_log(world, node, &recovery)) {
         return;
     }
