@@ -108,6 +108,7 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
     count_work(kv, (size_t)item->key_bytes + item->value_bytes);
     kv->work += TOMBSTONE_COMPARISONS * visits_of_long_key(item->key_bytes);
     save_before_change(kv, item);
+    kv->work += kv->save == NULL ? 0 : item->value_bytes / WORK_SAVED_BYTES;
     remember(kv, &(struct history_change){.revision = kv->revision,
                                           .reason = reason,
                                           .item = &deleted,

@@ -165,7 +165,8 @@ void apply_decided(struct replica *replica)
     }
     uint64_t bytes_max = BACKLOG_WINDOWS * replica->settings.core.window_bytes;
     while (backlog->count > 0 && replica->halt == PAXOS_HALT_NONE &&
-           (backlog->work > 0 || backlog->bytes > bytes_max)) {
+           ((backlog->work > 0 && !saves_is_congested(replica)) ||
+            backlog->bytes > bytes_max)) {
         take_step(replica);
     }
     if (replica->applied == replica->view.decided) {

@@ -272,6 +272,7 @@ struct saving {
     struct cs_buffer records;    // not sent to the worker yet
     uint64_t ordered_bytes;      // of records sent to the worker
     uint64_t unwritten_bytes;    // of those, not written yet
+    uint64_t written_ms;         // when the worker last reported progress
     uint64_t log_bytes_at_begin; // log_bytes when it began
     // When to begin the next one.
     uint64_t log_bytes;   // of the log since the last snapshot
@@ -298,6 +299,8 @@ struct saving {
 
 /* Begins a snapshot if one is due, and continues it. */
 void saves_flush(struct replica *replica, bool is_busy);
+/* True while writes should wait, because the old values that they save fill memory (S3). */
+bool saves_is_congested(const struct replica *replica);
 /* Requests a snapshot that begins after this call. */
 void saves_want(struct replica *replica);
 /* The same for a peer that is blocked without it: ends all holds, and retries a full disk soon. */

@@ -495,7 +495,7 @@ uint64_t replica_next_tick_ms(const struct replica *replica, bool is_busy)
 {
     if (replica->backlog.count > 0 ||
         history_needs_trim(kv_history(replica->kv), history_time_ms(replica))) {
-        return replica->now_ms;
+        return replica->now_ms + (saves_is_congested(replica) ? 1 : 0);
     }
     uint64_t next_ms = replica->view.next_tick_ms;
     uint64_t save_ms = saves_next_ms(replica, is_busy);

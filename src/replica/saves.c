@@ -5,6 +5,7 @@
  * file (snapshot/worker.h). Once that is durable, the log is compacted up to it (wal_set_base()).
  */
 #include "base/check.h"
+#include "base/memory.h"
 #include "kv/save.h"
 #include "replica/internal.h"
 
@@ -28,6 +29,12 @@ enum {
     SEAT_SHARES = 8,      // seat k waits k/8 longer than seat 0
     IDLE_MS = 1000,       // without a write, the node is idle
     IDLE_SHARE = 8,       // see idle_log_bytes()
+};
+
+enum {
+    PENDING_BYTES_MIN = 16 * 1024 * 1024, // see pending_bytes_max()
+    PENDING_SHARE = 4,
+    STUCK_MS = 2000, // without progress; writes then no longer wait for the worker
 };
 
 /* The number distinguishes this file's notices from late ones of an aborted file. */
@@ -129,6 +136,9 @@ static void begin(struct replica *replica)
 static void send_records(struct replica *replica)
 {
     struct saving *saving = &replica->saving;
+    if (saving->unwritten_bytes == 0) {
+        saving->written_ms = replica->now_ms;
+    }
     saving->unwritten_bytes += saving->records.bytes;
     saving->ordered_bytes += saving->records.bytes;
     send_order(replica,
@@ -159,6 +169,28 @@ bool saves_is_outrun(const struct replica *replica)
                              saving->ordered_bytes / WALK_PER_LOG_BYTE;
     return saving->stage == SAVE_WALKING &&
            saving->log_bytes - saving->log_bytes_at_begin > allowed_bytes;
+}
+
+/* The memory of records that are not written yet, beyond which writes wait. */
+static uint64_t pending_bytes_max(void)
+{
+    uint64_t bytes = memory_for_clients() / PENDING_SHARE;
+    return bytes > PENDING_BYTES_MIN ? bytes : PENDING_BYTES_MIN;
+}
+
+static uint64_t pending_bytes(const struct saving *saving)
+{
+    return saving->stage == SAVE_WALKING ? saving->unwritten_bytes + saving->records.bytes
+                                         : 0;
+}
+
+bool saves_is_congested(const struct replica *replica)
+{
+    const struct saving *saving = &replica->saving;
+    return pending_bytes(saving) > PENDING_BYTES_MIN &&
+           pending_bytes(saving) > pending_bytes_max() &&
+           (saving->unwritten_bytes == 0 ||
+            replica->now_ms < saving->written_ms + STUCK_MS);
 }
 
 /*
@@ -386,6 +418,7 @@ void saves_take_notice(struct replica *replica, const struct snapshot_notice *no
     }
     if (notice->kind == NOTICE_WRITTEN) {
         saving->unwritten_bytes -= notice->bytes;
+        saving->written_ms = replica->now_ms;
     } else if (notice->kind == NOTICE_FINISHED) {
         saving->head = notice->head;
         saving->stage = SAVE_DURABLE;
@@ -402,6 +435,11 @@ void saves_flush(struct replica *replica, bool is_busy)
     note_applied(replica);
     if (replica->saving.stage == SAVE_NONE && is_time(replica)) {
         begin(replica);
+    }
+    if (pending_bytes(&replica->saving) / 3 >
+        pending_bytes_max()) { // writes could not wait
+        saves_abandon(replica);
+        replica->saving.retry_at_ms = replica->now_ms + RETRY_MS;
     }
     size_t bytes = slice_bytes(replica, is_busy);
     if (bytes > 0) {

@@ -2,6 +2,7 @@
  * Snapshots of the own state (replica/saves.c): when they are made, that they show one moment,
  * and when the log begins behind them.
  */
+#include "base/memory.h"
 #include "kv/save.h"
 #include "node/state_file.h"
 #include "replica/internal.h"
@@ -304,6 +305,57 @@ static void the_walk_waits_for_the_disk(void **state)
     nodes_free(&nodes);
 }
 
+/* Deletes 60 MB that the walk has not reached, while the keeper writes nothing. */
+static uint64_t clear_during_a_save(struct nodes *nodes)
+{
+    memory_set_budget(1);
+    (void)nodes_run_until_led(nodes);
+    write_slots(nodes, 0, 3);
+    fill_state(nodes, 0, 600);
+    nodes->node[0].keeper->is_held = true;
+    saves_want(nodes->node[0].replica);
+    nodes_run(nodes, 100);
+    uint64_t clear = ++nodes->last_ticket;
+    nodes_request(nodes, 0,
+                  &(struct request){
+                      .ticket = clear,
+                      .command.op = {.number = OP_CLEAR, .key = view_of_text("large")},
+                      .timeout_ms = 5000});
+    nodes_run(nodes, 1000);
+    assert_null(nodes_answer_to(nodes, clear));
+    assert_int_equal(saving_of(nodes, 0)->stage, SAVE_WALKING);
+    assert_in_range(saving_of(nodes, 0)->unwritten_bytes +
+                        saving_of(nodes, 0)->records.bytes,
+                    16 * 1024 * 1024, 28 * 1024 * 1024);
+    return clear;
+}
+
+static void a_deletion_waits_for_the_disk_instead_of_filling_memory(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new_saving(1, 1000, 0);
+    uint64_t clear = clear_during_a_save(nodes);
+    nodes->node[0].keeper->is_held = false;
+    (void)nodes_await(nodes, clear, 1000);
+    run_until(nodes, 0, SAVE_NONE);
+    assert_loads(nodes, 0);
+    memory_set_budget(0);
+    nodes_free(&nodes);
+}
+
+static void a_stuck_snapshot_is_abandoned_before_it_fills_memory(void **state)
+{
+    (void)state;
+    struct nodes *nodes = nodes_new_saving(1, 1000, 0);
+    (void)nodes_await(nodes, clear_during_a_save(nodes), 1100);
+    assert_int_equal(saving_of(nodes, 0)->stage, SAVE_NONE);
+    nodes->node[0].keeper->is_held = false;
+    nodes_run(nodes, RETRY_MS + 1000);
+    assert_loads(nodes, 0);
+    memory_set_budget(0);
+    nodes_free(&nodes);
+}
+
 static void memory_that_changes_by_itself_ends_the_node(void **state)
 {
     (void)state;
@@ -516,6 +568,8 @@ int main(void)
         cmocka_unit_test(writes_go_on_while_the_state_is_saved),
         cmocka_unit_test(the_walk_waits_for_the_disk),
         cmocka_unit_test(a_log_that_outruns_its_snapshot_waits_but_not_for_ever),
+        cmocka_unit_test(a_deletion_waits_for_the_disk_instead_of_filling_memory),
+        cmocka_unit_test(a_stuck_snapshot_is_abandoned_before_it_fills_memory),
         cmocka_unit_test(memory_that_changes_by_itself_ends_the_node),
         cmocka_unit_test(after_a_full_disk_it_is_tried_again_later),
         cmocka_unit_test(a_peer_that_waits_does_not_wait_so_long_for_room),
