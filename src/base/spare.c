@@ -8,6 +8,7 @@
 #include <stdio.h>
 #include <stdlib.h>
 #include <sys/eventfd.h>
+#include <sys/resource.h>
 #include <time.h>
 #include <unistd.h>
 #include <zmq.h>
@@ -88,12 +89,22 @@ int spare_threads(uint32_t count, size_t stack_bytes, uint32_t *out_count)
     return error;
 }
 
+static bool is_limited(int resource)
+{
+    struct rlimit limit;
+    return getrlimit(resource, &limit) == 0 && limit.rlim_cur != RLIM_INFINITY;
+}
+
+/* A stack that cannot be mapped gives the same error as too many threads. */
 void thread_error_format(const char *what, int error, char *out_text, size_t text_bytes)
 {
     (void)snprintf(
         out_text, text_bytes,
         "this node cannot start %s (%s): raise the limit of processes and threads "
         "(ulimit -u, TasksMax= of systemd, pids.max of the control group), or "
-        "lower server/http/threads",
-        what, zmq_strerror(error));
+        "lower server/http/threads%s",
+        what, zmq_strerror(error),
+        is_limited(RLIMIT_AS) || is_limited(RLIMIT_DATA)
+            ? ". It may also be out of memory: raise ulimit -v or ulimit -d"
+            : "");
 }

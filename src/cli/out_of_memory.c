@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "cli/commands.h"
+#include "crypto/heap.h"
 #include "wire/json_heap.h"
 
 #include <errno.h>
@@ -30,4 +31,5 @@ void out_of_memory_install(bool runs_nodes)
                               : "Raise the limit of the container or of ulimit");
     (void)sigaction(SIGABRT, &action, NULL);
     json_heap_install();
+    crypto_heap_install();
 }
