@@ -28,10 +28,11 @@ enum {
     // Smaller blocks come from a heap, and so much may remain free at its end. It is above the
     // buffer of the largest frame or slot, because each page of a new mapping costs a fault.
     KEPT_BLOCK_BYTES = 8 * 1024 * 1024,
-    // The same while clients have less than AMPLE_BYTES. There are up to eight heaps per core, and
-    // each would keep its own peak.
+    // The same while clients have less than AMPLE_BYTES: each heap would keep its own peak.
     TIGHT_BLOCK_BYTES = 256 * 1024,
     AMPLE_BYTES = 1024 * 1024 * 1024,
+    // glibc would make eight for each core, and malloc_trim() shortens only the first.
+    HEAPS_MAX = 3,
 };
 
 /* True if all thread limits visible to this process are far above `threads`. */
@@ -116,6 +117,7 @@ void resources_tune_allocator(void)
         // NOLINTBEGIN(concurrency-mt-unsafe): other threads may use either value
         (void)mallopt(M_MMAP_THRESHOLD, bytes);
         (void)mallopt(M_TRIM_THRESHOLD, bytes);
+        (void)mallopt(M_ARENA_MAX, HEAPS_MAX);
         // NOLINTEND(concurrency-mt-unsafe)
     }
 }
