@@ -321,22 +321,24 @@ static uint64_t clear_during_a_save(struct nodes *nodes)
                       .ticket = clear,
                       .command.op = {.number = OP_CLEAR, .key = view_of_text("large")},
                       .timeout_ms = 5000});
+    (void)nodes_await(nodes, clear, 10); // its keys are only marked
+    uint64_t next = nodes_put(nodes, 0, "k", "waits");
     nodes_run(nodes, 1000);
-    assert_null(nodes_answer_to(nodes, clear));
+    assert_null(nodes_answer_to(nodes, next));
     assert_int_equal(saving_of(nodes, 0)->stage, SAVE_WALKING);
     assert_in_range(saving_of(nodes, 0)->unwritten_bytes +
                         saving_of(nodes, 0)->records.bytes,
                     16 * 1024 * 1024, 28 * 1024 * 1024);
-    return clear;
+    return next;
 }
 
 static void a_deletion_waits_for_the_disk_instead_of_filling_memory(void **state)
 {
     (void)state;
     struct nodes *nodes = nodes_new_saving(1, 1000, 0);
-    uint64_t clear = clear_during_a_save(nodes);
+    uint64_t next = clear_during_a_save(nodes);
     nodes->node[0].keeper->is_held = false;
-    (void)nodes_await(nodes, clear, 1000);
+    (void)nodes_await(nodes, next, 1000);
     run_until(nodes, 0, SAVE_NONE);
     assert_loads(nodes, 0);
     memory_set_budget(0);
