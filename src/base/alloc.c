@@ -6,6 +6,7 @@
 #include <stdbool.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
 
@@ -88,4 +89,9 @@ void *alloc_aligned(size_t alignment, size_t bytes)
     void *memory = NULL;
     bool is_done = posix_memalign(&memory, alignment, at_least_one(bytes)) == 0;
     return require(is_done ? memory : NULL);
+}
+
+char *alloc_text(const char *text)
+{
+    return require(strdup(text));
 }

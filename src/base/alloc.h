@@ -13,11 +13,12 @@
 
 #define ALLOC_RESULT __attribute__((returns_nonnull, warn_unused_result))
 
-/* Like malloc(), calloc(), realloc() and posix_memalign(). */
+/* Like malloc(), calloc(), realloc(), posix_memalign() and strdup(). */
 ALLOC_RESULT __attribute__((malloc)) void *alloc_bytes(size_t bytes);
 ALLOC_RESULT __attribute__((malloc)) void *alloc_zeroed(size_t count, size_t bytes);
 ALLOC_RESULT void *alloc_resize(void *memory, size_t bytes);
 ALLOC_RESULT __attribute__((malloc)) void *alloc_aligned(size_t alignment, size_t bytes);
+ALLOC_RESULT __attribute__((malloc)) char *alloc_text(const char *text);
 
 /* For memory from another source. Prints the message, and ends the process. */
 __attribute__((noreturn)) void alloc_fail(void);

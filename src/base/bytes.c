@@ -1,5 +1,6 @@
 #include "base/bytes.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -15,8 +16,7 @@ void buffer_grow(struct cs_buffer *buffer, size_t bytes)
     while (capacity < wanted) {
         capacity *= 2;
     }
-    uint8_t *data = realloc(buffer->data, capacity);
-    CHECK(data != NULL); // a node cannot continue without memory
+    uint8_t *data = alloc_resize(buffer->data, capacity);
     buffer->data = data;
     buffer->capacity_bytes = capacity;
 }

@@ -1,5 +1,6 @@
 #include "base/lanes.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/socket.h"
 #include "base/tsan.h"
@@ -92,8 +93,7 @@ static struct lane *find_lane(const struct trunk *trunk, struct cs_view tag)
 
 static void deliver(struct lane *lane, zmq_msg_t *content)
 {
-    struct lane_message *message = malloc(sizeof *message);
-    CHECK(message != NULL);
+    struct lane_message *message = alloc_bytes(sizeof *message);
     (void)zmq_msg_init(&message->content);
     (void)zmq_msg_move(&message->content, content);
     bool was_empty = STAILQ_EMPTY(&lane->messages);
@@ -191,8 +191,8 @@ static void grow(struct trunk *trunk)
 {
     uint32_t first = trunk->slot_count == 0 ? 1 : trunk->slot_count;
     trunk->slot_count = trunk->slot_count == 0 ? SLOTS_MIN : 2 * trunk->slot_count;
-    struct lane_slot *slots = realloc(trunk->slots, trunk->slot_count * sizeof *slots);
-    CHECK(slots != NULL);
+    struct lane_slot *slots =
+        alloc_resize(trunk->slots, trunk->slot_count * sizeof *slots);
     trunk->slots = slots;
     for (uint32_t index = trunk->slot_count - 1; index >= first; index--) {
         free_slot(trunk, index, 0);

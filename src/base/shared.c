@@ -1,5 +1,6 @@
 #include "base/shared.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdatomic.h>
@@ -15,8 +16,7 @@ struct shared {
 
 static struct shared *allocate(size_t copy_bytes)
 {
-    struct shared *shared = malloc(sizeof *shared + copy_bytes);
-    CHECK(shared != NULL);
+    struct shared *shared = alloc_bytes(sizeof *shared + copy_bytes);
     atomic_init(&shared->reference_count, 1);
     shared->view = view_of(shared->copy, copy_bytes);
     shared->free_owner = NULL;
@@ -47,8 +47,7 @@ struct shared *shared_take_buffer(struct cs_buffer *buffer)
 {
     size_t bytes = buffer->bytes;
     CHECK(bytes > 0);
-    uint8_t *data = realloc(buffer->data, bytes); // frees the unused capacity
-    CHECK(data != NULL);
+    uint8_t *data = alloc_resize(buffer->data, bytes); // frees the unused capacity
     *buffer = (struct cs_buffer){0};
     return shared_adopt(view_of(data, bytes), free, data);
 }

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): gettid, tgkill
 #include "base/spare.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <pthread.h>
@@ -59,10 +60,9 @@ int spare_threads(uint32_t count, size_t stack_bytes, uint32_t *out_count)
 {
     pthread_mutex_t gate = PTHREAD_MUTEX_INITIALIZER;
     pthread_attr_t attributes;
-    struct trial *trials = calloc(count, sizeof *trials);
+    struct trial *trials = alloc_zeroed(count, sizeof *trials);
     uint32_t started = 0;
     int error = 0;
-    CHECK(trials != NULL);
     CHECK(pthread_attr_init(&attributes) == 0);
     if (stack_bytes != 0) {
         // If the system's minimum is higher, the default size is used.

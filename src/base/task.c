@@ -1,5 +1,6 @@
 #include "base/task.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <pthread.h>
@@ -22,8 +23,7 @@ struct task {
 
 struct task *task_new(task_run *run, size_t data_bytes)
 {
-    struct task *task = calloc(1, sizeof *task + data_bytes);
-    CHECK(task != NULL);
+    struct task *task = alloc_zeroed(1, sizeof *task + data_bytes);
     task->run = run;
     return task;
 }

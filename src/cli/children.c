@@ -7,6 +7,7 @@
 
 #include "cli/children.h"
 
+#include "base/alloc.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/log.h"
@@ -52,8 +53,7 @@ static char **environment_with(const char *const *variables)
     while (variables != NULL && variables[added] != NULL) {
         added++;
     }
-    char **all = calloc(count + added + 1, sizeof *all);
-    CHECK(all != NULL);
+    char **all = alloc_zeroed(count + added + 1, sizeof *all);
     size_t used = 0;
     for (size_t i = 0; i < count; i++) {
         bool is_replaced = false;

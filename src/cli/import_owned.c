@@ -1,6 +1,6 @@
 #include "cli/import_owned.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/digest.h"
 
 #include <errno.h>
@@ -45,8 +45,7 @@ static void grow(struct import_owned *owned)
     struct owned_bucket *old = owned->buckets;
     size_t old_count = owned->bucket_count;
     owned->bucket_count = old_count > 0 ? 2 * old_count : INITIAL_BUCKETS;
-    owned->buckets = calloc(owned->bucket_count, sizeof *old);
-    CHECK(owned->buckets != NULL);
+    owned->buckets = alloc_zeroed(owned->bucket_count, sizeof *old);
     for (size_t i = 0; i < old_count; i++) {
         if (old[i].number != 0) {
             *find_bucket(owned, old[i].key) = old[i];

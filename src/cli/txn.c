@@ -2,8 +2,8 @@
  * txn.c - `consens txn`: runs a transaction given in the JSON format of POST /-/txn.
  */
 #include "wire/txn.h"
+#include "base/alloc.h"
 
-#include "base/check.h"
 #include "base/escape.h"
 #include "base/json.h"
 #include "base/log.h"
@@ -55,12 +55,11 @@ static consens_request_t *build(const struct remote *remote,
 /* NULL: the text is invalid, and an error was printed. */
 static consens_request_t *read_txn(const struct remote *remote, struct cs_view text)
 {
-    struct branches_storage *storage = malloc(sizeof *storage);
+    struct branches_storage *storage = alloc_bytes(sizeof *storage);
     struct cs_buffer packed = {0};
     struct branches branches;
     char reason[IN_JSON_REASON_BYTES] = "";
     consens_request_t *request = NULL;
-    CHECK(storage != NULL);
     _Static_assert((int)TXN_REASON_BYTES == (int)IN_JSON_REASON_BYTES, "one buffer");
     if (in_json_read(text, &packed, reason) &&
         txn_unpack(view_of_buffer(&packed), storage, &branches, reason)) {

@@ -1,5 +1,6 @@
 #include "cli/watch_queue.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <search.h>
@@ -37,8 +38,7 @@ static struct watch_queue_key *find_or_add(struct watch_queue *queue, struct cs_
     if (found != NULL) {
         return *found;
     }
-    struct watch_queue_key *key = calloc(1, sizeof *key + name.bytes);
-    CHECK(key != NULL);
+    struct watch_queue_key *key = alloc_zeroed(1, sizeof *key + name.bytes);
     uint8_t *bytes = (uint8_t *)(key + 1);
     memcpy(bytes, name.data, name.bytes);
     key->key = view_of(bytes, name.bytes);

@@ -20,7 +20,7 @@
  */
 #include "client/calls.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "client/completion.h"
 #include "client/holds.h"
 
@@ -37,8 +37,7 @@ enum {
 
 struct calls *calls_new(struct consens_client *client, const struct endpoints *endpoints)
 {
-    struct calls *calls = calloc(1, sizeof *calls);
-    CHECK(calls != NULL);
+    struct calls *calls = alloc_zeroed(1, sizeof *calls);
     if (!links_init(&calls->links, endpoints)) {
         free(calls);
         return NULL;

@@ -1,5 +1,6 @@
 #include "client/future.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 
@@ -33,8 +34,7 @@ bool client_is_inherited(const struct consens_client *client)
 struct consens_client *client_alloc(void)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
-    struct consens_client *client = calloc(1, sizeof *client);
-    CHECK(client != NULL);
+    struct consens_client *client = alloc_zeroed(1, sizeof *client);
     CHECK(pthread_once(&once, register_fork_handler) == 0);
     client->generation = atomic_load(&generation);
     client->wake_descriptor = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -93,8 +93,7 @@ static bool is_on_io_thread(const struct consens_client *client)
 /* Takes ownership of the outcome. */
 static struct outcome *box_outcome(struct outcome *outcome)
 {
-    struct outcome *box = calloc(1, sizeof *box);
-    CHECK(box != NULL);
+    struct outcome *box = alloc_zeroed(1, sizeof *box);
     outcome_move(box, outcome);
     return box;
 }
@@ -114,8 +113,7 @@ struct consens_future *future_new(struct consens_client *client,
                                   uint64_t deadline_ms)
 {
     struct consens_future *future =
-        malloc(sizeof *future + request_payload_bytes(request));
-    CHECK(future != NULL);
+        alloc_bytes(sizeof *future + request_payload_bytes(request));
     memset(future, 0, offsetof(struct consens_future, copy));
     request_init_copy(&future->copy, request, future->arguments);
     future->client = client;
@@ -135,8 +133,7 @@ struct consens_future *future_new(struct consens_client *client,
 
 struct consens_future *future_new_in_child(struct consens_client *client)
 {
-    struct consens_future *future = calloc(1, sizeof *future);
-    CHECK(future != NULL);
+    struct consens_future *future = alloc_zeroed(1, sizeof *future);
     future->client = client;
     struct outcome outcome = outcome_of(
         CONSENS_CLOSED, CONSENS_APPLIED_NO,

@@ -1,6 +1,6 @@
 #include "client/links.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/clock.h"
 #include "wire/client_request.h"
 
@@ -86,8 +86,7 @@ bool links_init(struct links *links, const struct endpoints *endpoints)
     }
     links->given_name_count = links->name_count;
     links->given_count = links->count;
-    links->items = calloc(links->count + LEARNED_LINKS_MAX, sizeof *links->items);
-    CHECK(links->items != NULL);
+    links->items = alloc_zeroed(links->count + LEARNED_LINKS_MAX, sizeof *links->items);
     for (uint32_t i = 0; i < endpoints->count; i++) {
         set_endpoint(links, &links->names[i], &endpoints->items[i]);
     }

@@ -1,5 +1,6 @@
 #include "client/request.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "wire/txn.h"
@@ -28,8 +29,7 @@ void request_refuse(struct consens_request *request,
 {
     if (request->refusal == CONSENS_OK) {
         request->refusal = code;
-        request->reason = strdup(reason);
-        CHECK(request->reason != NULL);
+        request->reason = alloc_text(reason);
     }
 }
 
@@ -153,8 +153,7 @@ struct consens_request *request_of(uint32_t operation,
                                    const void *value,
                                    size_t value_bytes)
 {
-    struct consens_request *request = calloc(1, sizeof *request);
-    CHECK(request != NULL);
+    struct consens_request *request = alloc_zeroed(1, sizeof *request);
     request->base.command.op.number = operation;
     request->base.timeout_ms = CONSENS_TIMEOUT_MS;
     request->base.wants_long_keys = all_want_long_keys;

@@ -1,5 +1,6 @@
 #include "config/zpl.h"
 
+#include "base/alloc.h"
 #include "base/bytes.h"
 #include "base/check.h"
 #include "base/plural.h"
@@ -263,8 +264,7 @@ check_duplicates(const struct zpl *zpl, const char *file, struct error *out_erro
 struct zpl *
 zpl_parse(const char *file, const char *text, size_t text_bytes, struct error *out_error)
 {
-    struct zpl *zpl = calloc(1, sizeof *zpl);
-    CHECK(zpl != NULL);
+    struct zpl *zpl = alloc_zeroed(1, sizeof *zpl);
     struct cs_buffer clean = {0};
     bool is_good = scan(zpl, file, view_of(text, text_bytes), &clean, out_error);
     if (is_good) {

@@ -1,5 +1,6 @@
 #include "crypto/keyring.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/escape.h"
 #include "base/log.h"
@@ -73,8 +74,8 @@ struct keyring *keyring_open(const char *file, struct error *out_error)
     if (!secrets_load(file, &secrets, out_error)) {
         return NULL;
     }
-    struct keyring *keyring = calloc(1, sizeof *keyring);
-    CHECK(keyring != NULL && pthread_mutex_init(&keyring->mutex, NULL) == 0);
+    struct keyring *keyring = alloc_zeroed(1, sizeof *keyring);
+    CHECK(pthread_mutex_init(&keyring->mutex, NULL) == 0);
     keyring->file = file;
     keyring->secrets = secrets;
     keyring->seen = secrets;

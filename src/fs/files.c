@@ -7,6 +7,7 @@
 
 #include "fs/files.h"
 
+#include "base/alloc.h"
 #include "fs/file_system.h"
 #include "fs/owner.h"
 #include "fs/syncs.h"
@@ -372,8 +373,7 @@ static int make_directory(const struct report *report)
 
 int files_sync_parent(const char *path)
 {
-    char *copy = strdup(path);
-    CHECK(copy != NULL);
+    char *copy = alloc_text(path);
     size_t length = strlen(copy);
     while (length > 1 && copy[length - 1] == '/') {
         copy[--length] = '\0';
@@ -442,8 +442,7 @@ static int try_direct(const struct real_disk *disk)
     if (handle < 0) {
         return errno;
     }
-    uint8_t *page = aligned_alloc(FILES_ALIGN_BYTES, PROBE_BYTES);
-    CHECK(page != NULL);
+    uint8_t *page = alloc_aligned(FILES_ALIGN_BYTES, PROBE_BYTES);
     memset(page, 0, PROBE_BYTES);
     int64_t done = write_with_flags(handle, page, PROBE_BYTES, 0, RWF_DSYNC);
     if (done == PROBE_BYTES) {
@@ -528,8 +527,7 @@ static int open_by(int (*steps)(struct real_disk *, const struct report *),
 {
     *out_files = (struct files){0};
     out_error[0] = '\0';
-    struct real_disk *disk = calloc(1, sizeof *disk);
-    CHECK(disk != NULL);
+    struct real_disk *disk = alloc_zeroed(1, sizeof *disk);
     disk->directory = -1;
     const struct report report = {.text = out_error, .bytes = error_bytes, .path = path};
     int result = steps(disk, &report);

@@ -5,6 +5,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall, SO_COOKIE
 #include "handshake/guard.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "config/address.h"
 #include "handshake/inbox.h"
@@ -141,8 +142,7 @@ struct guard *guard_open(enum curve_port port, const char *endpoint)
 {
     struct error error = {0};
     struct rlimit files = {0};
-    struct guard *guard = calloc(1, sizeof *guard);
-    CHECK(guard != NULL);
+    struct guard *guard = alloc_zeroed(1, sizeof *guard);
     CHECK(address_read("tcp://", endpoint, &guard->address, &error));
     CHECK(getrlimit(RLIMIT_NOFILE, &files) == 0);
     rlim_t affordable = 1 + files.rlim_cur / FILES_PER_STRANGER;
@@ -249,8 +249,7 @@ static void add_stranger(struct guard *guard, int descriptor)
     struct sockaddr_storage remote = {.ss_family = AF_INET};
     socklen_t remote_bytes = sizeof remote;
     (void)getpeername(descriptor, (struct sockaddr *)&remote, &remote_bytes);
-    struct stranger *stranger = malloc(sizeof *stranger);
-    CHECK(stranger != NULL);
+    struct stranger *stranger = alloc_bytes(sizeof *stranger);
     *stranger = (struct stranger){.guard = guard,
                                   .descriptor = descriptor,
                                   .cookie = cookie,

@@ -5,6 +5,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): SO_COOKIE
 #include "handshake/inbox.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/curve.h"
 #include "base/log.h"
@@ -153,8 +154,7 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
     struct inbox *inbox = NULL;
     (void)pthread_mutex_lock(&lock);
     if (zmq_bind(socket, settings->endpoint) == 0) {
-        inbox = malloc(sizeof *inbox);
-        CHECK(inbox != NULL);
+        inbox = alloc_bytes(sizeof *inbox);
         *inbox = (struct inbox){.address = read_address(socket),
                                 .is_curve = settings->is_curve,
                                 .has_handover = settings->has_handover,

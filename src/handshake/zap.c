@@ -6,6 +6,7 @@
  */
 #include "handshake/zap.h"
 
+#include "base/alloc.h"
 #include "base/socket.h"
 
 #include <stdlib.h>
@@ -47,8 +48,7 @@ struct zap {
 
 struct zap *zap_open(void *zmq_context, struct error *out_error)
 {
-    struct zap *zap = calloc(1, sizeof *zap);
-    CHECK(zap != NULL);
+    struct zap *zap = alloc_zeroed(1, sizeof *zap);
     zap->socket = zmq_socket(zmq_context, ZMQ_ROUTER);
     if (zap->socket == NULL || zmq_bind(zap->socket, ZAP_ENDPOINT) != 0) {
         (void)error_set(out_error, "cannot open the socket that authenticates keys: %s",

@@ -1,5 +1,6 @@
 #include "kv/deletions.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/tree.h"
@@ -52,8 +53,7 @@ void deletions_add(struct deletions *deletions,
                    uint64_t revision,
                    enum change_reason reason)
 {
-    struct deletion *deletion = malloc(sizeof *deletion + key.bytes);
-    CHECK(deletion != NULL);
+    struct deletion *deletion = alloc_bytes(sizeof *deletion + key.bytes);
     *deletion = (struct deletion){.revision = revision,
                                   .reason = reason,
                                   .key_bytes = (uint32_t)key.bytes};

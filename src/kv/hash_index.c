@@ -6,6 +6,7 @@
  */
 #include "kv/hash_index.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/entropy.h"
 #include "base/prefetch.h"
@@ -26,8 +27,7 @@ void hash_index_init(struct hash_index *index)
     *index = (struct hash_index){.seed = entropy_draw_u64(),
                                  .bucket_count = BUCKETS_MIN,
                                  .mask = BUCKETS_MIN - 1};
-    index->segments[0] = (struct item **)calloc(BUCKETS_MIN, sizeof(struct item *));
-    CHECK(index->segments[0] != NULL);
+    index->segments[0] = (struct item **)alloc_zeroed(BUCKETS_MIN, sizeof(struct item *));
 }
 
 void hash_index_fini(struct hash_index *index)

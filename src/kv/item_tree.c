@@ -4,6 +4,7 @@
  */
 #include "kv/item_tree.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "kv/items.h"
 
@@ -20,8 +21,7 @@ struct item_marks {
 
 void item_tree_init(struct item_tree *tree)
 {
-    *tree = (struct item_tree){.marks = calloc(1, sizeof *tree->marks)};
-    CHECK(tree->marks != NULL);
+    *tree = (struct item_tree){.marks = alloc_zeroed(1, sizeof *tree->marks)};
 }
 
 void item_tree_fini(struct item_tree *tree)

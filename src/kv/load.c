@@ -1,6 +1,6 @@
 #include "kv/load.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/limits.h"
 #include "kv/record.h"
 #include "kv/state.h"
@@ -18,8 +18,7 @@ struct kv_load {
 
 struct kv_load *kv_load_begin(void)
 {
-    struct kv_load *load = calloc(1, sizeof(*load));
-    CHECK(load != NULL);
+    struct kv_load *load = alloc_zeroed(1, sizeof(*load));
     load->kv = kv_new();
     return load;
 }

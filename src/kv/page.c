@@ -13,6 +13,7 @@
  */
 #include "kv/page.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/tree.h"
@@ -163,8 +164,7 @@ static void insert_old(struct page_scan *scan, const struct response_item *item)
     scan->packed.bytes = 0;
     response_item_pack(&scan->packed, item);
     struct old_entry *entry =
-        malloc(sizeof *entry + item->key.bytes + scan->packed.bytes);
-    CHECK(entry != NULL);
+        alloc_bytes(sizeof *entry + item->key.bytes + scan->packed.bytes);
     *entry = (struct old_entry){.key_bytes = item->key.bytes,
                                 .packed_bytes = scan->packed.bytes,
                                 .is_prefix = item->is_prefix};
@@ -392,8 +392,7 @@ static void walk_owned(struct page_scan *scan, const struct owner *owner)
         return;
     }
     const struct item **sorted =
-        (const struct item **)calloc(owner->owned_count + 1, sizeof(struct item *));
-    CHECK(sorted != NULL);
+        (const struct item **)alloc_zeroed(owner->owned_count + 1, sizeof(struct item *));
     size_t count = 0;
     struct expiry *expiry = NULL;
     LIST_FOREACH(expiry, &owner->owned, owned)
@@ -522,8 +521,7 @@ struct page_scan *page_scan_new(const struct kv *kv,
                                 struct cs_buffer *items)
 {
     CHECK(revision <= kv->revision);
-    struct page_scan *scan = malloc(sizeof *scan + (size_t)2 * LIMIT_KEY_BYTES);
-    CHECK(scan != NULL);
+    struct page_scan *scan = alloc_bytes(sizeof *scan + (size_t)2 * LIMIT_KEY_BYTES);
     *scan = scan_of(kv, query, items, (uint8_t *)(scan + 1));
     scan->revision = revision;
     maybe_begin(scan);

@@ -10,6 +10,7 @@
  */
 #include "kv/save.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/record.h"
@@ -33,8 +34,7 @@ struct save {
 void kv_save_begin(struct kv *kv, struct cs_buffer *out)
 {
     CHECK(kv->save == NULL);
-    struct save *save = calloc(1, sizeof(*save));
-    CHECK(save != NULL);
+    struct save *save = alloc_zeroed(1, sizeof(*save));
     save->out = out;
     save->revision = kv->revision;
     save->item_sum = kv->items.sum;

@@ -5,6 +5,7 @@
  */
 #include "kv/sessions.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/tree.h"
@@ -73,8 +74,7 @@ static void join_holder(struct sessions *sessions, struct session *session)
 {
     struct holder *holder = find_holder(sessions, session->user);
     if (holder == NULL) {
-        holder = calloc(1, sizeof *holder);
-        CHECK(holder != NULL);
+        holder = alloc_zeroed(1, sizeof *holder);
         holder->user = session->user;
         TAILQ_INIT(&holder->used);
         (void)RB_INSERT(holder_tree, &sessions->holders, holder);
@@ -151,8 +151,7 @@ void sessions_end_user(struct sessions *sessions, uint64_t user)
 /* Adds a copy as the most recently used session. */
 static void add(struct sessions *sessions, const struct session *from)
 {
-    struct session *session = malloc(sizeof *session);
-    CHECK(session != NULL);
+    struct session *session = alloc_bytes(sizeof *session);
     *session = *from;
     const struct session *twin = RB_INSERT(session_tree, &sessions->tree, session);
     CHECK(twin == NULL);

@@ -4,6 +4,7 @@
  */
 #include "kv/users.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/tree.h"
 #include "kv/record.h"
@@ -108,8 +109,7 @@ static bool unpack(struct stored *stored)
 /* NULL: the fields are malformed. */
 static struct stored *stored_from_record(struct cs_view fields)
 {
-    struct stored *stored = calloc(1, sizeof *stored + fields.bytes);
-    CHECK(stored != NULL);
+    struct stored *stored = alloc_zeroed(1, sizeof *stored + fields.bytes);
     stored->bytes = fields.bytes;
     memcpy(stored->fields, fields.data, fields.bytes);
     if (!unpack(stored)) {

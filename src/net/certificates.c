@@ -1,5 +1,6 @@
 #include "net/certificates.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/log.h"
@@ -264,8 +265,8 @@ static void report(struct source *source,
 struct certificates *
 certificates_open(const struct settings *settings, int64_t now_s, struct error *out_error)
 {
-    struct certificates *all = malloc(sizeof *all);
-    CHECK(all != NULL && settings->keyring != NULL);
+    struct certificates *all = alloc_bytes(sizeof *all);
+    CHECK(settings->keyring != NULL);
     *all = (struct certificates){.settings = settings,
                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                  .generation = 1};

@@ -1,6 +1,6 @@
 #include "net/channel.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/limits.h"
 #include "net/connection.h"
 
@@ -23,8 +23,7 @@ bool channel_is_wanted(const struct connection *connection)
 
 struct channel *channel_new(struct connection *connection)
 {
-    struct channel *channel = malloc(sizeof *channel);
-    CHECK(channel != NULL);
+    struct channel *channel = alloc_bytes(sizeof *channel);
     *channel = (struct channel){.descriptor = connection->descriptor,
                                 .tls = connection->tls,
                                 .input = connection->input};

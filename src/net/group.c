@@ -6,6 +6,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): dup3
 #include "net/group.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "net/seam.h"
@@ -186,8 +187,7 @@ bool group_start(struct http *http,
                  uint32_t size,
                  struct group **out_group)
 {
-    struct group *group = malloc(sizeof *group);
-    CHECK(group != NULL);
+    struct group *group = alloc_bytes(sizeof *group);
     *group = (struct group){
         .http = http,
         .idle_list = idle_list,

@@ -1,6 +1,7 @@
 // http.c - starts and stops the server's threads.
 #include "net/http.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -162,8 +163,7 @@ struct http *http_start_fronts(const struct settings *settings,
         certificates_close(&certificates);
         return NULL;
     }
-    struct http *http = malloc(sizeof(*http));
-    CHECK(http != NULL);
+    struct http *http = alloc_bytes(sizeof(*http));
     *http = (struct http){.settings = settings,
                           .fronts = *fronts,
                           .certificates = certificates,

@@ -4,6 +4,7 @@
  */
 #include "net/listener.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
@@ -373,8 +374,7 @@ static void adopt(struct listener *listener,
                   int descriptor,
                   const struct sockaddr_storage *address)
 {
-    struct connection *connection = calloc(1, sizeof *connection);
-    CHECK(connection != NULL);
+    struct connection *connection = alloc_zeroed(1, sizeof *connection);
     connection->descriptor = descriptor;
     connection->is_etcd = port == &listener->ports[PORT_ETCD];
     connection->is_stranger = true;
@@ -503,8 +503,7 @@ struct listener *listener_start(int socket,
                                 struct certificates *certificates,
                                 struct queue *queue)
 {
-    struct listener *listener = malloc(sizeof *listener);
-    CHECK(listener != NULL);
+    struct listener *listener = alloc_bytes(sizeof *listener);
     *listener = (struct listener){.limits = *limits,
                                   .queue = queue,
                                   .ports = {{.socket = socket}, {.socket = -1}},

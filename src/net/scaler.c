@@ -1,5 +1,6 @@
 #include "net/scaler.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/log.h"
@@ -93,8 +94,7 @@ static void *run(void *context)
 bool scaler_start(struct http *http, uint32_t workers_max)
 {
     uint32_t count = (workers_max + SCALER_GROUP_WORKERS - 1) / SCALER_GROUP_WORKERS;
-    struct scaler *all = calloc(1, sizeof *all + count * sizeof all->slots[0]);
-    CHECK(all != NULL);
+    struct scaler *all = alloc_zeroed(1, sizeof *all + count * sizeof all->slots[0]);
     all->http = http;
     all->count = count;
     for (uint32_t i = 0; i < count; i++) {

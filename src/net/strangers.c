@@ -1,5 +1,6 @@
 #include "net/strangers.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <netinet/in.h>
@@ -49,8 +50,7 @@ static struct origin *find_origin(struct strangers *all, struct in6_addr network
     if (found != NULL) {
         return *found;
     }
-    struct origin *origin = malloc(sizeof *origin);
-    CHECK(origin != NULL);
+    struct origin *origin = alloc_bytes(sizeof *origin);
     *origin = wanted;
     TAILQ_INIT(&origin->strangers);
     CHECK(tsearch(origin, &all->origins, compare) != NULL);

@@ -1,5 +1,6 @@
 #include "net/streams.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
@@ -419,8 +420,7 @@ static void *run(void *context)
 
 struct streams *streams_start(void)
 {
-    struct streams *all = calloc(1, sizeof *all);
-    CHECK(all != NULL);
+    struct streams *all = alloc_zeroed(1, sizeof *all);
     all->poll = epoll_create1(EPOLL_CLOEXEC);
     trunk_init(&all->trunk, all->poll, &all->trunk);
     all->waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK);
@@ -481,8 +481,7 @@ bool streams_add(struct streams *streams,
                       "node, or raise its limit of open files",
                       descriptors_used(DESCRIPTORS_STREAMS));
     }
-    struct stream *stream = malloc(sizeof *stream);
-    CHECK(stream != NULL);
+    struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.all = streams,
                               .source = source,
                               .connection = descriptor,

@@ -1,5 +1,6 @@
 #include "net/tls.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "net/tls_context.h"
@@ -85,9 +86,9 @@ struct tls *tls_new(struct certificates *certificates, int descriptor)
 {
     static pthread_once_t once = PTHREAD_ONCE_INIT;
     CHECK(pthread_once(&once, define_socket_method) == 0);
-    struct tls *tls = malloc(sizeof *tls);
+    struct tls *tls = alloc_bytes(sizeof *tls);
     BIO *bio = BIO_new(socket_method);
-    CHECK(tls != NULL && bio != NULL);
+    CHECK(bio != NULL);
     *tls = (struct tls){.certificates = certificates,
                         .ssl = certificates_new_ssl(certificates),
                         .descriptor = descriptor};

@@ -1,5 +1,6 @@
 #include "net/waits.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -122,8 +123,7 @@ static void destroy(struct waits *all)
 
 struct waits *waits_start(struct http *http)
 {
-    struct waits *all = malloc(sizeof *all);
-    CHECK(all != NULL);
+    struct waits *all = alloc_bytes(sizeof *all);
     *all = (struct waits){.http = http,
                           .poll = epoll_create1(EPOLL_CLOEXEC),
                           .ender = eventfd(0, EFD_CLOEXEC),

@@ -1,5 +1,6 @@
 #include "net/worker.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/plural.h"
@@ -35,8 +36,7 @@ struct call { // one request in progress
 
 struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
 {
-    struct http_worker *worker = calloc(1, sizeof(*worker));
-    CHECK(worker != NULL);
+    struct http_worker *worker = alloc_zeroed(1, sizeof(*worker));
     worker->http = http;
     worker->state = http->fronts.handler->open(http->fronts.context);
     worker->feed = (struct feed){.listener = http->listener,

@@ -1,4 +1,5 @@
 #include "node/engine.h"
+#include "base/alloc.h"
 #include "kv/history.h"
 
 #include "base/check.h"
@@ -58,8 +59,7 @@ struct engine *engine_open(const struct settings *settings,
                            int *out_exit_code,
                            struct error *out_error)
 {
-    struct engine *engine = calloc(1, sizeof *engine);
-    CHECK(engine != NULL);
+    struct engine *engine = alloc_zeroed(1, sizeof *engine);
     engine->settings = settings;
     engine->progress = progress;
     realm_init(&engine->realm, settings->realm);

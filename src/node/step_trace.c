@@ -1,7 +1,7 @@
 #include "node/step_trace.h"
 
+#include "base/alloc.h"
 #include "base/bytes.h"
-#include "base/check.h"
 #include "base/log.h"
 
 #include <errno.h>
@@ -22,8 +22,7 @@ struct step_trace *step_trace_open(const char *path, uint64_t limit_bytes)
     if (file < 0) {
         return NULL;
     }
-    struct step_trace *trace = calloc(1, sizeof *trace);
-    CHECK(trace != NULL);
+    struct step_trace *trace = alloc_zeroed(1, sizeof *trace);
     trace->file = file;
     trace->bytes_left = limit_bytes;
     return trace;

@@ -1,5 +1,6 @@
 #include "peers/peer.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/socket.h"
@@ -204,8 +205,7 @@ struct peer *peer_open(void *zmq_context,
                         settings->endpoint, settings->name, why.text);
         return NULL;
     }
-    struct peer *peer = calloc(1, sizeof *peer);
-    CHECK(peer != NULL);
+    struct peer *peer = alloc_zeroed(1, sizeof *peer);
     (void)snprintf(peer->name, sizeof peer->name, "%s", settings->name);
     dialing_init(&peer->dialing, settings->keys, settings->seat, settings->is_mixed);
     if (!open_sockets(peer, zmq_context, settings)) {

@@ -1,5 +1,6 @@
 #include "peers/peer_port.h"
 
+#include "base/alloc.h"
 #include "base/log.h"
 #include "base/socket.h"
 #include "handshake/guard.h"
@@ -164,8 +165,7 @@ struct peer_port *peer_port_open(void *zmq_context,
                                  const struct peer_port_settings *settings,
                                  struct error *out_error)
 {
-    struct peer_port *port = calloc(1, sizeof *port);
-    CHECK(port != NULL);
+    struct peer_port *port = alloc_zeroed(1, sizeof *port);
     port->settings = *settings;
     (void)zmq_msg_init(&port->connection);
     (void)zmq_msg_init(&port->frame);
@@ -302,8 +302,7 @@ struct shared *peer_port_share_frame(struct peer_port *port)
     if (zmq_msg_size(&port->frame) < PEER_LARGE_FRAME_BYTES) {
         return NULL;
     }
-    zmq_msg_t *message = malloc(sizeof *message);
-    CHECK(message != NULL);
+    zmq_msg_t *message = alloc_bytes(sizeof *message);
     CHECK(zmq_msg_init(message) == 0);
     CHECK(zmq_msg_copy(message, &port->frame) == 0); // shares the bytes
     return shared_adopt(view_of(zmq_msg_data(message), zmq_msg_size(message)),

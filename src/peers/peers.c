@@ -1,5 +1,6 @@
 #include "peers/peers.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/log.h"
 #include "base/tsan.h"
@@ -190,8 +191,7 @@ struct peers *peers_open(void *zmq_context,
                          const struct peers_settings *settings,
                          struct error *out_error)
 {
-    struct peers *peers = calloc(1, sizeof *peers);
-    CHECK(peers != NULL);
+    struct peers *peers = alloc_zeroed(1, sizeof *peers);
     peers->settings = *settings;
     peers->zmq_context = zmq_context;
     if (settings->keyring != NULL) {

@@ -1,5 +1,6 @@
 #include "proto/arena.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdalign.h>
@@ -25,8 +26,7 @@ static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
     // A large piece gets a block of its own, and the current block stays in use.
     bool is_large = needed_bytes > usual / 4;
     size_t bytes = is_large ? needed_bytes : usual;
-    struct arena_block *block = malloc(sizeof *block + bytes);
-    CHECK(block != NULL);
+    struct arena_block *block = alloc_bytes(sizeof *block + bytes);
     struct arena_block **place =
         is_large && arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
     *block = (struct arena_block){.next = *place, .bytes = bytes};

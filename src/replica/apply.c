@@ -5,6 +5,7 @@
  * (Q2). A turn takes steps until its work budget is spent (Q1).
  */
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/work.h"
 #include "kv/pace.h"
@@ -30,8 +31,7 @@ void apply_init(struct replica *replica)
 static void
 push(struct backlog *backlog, const struct paxos_entry *entry, struct shared *payload)
 {
-    struct decided_slot *slot = malloc(sizeof *slot);
-    CHECK(slot != NULL);
+    struct decided_slot *slot = alloc_bytes(sizeof *slot);
     slot->entry = *entry;
     slot->payload = shared_retain(payload);
     STAILQ_INSERT_TAIL(&backlog->slots, slot, links);

@@ -4,6 +4,7 @@
  * The core names entries by their slots. This file joins their identities (from the core) with
  * their payloads (from payloads.c) and packs them.
  */
+#include "base/alloc.h"
 #include "base/check.h"
 #include "replica/internal.h"
 
@@ -17,12 +18,9 @@ void output_init(struct output *output, const struct paxos_settings *settings)
 {
     size_t count = settings->ring_entries;
     count = count < LIMIT_MESSAGE_ENTRIES ? LIMIT_MESSAGE_ENTRIES : count;
-    output->held = calloc(HELD_FRAMES_MAX, sizeof *output->held);
-    output->entries = calloc(count, sizeof *output->entries);
-    output->payloads = calloc(count, sizeof(struct shared *));
-    CHECK(output->held != NULL);
-    CHECK(output->entries != NULL);
-    CHECK(output->payloads != NULL);
+    output->held = alloc_zeroed(HELD_FRAMES_MAX, sizeof *output->held);
+    output->entries = alloc_zeroed(count, sizeof *output->entries);
+    output->payloads = alloc_zeroed(count, sizeof(struct shared *));
 }
 
 void output_fini(struct output *output)

@@ -1,5 +1,6 @@
 #include "replica/payloads.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "wal/fields.h"
 
@@ -67,8 +68,7 @@ void payloads_init(struct payloads *payloads, uint64_t capacity, cs_slot base)
     CHECK(capacity > 0);
     CHECK((capacity & (capacity - 1)) == 0);
     *payloads = (struct payloads){.mask = capacity - 1, .base = base};
-    payloads->chains = calloc(capacity, sizeof(void *));
-    CHECK(payloads->chains != NULL);
+    payloads->chains = alloc_zeroed(capacity, sizeof(void *));
 }
 
 void payloads_fini(struct payloads *payloads)
@@ -95,8 +95,7 @@ void payloads_put(struct payloads *payloads,
     if (old != NULL) {
         unlink_body(payloads, old);
     }
-    struct stored_payload *stored = malloc(sizeof *stored);
-    CHECK(stored != NULL);
+    struct stored_payload *stored = alloc_bytes(sizeof *stored);
     stored->slot = entry->slot;
     stored->digest = entry->digest;
     stored->payload = *payload;

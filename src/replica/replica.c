@@ -1,5 +1,6 @@
 #include "replica/replica.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/work.h"
 #include "kv/compact.h"
@@ -36,8 +37,7 @@ static void make_core(struct replica *replica, const struct paxos_recovered *rec
 {
     const struct paxos_settings *settings = &replica->settings.core;
     size_t core_bytes = (paxos_core_bytes(settings) + 15) / 16 * 16;
-    replica->core_memory = aligned_alloc(16, core_bytes);
-    CHECK(replica->core_memory != NULL);
+    replica->core_memory = alloc_aligned(16, core_bytes);
     replica->core = paxos_init(replica->core_memory, settings, recovered);
     replica->view = paxos_view_of(replica->core);
     if (replica->callbacks.begun != NULL) {
@@ -77,8 +77,7 @@ struct replica *replica_new(const struct replica_settings *settings,
 {
     const struct paxos_recovered *recovered = &recovery->core;
     check_settings(settings);
-    struct replica *replica = calloc(1, sizeof *replica);
-    CHECK(replica != NULL);
+    struct replica *replica = alloc_zeroed(1, sizeof *replica);
     replica->settings = *settings;
     replica->settings.core.probes = true; // see replica_flush_writes()
     replica->callbacks = *callbacks;

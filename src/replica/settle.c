@@ -18,6 +18,7 @@
  */
 #include "replica/settle.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -112,8 +113,7 @@ void settle_requeue(struct settling *settling, struct write_queue *queue)
     if (!has_work) {
         return;
     }
-    struct write_item **lost = calloc(settling->count, sizeof(struct write_item *));
-    CHECK(lost != NULL);
+    struct write_item **lost = alloc_zeroed(settling->count, sizeof(struct write_item *));
     size_t count = 0;
     for (uint32_t i = 0; i < SETTLE_BUCKETS; i++) {
         struct write_item *item = NULL;

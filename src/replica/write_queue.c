@@ -1,5 +1,6 @@
 #include "replica/write_queue.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "kv/renewal.h"
@@ -33,8 +34,7 @@ struct write_item *write_item_new(struct write_queue *queue,
     bool is_small = item_bytes <= SMALL_ITEM_BYTES;
     struct write_item *item = is_small && queue->spare != NULL
                                   ? take_spare(queue)
-                                  : malloc(is_small ? SMALL_ITEM_BYTES : item_bytes);
-    CHECK(item != NULL);
+                                  : alloc_bytes(is_small ? SMALL_ITEM_BYTES : item_bytes);
     prefetch(queue->spare, is_small ? item_bytes : 0);
     *item = (struct write_item){.origin = *origin,
                                 .is_small = is_small,

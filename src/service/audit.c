@@ -1,12 +1,11 @@
 #include "service/audit.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/digest.h"
 #include "base/escape.h"
 #include "base/log.h"
 
 #include <stdio.h>
-#include <stdlib.h>
 
 // A line this long gets no further key. One more, escaped, must fit into a line of the log.
 enum { LINE_FULL_BYTES = 2048 };
@@ -175,8 +174,7 @@ audit_begin(struct audit *audit, const struct audit_subject *subject, uint64_t n
         }
     }
     add(text, "\n");
-    struct audit_entry *begun = malloc(sizeof *begun + text->bytes);
-    CHECK(begun != NULL);
+    struct audit_entry *begun = alloc_bytes(sizeof *begun + text->bytes);
     begun->share = share_of(request);
     begun->bytes = text->bytes;
     memcpy(begun->lines, text->data, text->bytes);

@@ -1,5 +1,6 @@
 #include "service/chains.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -29,8 +30,7 @@ void chains_reserve(struct chains *chains, uint32_t watcher_count)
     }
     struct chains old = *chains;
     chains->capacity = old.capacity == 0 ? CHAIN_LINKS : 2 * old.capacity;
-    chains->ring = malloc(chains->capacity * sizeof *chains->ring);
-    CHECK(chains->ring != NULL);
+    chains->ring = alloc_bytes(chains->capacity * sizeof *chains->ring);
     for (uint64_t number = old.lost + 1; number <= old.last; number++) {
         *link_of(chains, number) = *link_of(&old, number);
     }

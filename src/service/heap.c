@@ -1,5 +1,6 @@
 #include "service/heap.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -49,12 +50,9 @@ void heap_init(struct heap *heap, uint32_t capacity)
     CHECK(capacity > 0);
     heap->count = 0;
     heap->capacity = capacity;
-    heap->members = calloc((size_t)capacity + 1, sizeof *heap->members);
-    heap->positions = calloc(capacity, sizeof *heap->positions);
-    heap->keys = calloc(capacity, sizeof *heap->keys);
-    CHECK(heap->members != NULL);
-    CHECK(heap->positions != NULL);
-    CHECK(heap->keys != NULL);
+    heap->members = alloc_zeroed((size_t)capacity + 1, sizeof *heap->members);
+    heap->positions = alloc_zeroed(capacity, sizeof *heap->positions);
+    heap->keys = alloc_zeroed(capacity, sizeof *heap->keys);
 }
 
 void heap_fini(struct heap *heap)

@@ -1,6 +1,6 @@
 #include "service/places.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/digest.h"
 
 #include <stdlib.h>
@@ -58,8 +58,7 @@ void places_keep(struct places *places,
                  uint64_t now_ms)
 {
     uint64_t digest = digest_write(command);
-    struct kept_place *kept = malloc(sizeof *kept);
-    CHECK(kept != NULL);
+    struct kept_place *kept = alloc_bytes(sizeof *kept);
     // Clients with equal writes retry in the order in which they got their responses.
     *kept = (struct kept_place){.write = {.owner = kept},
                                 .place = place,

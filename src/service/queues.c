@@ -1,5 +1,6 @@
 #include "service/queues.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -116,8 +117,7 @@ struct queue *queues_find(const struct queues *queues, struct cs_view key, bool 
 
 static struct queue *make_queue(struct queues *queues, struct cs_view key, bool is_prefix)
 {
-    struct queue *queue = calloc(1, sizeof *queue + key.bytes);
-    CHECK(queue != NULL);
+    struct queue *queue = alloc_zeroed(1, sizeof *queue + key.bytes);
     queue->is_prefix = is_prefix;
     queue->key_bytes = key.bytes;
     if (key.bytes > 0) {
@@ -134,8 +134,7 @@ static struct group *make_group(struct queues *queues, const struct kv_obstacle 
     if (queue == NULL) {
         queue = make_queue(queues, obstacle->key, obstacle->is_prefix);
     }
-    struct group *group = calloc(1, sizeof *group + obstacle->text.bytes);
-    CHECK(group != NULL);
+    struct group *group = alloc_zeroed(1, sizeof *group + obstacle->text.bytes);
     if (obstacle->text.bytes > 0) {
         memcpy(group->text, obstacle->text.data, obstacle->text.bytes);
     }

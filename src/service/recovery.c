@@ -11,7 +11,7 @@
  * The scan takes many turns. Before each slice it reads the history to its end: the first record of
  * a key after B has the key's state at B. So a key is examined once, either there or by the scan.
  */
-#include "base/check.h"
+#include "base/alloc.h"
 #include "service/watches.h"
 
 #include <stdlib.h>
@@ -46,8 +46,7 @@ void recovery_end(struct watches *watches, struct watcher *watcher)
 static void start(struct watches *watches, struct watcher *watcher, uint64_t base)
 {
     recovery_end(watches, watcher);
-    watcher->recovery = calloc(1, sizeof *watcher->recovery);
-    CHECK(watcher->recovery != NULL);
+    watcher->recovery = alloc_zeroed(1, sizeof *watcher->recovery);
     watcher->recovery->base = base;
     watcher->recovery->position = history_find_after(history_of(watches), base);
     resync_set_cursor(watcher, watcher_range(watcher).key);

@@ -1,6 +1,7 @@
 /* service.c - connects the parts, dispatches requests by their kind, and orders a turn. */
 #include "service/service.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "kv/pace.h"
 #include "service/cluster.h"
@@ -149,8 +150,7 @@ struct service *service_new(struct replica *replica,
                             const struct service_callbacks *callbacks)
 {
     const struct replica_settings *limits = replica_settings_of(replica);
-    struct service *service = calloc(1, sizeof *service);
-    CHECK(service != NULL);
+    struct service *service = alloc_zeroed(1, sizeof *service);
     service->replica = replica;
     service->settings = *settings;
     service->responder = (struct responder){.replica = replica,

@@ -1,5 +1,6 @@
 #include "service/subscriptions.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/digest.h"
 
@@ -19,11 +20,10 @@ struct topic {
 
 void subscriptions_init(struct subscriptions *subscriptions)
 {
-    *subscriptions =
-        (struct subscriptions){.buckets = calloc(BUCKETS_MIN, sizeof(struct topic *)),
-                               .bucket_count = BUCKETS_MIN,
-                               .mask = BUCKETS_MIN - 1};
-    CHECK(subscriptions->buckets != NULL);
+    *subscriptions = (struct subscriptions){
+        .buckets = alloc_zeroed(BUCKETS_MIN, sizeof(struct topic *)),
+        .bucket_count = BUCKETS_MIN,
+        .mask = BUCKETS_MIN - 1};
 }
 
 void subscriptions_fini(struct subscriptions *subscriptions)
@@ -48,9 +48,8 @@ static struct topic **bucket_of(const struct subscriptions *subscriptions, uint3
 
 static void set_mask(struct subscriptions *subscriptions, uint32_t mask)
 {
-    struct topic **buckets = (struct topic **)realloc(
+    struct topic **buckets = (struct topic **)alloc_resize(
         (void *)subscriptions->buckets, ((size_t)mask + 1) * sizeof(struct topic *));
-    CHECK(buckets != NULL);
     subscriptions->buckets = buckets;
     subscriptions->mask = mask;
 }
@@ -107,8 +106,7 @@ find_place(const struct subscriptions *subscriptions, struct cs_view key, bool i
 
 static struct topic *make_topic(struct cs_view key, bool is_prefix)
 {
-    struct topic *topic = malloc(sizeof *topic + key.bytes);
-    CHECK(topic != NULL);
+    struct topic *topic = alloc_bytes(sizeof *topic + key.bytes);
     *topic = (struct topic){.hash = hash_of(key, is_prefix),
                             .is_prefix = is_prefix,
                             .key_bytes = (uint32_t)key.bytes};
@@ -124,8 +122,7 @@ static void count_prefix(struct subscriptions *subscriptions, uint32_t bytes)
     uint32_t count = subscriptions->length_count;
     if (bytes >= count) {
         uint32_t *prefixes =
-            realloc(subscriptions->prefixes, (bytes + 1) * sizeof *prefixes);
-        CHECK(prefixes != NULL);
+            alloc_resize(subscriptions->prefixes, (bytes + 1) * sizeof *prefixes);
         memset(prefixes + count, 0, (bytes + 1 - count) * sizeof *prefixes);
         subscriptions->prefixes = prefixes;
         subscriptions->length_count = bytes + 1;

@@ -1,5 +1,6 @@
 #include "service/undecided.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -31,8 +32,7 @@ struct undecided_request *undecided_copy(const struct request *request)
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
         bytes += views[i]->bytes;
     }
-    struct undecided_request *added = calloc(1, sizeof *added + bytes);
-    CHECK(added != NULL);
+    struct undecided_request *added = alloc_zeroed(1, sizeof *added + bytes);
     for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
         if (views[i]->bytes > 0) {
             memcpy(added->data + added->bytes, views[i]->data, views[i]->bytes);

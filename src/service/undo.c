@@ -1,6 +1,6 @@
 #include "service/undo.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/memory.h"
 #include "base/tree.h"
 
@@ -66,8 +66,7 @@ static struct undo_entry *find(struct undo *undo, uint64_t id)
 static struct undo_entry *add(struct undo *undo, const struct request *request)
 {
     const struct operation *operation = &request->command.op;
-    struct undo_entry *entry = malloc(sizeof *entry + operation->key.bytes);
-    CHECK(entry != NULL);
+    struct undo_entry *entry = alloc_bytes(sizeof *entry + operation->key.bytes);
     *entry = (struct undo_entry){
         .id = request->caller.undo_id,
         .lease = operation->number == OP_LEASE_GRANT ? operation->lease : 0,

@@ -1,5 +1,6 @@
 #include "service/waiters.h"
 
+#include "base/alloc.h"
 #include "wire/command.h"
 
 #include "base/check.h"
@@ -32,10 +33,8 @@ void waiters_init(struct waiters *waiters, uint32_t capacity, uint64_t held_byte
         waiters->mask *= 2;
     }
     // calloc() maps large blocks from the kernel, which cost nothing until they are used.
-    waiters->chains = calloc(waiters->mask, sizeof(struct waiter *));
-    waiters->memory = calloc((size_t)capacity + 1, sizeof *waiters->table);
-    CHECK(waiters->chains != NULL);
-    CHECK(waiters->memory != NULL);
+    waiters->chains = alloc_zeroed(waiters->mask, sizeof(struct waiter *));
+    waiters->memory = alloc_zeroed((size_t)capacity + 1, sizeof *waiters->table);
     size_t gap_bytes = -(uintptr_t)waiters->memory % CACHE_LINE_BYTES;
     waiters->table = (void *)((uint8_t *)waiters->memory + gap_bytes);
     waiters->mask--;

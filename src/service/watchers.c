@@ -1,5 +1,5 @@
 /* watchers.c - the table of watchers, and the messages sent to them. */
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/memory.h"
 #include "service/cluster.h"
 #include "service/errors.h"
@@ -174,8 +174,7 @@ watches_add(struct watches *watches, uint64_t client, const struct request *requ
     struct cs_view key = request->command.op.key;
     struct cs_view end = request->command.op.end;
     const struct request_name name = {client, request->ticket};
-    struct watcher *watcher = calloc(1, sizeof *watcher + key.bytes + end.bytes);
-    CHECK(watcher != NULL);
+    struct watcher *watcher = alloc_zeroed(1, sizeof *watcher + key.bytes + end.bytes);
     watcher->identity = watches->responder->identity;
     watcher->client = client;
     watcher->ticket = request->ticket;

@@ -31,9 +31,8 @@
  */
 #include "snapshot/head.h"
 
+#include "base/alloc.h"
 #include "wal/fields.h"
-
-#include "base/check.h"
 
 #include <stdlib.h>
 
@@ -157,8 +156,7 @@ struct snapshot_piece *snapshot_unpack_index(const struct snapshot_head *head,
         return NULL;
     }
     size_t count = index.bytes / ENTRY_BYTES;
-    struct snapshot_piece *pieces = calloc(count, sizeof *pieces);
-    CHECK(pieces != NULL);
+    struct snapshot_piece *pieces = alloc_zeroed(count, sizeof *pieces);
     uint64_t end = take_pieces(pieces, index);
     uint64_t rest = 2 * snapshot_disk_bytes(index.bytes) + SNAPSHOT_HEAD_BYTES;
     if (end == 0 || end + rest != head->file_bytes) {

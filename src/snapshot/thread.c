@@ -8,6 +8,7 @@
  */
 #include "snapshot/thread.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/socket.h"
 
@@ -66,8 +67,7 @@ static void *run_worker(void *context)
 struct snapshot_thread *
 snapshot_thread_start(void *zmq_context, const struct files *files, uint32_t newest_type)
 {
-    struct snapshot_thread *thread = calloc(1, sizeof *thread);
-    CHECK(thread != NULL);
+    struct snapshot_thread *thread = alloc_zeroed(1, sizeof *thread);
     CHECK(zmq_msg_init(&thread->received) == 0);
     thread->worker = snapshot_worker_new(files, newest_type);
     if (!socket_pair_open(&thread->pair, zmq_context, "snapshot", thread) ||

@@ -1,5 +1,6 @@
 #include "snapshot/worker.h"
 
+#include "base/alloc.h"
 #include "fs/pages.h"
 #include "snapshot/writer.h"
 #include "wal/segment.h"
@@ -25,8 +26,7 @@ struct snapshot_worker {
 struct snapshot_worker *snapshot_worker_new(const struct files *files,
                                             uint32_t newest_type)
 {
-    struct snapshot_worker *worker = calloc(1, sizeof *worker);
-    CHECK(worker != NULL);
+    struct snapshot_worker *worker = alloc_zeroed(1, sizeof *worker);
     worker->files = files;
     worker->newest_type = newest_type;
     snapshot_chunk_init(&worker->chunk);

@@ -1,9 +1,8 @@
 #include "wal/catalog.h"
 
+#include "base/alloc.h"
 #include "wal/restored.h"
 #include "wal/snapshot_files.h"
-
-#include "base/check.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -25,8 +24,7 @@ static void note_name(void *context, const char *name)
     if (catalog->count == catalog->capacity) {
         catalog->capacity = catalog->capacity * 2 + 16;
         struct named_segment *items =
-            realloc(catalog->items, catalog->capacity * sizeof *items);
-        CHECK(items != NULL);
+            alloc_resize(catalog->items, catalog->capacity * sizeof *items);
         catalog->items = items;
     }
     catalog->items[catalog->count++] = item;
@@ -121,8 +119,7 @@ bool wal_find_vanished(const struct wal *wal, char out_name[FILES_NAME_BYTES])
         .has_snapshot = superblock->base.slot == 0,
         .segment_count = wal->segment.number - superblock->deleted_segments,
     };
-    presence.has_segment = calloc(presence.segment_count + 1, sizeof(bool));
-    CHECK(presence.has_segment != NULL);
+    presence.has_segment = alloc_zeroed(presence.segment_count + 1, sizeof(bool));
     const struct files_listing listing = {.on_name = note_present, .context = &presence};
     int result = wal->files.list(wal->files.context, &listing);
     uint64_t found = 0;

@@ -11,12 +11,10 @@
  *
  * Decided entries are never replaced (I7), so those decided before the damage stay.
  */
+#include "base/alloc.h"
 #include "wal/scan.h"
 
-#include "base/check.h"
-
 #include <inttypes.h>
-#include <stdlib.h>
 
 /* The state of the log at a position after the damage. */
 struct resume {
@@ -58,8 +56,7 @@ static void begin_damage(struct scan *scan)
 {
     struct wal *wal = scan->wal;
     struct wal_damage *damages =
-        realloc(wal->damages, (wal->damage_count + 1) * sizeof *damages);
-    CHECK(damages != NULL);
+        alloc_resize(wal->damages, (wal->damage_count + 1) * sizeof *damages);
     wal->damages = damages;
     wal->damages[wal->damage_count++] = (struct wal_damage){
         .segment = scan_has_segment(scan) ? scan->number : scan->number + 1,

@@ -1,5 +1,6 @@
 #include "wal/extents.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -31,8 +32,7 @@ static struct extent *add(struct extents *extents, size_t at)
         extents->capacity =
             extents->capacity == 0 ? FIRST_CAPACITY : 2 * extents->capacity;
         struct extent *items =
-            realloc(extents->items, extents->capacity * sizeof *extents->items);
-        CHECK(items != NULL);
+            alloc_resize(extents->items, extents->capacity * sizeof *extents->items);
         extents->items = items;
     }
     memmove(&extents->items[at + 1], &extents->items[at],

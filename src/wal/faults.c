@@ -1,5 +1,6 @@
 #include "wal/faults.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -22,8 +23,7 @@ static void insert(struct faults *faults, size_t at, const struct wal_fault *fau
     if (faults->count == faults->capacity) {
         faults->capacity = faults->capacity == 0 ? FIRST_CAPACITY : 2 * faults->capacity;
         struct wal_fault *items =
-            realloc(faults->items, faults->capacity * sizeof *faults->items);
-        CHECK(items != NULL);
+            alloc_resize(faults->items, faults->capacity * sizeof *faults->items);
         faults->items = items;
     }
     memmove(&faults->items[at + 1], &faults->items[at],

@@ -1,9 +1,9 @@
 #include "wal/frames.h"
 
+#include "base/alloc.h"
 #include "base/tsan.h"
 
 #include <stddef.h>
-#include <stdlib.h>
 
 enum { COMPLETION_HEAD_BYTES = offsetof(struct wal_completion, message) };
 
@@ -66,10 +66,8 @@ void frame_send_completion(void *socket, const struct wal_completion *completion
 static void take_slice(struct cs_view rest, struct wal_slice *slice)
 {
     size_t count = slice->entry_count == 0 ? 1 : slice->entry_count;
-    slice->entries = calloc(count, sizeof *slice->entries);
-    slice->payloads = calloc(count, sizeof *slice->payloads);
-    CHECK(slice->entries != NULL);
-    CHECK(slice->payloads != NULL);
+    slice->entries = alloc_zeroed(count, sizeof *slice->entries);
+    slice->payloads = alloc_zeroed(count, sizeof *slice->payloads);
     socket_pair_take(&rest, slice->entries, slice->entry_count * sizeof *slice->entries);
     slice->bytes = (struct cs_buffer){0};
     buffer_append(&slice->bytes, rest.data, rest.bytes);

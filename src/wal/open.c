@@ -10,6 +10,7 @@
  *   4  A new superblock file names the new boot, and that block as its floor.
  *   5  Snapshots that the superblock does not name are removed.
  */
+#include "base/alloc.h"
 #include "wal/catalog.h"
 #include "wal/ready.h"
 #include "wal/recovery.h"
@@ -395,8 +396,7 @@ static bool are_settings_usable(const struct wal_settings *settings)
 
 static struct wal *new_wal(const struct files *files, const struct wal_settings *settings)
 {
-    struct wal *wal = calloc(1, sizeof *wal);
-    CHECK(wal != NULL);
+    struct wal *wal = alloc_zeroed(1, sizeof *wal);
     wal->files = *files;
     wal->settings = *settings;
     // Only touched pages use memory: one huge page, or as much as the largest block so far.

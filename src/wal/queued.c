@@ -1,5 +1,6 @@
 #include "wal/queued.h"
 
+#include "base/alloc.h"
 #include "wal/record.h"
 
 #include "base/check.h"
@@ -23,8 +24,7 @@ struct queued_record *queued_record_new(const struct paxos_persist *persist,
     uint32_t count = persist->entry_count;
     size_t prefix_bytes = record_prefix_bytes(persist, config);
     struct queued_record *record =
-        malloc(sizeof *record + count * sizeof(struct shared *) + prefix_bytes);
-    CHECK(record != NULL);
+        alloc_bytes(sizeof *record + count * sizeof(struct shared *) + prefix_bytes);
     uint8_t *prefix = (uint8_t *)&record->payloads[count];
     record->next = NULL;
     record->bytes = record_pack_prefix(prefix, persist, entries, config, watermarks);

@@ -29,6 +29,7 @@
 #define _DEFAULT_SOURCE 1 // NOLINT: madvise
 #include "wal/segment.h"
 
+#include "base/alloc.h"
 #include "fs/pages.h"
 
 #include "base/check.h"
@@ -159,8 +160,7 @@ uint8_t *segment_alloc(size_t bytes)
 {
     size_t rounded =
         (bytes + FILES_ALIGN_BYTES - 1) / FILES_ALIGN_BYTES * FILES_ALIGN_BYTES;
-    uint8_t *memory = aligned_alloc(FILES_ALIGN_BYTES, rounded);
-    CHECK(memory != NULL);
+    uint8_t *memory = alloc_aligned(FILES_ALIGN_BYTES, rounded);
     return memory;
 }
 
@@ -171,8 +171,7 @@ uint8_t *segment_alloc_bulk(size_t bytes)
         return segment_alloc(bytes);
     }
     size_t rounded = (bytes + HUGE_PAGE_BYTES - 1) / HUGE_PAGE_BYTES * HUGE_PAGE_BYTES;
-    uint8_t *memory = aligned_alloc(HUGE_PAGE_BYTES, rounded);
-    CHECK(memory != NULL);
+    uint8_t *memory = alloc_aligned(HUGE_PAGE_BYTES, rounded);
     (void)madvise(memory, HUGE_PAGE_BYTES, MADV_HUGEPAGE); // most chunks need no more
     return memory;
 }

@@ -5,6 +5,7 @@
  * A corrupt block is detected here. Its slots move from the index to the list of lost slots
  * (faults.h), and the slice ends before them.
  */
+#include "base/alloc.h"
 #include "wal/internal.h"
 
 #include "base/check.h"
@@ -446,10 +447,8 @@ enum wal_status wal_read(struct wal *wal,
     }
     uint64_t count = limits.last - first + 1;
     count = count < max_entries ? count : max_entries;
-    out_slice->entries = calloc((size_t)count, sizeof *out_slice->entries);
-    out_slice->payloads = calloc((size_t)count, sizeof *out_slice->payloads);
-    CHECK(out_slice->entries != NULL);
-    CHECK(out_slice->payloads != NULL);
+    out_slice->entries = alloc_zeroed((size_t)count, sizeof *out_slice->entries);
+    out_slice->payloads = alloc_zeroed((size_t)count, sizeof *out_slice->payloads);
     if (wal->reader.number >= wal->reader_active) {
         segment_reader_forget(&wal->reader); // blocks may have been added to this file
     }

@@ -1,5 +1,6 @@
 #include "wal/tail.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 
 #include <stdlib.h>
@@ -8,8 +9,7 @@ void tail_init(struct tail *tail, uint32_t capacity)
 {
     CHECK(capacity > 0);
     *tail = (struct tail){.capacity = capacity};
-    tail->entries = calloc(capacity, sizeof *tail->entries);
-    CHECK(tail->entries != NULL);
+    tail->entries = alloc_zeroed(capacity, sizeof *tail->entries);
 }
 
 void tail_fini(struct tail *tail)
@@ -181,8 +181,7 @@ struct paxos_entry *tail_copy(const struct tail *tail, cs_slot base, uint32_t *o
     if (*out_count == 0) {
         return NULL;
     }
-    struct paxos_entry *copy = calloc(*out_count, sizeof *copy);
-    CHECK(copy != NULL);
+    struct paxos_entry *copy = alloc_zeroed(*out_count, sizeof *copy);
     for (uint32_t i = 0; i < *out_count; i++) {
         copy[i] = *nth(tail, below + i);
     }

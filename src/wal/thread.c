@@ -9,6 +9,7 @@
  */
 #include "wal/thread.h"
 
+#include "base/alloc.h"
 #include "wal/frames.h"
 #include "wal/log_thread.h"
 #include "wal/segment.h"
@@ -135,8 +136,7 @@ struct wal_thread *wal_thread_start(void *zmq_context,
                                     const struct wal_settings *settings,
                                     uint32_t interval_ms)
 {
-    struct wal_thread *thread = calloc(1, sizeof *thread);
-    CHECK(thread != NULL);
+    struct wal_thread *thread = alloc_zeroed(1, sizeof *thread);
     struct socket_pair engine = {0};
     struct socket_pair helper = {0};
     bool is_open = socket_pair_open(&engine, zmq_context, "wal-engine", thread) &&

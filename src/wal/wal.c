@@ -4,6 +4,7 @@
  */
 #include "wal/wal.h"
 
+#include "base/alloc.h"
 #include "wal/internal.h"
 #include "wal/ready.h"
 
@@ -35,8 +36,7 @@ static void publish_log_bytes(const struct wal *wal)
 void wal_add_log_file(struct wal *wal, struct log_file file)
 {
     struct log_file *files =
-        realloc(wal->log_files, (wal->log_file_count + 1) * sizeof *files);
-    CHECK(files != NULL);
+        alloc_resize(wal->log_files, (wal->log_file_count + 1) * sizeof *files);
     files[wal->log_file_count] = file;
     wal->log_files = files;
     wal->log_file_count++;

@@ -4,6 +4,7 @@
 #include "front/etcd/call.h"
 
 #include "api/token.h"
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/digest.h"
@@ -36,8 +37,7 @@ struct etcd *etcd_new(void *zmq_context,
                       const struct settings *settings,
                       const struct progress *progress)
 {
-    struct etcd *etcd = malloc(sizeof *etcd);
-    CHECK(etcd != NULL);
+    struct etcd *etcd = alloc_bytes(sizeof *etcd);
     *etcd = (struct etcd){
         .zmq_context = zmq_context,
         .settings = settings,
@@ -379,8 +379,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
 {
     struct etcd *etcd = etcd_link_front(link);
     size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
-    struct call_block *block = malloc(sizeof *block + state_bytes);
-    CHECK(block != NULL);
+    struct call_block *block = alloc_bytes(sizeof *block + state_bytes);
     struct caller anonymous = {.address = view_of_text(caller->address)};
     struct etcd_call *call = &block->call;
     *call = (struct etcd_call){

@@ -1,7 +1,7 @@
 /*
  * lease.c - the Lease service. etcd counts TTLs in seconds, the native operations in milliseconds.
  */
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/entropy.h"
 #include "front/etcd/handlers.h"
 #include "wire/client_response.h"
@@ -87,8 +87,7 @@ struct renewals {
 static struct renewal *add_renewal(struct etcd_call *call, int64_t id)
 {
     struct renewals *renewals = call->state;
-    struct renewal *renewal = malloc(sizeof *renewal);
-    CHECK(renewal != NULL);
+    struct renewal *renewal = alloc_bytes(sizeof *renewal);
     *renewal = (struct renewal){.id = id};
     if (renewals->count == 0) {
         STAILQ_INIT(&renewals->pending);

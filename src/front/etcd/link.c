@@ -1,5 +1,6 @@
 #include "front/etcd/link.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/socket.h"
@@ -60,8 +61,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
         descriptors_count(DESCRIPTORS_WORKERS, -1);
         return NULL;
     }
-    struct etcd_link *link = malloc(sizeof *link);
-    CHECK(link != NULL);
+    struct etcd_link *link = alloc_bytes(sizeof *link);
     *link = (struct etcd_link){.etcd = etcd, .lane = lane, .socket = socket};
     (void)zmq_msg_init(&link->received);
     return link;
@@ -108,8 +108,8 @@ static void grow(struct etcd_link *link)
 {
     uint32_t first = link->entry_count == 0 ? 1 : link->entry_count;
     link->entry_count = link->entry_count == 0 ? ENTRIES_MIN : 2 * link->entry_count;
-    struct entry *entries = realloc(link->entries, link->entry_count * sizeof *entries);
-    CHECK(entries != NULL);
+    struct entry *entries =
+        alloc_resize(link->entries, link->entry_count * sizeof *entries);
     link->entries = entries;
     for (uint32_t ticket = link->entry_count - 1; ticket >= first; ticket--) {
         add_free(link, ticket);

@@ -8,6 +8,7 @@
  * Go's client loses responses that come between the fragments of a revision. The engine sends no
  * events of other watches there (V7), and responses without events wait in the stream.
  */
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/memory.h"
@@ -331,8 +332,7 @@ finish_refusal(struct etcd_call *call, void *context, const struct response *res
 
 static struct watch *watch_new(const Pb__WatchCreate *create)
 {
-    struct watch *watch = calloc(1, sizeof *watch);
-    CHECK(watch != NULL);
+    struct watch *watch = alloc_zeroed(1, sizeof *watch);
     watch->id = create->watch_id;
     watch->notifies = create->progress_notify;
     watch->events.may_fragment = create->fragment;

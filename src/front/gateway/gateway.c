@@ -4,6 +4,7 @@
  */
 #include "front/gateway/gateway.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
@@ -56,8 +57,7 @@ struct worker {
 
 struct gateway *gateway_new(struct etcd *etcd, const struct settings *settings)
 {
-    struct gateway *gateway = malloc(sizeof *gateway);
-    CHECK(gateway != NULL);
+    struct gateway *gateway = alloc_bytes(sizeof *gateway);
     *gateway = (struct gateway){.etcd = etcd, .settings = settings};
     return gateway;
 }
@@ -70,8 +70,7 @@ void gateway_destroy(struct gateway **gateway)
 
 static void *open_worker(void *gateway)
 {
-    struct worker *worker = calloc(1, sizeof *worker);
-    CHECK(worker != NULL);
+    struct worker *worker = alloc_zeroed(1, sizeof *worker);
     worker->gateway = gateway;
     return worker;
 }

@@ -1,6 +1,6 @@
 #include "front/gateway/stream.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/relay.h"
@@ -108,8 +108,7 @@ struct http_stream *stream_open(struct etcd *etcd,
                                 const struct etcd_caller *caller,
                                 const struct http_request *request)
 {
-    struct stream *stream = malloc(sizeof *stream);
-    CHECK(stream != NULL);
+    struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.http = {.begin = begin,
                                        .read = read_part,
                                        .refuse = refuse_stream,

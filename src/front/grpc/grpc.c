@@ -4,6 +4,7 @@
  */
 #include "front/grpc/grpc.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/descriptors.h"
@@ -329,8 +330,7 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
 
 static void adopt(struct grpc *grpc, struct channel *channel)
 {
-    struct client *client = malloc(sizeof *client);
-    CHECK(client != NULL);
+    struct client *client = alloc_bytes(sizeof *client);
     *client = (struct client){.session = {.hub = &grpc->hub,
                                           .address = channel->address,
                                           .client_name = channel->client_name,
@@ -496,8 +496,7 @@ static void *run(void *context)
 
 struct grpc *grpc_start(const struct grpc_setup *setup)
 {
-    struct grpc *grpc = malloc(sizeof *grpc);
-    CHECK(grpc != NULL);
+    struct grpc *grpc = alloc_bytes(sizeof *grpc);
     *grpc = (struct grpc){.setup = *setup,
                           .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
                           .lock = PTHREAD_MUTEX_INITIALIZER,

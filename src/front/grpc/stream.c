@@ -1,6 +1,6 @@
 #include "front/grpc/stream.h"
 
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/limits.h"
 #include "front/grpc/response.h"
 
@@ -16,8 +16,7 @@ enum {
 
 struct stream *stream_new(struct session *session, int32_t id)
 {
-    struct stream *stream = malloc(sizeof *stream);
-    CHECK(stream != NULL);
+    struct stream *stream = alloc_bytes(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,

@@ -1,6 +1,7 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): POLLRDHUP
 #include "front/rest/engine_client.h"
 
+#include "base/alloc.h"
 #include "base/bell.h"
 #include "base/check.h"
 #include "base/clock.h"
@@ -45,8 +46,7 @@ struct engine_client *engine_client_open(void *zmq_context)
     socket_set(socket, ZMQ_LINGER, 0);
     socket_set(socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
     socket_set(socket, ZMQ_RCVHWM, 0);
-    struct engine_client *client = calloc(1, sizeof(*client));
-    CHECK(client != NULL);
+    struct engine_client *client = alloc_zeroed(1, sizeof(*client));
     client->socket = socket;
     (void)zmq_msg_init(&client->received);
     return client;
@@ -54,8 +54,7 @@ struct engine_client *engine_client_open(void *zmq_context)
 
 struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
 {
-    struct engine_client *client = malloc(sizeof(*client));
-    CHECK(client != NULL);
+    struct engine_client *client = alloc_bytes(sizeof(*client));
     *client = (struct engine_client){.lane = lane,
                                      .zmq_context = zmq_context,
                                      .is_connected = true};

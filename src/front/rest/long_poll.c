@@ -1,5 +1,6 @@
 #include "front/rest/long_poll.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 
@@ -56,8 +57,7 @@ struct long_poll *long_poll_open(struct long_poll_store *store, void *zmq_contex
     if (client == NULL) {
         return NULL;
     }
-    poll = malloc(sizeof *poll);
-    CHECK(poll != NULL);
+    poll = alloc_bytes(sizeof *poll);
     *poll = (struct long_poll){.wait = {.is_over = is_over,
                                         .destroy = put_back,
                                         .descriptor = engine_client_descriptor(client)},

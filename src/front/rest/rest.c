@@ -1,5 +1,6 @@
 #include "front/rest/rest.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "front/rest/auth.h"
@@ -26,8 +27,7 @@ struct rest *rest_new(void *zmq_context,
                         settings->http_threads, sockets, sockets_max);
         return NULL;
     }
-    struct rest *rest = malloc(sizeof *rest);
-    CHECK(rest != NULL);
+    struct rest *rest = alloc_bytes(sizeof *rest);
     *rest = (struct rest){.zmq_context = zmq_context,
                           .settings = settings,
                           .version = version,
@@ -55,8 +55,7 @@ static void clear_exchange(struct exchange *exchange)
 
 static void *open_worker(void *rest)
 {
-    struct worker *worker = malloc(sizeof *worker);
-    CHECK(worker != NULL);
+    struct worker *worker = alloc_bytes(sizeof *worker);
     memset(worker, 0, offsetof(struct worker, exchange));
     clear_exchange(&worker->exchange);
     worker->shared = rest;

@@ -1,6 +1,6 @@
 // txn.c - POST /-/txn. The body is the map of wire/txn.h in JSON.
 #include "wire/txn.h"
-#include "base/check.h"
+#include "base/alloc.h"
 #include "base/json.h"
 #include "front/rest/endpoints.h"
 #include "wire/in_json.h"
@@ -208,8 +208,7 @@ static bool serve_in(struct exchange *exchange, struct branches_storage *storage
 
 bool txn_serve(struct exchange *exchange)
 {
-    struct branches_storage *storage = malloc(sizeof *storage);
-    CHECK(storage != NULL);
+    struct branches_storage *storage = alloc_bytes(sizeof *storage);
     bool is_served = serve_in(exchange, storage);
     free(storage);
     return is_served;

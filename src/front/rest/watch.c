@@ -13,6 +13,7 @@
  *
  * Thread: watch_serve() runs on a worker, everything else on the server's stream thread.
  */
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/text.h"
 #include "front/rest/endpoints.h"
@@ -190,8 +191,7 @@ bool watch_serve(struct exchange *exchange)
     }
     size_t key_bytes = exchange->route.key_bytes;
     struct cs_view end = exchange->options.request.command.op.end;
-    struct watch *watch = calloc(1, sizeof *watch + key_bytes + end.bytes);
-    CHECK(watch != NULL);
+    struct watch *watch = alloc_zeroed(1, sizeof *watch + key_bytes + end.bytes);
     watch->stream = (struct http_stream){.begin = begin,
                                          .read = read_events,
                                          .destroy = destroy,

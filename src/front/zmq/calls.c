@@ -1,5 +1,6 @@
 #include "front/zmq/calls.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/prefetch.h"
 #include "base/tree.h"
@@ -47,8 +48,7 @@ TREE_DEFINE(waiting_calls, call, waiting, compare);
 
 void calls_init(struct calls *calls)
 {
-    *calls = (struct calls){.table = calloc(CALLS_MAX, sizeof *calls->table)};
-    CHECK(calls->table != NULL);
+    *calls = (struct calls){.table = alloc_zeroed(CALLS_MAX, sizeof *calls->table)};
     STAILQ_INIT(&calls->abandoned);
 }
 
@@ -110,8 +110,7 @@ struct call *calls_begin(struct calls *calls, struct client *client, uint32_t pa
     client->call_count++;
     call->part_count = call->open_count = part_count;
     if (part_count > 1) {
-        call->parts = malloc(part_count * sizeof *call->parts);
-        CHECK(call->parts != NULL);
+        call->parts = alloc_bytes(part_count * sizeof *call->parts);
     }
     call->is_orphan = false;
     call->is_in_order = true;
@@ -130,8 +129,7 @@ static uint32_t take_slot(struct calls *calls)
     if (calls->slot_count == calls->slot_capacity) {
         calls->slot_capacity = SLOTS_MIN + 2 * calls->slot_capacity;
         struct call_slot *slots =
-            realloc(calls->slots, calls->slot_capacity * sizeof *slots);
-        CHECK(slots != NULL);
+            alloc_resize(calls->slots, calls->slot_capacity * sizeof *slots);
         calls->slots = slots;
     }
     calls->slots[calls->slot_count] = (struct call_slot){0};
@@ -141,8 +139,7 @@ static uint32_t take_slot(struct calls *calls)
 struct call *calls_begin_watch(struct calls *calls, struct client *client)
 {
     uint32_t index = take_slot(calls);
-    struct call *call = malloc(sizeof *call);
-    CHECK(call != NULL);
+    struct call *call = alloc_bytes(sizeof *call);
     *call = (struct call){.index = CALLS_MAX + index,
                           .generation = calls->slots[index].generation,
                           .client = client,
@@ -211,8 +208,7 @@ void calls_end(struct calls *calls, struct call *call)
 static struct watch_calls *watches_of(struct client *client)
 {
     if (client->watches == NULL) {
-        client->watches = calloc(1, sizeof *client->watches);
-        CHECK(client->watches != NULL);
+        client->watches = alloc_zeroed(1, sizeof *client->watches);
         client->watches->client = client;
     }
     return client->watches;

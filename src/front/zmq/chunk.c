@@ -1,5 +1,6 @@
 #include "front/zmq/chunk.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/tsan.h"
 
@@ -34,8 +35,7 @@ void chunk_make_message(struct chunk **chunk, struct cs_view bytes, void *out_me
     CHECK(bytes.bytes <= CHUNK_BYTES);
     if (*chunk == NULL || bytes.bytes > CHUNK_BYTES - (*chunk)->used_bytes) {
         chunk_release(chunk);
-        *chunk = malloc(sizeof **chunk);
-        CHECK(*chunk != NULL);
+        *chunk = alloc_bytes(sizeof **chunk);
         atomic_init(&(*chunk)->holders, 1);
         (*chunk)->used_bytes = 0;
     }

@@ -1,5 +1,6 @@
 #include "front/zmq/clients.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/memory.h"
@@ -32,8 +33,7 @@ KEY_TREE_DEFINE(client_tree, client, name_of);
 
 static struct unread *unread_new(struct unread *all)
 {
-    struct unread *unread = calloc(1, sizeof *unread);
-    CHECK(unread != NULL);
+    struct unread *unread = alloc_zeroed(1, sizeof *unread);
     unread->all = all;
     atomic_store(&unread->holders, 1);
     if (all != NULL) {
@@ -122,8 +122,7 @@ struct client *clients_get(struct clients *clients, struct cs_view name)
     if (clients->count >= clients->sweep_at) {
         sweep(clients);
     }
-    client = calloc(1, sizeof *client);
-    CHECK(client != NULL);
+    client = alloc_zeroed(1, sizeof *client);
     client->unread = clients->unread != NULL ? unread_new(clients->unread) : NULL;
     client->name_bytes = (uint32_t)name.bytes;
     memcpy(client->name, name.data, name.bytes);
@@ -256,8 +255,7 @@ static bool is_uncounted(struct client *client, uint64_t bytes)
 static void
 wrap(struct unread *unread, size_t weight, struct cs_view bytes, void *out_message)
 {
-    struct block *block = malloc(sizeof *block + bytes.bytes);
-    CHECK(block != NULL);
+    struct block *block = alloc_bytes(sizeof *block + bytes.bytes);
     block->unread = unread;
     block->weight = 0;
     memory_count(MEMORY_TRANSFERS, &block->weight, weight);
@@ -345,8 +343,7 @@ void connections_begin(struct connections *connections, uint32_t descriptor)
     if (descriptor >= connections->count) {
         uint32_t count = descriptor < CONNECTIONS_MIN ? CONNECTIONS_MIN : 2 * descriptor;
         struct connection *table =
-            realloc(connections->table, count * sizeof *connections->table);
-        CHECK(table != NULL);
+            alloc_resize(connections->table, count * sizeof *connections->table);
         memset(table + connections->count, 0,
                (count - connections->count) * sizeof *table);
         connections->table = table;

@@ -4,6 +4,7 @@
  * A batch may exceed the work of one turn. Its remainder is then copied, counts against its
  * client's share of bytes, and is submitted in the next turns.
  */
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/digest.h"
@@ -87,8 +88,7 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     const char *reason = router->error;
     struct branches branches;
     if (router->storage == NULL) {
-        router->storage = malloc(sizeof *router->storage);
-        CHECK(router->storage != NULL);
+        router->storage = alloc_bytes(sizeof *router->storage);
     }
     if (!txn_unpack(command->branches, router->storage, &branches, router->error)) {
         return (struct refusal){.status = CS_MALFORMED, .reason = reason};
@@ -333,8 +333,7 @@ static void keep_remainder(struct router *router,
                            const struct client_message *message)
 {
     size_t bytes = bytes_left(message);
-    struct remainder *remainder = malloc(sizeof *remainder + bytes);
-    CHECK(remainder != NULL);
+    struct remainder *remainder = alloc_bytes(sizeof *remainder + bytes);
     *remainder = (struct remainder){.call = call, .message = *message};
     client_message_move(&remainder->message, remainder->bytes);
     call->client->load.bytes += bytes;

@@ -1,6 +1,7 @@
 /*
  * router.c - opens and closes the ROUTER socket.
  */
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/descriptors.h"
 #include "base/memory.h"
@@ -100,8 +101,7 @@ struct router *router_open(void *zmq_context,
                            char *out_error,
                            size_t error_bytes)
 {
-    struct router *router = calloc(1, sizeof *router);
-    CHECK(router != NULL);
+    struct router *router = alloc_zeroed(1, sizeof *router);
     CHECK(settings->number < ROUTERS_MAX);
     router->settings = *settings;
     router->close_at_ms = router->rebind_at_ms = UINT64_MAX;
