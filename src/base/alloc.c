@@ -8,6 +8,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/resource.h>
+#include <time.h>
 #include <unistd.h>
 
 enum { LINE_BYTES = 512, LIMIT_TEXT_BYTES = 96, LAST_WORDS_S = 2 };
@@ -31,23 +32,27 @@ static void describe_limit(int resource, const char *name, char out[LIMIT_TEXT_B
     }
 }
 
+static void print_failure(void)
+{
+    char space[LIMIT_TEXT_BYTES] = "";
+    char data[LIMIT_TEXT_BYTES] = "";
+    char line[LINE_BYTES];
+    describe_limit(RLIMIT_AS, "address space (ulimit -v, LimitAS=)", space);
+    describe_limit(RLIMIT_DATA, "data segment (ulimit -d, LimitDATA=)", data);
+    (void)snprintf(line, sizeof line,
+                   "out of memory: the system refused this process more memory%s%s. %s",
+                   space, data, failure_advice);
+    check_print(line);
+}
+
 /* Nothing here may allocate. */
 void alloc_fail(void)
 {
     static atomic_flag has_failed = ATOMIC_FLAG_INIT;
-    char space[LIMIT_TEXT_BYTES] = "";
-    char data[LIMIT_TEXT_BYTES] = "";
-    char line[LINE_BYTES];
-    if (atomic_flag_test_and_set(&has_failed)) {
-        (void)sleep(LAST_WORDS_S); // another thread is printing the message
+    if (atomic_flag_test_and_set(&has_failed)) { // another thread is printing the message
+        (void)nanosleep(&(struct timespec){.tv_sec = LAST_WORDS_S}, NULL);
     } else {
-        describe_limit(RLIMIT_AS, "address space (ulimit -v, LimitAS=)", space);
-        describe_limit(RLIMIT_DATA, "data segment (ulimit -d, LimitDATA=)", data);
-        (void)snprintf(
-            line, sizeof line,
-            "out of memory: the system refused this process more memory%s%s. %s", space,
-            data, failure_advice);
-        check_print(line);
+        print_failure();
     }
     if (failure_code == 0) {
         abort();

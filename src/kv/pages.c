@@ -92,8 +92,10 @@ static void unmap(uint8_t *start, size_t bytes)
 /* Mappings grow downwards, so keeping the upper part lets the kernel merge adjacent regions. */
 static uint8_t *map_aligned(void)
 {
-    uint8_t *start = mmap(NULL, 2 * (size_t)REGION_BYTES, PROT_READ | PROT_WRITE,
-                          MAP_PRIVATE | MAP_ANONYMOUS, -1, 0);
+    const int flags = MAP_PRIVATE | MAP_ANONYMOUS;
+    const size_t bytes = 2 * (size_t)REGION_BYTES;
+    // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no descriptor
+    uint8_t *start = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (start == MAP_FAILED) {
         alloc_fail();
     }
