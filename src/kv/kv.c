@@ -1,5 +1,6 @@
 #include "kv/kv.h"
 
+#include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
 #include "kv/compact.h"
@@ -16,15 +17,13 @@
 
 struct kv *kv_new(void)
 {
-    struct kv *kv = calloc(1, sizeof(*kv));
-    CHECK(kv != NULL); // a node cannot continue without memory
+    struct kv *kv = alloc_zeroed(1, sizeof(*kv));
     items_init(&kv->items);
     sessions_init(&kv->sessions);
     idempotency_init(&kv->idempotency, &kv->items.cells);
     deletions_init(&kv->deletions);
     history_init(&kv->history, &kv->items);
-    kv->scratch = calloc(1, sizeof *kv->scratch);
-    CHECK(kv->scratch != NULL);
+    kv->scratch = alloc_zeroed(1, sizeof *kv->scratch);
     kv->mark_at_work = UINT64_MAX;
     return kv;
 }
