@@ -12,6 +12,10 @@ BEGIN {
     why["time"] = why["gettimeofday"] = "time is passed in, from base/clock.c"
     why["rand"] = why["srand"] = "chance is passed in, from base/entropy.c"
     why["assert"] = "use CHECK: it stays on in release"
+    split("malloc calloc realloc reallocarray aligned_alloc posix_memalign strdup strndup", names)
+    for (i in names) {
+        allocates[names[i]] = 1
+    }
     why["atoi"] = why["atol"] = "it cannot report an error"
 }
 function say(line, text) {
@@ -68,6 +72,10 @@ FNR == 1 {
         name = substr(code, RSTART, RLENGTH - 1)
         if (name in banned) {
             say(FNR, name "() is banned" (name in why ? ": " why[name] : ""))
+        }
+        # The log must work without memory: it prints the message.
+        if (name in allocates && FILENAME ~ /^src\// && FILENAME !~ /^src\/base\/(alloc|log)\.c$/) {
+            say(FNR, name "() is banned: base/alloc.h says \"out of memory\", and needs no CHECK")
         }
         code = substr(code, RSTART + RLENGTH)
     }
