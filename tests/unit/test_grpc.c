@@ -553,7 +553,7 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     (void)state;
     static struct progress progress;
     fake.is_secure = true;
-    descriptors_set_pool(3);
+    descriptors_set_pool(LIMIT_OPEN_FILES);
     struct grpc *grpc =
         grpc_start(&(struct grpc_setup){.progress = &progress, .has_strangers = true});
     assert_non_null(grpc);

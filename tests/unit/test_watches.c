@@ -542,9 +542,10 @@ static void what_cannot_be_watched_is_refused(void **state)
 static void the_newest_watches_yield_their_memory_to_the_data(void **state)
 {
     (void)state;
-    enum { WATCHES = 40000 }; // more than fit into MEMORY_CLIENTS_MIN_BYTES
+    enum { KEPT = MEMORY_CLIENTS_MIN_BYTES / 8 * 7 / LIMIT_WATCH_BYTES };
+    enum { WATCHES = KEPT + 100 };
     const struct watches *watches = &nodes->node[1].service->watches;
-    struct request request = {.command = {.op.number = OP_WATCH}};
+    struct request request = {.command = {.op.number = OP_WATCH}, .timeout_ms = 5000};
     const struct copy *oldest = watch(1, "", &FROM_NOW_ON);
     for (int i = 0; i < WATCHES; i++) {
         request.ticket = ++nodes->last_ticket;
@@ -553,7 +554,7 @@ static void the_newest_watches_yield_their_memory_to_the_data(void **state)
     assert_int_equal(watches->count, WATCHES + 1);
     memory_set_budget(MEMORY_FIXED_BYTES); // as if the data took all
     (void)admission_flush(&nodes->node[1].service->admission);
-    assert_in_range(watches->count, WATCHES - 1000, WATCHES - 1); // a few in each turn
+    assert_int_equal(watches->count, KEPT);
     assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
     assert_int_equal(TAILQ_FIRST(&watches->all)->ticket, oldest->ticket);
     memory_set_budget(0);
