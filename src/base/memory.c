@@ -35,6 +35,16 @@ uint64_t memory_budget(void)
     return atomic_load_explicit(&budget_bytes, memory_order_relaxed);
 }
 
+uint64_t memory_scale(uint64_t limit)
+{
+    enum { STEPS = 4 };
+    uint64_t steps = memory_budget() / MEMORY_BUDGET_MIN_BYTES;
+    if (memory_budget() == 0 || steps >= STEPS) {
+        return limit;
+    }
+    return limit / STEPS * (steps > 0 ? steps : 1);
+}
+
 void memory_set(enum memory_part part, uint64_t bytes)
 {
     atomic_store_explicit(&used_bytes[part], bytes, memory_order_relaxed);

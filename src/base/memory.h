@@ -43,6 +43,9 @@ uint64_t memory_budget_for(uint64_t limit_bytes, uint64_t machine_bytes);
 void memory_set_budget(uint64_t bytes);
 uint64_t memory_budget(void);
 
+/* A limit that suits a budget of 2 GiB or more, in proportion to a smaller one; at least 1/4. */
+uint64_t memory_scale(uint64_t limit);
+
 /* For a part with a single owner. */
 void memory_set(enum memory_part part, uint64_t bytes);
 /*

@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "base/clock.h"
 #include "base/limits.h"
+#include "base/memory.h"
 #include "base/spare.h"
 #include "net/body.h"
 #include "net/listen.h"
@@ -82,8 +83,11 @@ static bool start_threads(struct http *http, struct sockets sockets)
                                        .requires_tls = http->requires_tls,
                                        .take_channel = http->fronts.take_channel,
                                        .context = http->fronts.channel_context};
+    struct listener_limits limits = LIMITS;
+    limits.handshakes = (uint32_t)memory_scale(limits.handshakes);
+    limits.partial_bytes = memory_scale(limits.partial_bytes);
     http->listener =
-        listener_start(sockets.http, &etcd, &LIMITS, http->certificates, &http->queue);
+        listener_start(sockets.http, &etcd, &limits, http->certificates, &http->queue);
     http->streams = http->listener == NULL ? NULL : streams_start();
     http->waits = http->streams == NULL ? NULL : waits_start(http);
     return http->waits != NULL &&

@@ -63,6 +63,17 @@ static void without_a_budget_nothing_is_refused(void **state)
     assert_int_equal(memory_excess(), 0);
 }
 
+static void fixed_limits_shrink_with_a_small_budget(void **state)
+{
+    (void)state;
+    const uint64_t budgets_mib[] = {256, 512, 1024, 2048, 100000, 0};
+    const uint64_t limits[] = {100, 100, 200, 400, 400, 400};
+    for (size_t i = 0; i < sizeof limits / sizeof limits[0]; i++) {
+        memory_set_budget(budgets_mib[i] * MIB);
+        assert_int_equal(memory_scale(400), limits[i]);
+    }
+}
+
 #define TEST(name) cmocka_unit_test_setup(name, start_with_512_mib)
 
 int main(void)
@@ -71,6 +82,7 @@ int main(void)
         TEST(the_budget_follows_the_limit_and_the_machine),
         TEST(watches_and_connections_leave_a_reserve_for_transfers),
         TEST(growing_data_makes_clients_shed_down_to_their_minimum),
+        TEST(fixed_limits_shrink_with_a_small_budget),
         TEST(without_a_budget_nothing_is_refused),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

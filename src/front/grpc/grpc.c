@@ -246,7 +246,7 @@ static bool has_excess(struct grpc *grpc)
 static void limit_memory(struct grpc *grpc)
 {
     const struct hub *hub = &grpc->hub;
-    while (hub->strangers_bytes > LIMIT_GRPC_STRANGERS_BYTES) {
+    while (hub->strangers_bytes > memory_scale(LIMIT_GRPC_STRANGERS_BYTES)) {
         close_largest(grpc, count_strangers_memory,
                       "connections without a credential use too much memory");
     }

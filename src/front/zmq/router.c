@@ -23,15 +23,6 @@ enum {
 
 _Static_assert((int)ZAP_DEFER_MS < HANDSHAKE_MS, "a deferred handshake is still open");
 
-static uint64_t choose_inbox_bytes(void)
-{
-    enum { BUDGET_SHARE = 32 };
-    uint64_t bytes = memory_budget() / BUDGET_SHARE;
-    bytes =
-        bytes == 0 || bytes > LIMIT_CLIENT_INBOX_BYTES ? LIMIT_CLIENT_INBOX_BYTES : bytes;
-    return bytes < LIMIT_CLIENT_FRAME_BYTES ? LIMIT_CLIENT_FRAME_BYTES : bytes;
-}
-
 /* False: errno says why. */
 static bool bind_tcp(struct router *router)
 {
@@ -49,12 +40,12 @@ static bool bind_tcp(struct router *router)
     socket_keep_alive(socket);
     socket_set(socket, ZMQ_HANDSHAKE_IVL, HANDSHAKE_MS);
     socket_set(socket, ZMQ_BACKLOG, LISTEN_BACKLOG);
-    const struct inbox_settings inbox = {.endpoint = router->settings.endpoint,
-                                         .is_curve = router_is_curve(router),
-                                         .descriptor_max =
-                                             descriptors_pool() + OWN_DESCRIPTORS,
-                                         .has_handover = !router_is_curve(router),
-                                         .capacity_bytes = choose_inbox_bytes()};
+    const struct inbox_settings inbox = {
+        .endpoint = router->settings.endpoint,
+        .is_curve = router_is_curve(router),
+        .descriptor_max = descriptors_pool() + OWN_DESCRIPTORS,
+        .has_handover = !router_is_curve(router),
+        .capacity_bytes = memory_scale(LIMIT_CLIENT_INBOX_BYTES)};
     router->inbox = inbox_open(socket, &inbox);
     return router->inbox != NULL;
 }
