@@ -224,9 +224,9 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         }
         return;
     }
-    const size_t bytes = watch->events.items.bytes; // sending them takes as much again
+    const size_t bytes = watch->events.items.bytes; // JSON takes thrice as much again
     if (watch->events.may_fragment || stream->fragmenting == watch ||
-        bytes > WHOLE_BYTES_MAX || 2 * bytes > memory_room(MEMORY_TRANSFERS)) {
+        bytes > WHOLE_BYTES_MAX || 4 * bytes > memory_room(MEMORY_TRANSFERS)) {
         stream->fragmenting = watch;
         stream->held_bytes -= bytes;
         watch_events_send_part(&watch->events, call, watch->id, response);
