@@ -90,7 +90,7 @@ static uint64_t less(uint64_t bytes, uint64_t taken_bytes)
 
 void holds_flush(struct holds *holds, uint64_t now_ms)
 {
-    if (count_of(holds) == 0 && !holds->is_held) {
+    if (count_of(holds) == 0 && holds->revision == 0) {
         return;
     }
     const struct history *history = kv_history(replica_state(holds->replica));
@@ -111,9 +111,8 @@ void holds_flush(struct holds *holds, uint64_t now_ms)
     const uint64_t room_bytes = memory_room(MEMORY_TRANSFERS);
     const uint64_t usable_bytes =
         (room_bytes < ROOM_BYTES_MAX ? room_bytes : ROOM_BYTES_MAX) + used_bytes;
-    holds->is_held = oldest != 0;
-    replica_hold_history(holds->replica, oldest,
-                         holds->is_held ? usable_bytes / 4 * 3 : 0);
+    holds->revision = oldest;
+    replica_hold_history(holds->replica, oldest, oldest != 0 ? usable_bytes / 4 * 3 : 0);
     bool is_time =
         used_bytes > rest_bytes ||
         (rest_bytes < usable_bytes && used_bytes > (usable_bytes - rest_bytes) / 2);

@@ -22,7 +22,7 @@ struct holds {
     struct replica *replica;
     struct responder *responder;
     struct cs_buffer table; // of struct hold
-    bool is_held;           // the history has a hold
+    uint64_t revision;      // that the history keeps; 0: none
 };
 
 void holds_fini(struct holds *holds);

@@ -3,7 +3,8 @@
 
 #include "base/memory.h"
 #include "front/etcd/call.h"
-#include "kv/history.h"
+#include "front/zmq/internal.h"
+#include "kv/kv.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -89,7 +90,7 @@ static void set_clients_memory(uint64_t bytes)
 static int teardown(void **state)
 {
     etcd_rig_run(2);
-    assert_int_equal(kv_history(own_state())->hold.revision, 0);
+    assert_int_equal(etcd_rig_held_revision(), 0);
     assert_int_equal(atomic_load(&etcd_rig.etcd->scan_count), 0);
     memory_set_budget(0);
     int result = etcd_rig_teardown(state);
@@ -158,10 +159,9 @@ static void a_stream_has_its_header_and_count_in_the_last_piece(void **state)
 {
     (void)state;
     fill();
-    etcd_rig_ask(
-        STREAM, "{" ALL ",'limit':5}",
-        "range_response{kvs:a* kvs:c=c*@2/2/1} | range_response{kvs:d* kvs:e*} | "
-        "range_response{r10 more count:9}");
+    etcd_rig_ask(STREAM, "{" ALL ",'limit':5}",
+                 "range_response{kvs:a=a*} | range_response{*kvs:e=e*@6/6/1} | "
+                 "range_response{r10 more count:9}");
     etcd_rig_ask(STREAM, "{" ALL ",'sort_order':'DESCEND'}",
                  "range_response{kvs:z*{kvs:a=a*} | range_response{r10 count:9}");
     etcd_rig_ask(STREAM, "{'key':<z>}", "range_response{r10 kvs:z=old@10/10/1 count:1}");
@@ -181,7 +181,7 @@ static void a_txn_keeps_only_its_first_ranges(void **state)
                       GET("'key':<h>,'keys_only':true") "]}");
     etcd_rig_run(50);
     assert_in_range(call->call->held_bytes, 3 * VALUE_BYTES, 7 * VALUE_BYTES);
-    assert_int_equal(kv_history(own_state())->hold.revision, 3);
+    assert_int_equal(etcd_rig_held_revision(), 3);
     call->is_full = false;
     etcd_rig_expect(call,
                     "r10 succeeded range{r10 kvs:a=a* range{r10 kvs:d=d*@9/9/1 count:1} "
@@ -274,7 +274,7 @@ static void an_unread_range_holds_its_revision_and_no_values(void **state)
     etcd_rig_run(50);
     assert_int_equal(etcd_rig.request_count, request_count);
     assert_in_range(call->parts.bytes + call->call->held_bytes, 1, 8192);
-    assert_int_equal(kv_history(own_state())->hold.revision, 10);
+    assert_int_equal(etcd_rig_held_revision(), 10);
     put_large('a');
     run_command((struct operation){.number = OP_DELETE, .key = view_of_text("b")});
     call->is_full = false;
@@ -301,7 +301,49 @@ static void a_range_that_loses_its_revision_fails(void **state)
     }
 }
 
+static void an_unread_range_is_buffered_once_its_revision_costs_more(void **state)
+{
+    (void)state;
+    fill();
+    limit_history(4 * MIB);
+    struct etcd_rig_call *call = open_unread("{" ALL "}");
+    for (int i = 0; i < 30; i++) {
+        put_large('a');
+    }
+    etcd_rig_expect(call, "r10 kvs:a=a*@5/5/1 * count:9 | ok");
+    etcd_rig_close(call);
+}
+
 /* ---- memory ---- */
+
+static void fill_links(const struct request *request)
+{
+    (void)request;
+    if (disturbances_left > 0 && --disturbances_left == 0) {
+        atomic_fetch_add(&etcd_rig.router->clients.links->bytes, LIMIT_UNREAD_BYTES);
+    }
+}
+
+static void a_page_that_the_node_refuses_is_read_again(void **state)
+{
+    (void)state;
+    fill();
+    for (int i = 0; i < 2; i++) {
+        struct etcd_rig_call *call =
+            open_unread(i == 0 ? "{" ALL "}" : "{" ALL ",'sort_target':'MOD'}");
+        disturb(fill_links, 2);
+        call->is_full = false;
+        etcd_rig_run(20);
+        assert_false(call->has_ended);
+        atomic_fetch_sub(&etcd_rig.router->clients.links->bytes, LIMIT_UNREAD_BYTES);
+        while (!call->has_ended) { // the pause follows the real clock
+            etcd_rig_run(1);
+        }
+        etcd_rig_expect(call, "r10 kvs:* kvs:z=old@10/10/1 count:9 | ok");
+        etcd_rig_close(call);
+        assert_int_equal(disturbances_left, 0);
+    }
+}
 
 static void a_range_sorted_by_value_waits_for_memory(void **state)
 {
@@ -336,6 +378,8 @@ int main(void)
         RANGES_TEST(all_pages_show_the_revision_of_the_header),
         RANGES_TEST(an_unread_range_holds_its_revision_and_no_values),
         RANGES_TEST(a_range_that_loses_its_revision_fails),
+        RANGES_TEST(an_unread_range_is_buffered_once_its_revision_costs_more),
+        RANGES_TEST(a_page_that_the_node_refuses_is_read_again),
         RANGES_TEST(a_range_sorted_by_value_waits_for_memory),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

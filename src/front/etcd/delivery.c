@@ -1,10 +1,14 @@
 #include "front/etcd/delivery.h"
 
+#include "base/clock.h"
+
 #include <inttypes.h>
 
 enum {
-    FETCHED_BYTES_MIN = 4096
-}; // that one value counts for; it bounds the requests in flight
+    FETCHED_BYTES_MIN =
+        4096, // that one value counts for; it bounds the requests in flight
+    RETRY_MS = 100,
+};
 
 struct fetch {
     struct delivery *delivery;
@@ -76,13 +80,25 @@ send_rows(struct etcd_call *call, struct delivery *delivery, size_t first, size_
         }
     }
     arena_fini(&delivery->values);
+    delivery->batch_count = 0;
+    delivery->refused_ms = 0;
 }
 
-/* A part has been sent, so the call cannot begin again. Clients repeat it after UNAVAILABLE. */
-static bool check(struct etcd_call *call,
-                  const struct delivery *delivery,
-                  const struct response *response)
+/*
+ * A part has been sent, so the call cannot begin again. It waits for a node that lacks memory.
+ * Clients repeat it after UNAVAILABLE.
+ */
+static bool
+check(struct etcd_call *call, struct delivery *delivery, const struct response *response)
 {
+    if (response->result.status == CS_OVERLOADED) {
+        uint64_t now_ms = clock_now_ms();
+        delivery->refused_ms = delivery->refused_ms != 0 ? delivery->refused_ms : now_ms;
+        delivery->retry_ms = now_ms + RETRY_MS;
+        if (now_ms - delivery->refused_ms < SCAN_WAIT_MS) {
+            return false;
+        }
+    }
     if (response->result.status == CS_CHANGES_LOST &&
         delivery->scan->selection->request->revision <= 0) {
         call_end(call, SCAN_FAILURE_LOST);
@@ -100,6 +116,7 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     struct key_result result = response->result;
     struct cs_view last_key;
     if (!check(call, delivery, response)) {
+        advance(call, delivery);
         return;
     }
     result.items = result.value;
@@ -132,29 +149,28 @@ take_value(struct etcd_call *call, void *context, const struct response *respons
 {
     const struct fetch *fetch = context;
     struct delivery *delivery = fetch->delivery;
-    if (!check(call, delivery, response)) {
-        return;
+    if (check(call, delivery, response)) {
+        if (response->result.item_revision != (uint64_t)fetch->pair->mod_revision) {
+            fail_as_changed(call);
+        }
+        fetch->pair->value.len = response->result.value.bytes;
+        fetch->pair->value.data = arena_copy(&delivery->values, response->result.value);
     }
-    if (response->result.status != CS_OK ||
-        response->result.item_revision != (uint64_t)fetch->pair->mod_revision) {
-        fail_as_changed(call);
-        return;
-    }
-    fetch->pair->value.len = response->result.value.bytes;
-    fetch->pair->value.data = arena_copy(&delivery->values, response->result.value);
-    if (--delivery->pending_count == 0) {
+    if (--delivery->pending_count == 0 && delivery->retry_ms == 0 && !call->has_ended) {
         send_rows(call, delivery, (size_t)delivery->sent_count, delivery->batch_count);
-        advance(call, delivery);
     }
+    advance(call, delivery);
 }
 
-/* Asks for the values that the next page of rows lacks. */
+/* Asks for the values that the next page of rows lacks. A repeated page is never shorter. */
 static void ask_values(struct etcd_call *call, struct delivery *delivery)
 {
     const struct selection *selection = delivery->scan->selection;
     const uint64_t page_bytes = scan_page_bytes(call);
     size_t index = (size_t)delivery->sent_count;
-    for (uint64_t bytes = 0; bytes < page_bytes && index < selection->late_count;
+    const size_t end_min = index + delivery->batch_count;
+    for (uint64_t bytes = 0;
+         (bytes < page_bytes || index < end_min) && index < selection->late_count;
          index++) {
         Pb__KeyValue *pair = selection_pair(selection, index);
         bytes += parts_pair_bytes(PARTS_PROTOBUF, pair);
@@ -207,18 +223,25 @@ take_warning(struct etcd_call *call, void *context, const struct response *respo
 }
 
 /* After a warning, it reserves memory for the rest instead of waiting for the client. */
+static bool may_read(struct etcd_call *call, const struct delivery *delivery)
+{
+    uint64_t bytes = delivery->row_bytes + delivery->scan->step.rest_bytes;
+    return (delivery->retry_ms == 0 || clock_now_ms() >= delivery->retry_ms) &&
+           ((delivery->is_warned && call_try_hold(call, bytes)) ||
+            !call->sink->is_full(call->sink));
+}
+
 static bool maybe_pause(struct etcd_call *call, struct delivery *delivery)
 {
-    const struct scan_step *step = &delivery->scan->step;
-    if ((delivery->is_warned &&
-         call_try_hold(call, delivery->row_bytes + step->rest_bytes)) ||
-        !call->sink->is_full(call->sink)) {
+    if (may_read(call, delivery)) {
+        delivery->retry_ms = 0;
         return false;
     }
     delivery->is_paused = true;
     call_pause(call, advance, delivery);
     if (!delivery->has_asked) {
-        struct request request = {.command.op.number = OP_READY, .caller.scan = *step};
+        struct request request = {.command.op.number = OP_READY,
+                                  .caller.scan = delivery->scan->step};
         delivery->has_asked = true;
         (void)call_ask(call, &request, take_warning, delivery);
     }

@@ -24,6 +24,8 @@ struct delivery { // starts zeroed
     bool has_asked;     // for the engine's warning (service/holds.h)
     bool is_warned;
     bool is_paused;
+    uint64_t refused_ms; // since when the engine has had no memory for a page; 0: it has
+    uint64_t retry_ms;   // 0: no request of this page was refused
     // The range that is being sent, which is the scan's `selection`:
     uint64_t sent_count;
     uint64_t sent_bytes;

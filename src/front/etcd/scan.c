@@ -13,7 +13,6 @@ enum {
     // A large range holds about one page, however slow its reader. Many get smaller pages.
     ALL_PAGES_BYTES = 16 * MIB,
     PAGE_BYTES_MIN = 32 * 1024,
-    WAIT_MS = 2 * ETCD_TIMEOUT_MS, // for memory
 };
 
 uint32_t scan_page_bytes(const struct etcd_call *call)
@@ -80,7 +79,7 @@ static bool hold(struct etcd_call *call, struct scan *scan, uint64_t bytes)
     (void)call_try_hold(call, 0);
     scan->reserved_bytes = bytes < bytes_max / 2 ? 2 * bytes : bytes_max;
     if (scan->wait_until_ms == 0) {
-        scan->wait_until_ms = clock_now_ms() + WAIT_MS;
+        scan->wait_until_ms = clock_now_ms() + SCAN_WAIT_MS;
     }
     call_pause(call, await_memory, scan);
     return false;

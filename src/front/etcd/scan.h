@@ -20,6 +20,8 @@
                 "the keys change too fast for this range to be read at one "             \
                 "revision. Set `limit`, or raise server/limits/history")
 
+enum { SCAN_WAIT_MS = 2 * ETCD_TIMEOUT_MS }; // for memory
+
 struct scan {
     // Set by the caller:
     struct selection *selections; // of the call; unused ones are zeroed

@@ -113,6 +113,11 @@ bool etcd_rig_is_idle(void)
     return true;
 }
 
+uint64_t etcd_rig_held_revision(void)
+{
+    return etcd_rig.nodes->node[etcd_rig.seat].service->holds.revision;
+}
+
 void etcd_rig_use_node(uint32_t seat)
 {
     etcd_rig.caller.address = URLS[seat];

@@ -56,6 +56,8 @@ void etcd_rig_set_security(enum settings_security security);
 void etcd_rig_run(uint64_t ms);
 /* True if no node has a pending request or a write to undo. */
 bool etcd_rig_is_idle(void);
+/* The revision that the serving node keeps for large ranges; 0: none. */
+uint64_t etcd_rig_held_revision(void);
 
 /* `path` is the method's JSON path after /v3, or its gRPC path. The teardown closes the call. */
 struct etcd_rig_call *etcd_rig_open(const char *path);
