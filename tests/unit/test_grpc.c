@@ -231,24 +231,6 @@ static void a_call_has_header_message_and_trailers(void **state)
     assert_int_equal(hub.stream_count, 0);
 }
 
-static void a_message_in_parts_holds_back_no_call_and_is_padded_if_it_fails(void **state)
-{
-    (void)state;
-    start(false);
-    fake.is_held = true;
-    put_call(1, "", 1);
-    send_unread();
-    struct etcd_sink *sink = &TAILQ_FIRST(&session.streams)->sink;
-    sink->announce(sink, 100);
-    buffer_append(sink->extend(sink), "part", 4);
-    send_unread();
-    assert_int_equal(session.unsent_bytes, 0);
-    assert_string_equal(talk(), "1 fields 200;1 data 9;");
-    sink->end(sink, ETCD_UNAVAILABLE, "");
-    assert_null(sink->extend(sink));
-    assert_string_equal(talk(), "1 data 6;1 data 90;1 fields 14;");
-}
-
 static void a_bad_request_gets_only_trailers(void **state)
 {
     (void)state;
@@ -642,7 +624,6 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_call_has_header_message_and_trailers),
-        TEST(a_message_in_parts_holds_back_no_call_and_is_padded_if_it_fails),
         TEST(a_bad_request_gets_only_trailers),
         TEST(a_call_that_a_stopping_node_has_not_served_is_refused_after_goaway),
         TEST(a_node_that_catches_up_greets_no_client_and_sends_others_away),

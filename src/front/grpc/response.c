@@ -213,7 +213,9 @@ static size_t take_output(struct stream *stream, uint8_t *out, size_t capacity_b
     if (count_unsent(stream) == 0) {
         stream->sent_bytes = 0;
         stream->output.bytes = 0;
-        if (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->link != NULL) {
+        bool has_next_part = stream->is_in_parts && !stream->has_ended;
+        if (!has_next_part &&
+            (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->link != NULL)) {
             buffer_fini(&stream->output);
         }
     }

@@ -135,7 +135,7 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
-    if ((method->is_lasting || method->gives_stream) && !stream->is_open_ended &&
+    if ((method->is_lasting || method->takes_stream) && !stream->is_open_ended &&
         is_trusted(stream) && !admit_open_ended(stream)) {
         return false;
     }
