@@ -21,6 +21,6 @@ bool crowding_update(uint32_t count,
                  (uint64_t)known_count * CONNECTION_BYTES + buffer_bytes);
     return count > max - (max / 2 < SPARE_FILES ? max / 2 : SPARE_FILES) ||
            stranger_count > LIMIT_HTTP_ALL_STRANGERS ||
-           stranger_count > descriptors_pool() / 2 ||
+           stranger_count > descriptors_pool() / 4 * 3 ||
            (known_count > CONNECTIONS_MIN && memory_room_for_watches() == 0);
 }
