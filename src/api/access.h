@@ -34,6 +34,7 @@ enum undo_step { // service/undo.h
 enum scan_flags {
     SCAN_OMITS_VALUES = 1, // a list has only the sizes of its larger values
     SCAN_HAS_BEGUN = 2,    // a compaction since the range's first page does not end it
+    SCAN_WANTS_LAST = 4,   // a list that counts may skip all but its last `limit` keys
 };
 
 // Of a large range of etcd's API, which takes many requests (service/holds.h).

@@ -457,6 +457,18 @@ static void maybe_count(struct page_scan *scan)
     }
 }
 
+/* Follows maybe_count(), at the current revision. */
+static void skip_to_last(struct page_scan *scan)
+{
+    const struct item_tree *tree = &scan->kv->items.tree;
+    const uint64_t limit = scan->query.listing.limit;
+    if (scan->page.count > limit && limit > 0) {
+        const struct item *first = item_tree_find_rank(
+            tree, item_tree_rank_after(tree, scan->query.range) - limit);
+        scan->cursor = (struct bound){BEFORE_KEY, item_key(first)};
+    }
+}
+
 bool page_read(const struct kv *kv,
                const struct page_query *query,
                uint64_t visited_max,
@@ -466,6 +478,9 @@ bool page_read(const struct kv *kv,
     uint8_t keys[2 * LIMIT_KEY_BYTES];
     struct page_scan scan = scan_of(kv, query, items, keys);
     maybe_count(&scan);
+    if (query->wants_last) {
+        skip_to_last(&scan);
+    }
     walk(&scan, UINT64_MAX, visited_max);
     *out_page = scan.page;
     return scan.page.visited_count <= visited_max;

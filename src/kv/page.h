@@ -19,6 +19,7 @@ struct page_query {
     struct listing listing; // a limit of 0 yields no items, but has_more and the count
     uint64_t bytes_max;     // the page ends with the item that reaches this size
     bool has_leases;        // items have their lease ids
+    bool wants_last;        // with a count: page_read() skips to the last `limit` keys
     bool
         omits_values; // an item has only the size of a value above PAGE_SMALL_VALUE_BYTES
 };

@@ -127,6 +127,7 @@ struct page_query read_query(const struct read *read)
             .listing = op->listing,
             .bytes_max = read->page_bytes != 0 ? read->page_bytes : LIMIT_LIST_BYTES,
             .has_leases = read->is_etcd,
+            .wants_last = (read->scan_flags & SCAN_WANTS_LAST) != 0,
             .omits_values = (read->scan_flags & SCAN_OMITS_VALUES) != 0};
     }
     return (struct page_query){

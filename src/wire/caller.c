@@ -12,10 +12,15 @@ static void pack_field(struct cs_buffer *out, struct cs_view field)
     buffer_append(out, field.data, bytes);
 }
 
+static bool is_scan(const struct scan_step *scan)
+{
+    return scan->id != 0 || (scan->flags & SCAN_WANTS_LAST) != 0;
+}
+
 void caller_pack(struct cs_buffer *out, const struct caller *caller)
 {
     bool has_undo = caller->undo_step != UNDO_NONE;
-    bool has_scan = caller->scan.id != 0;
+    bool has_scan = is_scan(&caller->scan);
     if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo &&
         !has_scan) {
         return;
@@ -65,7 +70,7 @@ static bool take_scan(struct cs_view *rest, struct scan_step *out_scan)
     }
     memcpy(out_scan, rest->data, sizeof *out_scan);
     *rest = view_of(rest->data + sizeof *out_scan, rest->bytes - sizeof *out_scan);
-    return out_scan->id != 0;
+    return is_scan(out_scan);
 }
 
 struct caller caller_take(struct cs_view *message)

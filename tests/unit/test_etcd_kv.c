@@ -65,6 +65,11 @@ static void a_range_filters_sorts_cuts_and_counts(void **state)
     RANGE(ALL ",'limit':3", "r5 kvs:a* kvs:b* kvs:c=2@2/2/1 count:3");
     RANGE(ALL ",'limit':1,'count_only':true", "r5 count:3");
     RANGE(ALL ",'limit':1,'sort_order':'DESCEND'", "r5 kvs:c=2@2/2/1 more count:3");
+    RANGE(ALL ",'limit':2,'sort_order':'DESCEND'", "r5 kvs:c* kvs:b* more count:3");
+    RANGE(ALL ",'limit':3,'sort_order':'DESCEND'",
+          "r5 kvs:c* kvs:b* kvs:a=3@3/5/2 count:3");
+    RANGE(ALL ",'limit':1,'sort_order':'DESCEND','revision':4",
+          "r5 kvs:c=2@2/2/1 more count:3");
     RANGE(ALL ",'sort_target':'VALUE','keys_only':true",
           "r5 kvs:b=@* kvs:c=@* kvs:a=@* count:3");
     RANGE(ALL ",'sort_target':'VERSION','sort_order':'DESCEND'",
@@ -78,7 +83,7 @@ static void a_range_filters_sorts_cuts_and_counts(void **state)
     RANGE(ALL ",'min_mod_revision':3,'min_create_revision':4,'limit':1",
           "r5 kvs:b=1@4/4/1 count:3");
     RANGE(ALL ",'revision':3", "r5 kvs:a=0@3/3/1 kvs:c=2@2/2/1 count:2");
-    assert_int_equal(etcd_rig.request_count - before, 16);
+    assert_int_equal(etcd_rig.request_count - before, 19);
     RANGE("'key':<a>,'revision':6", FUTURE);
     RANGE("", "error 3: etcdserver: key is not provided");
     RANGE("'key':<a>,'sort_target':9", "error 3: etcdserver: invalid sort option");

@@ -7,6 +7,7 @@
 #include "kv/page.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/draw.h"
+#include "wire/client_response.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -176,11 +177,36 @@ static void a_page_with_its_count_costs_its_own_length(void **state)
     kv_destroy(&kv);
 }
 
+static void the_last_keys_are_found_without_a_walk(void **state)
+{
+    (void)state;
+    const struct page_query query = {
+        .range = {view_of_text("k"), view_of_text("k000900")},
+        .listing = {.limit = 2, .counts = true},
+        .bytes_max = LIMIT_LIST_BYTES,
+        .wants_last = true};
+    struct kv *kv = kv_new();
+    struct cs_buffer items = {0};
+    struct response_item item;
+    struct page page;
+    kv_raise_level(kv, LEVEL_OWN);
+    assert_int_equal(cases_rig_fill(kv, OPERATION(PUT, "k"), 1000), CS_OK);
+    kv_mark_after(kv, 0);
+    assert_int_equal(APPLY(kv, OPERATION(CLEAR, "k00089")), CS_OK);
+    assert_true(page_read(kv, &query, 2, &items, &page));
+    assert_true(page.count == 890 && page.item_count == 2 && !page.has_more);
+    struct cs_view rest = view_of_buffer(&items);
+    assert_true(response_item_take(&rest, &item) && view_is_text(item.key, "k000888"));
+    buffer_fini(&items);
+    kv_destroy(&kv);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(counts_equal_those_of_a_walk),
         cmocka_unit_test(a_page_with_its_count_costs_its_own_length),
+        cmocka_unit_test(the_last_keys_are_found_without_a_walk),
     };
     return cmocka_run_group_tests(tests, name_keys, NULL);
 }

@@ -189,12 +189,17 @@ static void ask_page(struct etcd_call *call, struct scan *scan, struct cs_view a
 {
     const struct selection *selection = scan->selection;
     struct operation operation = selection_operation(selection);
+    uint64_t last_count = after.bytes == 0 ? selection_last_count(selection) : 0;
     operation.listing.after = after;
+    if (last_count > 0) {
+        operation.listing.limit = last_count;
+        operation.listing.counts = true;
+    }
     scan->step.rest_bytes = scan->other_late_bytes + selection->late_bytes;
     struct request request = request_of(call, scan, operation);
     bool has_begun = after.bytes > 0 || selection->request->revision <= 0;
     request.caller.scan.flags =
-        (has_begun ? SCAN_HAS_BEGUN : 0) |
+        (has_begun ? SCAN_HAS_BEGUN : 0) | (last_count > 0 ? SCAN_WANTS_LAST : 0) |
         (selection_omits_values(selection) ? SCAN_OMITS_VALUES : 0);
     (void)call_ask(call, &request, take_page, scan);
 }

@@ -41,15 +41,18 @@ static uint64_t limit_of(const Pb__RangeRequest *request)
     return request->limit > 0 ? (uint64_t)request->limit : ALL_KEYS;
 }
 
+static bool has_filter(const Pb__RangeRequest *request)
+{
+    return request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
+           request->min_create_revision != 0 || request->max_create_revision != 0;
+}
+
 static uint64_t count_wanted(const Pb__RangeRequest *request)
 {
-    bool has_filter = request->min_mod_revision != 0 || request->max_mod_revision != 0 ||
-                      request->min_create_revision != 0 ||
-                      request->max_create_revision != 0;
     if (request->count_only) {
         return 0;
     }
-    if (has_filter || request->limit <= 0) {
+    if (has_filter(request) || request->limit <= 0) {
         return ALL_KEYS;
     }
     if (is_in_key_order(request)) {
@@ -97,6 +100,16 @@ struct operation selection_operation(const struct selection *selection)
             .counts =
                 selection->wanted_count != ALL_KEYS && selection->visited_count == 0,
         }};
+}
+
+uint64_t selection_last_count(const struct selection *selection)
+{
+    const Pb__RangeRequest *request = selection->request;
+    bool is_last = request->sort_target == PB__RANGE_REQUEST__TARGET__KEY &&
+                   request->sort_order == PB__RANGE_REQUEST__ORDER__DESCEND &&
+                   request->revision <= 0 && selection->keys.end.bytes > 0 &&
+                   !has_filter(request) && !request->count_only;
+    return is_last && limit_of(request) <= LIMIT_LIST_KEYS ? limit_of(request) : 0;
 }
 
 static bool is_within(int64_t revision, int64_t min, int64_t max)
@@ -260,8 +273,7 @@ void selection_finish(struct selection *selection,
     uint64_t count = selection->count > selection->visited_count
                          ? selection->count
                          : selection->visited_count;
-    uint64_t matched_count =
-        selection->wanted_count == ALL_KEYS ? selection->matched_count : count;
+    uint64_t matched_count = has_filter(request) ? selection->matched_count : count;
     if (selection->is_deferred) {
         selection_keep(selection);
     }

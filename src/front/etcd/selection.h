@@ -41,6 +41,8 @@ void selection_fini(struct selection *selection);
 
 /* The `get` or `list` for the next keys. Its limit is 0 if it needs more than LIMIT_LIST_KEYS. */
 struct operation selection_operation(const struct selection *selection);
+/* If not 0, the response needs only so many of the last keys, and the count of all. */
+uint64_t selection_last_count(const struct selection *selection);
 /* Adds the result of that operation, whose `items` are the page. It borrows the result's bytes. */
 void selection_add(struct selection *selection,
                    const struct key_result *result,
