@@ -46,6 +46,12 @@ static void add_left(struct item *item, int64_t count)
     item->links.left_count = (item->links.left_count + (uint64_t)count) & LEFT_COUNT_MASK;
 }
 
+static void set_balance(struct item *item, int balance)
+{
+    // NOLINTNEXTLINE(bugprone-signed-char-misuse,cert-str34-c): a number, not a character
+    item->links.balance = (int8_t)balance;
+}
+
 static enum tree_side opposite(enum tree_side side)
 {
     return side == TREE_LEFT ? TREE_RIGHT : TREE_LEFT;
@@ -227,15 +233,15 @@ static struct item *rotate(struct item_tree *tree, struct item *item, enum tree_
     int upper = sign_of(side) * (int)child->links.balance;
     int lower = sign_of(side) * (int)item->links.balance - 1 - (upper > 0 ? upper : 0);
     upper += (lower < 0 ? lower : 0) - 1;
-    item->links.balance = (int8_t)(sign_of(side) * lower);
-    child->links.balance = (int8_t)(sign_of(side) * upper);
+    set_balance(item, sign_of(side) * lower);
+    set_balance(child, sign_of(side) * upper);
     return child;
 }
 
 /* Shifts the item's balance by one towards this side. Returns the new root of its subtree. */
 static struct item *tilt(struct item_tree *tree, struct item *item, enum tree_side side)
 {
-    item->links.balance = (int8_t)(item->links.balance + sign_of(side));
+    set_balance(item, (int)item->links.balance + sign_of(side));
     if (item->links.balance != 2 * sign_of(side)) {
         return item;
     }
