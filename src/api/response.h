@@ -76,7 +76,7 @@ struct response {
     // Transactions
     struct txn_trace trace; // not sent
     bool is_read_only;      // not sent: it was served as a read
-    struct cs_view branch;  // the name of the branch that was applied
+    struct cs_view branch;  // the name of the applied branch, or decisions (txn.h)
     struct cs_view results; // packed: one for each operation, or for each condition
 
     // Backups: result.value is a part of a snapshot.

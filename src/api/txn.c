@@ -59,7 +59,7 @@ uint32_t txn_condition_level(const struct condition *condition)
 
 uint32_t txn_level(const struct branches *branches)
 {
-    uint32_t highest = LEVEL_FIRST;
+    uint32_t highest = branches->guards != NULL ? LEVEL_GUARDS : LEVEL_FIRST;
     for (uint32_t i = 0; i < branches->total.condition_count; i++) {
         uint32_t level = txn_condition_level(&branches->conditions[i]);
         highest = level > highest ? level : highest;

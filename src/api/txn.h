@@ -6,6 +6,10 @@
  * applied. A key is written at most once, but deletions may overlap. A get or a list sees the
  * operations before it.
  *
+ * etcd's nested txns need a second form, in which each branch has a guard. A branch is tested only
+ * if its guard names none, or an earlier branch that was tested and had the given outcome. The
+ * operations of all branches that hold run in order, as if they were those of one branch (J6).
+ *
  * Thread: any.
  */
 #ifndef CONSENS_API_TXN_H
@@ -60,9 +64,19 @@ struct branch_size { // a branch's share of the arrays below
     uint32_t operation_count;
 };
 
+struct guard {
+    uint16_t branch; // an earlier one, from 1; 0: none
+    bool holds;      // the outcome that it must have; false if there is none
+};
+
+// The response to a transaction with guards has no branch name. Instead it has one of these for
+// each tested branch with conditions.
+enum { DECISION_FAILS = '0', DECISION_HOLDS = '1' };
+
 struct branches {
     uint32_t count;
     const struct branch_size *sizes;
+    const struct guard *guards; // one for each branch, or NULL
     const struct condition *conditions;
     const struct operation *operations;
     const struct condition *fence; // packed as the last condition of each branch, or NULL
@@ -73,10 +87,12 @@ struct branches {
     uint32_t level;
 };
 
-struct branches_storage { // holds the arrays of a decoded transaction
-    struct branch_size sizes[LIMIT_CASES];
-    struct condition conditions[LIMIT_CASE_PARTS];
-    struct operation operations[LIMIT_CASE_PARTS];
+// Holds the arrays of a decoded transaction. Do not clear it: most of its 1 MiB is rarely touched.
+struct branches_storage {
+    struct branch_size sizes[LIMIT_GUARDED_CASES];
+    struct guard guards[LIMIT_GUARDED_CASES];
+    struct condition conditions[LIMIT_GUARDED_PARTS];
+    struct operation operations[LIMIT_GUARDED_PARTS];
 };
 
 /* True if a branch with conditions writes a key with a TTL or an owner (K4). */

@@ -48,6 +48,10 @@ enum {
     LEVEL_RENEWED = 6,
     // Keys above LIMIT_SHORT_KEY_BYTES, and transactions above LIMIT_CASES_SHORT_BYTES.
     LEVEL_LONG_KEYS = 6,
+    // Transactions whose branches have guards (J6).
+    LEVEL_GUARDS = 6,
+    // A lease of etcd's API may have any number of keys.
+    LEVEL_LARGE_LEASES = 6,
 };
 
 /*

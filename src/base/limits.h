@@ -35,6 +35,9 @@ enum {
     LIMIT_CASES = 16,
     LIMIT_NUMBER_BYTES = 1024, // parsed by incr, including leading zeros
     LIMIT_CASE_PARTS = 1024,   // conditions, and operations, in all branches
+    // The same with guards (api/txn.h). etcd's default allows 64 nested txns of 64 operations.
+    LIMIT_GUARDED_PARTS = 4096,
+    LIMIT_GUARDED_CASES = 2 * LIMIT_GUARDED_PARTS, // each has a condition or an operation
     // The prev values and added names of one request; the second: below LEVEL_RANGES.
     LIMIT_RESULTS_BYTES = LIMIT_VALUE_BYTES + 512,
     LIMIT_RESULTS_OLD_BYTES = LIMIT_VALUE_DEFAULT_BYTES + 512,
@@ -125,7 +128,8 @@ enum {
 
     /* ---- etcd's API ---- */
     LIMIT_ETCD_REQUEST_BYTES = 1536 * 1024, // etcd's default
-    LIMIT_ETCD_TXN_OPERATIONS = 128,        // likewise; per list
+    LIMIT_ETCD_TXN_OPERATIONS = 1024,       // per list; etcd's default is 128
+    LIMIT_ETCD_TXN_DEPTH = 128, // levels of txns: the most that this default allows
     LIMIT_ETCD_RESPONSE_BYTES = 0x7fffffff, // of one gRPC message, as in etcd
     // Calls of one connection, beside its open-ended streams. Clients wait at this limit.
     LIMIT_GRPC_CALLS = 2048,

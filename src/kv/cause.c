@@ -53,7 +53,9 @@ static const struct {
     [CAUSE_LEASE_FOREIGN] =
         {CS_FORBIDDEN,
          "the lease belongs to another user: only that user and admins may use it"},
-    [CAUSE_LEASE_FULL] = {CS_TOO_MANY, "the lease would exceed the limit of 100000 keys"},
+    [CAUSE_LEASE_FULL] = {CS_TOO_MANY,
+                          "until all nodes run release 0.6.0, a lease has at most "
+                          "100000 keys: use several leases"},
     [CAUSE_LEASE_EXISTS] = {CS_PRECONDITION,
                             "a lease with this id exists: choose another id"},
     [CAUSE_LEASE_TERMS] =
@@ -74,6 +76,9 @@ static const struct {
         {CS_TOO_MANY,
          "the reads and range conditions of the txn would visit more than 100000 "
          "keys: use smaller ranges, or a list outside the txn"},
+    [CAUSE_COMPARES_TOO_MANY] =
+        {CS_TOO_MANY, "the compares of the txn would visit more than 10 million "
+                      "keys: use smaller ranges"},
     [CAUSE_READS_TOO_MUCH] =
         {CS_TOO_MANY, "the reads and previous items of the request would exceed 8 MiB in "
                       "total: request fewer keys"},

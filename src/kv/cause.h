@@ -37,6 +37,7 @@ enum kv_cause { // append only: stored responses contain these numbers
     CAUSE_KEY_MISSING,
     CAUSE_VISITS_TOO_MANY,
     CAUSE_READS_TOO_MUCH,
+    CAUSE_COMPARES_TOO_MANY,
     CAUSES,
 };
 

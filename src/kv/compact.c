@@ -37,7 +37,7 @@ static uint64_t relink(void *context, enum cell_kind kind, void *from, void *to)
 
 bool kv_needs_compaction(const struct kv *kv)
 {
-    return cells_are_loose(&kv->items.cells) && !kv_needs_sweep(kv);
+    return cells_are_loose(&kv->items.cells) && kv_is_complete(kv);
 }
 
 void kv_compact(struct kv *kv, uint64_t work)

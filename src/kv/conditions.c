@@ -98,6 +98,7 @@ static enum cs_status test_range(const struct kv *kv,
         is_empty = false;
         *visited += visits;
         if (*visited > LIMIT_VISITED_KEYS) {
+            *out_failing = item;
             return CS_TOO_MANY;
         }
         if (!holds_for(condition, item)) {
@@ -108,11 +109,10 @@ static enum cs_status test_range(const struct kv *kv,
     return status_of(!is_empty || holds_for(condition, NULL));
 }
 
-/* *out_item is the key that decided, or NULL. */
-static enum cs_status test(const struct kv *kv,
-                           const struct condition *condition,
-                           uint64_t *visited,
-                           const struct item **out_item)
+enum cs_status conditions_test_one(const struct kv *kv,
+                                   const struct condition *condition,
+                                   uint64_t *visited,
+                                   const struct item **out_item)
 {
     *out_item = condition->end.bytes > 0 ? NULL : items_find(&kv->items, condition->key);
     if (condition->what == CONDITION_COUNT) {
@@ -134,7 +134,7 @@ enum cs_status conditions_test(const struct kv *kv,
     enum cs_status status = CS_OK;
     const struct item *item = NULL;
     for (uint32_t i = 0; i < count && status == CS_OK; i++) {
-        status = test(kv, &conditions[i], visited, &item);
+        status = conditions_test_one(kv, &conditions[i], visited, &item);
     }
     return status;
 }
@@ -216,7 +216,8 @@ bool kv_find_obstacle(const struct kv *kv,
         uint32_t count = command_list_conditions(command, conditions);
         return conditions_find_obstacle(kv, conditions, count, out_obstacle);
     }
-    if (!state_decode(kv, command, &branches) || branches.count > 1) {
+    if (!state_decode(kv, command, &branches) || branches.count > 1 ||
+        branches.guards != NULL) {
         *out_obstacle = (struct kv_obstacle){.is_final = true};
         return true;
     }
@@ -262,7 +263,8 @@ void kv_explain(const struct kv *kv, const struct command *command, struct cs_bu
     for (uint32_t i = 0; i < branches.total.condition_count; i++) {
         const struct condition *condition = &branches.conditions[i];
         const struct item *item = NULL;
-        enum cs_status status = test(kv, condition, &visited, &item);
+        enum cs_status status = conditions_test_one(kv, condition, &visited, &item);
+        item = status == CS_TOO_MANY ? NULL : item;
         struct key_result result = item_result(status, item);
         // The result points into it.
         // cppcheck-suppress variableScope

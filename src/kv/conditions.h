@@ -22,6 +22,11 @@ enum cs_status conditions_test(const struct kv *kv,
                                const struct condition *conditions,
                                uint32_t count,
                                uint64_t *visited);
+/* Likewise for one. *out_item is the key that decided, or the first untested one, or NULL. */
+enum cs_status conditions_test_one(const struct kv *kv,
+                                   const struct condition *condition,
+                                   uint64_t *visited,
+                                   const struct item **out_item);
 /* As kv_find_obstacle(), for a list of conditions. */
 bool conditions_find_obstacle(const struct kv *kv,
                               const struct condition *conditions,

@@ -1,24 +1,15 @@
 #include "kv/etcd_commands.h"
 
 #include "base/limits.h"
-#include "base/work.h"
 
 enum { EXPIRED_LEASES_MAX = 4096 }; // per entry: about 2 ms, which cannot be paced
 
-/* Deletes the keys in key order, as etcd does. Without keys it takes no revision (N1). */
+/* Without keys it takes no revision (N1). */
 static uint64_t end_lease(struct kv *kv, struct lease *lease, uint64_t revision)
 {
     uint64_t count = lease->key_count;
-    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
-    while (next != NULL) {
-        struct item *item = next;
-        next = lease_next_key(item);
-        kv->revision = revision;
-        state_remove(kv, item, REASON_OWNER_DELETED);
-    }
-    save_lease(kv, lease);
-    leases_remove(&kv->items.leases, lease);
-    kv->work += WORK_OF_STEP;
+    kv->revision = count > 0 ? revision : kv->revision;
+    state_end_lease(kv, lease);
     return count;
 }
 

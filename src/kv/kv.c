@@ -253,7 +253,7 @@ void kv_apply(struct kv *kv,
               uint64_t time_ms,
               struct response *out_response)
 {
-    CHECK(kv_marked_count(kv) == 0);
+    CHECK(kv_is_complete(kv) && !kv_is_applying(kv));
     if (kv->items.cells.owed_bytes > 0) {
         compact_in_step(kv);
     }
@@ -288,7 +288,7 @@ void kv_expire(struct kv *kv, uint64_t time_ms)
     uint64_t count = 0;
     struct expiry *expiry = NULL;
     struct expiry *passed = NULL;
-    CHECK(kv_marked_count(kv) == 0);
+    CHECK(kv_is_complete(kv) && !kv_is_applying(kv));
     kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);
     idempotency_expire(&kv->idempotency, time_ms);

@@ -461,3 +461,29 @@ void operation_apply(struct kv *kv,
     out_result->items = view_of_buffer(change.items);
     out_result->item_count = change.item_count;
 }
+
+bool operation_clear_some(struct kv *kv,
+                          const struct operation *operation,
+                          uint64_t revision,
+                          uint64_t *count,
+                          struct key_result *out_result)
+{
+    struct item *item = items_find_from(&kv->items, operation->key);
+    while (item != NULL && range_reaches(operation_range(operation), item_key(item))) {
+        if (state_is_spent(kv)) {
+            return false;
+        }
+        struct item *next = items_next(item);
+        kv->revision = revision;
+        state_remove(kv, item, REASON_DELETED);
+        (*count)++;
+        item = next;
+    }
+    struct change change = {.texts = &kv->scratch->texts};
+    change.texts->bytes = 0;
+    return_number(&change, (int64_t)*count);
+    *out_result = (struct key_result){.status = CS_DELETED,
+                                      .has_value = true,
+                                      .value = change.value};
+    return true;
+}

@@ -58,6 +58,16 @@ void operation_apply(struct kv *kv,
                      struct cs_buffer *texts,
                      struct key_result *out_result);
 
+/*
+ * Applies a clear without previous items until the work budget is spent, and adds the deleted keys
+ * to *count. False: keys are left, and there is no result yet. No key may be marked.
+ */
+bool operation_clear_some(struct kv *kv,
+                          const struct operation *operation,
+                          uint64_t revision,
+                          uint64_t *count,
+                          struct key_result *out_result);
+
 /* An upper bound of the size of its result, without previous items. */
 size_t operation_result_bytes(const struct kv *kv, const struct operation *operation);
 

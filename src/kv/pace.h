@@ -7,6 +7,9 @@
  *
  * While keys are marked, nothing may be applied, no save may begin, and kv_digest() is undefined.
  *
+ * A transaction with guards and the end of a lease may delete more keys than one turn can mark.
+ * They pause instead (Q4). The same restrictions hold meanwhile, and no key may be read.
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_KV_PACE_H
@@ -20,7 +23,17 @@ uint64_t kv_work(const struct kv *kv);
 /* Sets the work budget after which deletions only mark their keys. The default is unlimited. */
 void kv_mark_after(struct kv *kv, uint64_t work);
 uint64_t kv_marked_count(const struct kv *kv);
-/* True while keys are marked. */
+/* False while a pause has left a revision half applied. */
+bool kv_is_readable(const struct kv *kv);
+/* True if the state is readable, and the observer has seen all changes of its revision. */
+bool kv_is_complete(const struct kv *kv);
+
+/* True if kv_apply() or kv_continue() has paused. Their command must stay in memory. */
+bool kv_is_applying(const struct kv *kv);
+/* Goes on with that command and its response, after any sweep and with a new budget. */
+void kv_continue(struct kv *kv, struct response *response);
+
+/* True while keys are marked, or a lease is ending. */
 bool kv_needs_sweep(const struct kv *kv);
 /* Frees at least one of them, and continues for about this much work. */
 void kv_sweep(struct kv *kv, uint64_t work);

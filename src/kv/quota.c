@@ -18,7 +18,7 @@ struct tally {
     uint64_t removed;   // those, and the keys of removed owners; each once
     bool removes_owner; // that has keys
     uint32_t gain_count;
-    struct gain gains[LIMIT_CASE_PARTS];
+    struct gain gains[LIMIT_GUARDED_PARTS];
 };
 
 /* NULL: the item is missing or has no owner. */
@@ -81,7 +81,7 @@ static bool fills_an_owner(const struct tally *tally)
 static bool fills_a_lease(const struct kv *kv, const struct quota_request *request)
 {
     const struct lease
-        *joined[LIMIT_CASE_PARTS]; // for each new key of a nearly full lease
+        *joined[LIMIT_GUARDED_PARTS]; // for each new key of a nearly full lease
     uint32_t count = 0;
     for (uint32_t i = 0; i < request->count; i++) {
         const struct operation *operation = &request->operations[i];
@@ -185,6 +185,9 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     for (uint32_t i = 0; i < request->count; i++) {
         const struct operation *operation = &request->operations[i];
         enum op_effect effect = op_effect(operation->number);
+        if (request->may_pause && operation_is_removal(operation)) {
+            continue;
+        }
         if (effect == EFFECT_DELETES &&
             !accounts_for(request, operation, operation->key)) {
             continue;
@@ -203,7 +206,7 @@ quota_check(const struct kv *kv, const struct quota_request *request, uint64_t *
     if (removes_too_many(&tally)) {
         return CAUSE_REMOVES_TOO_MANY;
     }
-    if (fills_a_lease(kv, request)) {
+    if (kv->level < LEVEL_LARGE_LEASES && fills_a_lease(kv, request)) {
         return CAUSE_LEASE_FULL;
     }
     return fills_an_owner(&tally) ? CAUSE_OWNER_FULL : CAUSE_NONE;

@@ -18,6 +18,7 @@ struct quota_request { // only its deletions may cover the same key
     const struct operation *(*find)(const void *context, struct cs_view key);
     const void *context;
     bool has_overlaps; // false: no two deletions cover the same key
+    bool may_pause;    // its deletions have no limit (Q4), and make no room in an owner
 };
 
 /* Returns the limit that is exceeded, or CAUSE_NONE. Adds its work to *work (base/work.h). */

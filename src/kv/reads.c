@@ -10,8 +10,10 @@ enum {
     ITEM_OVERHEAD_BYTES =
         64, // of a packed item or result, besides its key, value and owner
     // page.c finds the keys of such an owner without walking the range, even if the request adds
-    // LIMIT_CASE_PARTS more.
+    // LIMIT_GUARDED_PARTS more.
     SMALL_OWNER_KEYS = 4096,
+    // Each list is compared with all writes. Beyond LIMIT_CASE_PARTS, so many count as a visit.
+    VISIT_WRITES = 8,
 };
 
 struct tally {
@@ -205,6 +207,7 @@ enum kv_cause reads_check(const struct kv *kv,
         if (operation->number == OP_GET) {
             count_get(&tally, operation);
         } else if (operation->number == OP_LIST) {
+            tally.visited += count > LIMIT_CASE_PARTS ? written->count / VISIT_WRITES : 0;
             count_list(&tally, operation);
         } else if ((operation->flags & OPERATION_PREV_ITEM) != 0) {
             count_previous(&tally, operation);

@@ -145,18 +145,62 @@ static uint64_t remove_all_of(struct kv *kv, struct owner *owner)
     return count;
 }
 
+bool state_remove_next_owned(struct kv *kv, uint64_t *count)
+{
+    struct owner *owner = expiries_take_deleted(&kv->items.expiries);
+    // The same request may have created it again.
+    if (owner != NULL && items_find(&kv->items, owner_key(owner)) == NULL) {
+        *count += remove_all_of(kv, owner);
+    }
+    return owner != NULL;
+}
+
 /* An owner has no owner itself, so one pass is enough. */
 uint64_t state_remove_owned(struct kv *kv)
 {
     uint64_t count = 0;
-    struct owner *owner = NULL;
-    while ((owner = expiries_take_deleted(&kv->items.expiries)) != NULL) {
-        if (items_find(&kv->items, owner_key(owner)) != NULL) {
-            continue; // the same request has created it again
-        }
-        count += remove_all_of(kv, owner);
+    while (state_remove_next_owned(kv, &count)) {
     }
     return count;
+}
+
+static void drop_lease(struct kv *kv, struct lease *lease)
+{
+    save_lease(kv, lease);
+    leases_remove(&kv->items.leases, lease);
+    kv->work += WORK_OF_STEP;
+}
+
+void state_end_lease(struct kv *kv, struct lease *lease)
+{
+    CHECK(kv->ending == 0); // so many keys end the expiry of a slot
+    if (lease->key_count > LIMIT_CLEARED_KEYS && kv->mark_at_work != UINT64_MAX) {
+        kv->ending = lease->terms.id; // even marking them would take too long
+        return;
+    }
+    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
+    while (next != NULL) {
+        struct item *item = next;
+        next = lease_next_key(item);
+        state_remove(kv, item, REASON_OWNER_DELETED);
+    }
+    drop_lease(kv, lease);
+}
+
+/* A key with a lease owns no keys (N1). */
+static void continue_ending(struct kv *kv, uint64_t until_work)
+{
+    struct lease *lease = leases_find(&kv->items.leases, kv->ending);
+    struct item *next = lease_find_key_after(lease, view_of(NULL, 0));
+    while (next != NULL && kv->work <= until_work) {
+        struct item *item = next;
+        next = lease_next_key(item);
+        free_item(kv, item, REASON_OWNER_DELETED);
+    }
+    if (next == NULL) {
+        drop_lease(kv, lease);
+        kv->ending = 0;
+    }
 }
 
 /* ---- pace.h -------------------------------------------------------------------------- */
@@ -177,9 +221,24 @@ uint64_t kv_marked_count(const struct kv *kv)
     return (kv->marked.bytes - kv->swept_bytes) / sizeof(struct item *);
 }
 
+bool kv_is_applying(const struct kv *kv)
+{
+    return kv->scratch->run.stage != TXN_DONE;
+}
+
+bool kv_is_readable(const struct kv *kv)
+{
+    return kv->ending == 0 && kv->scratch->run.stage != TXN_WRITING;
+}
+
+bool kv_is_complete(const struct kv *kv)
+{
+    return kv_marked_count(kv) == 0 && kv_is_readable(kv);
+}
+
 bool kv_needs_sweep(const struct kv *kv)
 {
-    return kv_marked_count(kv) > 0;
+    return kv_marked_count(kv) > 0 || kv->ending != 0;
 }
 
 void kv_sweep(struct kv *kv, uint64_t work)
@@ -191,6 +250,9 @@ void kv_sweep(struct kv *kv, uint64_t work)
         memcpy((void *)&item, kv->marked.data + kv->swept_bytes, sizeof(struct item *));
         kv->swept_bytes += sizeof(struct item *);
         free_item(kv, item, (enum change_reason)item->removal);
+    }
+    if (kv->ending != 0) {
+        continue_ending(kv, until_work);
     }
     if (kv_marked_count(kv) == 0) {
         buffer_fini(&kv->marked);

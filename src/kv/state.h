@@ -8,6 +8,7 @@
 #define CONSENS_KV_STATE_H
 
 #include "kv/deletions.h"
+#include "kv/guards.h"
 #include "kv/history.h"
 #include "kv/idempotency.h"
 #include "kv/items.h"
@@ -17,8 +18,25 @@
 #include "kv/users.h"
 #include "wire/branches.h"
 
+enum txn_stage { TXN_DONE = 0, TXN_TESTING, TXN_WRITING };
+
+struct txn_run { // the transaction that is being applied; it may pause (Q4)
+    enum txn_stage stage;
+    uint64_t user;
+    uint64_t time_ms;
+    uint64_t revision;        // of its changes
+    uint64_t compared_keys;   // before the last pause
+    uint32_t next;            // operation
+    uint64_t cleared_count;   // by that operation
+    struct key_result result; // of the one before it
+    struct reduction reduction;
+    struct branches_storage storage;
+};
+
 struct scratch { // working memory; it may change while the state is const
     struct branches_storage storage;
+    struct reduction reduction; // of a transaction that only reads
+    struct txn_run run;
     struct cs_buffer names;                // of the keys that ADD operations create
     struct cs_buffer texts;                // values in results
     struct cs_buffer items;                // of one result
@@ -46,6 +64,7 @@ struct kv {
     uint64_t mark_at_work;   // past this, deleted items are only marked (pace.h)
     struct cs_buffer marked; // pointers to the marked items, in order of deletion
     size_t swept_bytes;      // of these pointers
+    uint64_t ending;         // the lease whose keys are being deleted (Q4); 0: none
     void (*changed)(void *context, const struct kv_change *change); // may be NULL
     void *changed_context;
 };
@@ -66,6 +85,17 @@ struct item *state_renew(struct kv *kv, struct item *item, const struct kv_item 
 void state_remove(struct kv *kv, struct item *item, enum change_reason reason);
 /* Ends a request: deletes the keys of the owners that it deleted. Returns their number. */
 uint64_t state_remove_owned(struct kv *kv);
+
+/* The same for one of those owners. False: none is left. */
+bool state_remove_next_owned(struct kv *kv, uint64_t *count);
+/* Removes the lease, and deletes its keys in key order, as etcd does, in kv->revision. */
+void state_end_lease(struct kv *kv, struct lease *lease);
+
+/* True if the work budget (pace.h) is used up. */
+static inline bool state_is_spent(const struct kv *kv)
+{
+    return kv->work >= kv->mark_at_work;
+}
 
 /* True if there is a lease, a compaction mark or a URL. */
 bool state_has_etcd(const struct kv *kv);

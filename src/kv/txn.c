@@ -6,9 +6,12 @@
 #include "kv/added.h"
 #include "kv/conditions.h"
 #include "kv/operations.h"
+#include "kv/pace.h"
 #include "kv/quota.h"
 #include "kv/reads.h"
 #include "wire/client_response.h"
+
+enum { COMPARED_KEYS_MAX = 100 * LIMIT_VISITED_KEYS }; // with pauses; about a second
 
 /* ---- applying ---------------------------------------------------------------------- */
 
@@ -25,13 +28,19 @@ clears_too_many(const struct kv *kv, const struct operation *operations, uint32_
     return left == 0;
 }
 
-/* The cause is CAUSE_NONE if all operations can be applied. `visited`: keys, by conditions. */
+struct checked { // a request, apart from its operations
+    uint64_t user;
+    uint64_t visited; // keys, by its conditions
+    bool may_pause;
+};
+
+/* The cause is CAUSE_NONE if all operations can be applied. */
 static struct txn_trace check_all(const struct kv *kv,
-                                  uint64_t user,
+                                  const struct checked *checked,
                                   struct operation *operations,
-                                  uint32_t count,
-                                  uint64_t visited)
+                                  uint32_t count)
 {
+    const uint64_t user = checked->user;
     struct scratch *scratch = kv->scratch;
     bool has_quota = kv->level >= LEVEL_QUOTA;
     size_t bytes = 0;
@@ -61,14 +70,45 @@ static struct txn_trace check_all(const struct kv *kv,
                                       .operation = (uint16_t)(i + 1)};
         }
     }
-    const struct quota_request request = {operations, count, written_find, &written,
-                                          written.has_overlaps};
+    const struct quota_request request = {operations,           count,
+                                          written_find,         &written,
+                                          written.has_overlaps, checked->may_pause};
     enum kv_cause limit =
         has_quota ? quota_check(kv, &request, &scratch->work) : CAUSE_NONE;
     if (limit == CAUSE_NONE) {
-        limit = reads_check(kv, operations, count, &written, visited);
+        limit = reads_check(kv, operations, count, &written, checked->visited);
     }
     return (struct txn_trace){.cause = (uint8_t)limit};
+}
+
+/* Checks the operations that guards have selected. Returns their number, or 0 if it refuses. */
+static uint32_t check_reduced(const struct kv *kv,
+                              const struct checked *checked,
+                              const struct reduction *reduction,
+                              struct response *out_response)
+{
+    // No branch has the number of a refused operation.
+    enum kv_cause cause =
+        check_all(kv, checked, reduction->operations, reduction->operation_count).cause;
+    out_response->trace.cause = (uint8_t)cause;
+    out_response->result.status = cause_status(cause);
+    if (cause != CAUSE_NONE) {
+        return 0;
+    }
+    out_response->branch = view_of(reduction->decisions, reduction->decision_count);
+    return reduction->operation_count;
+}
+
+static void refuse(enum kv_cause cause, struct response *out_response)
+{
+    out_response->trace.cause = (uint8_t)cause;
+    out_response->result.status = cause_status(cause);
+}
+
+static void count_parts(const struct kv *kv, const struct branches *branches)
+{
+    uint64_t parts = branches->total.condition_count + branches->total.operation_count;
+    kv->scratch->work += parts * WORK_OF_STEP;
 }
 
 /*
@@ -77,26 +117,35 @@ static struct txn_trace check_all(const struct kv *kv,
 static const struct operation *prepare(const struct kv *kv,
                                        uint64_t user,
                                        const struct branches *branches,
+                                       struct branches_storage *storage,
                                        uint32_t *out_count,
                                        struct response *out_response)
 {
     struct scratch *scratch = kv->scratch;
     const struct condition *conditions = branches->conditions;
-    struct operation *operations = scratch->storage.operations;
-    uint64_t parts = branches->total.condition_count + branches->total.operation_count;
-    uint64_t visited = 0;
-    scratch->work += parts * WORK_OF_STEP;
+    struct operation *operations = storage->operations;
+    struct checked checked = {.user = user};
+    count_parts(kv, branches);
     scratch->results.bytes = 0;
     *out_count = 0;
+    if (branches->guards != NULL) {
+        guards_begin(&scratch->reduction, branches, storage);
+        if (guards_reduce(kv, &scratch->reduction, &checked.visited)) {
+            *out_count = check_reduced(kv, &checked, &scratch->reduction, out_response);
+        } else {
+            refuse(CAUSE_VISITS_TOO_MANY, out_response);
+        }
+        return operations;
+    }
     out_response->result.status = CS_PRECONDITION;
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct branch_size *size = &branches->sizes[i];
         enum cs_status status =
-            conditions_test(kv, conditions, size->condition_count, &visited);
+            conditions_test(kv, conditions, size->condition_count, &checked.visited);
         if (status != CS_PRECONDITION) {
             out_response->trace =
                 status == CS_OK
-                    ? check_all(kv, user, operations, size->operation_count, visited)
+                    ? check_all(kv, &checked, operations, size->operation_count)
                     : (struct txn_trace){.cause = CAUSE_VISITS_TOO_MANY};
             out_response->trace.branch = (uint8_t)(i + 1);
             out_response->result.status = cause_status(out_response->trace.cause);
@@ -109,40 +158,123 @@ static const struct operation *prepare(const struct kv *kv,
     return operations;
 }
 
+static void run_step(struct kv *kv, struct txn_run *run, const struct operation *step)
+{
+    struct scratch *scratch = kv->scratch;
+    scratch->texts.bytes = 0;
+    if (op_is_write(step->number)) {
+        operation_apply(kv, step, run->revision, run->time_ms, &scratch->texts,
+                        &run->result);
+    } else {
+        reads_run(kv, step, run->time_ms, &run->result);
+    }
+}
+
+static void conclude(struct kv *kv, uint32_t count, struct response *out_response)
+{
+    struct scratch *scratch = kv->scratch;
+    if (count == 1) {
+        out_response->result = scratch->run.result;
+    }
+    out_response->revision = kv->revision;
+    out_response->results = view_of_buffer(&scratch->results);
+    scratch->run.stage = TXN_DONE;
+}
+
+/* ---- transactions that may pause (Q4) ---- */
+
+/* Stops after each LIMIT_VISITED_KEYS, so the verdict does not depend on the budget. */
+static void test_some(struct kv *kv, struct txn_run *run, struct response *response)
+{
+    struct checked checked = {.user = run->user, .may_pause = true};
+    if (guards_reduce(kv, &run->reduction, &checked.visited)) {
+        run->reduction.operation_count =
+            check_reduced(kv, &checked, &run->reduction, response);
+    } else if ((run->compared_keys += LIMIT_VISITED_KEYS) < COMPARED_KEYS_MAX) {
+        return;
+    } else {
+        run->reduction.operation_count = 0;
+        refuse(CAUSE_COMPARES_TOO_MANY, response);
+    }
+    kv->scratch->results.bytes = 0;
+    run->stage = TXN_WRITING;
+}
+
+/* A step marks keys only once the budget is spent, so they are swept before the next one. */
+static void write_some(struct kv *kv, struct txn_run *run, struct response *response)
+{
+    for (; run->next < run->reduction.operation_count; run->next++) {
+        const struct operation *step = &run->reduction.operations[run->next];
+        if (state_is_spent(kv)) {
+            return;
+        }
+        if (op_effect(step->number) != EFFECT_CLEARS || step->flags != 0) {
+            run_step(kv, run, step);
+        } else if (!operation_clear_some(kv, step, run->revision, &run->cleared_count,
+                                         &run->result)) {
+            return;
+        }
+        run->cleared_count = 0;
+        key_result_pack(&kv->scratch->results, &run->result);
+    }
+    uint64_t owned_count = 0;
+    while (state_remove_next_owned(kv, &owned_count)) {
+        if (state_is_spent(kv)) {
+            return;
+        }
+    }
+    conclude(kv, run->reduction.operation_count, response);
+}
+
+void kv_continue(struct kv *kv, struct response *response)
+{
+    struct txn_run *run = &kv->scratch->run;
+    CHECK(kv_marked_count(kv) == 0);
+    do {
+        if (run->stage == TXN_TESTING) {
+            test_some(kv, run, response);
+        }
+        if (run->stage == TXN_WRITING) {
+            write_some(kv, run, response);
+        }
+    } while (run->stage != TXN_DONE && kv->mark_at_work == UINT64_MAX);
+}
+
 void txn_apply(struct kv *kv,
                const struct command *command,
                uint64_t time_ms,
                struct response *out_response)
 {
-    struct scratch *scratch = kv->scratch;
+    struct txn_run *run = &kv->scratch->run;
     struct branches branches;
-    if (!state_decode(kv, command, &branches)) {
+    const char *reason = NULL;
+    if (!branches_unpack(command->branches, &run->storage, &branches, &reason)) {
         // All nodes refuse a malformed command alike; an unknown one halts this node (K3).
         out_response->result.status =
             branches.level > LEVEL_OWN ? CS_OLD_RELEASE : CS_MALFORMED;
         return;
     }
+    memset(run, 0, offsetof(struct txn_run, reduction));
+    run->user = command->user;
+    run->time_ms = time_ms;
+    run->revision = kv->revision + 1;
+    // The caller stores the response of any other at once.
+    if (branches.guards != NULL && command->session == 0 && command->once.bytes == 0) {
+        count_parts(kv, &branches);
+        guards_begin(&run->reduction, &branches, &run->storage);
+        run->stage = TXN_TESTING;
+        kv_continue(kv, out_response);
+        return;
+    }
     uint32_t count = 0;
     const struct operation *operations =
-        prepare(kv, command->user, &branches, &count, out_response);
-    uint64_t revision = kv->revision + 1;
-    struct key_result result = {0};
+        prepare(kv, command->user, &branches, &run->storage, &count, out_response);
     for (uint32_t i = 0; i < count; i++) {
-        scratch->texts.bytes = 0;
-        if (op_is_write(operations[i].number)) {
-            operation_apply(kv, &operations[i], revision, time_ms, &scratch->texts,
-                            &result);
-        } else {
-            reads_run(kv, &operations[i], time_ms, &result);
-        }
-        key_result_pack(&scratch->results, &result);
+        run_step(kv, run, &operations[i]);
+        key_result_pack(&kv->scratch->results, &run->result);
     }
     (void)state_remove_owned(kv);
-    if (count == 1) {
-        out_response->result = result;
-    }
-    out_response->revision = kv->revision;
-    out_response->results = view_of_buffer(&scratch->results);
+    conclude(kv, count, out_response);
 }
 
 void kv_read_txn(const struct kv *kv,
@@ -158,8 +290,8 @@ void kv_read_txn(const struct kv *kv,
     }
     CHECK(txn_only_reads(&branches));
     uint32_t count = 0;
-    const struct operation *operations =
-        prepare(kv, command->user, &branches, &count, out_response);
+    const struct operation *operations = prepare(
+        kv, command->user, &branches, &kv->scratch->storage, &count, out_response);
     for (uint32_t i = 0; i < count; i++) {
         struct key_result result;
         reads_run(kv, &operations[i], time_ms, &result);
@@ -178,7 +310,8 @@ bool kv_has_ended_lock(const struct kv *kv,
     // A session stores neither the branch nor results: its write has one of each.
     uint32_t branch = replay->trace.branch > 0 ? replay->trace.branch - 1u : 0;
     if (status_applied(replay->result.status) != CS_APPLIED_YES ||
-        !state_decode(kv, command, &branches) || branch >= branches.count) {
+        !state_decode(kv, command, &branches) || branch >= branches.count ||
+        branches.guards != NULL) {
         return false;
     }
     const struct operation *operation = branches.operations;
@@ -267,6 +400,9 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
     }
     if (!state_decode(kv, command, &branches)) {
         return 0;
+    }
+    if (branches.guards != NULL) {
+        return guards_growth(kv, &branches);
     }
     const struct operation *operation = branches.operations;
     for (uint32_t i = 0; i < branches.count; i++) {

@@ -13,9 +13,9 @@
 struct written { // without reads and empty ranges
     uint32_t count;
     bool has_overlaps; // of deletions
-    const struct operation *sorted[LIMIT_CASE_PARTS];
+    const struct operation *sorted[LIMIT_GUARDED_PARTS];
     // For each place in `sorted`: the write up to that place that covers the highest key.
-    const struct operation *farthest[LIMIT_CASE_PARTS];
+    const struct operation *farthest[LIMIT_GUARDED_PARTS];
 };
 
 /* Returns the refusal of the later of two writes to one key; *out is incomplete then. */

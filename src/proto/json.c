@@ -14,9 +14,9 @@
 #include <stdio.h>
 
 enum {
-    DEPTH_MAX = 64, // a nested txn takes three levels
+    DEPTH_MAX = 3 * LIMIT_ETCD_TXN_DEPTH + 8, // a nested txn takes three levels
     // Brackets and commas. A condition has 10 with all its fields, and an operation 15.
-    PARTS_MAX = 32 * LIMIT_CASE_PARTS,
+    PARTS_MAX = 32 * LIMIT_GUARDED_PARTS,
 };
 
 union value { // of one field, or of one element of a repeated field

@@ -7,12 +7,14 @@
 #define CONSENS_PROTO_MESSAGE_H
 
 #include "base/error.h"
+#include "base/limits.h"
 #include "proto/arena.h"
 
 #include <etcd.pb-c.h>
 
 enum {
-    MESSAGE_DEPTH_MAX = 64, // a level takes 1 KiB of stack; a nested txn takes two levels
+    // A level takes 1 KiB of stack; a nested txn takes two levels.
+    MESSAGE_DEPTH_MAX = 2 * LIMIT_ETCD_TXN_DEPTH + 8,
     MESSAGE_FIELDS_MAX = 65536, // on all levels; each takes up to 200 bytes of memory
 };
 

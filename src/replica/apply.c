@@ -72,6 +72,10 @@ static void begin_slot(struct replica *replica)
 static void note_command(struct replica *replica, struct slot_run *run)
 {
     const struct paxos_settings *self = &replica->settings.core;
+    if (kv_is_applying(replica->kv)) {
+        replica->backlog.work = 0; // it has paused (Q4)
+        return;
+    }
     size_t bytes = run->command->branches.bytes + run->response.results.bytes;
     replica->backlog.work -= WORK_OF_STEP + (int64_t)(bytes / WORK_COPIED_BYTES);
     replica->stats.writes_applied++;
@@ -117,6 +121,9 @@ static void take_step(struct replica *replica)
     kv_mark_after(replica->kv, (uint64_t)replica_turn_work(replica));
     if (!backlog->is_begun) {
         begin_slot(replica);
+    } else if (kv_is_applying(replica->kv)) {
+        kv_continue(replica->kv, &backlog->run.response);
+        note_command(replica, &backlog->run);
     } else if (slot_prepare(&backlog->run, (uint64_t)replica_turn_work(replica))) {
         backlog->work = 0;
     } else if (slot_next(&backlog->run)) {

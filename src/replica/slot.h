@@ -40,7 +40,10 @@ void slot_begin(struct slot_run *run,
                 struct cs_view payload);
 /* Prepares the next command (kv_save_ahead()). True: `work` is spent, so call it again. */
 bool slot_prepare(struct slot_run *run, uint64_t work);
-/* Applies the next command. False: none is left, or this release cannot apply it. */
+/*
+ * Applies the next command, which may pause if the state has a work budget (kv/pace.h). False: none
+ * is left, or this release cannot apply it.
+ */
 bool slot_next(struct slot_run *run);
 /* False: this release cannot apply the slot, and the state may hold a part of it. */
 bool slot_end(const struct slot_run *run);

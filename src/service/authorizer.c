@@ -237,7 +237,7 @@ static bool check_rights(struct authorizer *authorizer,
     struct missing_right missing = {0};
     if ((is_limited || is_logged) && op_takes(command->op.number, TAKES_BRANCHES)) {
         const char *reason = NULL;
-        if (!branches_unpack(command->branches, &authorizer->storage, &branches,
+        if (!branches_unpack(command->branches, authorizer->storage, &branches,
                              &reason)) {
             responder_refuse(authorizer->responder, client, request->ticket,
                              CS_MALFORMED);

@@ -22,7 +22,7 @@ struct authorizer {
     struct callers *callers;
     struct audit *audit;
     struct undecided undecided;
-    struct branches_storage storage; // scratch
+    struct branches_storage *storage; // scratch
 };
 
 /*

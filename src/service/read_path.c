@@ -2,6 +2,7 @@
 
 #include "base/marks.h"
 #include "base/work.h"
+#include "kv/pace.h"
 #include "wire/branches.h"
 
 enum { SLICES_PER_TURN = 4 }; // of the budget; a full page usually fits into one
@@ -37,11 +38,17 @@ bool read_path_takes_txn(struct read_path *reads, const struct request *request)
     const char *reason = NULL;
     return command->op.number == OP_TXN && command->once.bytes == 0 &&
            command->session == 0 && command->fence.bytes == 0 && request->wait_ms == 0 &&
-           branches_unpack(command->branches, &reads->storage, &branches, &reason) &&
+           branches_unpack(command->branches, reads->storage, &branches, &reason) &&
            txn_only_reads(&branches);
 }
 
 /* ---- responses ---- */
+
+/* Reads wait while a large write has paused (Q4). */
+static bool is_readable(const struct read_path *reads)
+{
+    return kv_is_readable(replica_state(reads->replica));
+}
 
 static bool
 try_read(struct read_path *reads, const struct read *read, struct response *out_response)
@@ -211,6 +218,10 @@ static void continue_scans(struct read_path *reads)
 
 void read_path_finish(struct read_path *reads, struct waiter *waiter)
 {
+    if (!is_readable(reads)) {
+        defer_to_lane(reads, waiter);
+        return;
+    }
     begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
 }
 
@@ -232,7 +243,8 @@ void read_path_add(struct read_path *reads,
     bool is_local = request->consistency == REQUEST_LOCAL;
     bool is_ready =
         is_local && kv_revision(replica_state(reads->replica)) >= request->min_revision;
-    if (is_ready && reads->work > 0 && try_read(reads, &read, &response)) {
+    if (is_ready && reads->work > 0 && is_readable(reads) &&
+        try_read(reads, &read, &response)) {
         complete(reads, &read, &response);
         response.id = request->ticket;
         responder_send(reads->responder, client, &response);
@@ -285,6 +297,9 @@ bool read_path_has_work(const struct read_path *reads)
 void read_path_resume(struct read_path *reads)
 {
     reads->work = replica_turn_work(reads->replica);
+    if (!is_readable(reads)) {
+        return;
+    }
     continue_scans(reads);
     uint32_t empty_count = 0; // consecutive empty lanes
     while (reads->has_ready && reads->work > 0) {

@@ -34,7 +34,7 @@ struct read_path {
     struct waiter_list scanning;
     struct waiter_list unplaced; // waiting for a place among the scans
     struct read_memory memory;
-    struct branches_storage storage; // scratch
+    struct branches_storage *storage; // scratch
     uint64_t answered_count;
 };
 

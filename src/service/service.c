@@ -111,12 +111,14 @@ static void connect_parts(struct service *service)
                                         .polls = polls,
                                         .barrier = barrier,
                                         .writes = &service->writes,
+                                        .storage = &service->storage,
                                         .work = replica_turn_work(replica)};
     service->holds = (struct holds){.replica = replica, .responder = responder};
     service->writes = (struct write_path){.replica = replica,
                                           .responder = responder,
                                           .polls = polls,
                                           .barrier = barrier};
+    service->writes.failure.storage = &service->storage;
     places_init(&service->writes.places);
     undo_init(&service->undo, &service->writes);
     service->handovers = (struct handovers){.replica = replica, .responder = responder};
@@ -135,6 +137,7 @@ static void connect_parts(struct service *service)
     service->authorizer.responder = responder;
     service->authorizer.callers = &service->callers;
     service->authorizer.audit = &service->audit;
+    service->authorizer.storage = &service->storage;
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,
                                             .responder = responder,
@@ -477,7 +480,7 @@ static void serve_woken(struct service *service, uint64_t now_ms)
 /* False while long polls and watches have seen only some of the revision's deletions (Q2). */
 static bool is_revision_complete(const struct replica *replica)
 {
-    return kv_marked_count(replica_state(replica)) == 0;
+    return kv_is_complete(replica_state(replica));
 }
 
 /* A removal is no crash: each client learns at once that it must use another node. */

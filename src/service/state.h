@@ -39,6 +39,7 @@ struct service {
     struct authorizer authorizer;
     struct announcer announcer;
     struct revocation revocation;
+    struct branches_storage storage; // scratch of the parts
 };
 
 #endif

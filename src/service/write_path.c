@@ -51,7 +51,7 @@ hide_created(struct failure *failure, const struct command *command, struct cs_v
     const char *reason = NULL;
     failure->results.bytes = 0;
     bool is_read =
-        branches_unpack(command->branches, &failure->storage, &branches, &reason);
+        branches_unpack(command->branches, failure->storage, &branches, &reason);
     for (uint32_t i = 0;
          is_read && i < LIMIT_CASE_PARTS && key_result_take(&found, &result); i++) {
         if (branches.conditions[i].what != CONDITION_CREATED) {
@@ -436,12 +436,13 @@ void write_path_serve_queues(struct write_path *writes)
 
 /* ---- timeouts and cancellation ---- */
 
-/* True if the held write was tried, and is still blocked in this node's state. */
+/* True if the held write was tried, and this node's state shows that it is still blocked. */
 static bool is_still_blocked(const struct write_path *writes, const struct waiter *waiter)
 {
     const struct command command = write_item_command(waiter->item);
     struct kv_obstacle obstacle;
-    return !waiter->is_untried && is_blocked(writes, &command, &obstacle);
+    return !waiter->is_untried && kv_is_readable(replica_state(writes->replica)) &&
+           is_blocked(writes, &command, &obstacle);
 }
 
 void write_path_expire(struct write_path *writes, struct waiter *waiter)

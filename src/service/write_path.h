@@ -15,7 +15,7 @@ struct failure { // backs the views of the latest failed write's response
     struct error message;
     struct cs_buffer found;   // the values that a txn's conditions found
     struct cs_buffer results; // the part of `found` that the client may see
-    struct branches_storage storage;
+    struct branches_storage *storage;
 };
 
 struct write_path {

@@ -2,7 +2,10 @@
  * branches.c - the log form of a transaction.
  *
  *   branches   9x branch...                      1 to LIMIT_CASES
+ *            | 9x guarded...                     1 to LIMIT_GUARDED_CASES; needs LEVEL_GUARDS
  *   branch     92 [condition...] [operation...]  in all at most LIMIT_CASE_PARTS of each
+ *   guarded    93 guard [condition...] [operation...]   LIMIT_GUARDED_PARTS; no add, no touch
+ *   guard      0: none; 2N: the earlier branch N failed; 2N + 1: it held
  *   condition  94 what relation key operand      bin for VALUE and OWNER, else an integer
  *            | 95 what relation key operand end  the end is not empty
  *   operation  9x number key value ttl_ms owner amount flags extras   only those its row takes
@@ -24,6 +27,7 @@
 #include "wire/writer.h"
 
 enum {
+    BRANCH_FIELDS = 2,
     CONDITION_FIELDS = 4,
     LISTING_FIELDS = 6,
     KNOWN_FLAGS = OPERATION_KEEPS | OPERATION_PREV | OPERATION_PREV_ITEM |
@@ -151,7 +155,11 @@ void branches_pack(struct cs_buffer *out, const struct branches *branches)
     msgpack_packer packer = writer_over(out);
     writer_put_array(&packer, branches->count);
     for (uint32_t i = 0; i < branches->count; i++) {
-        writer_put_array(&packer, 2);
+        const struct guard *guards = branches->guards;
+        writer_put_array(&packer, BRANCH_FIELDS + (guards != NULL ? 1 : 0));
+        if (guards != NULL) {
+            writer_put_u64(&packer, 2U * guards[i].branch + (guards[i].holds ? 1 : 0));
+        }
         writer_put_array(&packer, branches->sizes[i].condition_count + fence_count);
         for (uint32_t k = 0; k < branches->sizes[i].condition_count; k++) {
             put_condition(&packer, condition++);
@@ -174,6 +182,7 @@ struct unpacking {
     uint32_t condition_count;
     uint32_t operation_count;
     uint64_t counted_keys; // by conditions
+    bool has_guards;
     bool is_unknown;
     const char *reason;
 };
@@ -307,15 +316,36 @@ static void take_operation(struct unpacking *unpacking)
     if (!operation_fits_lease(operation)) {
         fail(unpacking, OPERATION_LEASE_CONFLICT);
     }
+    if (unpacking->has_guards && (op_effect(operation->number) == EFFECT_CREATES ||
+                                  op_effect(operation->number) == EFFECT_RENEWS)) {
+        fail_as_unknown(unpacking, "a txn with guards has no add and no touch");
+    }
     unpacking->operation_count++;
+}
+
+/* The first branch determines whether all have a guard. */
+static void take_guard(struct unpacking *unpacking, uint32_t index)
+{
+    struct reader *reader = &unpacking->reader;
+    bool has_guard =
+        reader_take_array(reader, BRANCH_FIELDS, BRANCH_FIELDS + 1) > BRANCH_FIELDS;
+    unpacking->has_guards = index == 0 ? has_guard : unpacking->has_guards;
+    if (has_guard != unpacking->has_guards || (!has_guard && index >= LIMIT_CASES)) {
+        reader->has_failed = true;
+    } else if (has_guard) {
+        uint64_t guard = reader_take_u64(reader, 2 * (uint64_t)index + 1);
+        reader->has_failed = reader->has_failed || guard == 1;
+        unpacking->storage->guards[index] =
+            (struct guard){(uint16_t)(guard / 2), guard % 2 == 1};
+    }
 }
 
 static void take_branch(struct unpacking *unpacking, struct branch_size *out_size)
 {
     struct reader *reader = &unpacking->reader;
-    uint32_t conditions_left = LIMIT_CASE_PARTS - unpacking->condition_count;
-    uint32_t operations_left = LIMIT_CASE_PARTS - unpacking->operation_count;
-    (void)reader_take_array(reader, 2, 2);
+    uint32_t parts_max = unpacking->has_guards ? LIMIT_GUARDED_PARTS : LIMIT_CASE_PARTS;
+    uint32_t conditions_left = parts_max - unpacking->condition_count;
+    uint32_t operations_left = parts_max - unpacking->operation_count;
     out_size->condition_count = reader_take_array(reader, 0, conditions_left);
     for (uint32_t i = 0; i < out_size->condition_count && !reader->has_failed; i++) {
         take_condition(unpacking);
@@ -332,13 +362,15 @@ bool branches_unpack(struct cs_view bytes,
                      const char **out_reason)
 {
     struct unpacking unpacking = {.reader = reader_over(bytes, true), .storage = storage};
-    uint32_t count = reader_take_array(&unpacking.reader, 1, LIMIT_CASES);
+    uint32_t count = reader_take_array(&unpacking.reader, 1, LIMIT_GUARDED_CASES);
     for (uint32_t i = 0; i < count && !unpacking.reader.has_failed; i++) {
+        take_guard(&unpacking, i);
         take_branch(&unpacking, &storage->sizes[i]);
     }
     *out_branches = (struct branches){
         .count = count,
         .sizes = storage->sizes,
+        .guards = unpacking.has_guards ? storage->guards : NULL,
         .conditions = storage->conditions,
         .operations = storage->operations,
         .total = {unpacking.condition_count, unpacking.operation_count}};

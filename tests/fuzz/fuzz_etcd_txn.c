@@ -3,15 +3,16 @@
  *
  *   - A refusal has a reason. An accepted message packs to bytes that are stable.
  *   - The native form of an accepted txn is valid, and no branch of it puts a key twice.
- *   - Whichever compares hold, the first native branch that holds has the operations that a walk of
- *     the nested txn finds, and the response has that walk's shape.
+ *   - Whichever compares hold, each native form selects the operations that a walk of the nested
+ *     txn finds, and the response has that walk's shape.
  *
  *   input  16 bits that say which compares hold, by the first byte of their keys; the message
  */
 #include "fuzz/input.h"
 
+#include "base/level.h"
 #include "front/etcd/plan.h"
-#include "wire/txn.h"
+#include "wire/branches.h"
 
 struct walk {
     uint64_t truths;
@@ -75,30 +76,56 @@ check_path(struct walk *walk, const Pb__TxnRequest *txn, const Pb__TxnResponse *
 
 // NOLINTEND(misc-no-recursion)
 
+/* Appends the operations that run. Returns the response's `branch`. */
+static struct cs_view select_operations(struct walk *walk,
+                                        const struct branches *branches,
+                                        struct operation *selected)
+{
+    static uint8_t outcomes[LIMIT_GUARDED_CASES + 1];
+    static uint8_t decisions[LIMIT_GUARDED_CASES];
+    size_t decision_count = 0;
+    const struct condition *condition = branches->conditions;
+    const struct operation *operation = branches->operations;
+    outcomes[0] = DECISION_FAILS;
+    for (uint32_t i = 0; i < branches->count; i++) {
+        const struct branch_size size = branches->sizes[i];
+        struct guard guard = branches->guards != NULL
+                                 ? branches->guards[i]
+                                 : (struct guard){(uint16_t)i, false};
+        bool is_tested =
+            outcomes[guard.branch] == (guard.holds ? DECISION_HOLDS : DECISION_FAILS);
+        bool is_taken = is_tested;
+        for (uint32_t k = 0; k < size.condition_count; k++) {
+            is_taken = holds(walk, condition++->key.data) && is_taken;
+        }
+        outcomes[i + 1] = !is_tested ? 0 : is_taken ? DECISION_HOLDS : DECISION_FAILS;
+        if (is_tested && size.condition_count > 0) {
+            decisions[decision_count++] = outcomes[i + 1];
+        }
+        for (uint32_t k = 0; is_taken && k < size.operation_count; k++) {
+            selected[walk->operation_count++] = operation[k];
+        }
+        if (is_taken && branches->guards == NULL) {
+            return txn_branch_name(i + 1);
+        }
+        operation += size.operation_count;
+    }
+    CHECK(branches->guards != NULL);
+    return view_of(decisions, decision_count);
+}
+
 static void check_branches(const Pb__TxnRequest *txn,
                            const struct plan *plan,
                            const struct branches *branches,
                            uint64_t truths)
 {
+    static struct operation selected[LIMIT_GUARDED_PARTS];
     struct arena arena = {0};
     struct walk walk = {.truths = truths};
-    const struct condition *condition = branches->conditions;
-    const struct operation *operations = branches->operations;
-    uint32_t index = 0;
-    for (;; operations += branches->sizes[index++].operation_count) {
-        CHECK(index < branches->count);
-        bool is_taken = true;
-        for (uint32_t i = 0; i < branches->sizes[index].condition_count; i++) {
-            is_taken = holds(&walk, condition++->key.data) && is_taken;
-        }
-        if (is_taken) {
-            break;
-        }
-    }
-    const struct plan_outline outline = plan_outline(txn, plan->paths[index], &arena);
+    struct cs_view branch = select_operations(&walk, branches, selected);
+    const struct plan_outline outline = plan_outline(txn, plan, branch, &arena);
     walk.outline = &outline;
-    walk.operations = plan->has_writes ? operations : NULL;
-    walk.operation_count = branches->sizes[index].operation_count;
+    walk.operations = plan->has_writes ? selected : NULL;
     check_path(&walk, txn, outline.response);
     CHECK(walk.leaf_count == outline.leaf_count);
     CHECK(walk.operation_count == (plan->has_writes ? walk.leaf_count : 0));
@@ -119,19 +146,22 @@ static void check_packing(const ProtobufCMessage *message, struct arena *arena)
     buffer_fini(&second);
 }
 
-static void
-check_plan(const Pb__TxnRequest *txn, struct arena *arena, uint64_t truths, size_t bytes)
+static void check_plan(const Pb__TxnRequest *txn,
+                       uint32_t level,
+                       struct arena *arena,
+                       uint64_t truths,
+                       size_t bytes)
 {
     static struct branches_storage storage;
     struct branches branches;
     struct plan plan;
     struct cs_buffer packed = {0};
-    char reason[TXN_REASON_BYTES];
-    struct failure failure = plan_make(txn, arena, &plan, &packed);
+    const char *reason = NULL;
+    struct failure failure = plan_make(txn, level, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
-        CHECK(txn_unpack(view_of_buffer(&packed), &storage, &branches, reason));
-        CHECK(branches.count == plan.branch_count);
+        CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));
+        CHECK(plan.path_count == (branches.guards != NULL ? 0 : branches.count));
         if (bytes <= LIMIT_KEY_BYTES) { // otherwise a key may have been shortened
             check_branches(txn, &plan, &branches, truths);
         }
@@ -150,7 +180,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     CHECK((message == NULL) == (error.text[0] != '\0'));
     if (message != NULL) {
         check_packing(message, &arena);
-        check_plan((const Pb__TxnRequest *)message, &arena, truths, bytes);
+        check_plan((const Pb__TxnRequest *)message, LEVEL_ETCD, &arena, truths, bytes);
+        check_plan((const Pb__TxnRequest *)message, LEVEL_GUARDS, &arena, truths, bytes);
     }
     arena_fini(&arena);
     return 0;

@@ -1,13 +1,11 @@
 """Draws requests of etcd's API on few keys, so that ranges, conditions and leases meet."""
-import itertools
-
 from etcd3.etcdrpc import rpc_pb2 as pb
 
 KEYS = [b"\0", b"\0\0", b"a", b"a\0", b"a/", b"a0", b"b", b"b\xff", b"b\xff\xff", b"c", b"\xff", b"\xff\xff",
         b"-/status", "ü".encode(), b"k" * 1024, b"k" * 8192] + [b"a/%d" % n for n in range(9)] + [b"c/%d/x" % n for n in range(4)]
 LONG_BOUNDS = [b"k" * 1500, b"k" * 8192 + b"\0", b"k" * 9000]  # no such key exists, but a range may begin or end there
 LEASES = [1, 2, 3, 2**40, 2**63 - 1, -1, -2**63]
-CASES_MAX = 16
+OPERATIONS_MAX = 1024  # etcd's --max-txn-ops
 
 
 def prefix_end(prefix):
@@ -20,21 +18,27 @@ def covers(request, key):
     return key == request.key if not end else key >= request.key and (end == b"\0" or key < end)
 
 
-def list_paths(txn, depth=0):
-    """For each way through the transaction, its steps with their depth."""
-    for branch in (txn.success, txn.failure):
-        choices = [list_paths(step.request_txn, depth + 1) if step.HasField("request_txn") else [[(step, depth)]]
-                   for step in branch]
-        for parts in itertools.product(*choices):
-            yield sum(parts, [])
+def list_writes(txn, way=()):
+    """Each put and deletion, with the lists that lead to it: for each level, success or not and the step's index."""
+    for is_success, steps in ((True, txn.success), (False, txn.failure)):
+        for index, step in enumerate(steps):
+            if step.HasField("request_txn"):
+                yield from list_writes(step.request_txn, (*way, is_success, index))
+            elif not step.HasField("request_range"):
+                yield step, (*way, is_success, index)
 
 
-def hides_a_double_write(path):
+def can_both_run(way, other):
+    return next(at for at, (one, two) in enumerate(zip(way, other)) if one != two) % 2 == 1
+
+
+def hides_a_double_write(txn):
     """etcd means to refuse a put within a deleted range, but overlooks these two kinds."""
-    return any(put.HasField("request_put") and deletion.HasField("request_delete_range") and
-               covers(deletion.request_delete_range, put.request_put.key) and
-               (deletion.request_delete_range.range_end == b"\0" or min(put_depth, depth) > 0)
-               for put, put_depth in path for deletion, depth in path)
+    writes = list(list_writes(txn))
+    deletions = [(step.request_delete_range, way) for step, way in writes if step.HasField("request_delete_range")]
+    return any(covers(deletion, step.request_put.key) and can_both_run(put_way, way) and
+               (deletion.range_end == b"\0" or min(len(put_way), len(way)) > 2)
+               for step, put_way in writes if step.HasField("request_put") for deletion, way in deletions)
 
 
 class Drawer:
@@ -137,11 +141,49 @@ class Drawer:
         return pb.TxnRequest(compare=some(self.compare)[:2], success=some(lambda: self.step(depth, may_write)),
                              failure=some(lambda: self.step(depth, may_write)))
 
+    def own_txn(self, keys, depth, may_write):
+        """A txn that writes only the keys that it takes from `keys`, so that many fit side by side."""
+        key = keys.pop()
+
+        def steps():
+            own = [pb.RequestOp(request_range=pb.RangeRequest(key=self.chance.choice([key, *keys[-1:]])))]
+            if may_write:
+                own.append(pb.RequestOp(request_delete_range=pb.DeleteRangeRequest(key=key, prev_kv=self.once_in(2)))
+                           if self.once_in(2) else pb.RequestOp(request_put=pb.PutRequest(key=key, value=self.value())))
+            if keys and depth > 0 and self.once_in(2):
+                own.append(pb.RequestOp(request_txn=self.own_txn(keys, depth - 1, may_write)))
+            return self.chance.sample(own, self.chance.randint(len(own) // 2, len(own)))
+        absent = pb.Compare(key=key, version=0)
+        return pb.TxnRequest(compare=self.chance.choice([[], [absent], [absent], [absent], [self.compare()]]),
+                             success=steps(), failure=steps())
+
+    def wide_txn(self):
+        """Independent nested txns, with far too many paths to list."""
+        keys = [b"w/%d" % n for n in range(self.chance.choice([8, 8, 8, 30, 30, 300]))]
+        self.chance.shuffle(keys)
+        txn, may_write = pb.TxnRequest(), not self.once_in(4)
+        while keys:
+            txn.success.add(request_txn=self.own_txn(keys, 8, may_write))
+        if self.once_in(2):  # it may write one of those keys again
+            step = self.chance.choice([self.step(1, may_write)] + may_write * [
+                pb.RequestOp(request_put=pb.PutRequest(key=b"w/1")),
+                pb.RequestOp(request_delete_range=pb.DeleteRangeRequest(key=b"w/1", range_end=b"w/2"))])
+            txn.success.insert(self.chance.randint(0, len(txn.success)), step)
+        return txn
+
+    def long_txn(self):
+        """All three lists are as long as etcd allows, or one step longer."""
+        keys = [b"w/%d" % n for n in range(OPERATIONS_MAX + self.once_in(4))]
+        return pb.TxnRequest(
+            compare=[pb.Compare(key=key, result=pb.Compare.EQUAL, version=0) for key in keys],
+            success=[pb.RequestOp(request_put=pb.PutRequest(key=key)) for key in keys],
+            failure=[pb.RequestOp(request_delete_range=pb.DeleteRangeRequest(key=key)) for key in keys])
+
     def txn(self):
         while True:
-            txn = self.nested_txn(0, may_write=not self.once_in(4))
-            paths = list(itertools.islice(list_paths(txn), CASES_MAX + 1))
-            if len(paths) <= CASES_MAX and not any(map(hides_a_double_write, paths)):
+            txn = (self.long_txn() if self.once_in(150) else self.wide_txn() if self.once_in(12) else
+                   self.nested_txn(0, may_write=not self.once_in(4)))
+            if not hides_a_double_write(txn):
                 return txn
 
     def lease_call(self):

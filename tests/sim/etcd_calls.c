@@ -177,7 +177,7 @@ static void draw_txn(struct world *world, struct etcd_call *call, bool only_read
 {
     char name[KEY_NAME_BYTES];
     (void)snprintf(name, sizeof name, "call/%u", world->etcd.call_count);
-    struct condition conditions[2] = {
+    struct condition conditions[3] = {
         {.what = CONDITION_LEASE, .relation = RELATION_EQUAL, .key = view_of_text(name)}};
     struct operation steps[2 * STEPS_MAX];
     struct branch_size sizes[2] = {{.condition_count = 1}};
@@ -189,9 +189,21 @@ static void draw_txn(struct world *world, struct etcd_call *call, bool only_read
         conditions[sizes[0].condition_count++] = draw_condition(world);
         branches.count += draw_one_in(world, 4) ? 0 : 1;
     }
+    struct guard guards[2] = {{0}, {.branch = 1}};
+    bool may_both_run = false;
+    if (draw_one_in(world, 2)) {
+        uint64_t kind = draw_below(world, 4);
+        branches.guards = guards;
+        may_both_run = kind < 2;
+        guards[1] = (struct guard){kind == 0 ? 0 : 1, kind == 1};
+        if (branches.count == 2 && draw_one_in(world, 2)) {
+            sizes[1].condition_count = 1;
+            conditions[2] = draw_condition(world);
+        }
+    }
     struct operation *step = steps;
     for (uint32_t i = 0; i < branches.count; i++) {
-        bool is_of_owner = draw_one_in(world, 5);
+        bool is_of_owner = draw_one_in(world, 5) && !may_both_run;
         sizes[i].operation_count =
             is_of_owner ? 1 : 1 + (uint32_t)draw_below(world, STEPS_MAX);
         for (uint32_t j = 0; j < sizes[i].operation_count; j++) {

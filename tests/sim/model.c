@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "sim/guarded.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
 
@@ -168,8 +169,14 @@ static void describe_txn(const struct command *command,
     const struct branches branches = unpack(command);
     const struct operation *step = branches.operations;
     struct key_result result;
+    struct selected selected;
     if (response->result.status == CS_OK) {
         step += response->trace.branch == 2 ? branches.sizes[0].operation_count : 0;
+        if (branches.guards != NULL) {
+            selected = select_guarded(NULL, &branches, response->branch);
+            step = selected.steps;
+            put_word(out, response->branch);
+        }
         put_number(out, "branch", response->trace.branch);
         for (struct cs_view rest = response->results; key_result_take(&rest, &result);) {
             describe_step(step++, &result, out);
@@ -433,6 +440,20 @@ static enum cs_status run_txn(struct model *model,
 {
     const struct condition *condition = branches->conditions;
     const struct operation *steps = branches->operations;
+    if (branches->guards != NULL) {
+        bool truths[GUARDED_MAX];
+        for (uint32_t i = 0; i < branches->total.condition_count; i++) {
+            truths[i] = holds(model, &condition[i]);
+        }
+        const struct selected selected =
+            select_guarded(truths, branches, view_of(NULL, 0));
+        enum cs_status status = check_steps(model, selected.steps, selected.count);
+        if (status == CS_OK) {
+            put_word(out, view_of(selected.decisions, selected.decision_count));
+            run_steps(model, selected.steps, selected.count, time_ms, out);
+        }
+        return status;
+    }
     for (uint32_t i = 0; i < branches->count; i++) {
         const struct branch_size size = branches->sizes[i];
         bool is_taken = true;

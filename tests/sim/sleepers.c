@@ -8,7 +8,7 @@ bool sleepers_has_any(const struct service *service)
     const struct kv *kv = replica_state(service->replica);
     bool has_sleeper = false;
     if (service->polls.queues.keys.count == 0 ||
-        long_polls_next_ms(&service->polls) != UINT64_MAX || kv_marked_count(kv) > 0) {
+        long_polls_next_ms(&service->polls) != UINT64_MAX || !kv_is_complete(kv)) {
         return false;
     }
     for (uint32_t i = 0; i < service->responder.waiters.used; i++) {

@@ -8,7 +8,7 @@ etcd_cluster 3
 is "three nodes are ready" 0 $?
 mapfile -t theirs < <(/usr/bin/python3 -S "$here/ports.py" $$ 2)
 client=http://127.0.0.1:${theirs[0]} peer=http://127.0.0.1:${theirs[1]}
-etcd --data-dir "$work/etcd" --listen-client-urls "$client" --advertise-client-urls "$client" \
+etcd --data-dir "$work/etcd" --max-txn-ops 1024 --listen-client-urls "$client" --advertise-client-urls "$client" \
     --listen-peer-urls "$peer" --initial-advertise-peer-urls "$peer" --initial-cluster "default=$peer" \
     >"$work/etcd.log" 2>&1 &
 helpers+=($!)

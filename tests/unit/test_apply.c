@@ -5,6 +5,7 @@
 #include "replica/internal.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
+#include "wire/branches.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -189,6 +190,41 @@ static void nobody_sees_half_of_a_large_removal(void **state)
     assert_int_equal(most, KEYS);
 }
 
+static void reads_and_watchers_wait_while_a_txn_has_paused(void **state)
+{
+    (void)state;
+    uint32_t most = 0;
+    const struct operation clear = {.number = OP_CLEAR, .key = view_of_text("k/")};
+    struct cs_buffer packed = {0};
+    branches_pack(&packed, &(struct branches){.count = 1,
+                                              .sizes = &(struct branch_size){0, 1},
+                                              .guards = &(struct guard){0},
+                                              .operations = &clear});
+    (void)nodes_await(nodes, put_keys(), 1000);
+    nodes->tell = note_line;
+    nodes->context = &most;
+    (void)ask((struct request){
+        .command = {.op.number = OP_WATCH, .op.key = view_of_text("k/")}});
+    nodes_run(nodes, 100);
+    uint64_t txn = ask((struct request){
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)}});
+    for (uint32_t ms = 0; ms < 100 && kv_is_readable(replica->kv); ms++) {
+        nodes_run(nodes, 1);
+    }
+    assert_false(kv_is_readable(replica->kv));
+    uint64_t page = list(0, REQUEST_LOCAL, 0);
+    for (; !kv_is_readable(replica->kv); nodes_flush(nodes, 0)) {
+        assert_null(nodes_answer_to(nodes, page));
+        assert_null(nodes_answer_to(nodes, txn));
+        assert_int_equal(most, 0);
+    }
+    assert_int_equal(nodes_await(nodes, page, 100)->reply.list_count, 0);
+    assert_int_equal(nodes_status_of(nodes, txn), CS_OK);
+    nodes_run(nodes, 100);
+    assert_int_equal(most, KEYS);
+    buffer_fini(&packed);
+}
+
 /* ---- reads ---- */
 
 static void lists_of_one_client_do_not_hold_up_another(void **state)
@@ -239,6 +275,7 @@ int main(void)
         TEST(slots_wait_although_the_core_has_dropped_them),
         TEST(a_local_backup_has_the_acknowledged_writes_of_a_paused_slot),
         TEST(nobody_sees_half_of_a_large_removal),
+        TEST(reads_and_watchers_wait_while_a_txn_has_paused),
         TEST(lists_of_one_client_do_not_hold_up_another),
         TEST(a_read_whose_turn_does_not_come_is_told_why),
     };

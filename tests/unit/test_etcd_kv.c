@@ -253,21 +253,103 @@ static void a_txn_is_checked_on_all_its_paths(void **state)
     TXN("'success':[" SET("a") "," GET("'key':<a>,'revision':1") "]",
         "error 12: *past revision*");
     const char *get = GET("'key':<a>") ",";
-    etcd_rig_ask("/kv/txn", repeat("{'success':[", get, 128, SET("a") "]}"),
+    etcd_rig_ask("/kv/txn", repeat("{'success':[", get, 1024, SET("a") "]}"),
                  "error 3: etcdserver: too many operations in txn request");
     etcd_rig_ask("/kv/txn",
-                 repeat("{'success':[", get, 127, NEST("'success':[" SET("a") "]") "]}"),
+                 repeat("{'success':[", get, 1023, NEST("'success':[" SET("a") "]") "]}"),
                  "error 3: etcdserver: too many operations in txn request");
-    etcd_rig_ask("/kv/txn",
-                 repeat("{'success':[", NEST(EXISTS("a")) ",", 5, SET("a") "]}"),
-                 "error 3: consens: *16 paths*");
     etcd_rig_ask("/kv/txn",
                  repeat("{'success':[", NEST(EXISTS("a")) ",", 4, SET("a") "]}"),
                  "r2 succeeded txn{r0} txn{r0} txn{r0} txn{r0} put{r2}");
-    etcd_rig_ask("/kv/txn", repeat("{'success':[", get, 127, SET("a") "]}"),
+    etcd_rig_ask("/kv/txn", repeat("{'success':[", get, 1023, SET("a") "]}"),
                  "r3 succeeded range{r2 kvs:a=v@2/2/1 count:1} * put{r3}");
     TXN("'success':[" NEST("'success':[" SET("a") "],'failure':[" SET("a") "]") "]",
         "r4 succeeded txn{r0 succeeded put{r4}}");
+}
+
+/* `head`, the parts with their number for each #, and `tail`. Valid until the next call. */
+static const char *number(const char *head, const char *part, int count, const char *tail)
+{
+    static char text[LIMIT_ETCD_REQUEST_BYTES];
+    char *end = stpcpy(text, head);
+    for (int i = 0; i < count; i++) {
+        for (const char *at = part; *at != '\0'; at++) {
+            end += *at == '#' ? snprintf(end, 8, "%d", i) : (*end = *at, 1);
+        }
+        end = stpcpy(end, i + 1 < count ? "," : "");
+    }
+    (void)stpcpy(end, tail);
+    return text;
+}
+
+#define CREATE(key)                                                                      \
+    NEST(EXISTS(key) ",'success':[" GET("'key':<" key ">") "],'failure':[" SET(key) "]")
+
+static void independent_nested_txns_are_not_counted_as_paths(void **state)
+{
+    (void)state;
+    PUT("'key':<k1>,'value':<old>", "r2");
+    etcd_rig_ask(
+        "/kv/txn", number("{'success':[", CREATE("k#"), 1023, "]}"),
+        "r3 succeeded txn{r0 put{r3}} txn{r0 succeeded range{r3 kvs:k1=old@2/2/1 "
+        "count:1}} txn{r0 put{r3}} *");
+    RANGE(ALL ",'count_only':true", "r3 count:1023");
+    etcd_rig_ask("/kv/txn",
+                 number("{'success':[", CREATE("k#"), 999, "," SET("k998") "]}"),
+                 DUPLICATE);
+    etcd_rig_ask(
+        "/kv/txn",
+        number("{'success':[", NEST(EXISTS("k#0")), 1000, "," GET("'key':<k1>") "]}"),
+        "r3 succeeded txn{r0} txn{r0 succeeded} * txn{r0} range{r3 kvs:k1=old*}");
+#define FIVE SET("a#") "," SET("b#") "," SET("c#") "," SET("d#") "," SET("e#")
+    etcd_rig_ask("/kv/txn",
+                 number("{'success':[", NEST("'success':[" FIVE "]"), 820, "]}"),
+                 "error 3: consens: * 4096 operations *");
+    etcd_rig_ask("/kv/txn",
+                 number("{'success':[", NEST("'success':[" FIVE "]"), 819, "]}"),
+                 "r4 succeeded *");
+}
+
+static void each_list_of_a_txn_may_be_full_at_any_level_that_the_node_knows(void **state)
+{
+    (void)state;
+    static char text[LIMIT_ETCD_REQUEST_BYTES];
+    char *end = stpcpy(text, number("{'compare':[", "{'key':<k#>}", 1024, "],"));
+    end = stpcpy(end, number("'success':[", SET("k#"), 1024, "],"));
+    (void)stpcpy(end, number("'failure':[", DEL("'key':<k#>"), 1024, "]}"));
+    etcd_rig_ask("/kv/txn", text, "r2 succeeded put{r2} *");
+    atomic_store(&etcd_rig.progress.level, LEVEL_PLAIN);
+    etcd_rig_ask("/kv/txn", text, "r3 delete_range{r3 deleted:1} *");
+}
+
+static void the_depth_of_a_txn_has_a_limit_of_its_own(void **state)
+{
+    (void)state;
+    static char text[LIMIT_ETCD_REQUEST_BYTES];
+    for (size_t count = LIMIT_ETCD_TXN_DEPTH - 1; count <= LIMIT_ETCD_TXN_DEPTH;
+         count++) {
+        char *end = stpcpy(text, repeat("{", EXISTS("a") ",'failure':[{'request_txn':{",
+                                        count, "'success':[" SET("a") "]"));
+        (void)stpcpy(end, repeat("", "}}]", count, "}"));
+        etcd_rig_ask("/kv/txn", text,
+                     count < LIMIT_ETCD_TXN_DEPTH ? "r2 txn{r0 txn{* put{r2}}}*"
+                                                  : "error 3: consens: * 128 levels *");
+    }
+}
+
+static void expect_no_guards(const struct request *request)
+{
+    const struct kv *kv = replica_state(etcd_rig.nodes->node[etcd_rig.seat].replica);
+    assert_true(kv_level_needed(kv, &request->command) < LEVEL_GUARDS);
+}
+
+static void below_the_level_of_guards_each_path_is_a_branch(void **state)
+{
+    atomic_store(&etcd_rig.progress.level, LEVEL_MEMBERS);
+    etcd_rig.on_request = expect_no_guards;
+    a_nested_txn_takes_the_path_of_the_state_before_it(state);
+    etcd_rig_ask("/kv/txn", number("{'success':[", CREATE("k#"), 4, "]}"),
+                 "r7 succeeded txn{r0 put{r7}} *");
 }
 
 int main(void)
@@ -280,6 +362,10 @@ int main(void)
         ETCD_TEST(compares_take_ranges_and_any_operand),
         ETCD_TEST(a_nested_txn_takes_the_path_of_the_state_before_it),
         ETCD_TEST(a_txn_is_checked_on_all_its_paths),
+        ETCD_TEST(independent_nested_txns_are_not_counted_as_paths),
+        ETCD_TEST(each_list_of_a_txn_may_be_full_at_any_level_that_the_node_knows),
+        ETCD_TEST(the_depth_of_a_txn_has_a_limit_of_its_own),
+        ETCD_TEST(below_the_level_of_guards_each_path_is_a_branch),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

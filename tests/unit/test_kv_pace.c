@@ -158,6 +158,164 @@ static void the_pace_changes_nothing_that_can_be_seen(void **state)
     buffer_fini(&twins.records);
 }
 
+/* ---- pauses (Q4) ---- */
+
+/* Gives the state new budgets until nothing is left to do. Returns their number. */
+static uint32_t go_on(struct kv *kv, struct response *response, uint64_t work)
+{
+    uint32_t count = 0;
+    for (; kv_needs_sweep(kv) || kv_is_applying(kv); count++) {
+        uint64_t before = kv_work(kv);
+        if (kv_needs_sweep(kv)) {
+            kv_sweep(kv, work);
+        } else {
+            kv_mark_after(kv, work);
+            kv_continue(kv, response);
+        }
+        assert_in_range(kv_work(kv) - before, 0, 2 * LIMIT_VISITED_KEYS);
+    }
+    return count;
+}
+
+/* One branch with a guard. The response's views last until the next call. */
+static uint32_t apply_guarded(struct kv *kv,
+                              struct branch_size size,
+                              const struct condition *conditions,
+                              const struct operation *operations,
+                              uint64_t work,
+                              struct response *out_response)
+{
+    struct cs_buffer bytes = {0};
+    branches_pack(&bytes, &(struct branches){.count = 1,
+                                             .sizes = &size,
+                                             .guards = &(struct guard){0},
+                                             .conditions = conditions,
+                                             .operations = operations});
+    const struct command txn = {.op.number = OP_TXN, .branches = view_of_buffer(&bytes)};
+    kv_mark_after(kv, work);
+    kv_apply(kv, &txn, CASES_RIG_NOW_MS, out_response);
+    uint32_t pauses = go_on(kv, out_response, work);
+    buffer_fini(&bytes);
+    return pauses;
+}
+
+static void pauses_change_neither_the_state_nor_the_response(void **state)
+{
+    (void)state;
+    enum { STEPS = 4 };
+    struct twins twins = {.eager = kv_new(), .paced = kv_new()};
+    uint64_t seed = 2;
+    kv_observe(twins.eager, add_change, &twins.eager_changes);
+    kv_observe(twins.paced, add_change, &twins.paced_changes);
+    kv_raise_level(twins.eager, LEVEL_GUARDS);
+    kv_raise_level(twins.paced, LEVEL_GUARDS);
+    for (uint64_t round = 0; round < ROUNDS; round++) {
+        const struct branch_size size = {.operation_count = STEPS};
+        struct operation steps[STEPS];
+        struct response eager;
+        struct response paced;
+        for (uint32_t i = 0; i < STEPS; i++) {
+            steps[i] = draw_operation(&seed, CASES_RIG_NOW_MS);
+            steps[i].flags = draw(&seed) % 3 == 0 ? OPERATION_PREV_ITEM : 0;
+            if (steps[i].number == OP_TOUCH) {
+                steps[i] = (struct operation){.number = OP_LIST, .listing.counts = true};
+            }
+        }
+        assert_int_equal(
+            apply_guarded(twins.eager, size, NULL, steps, UINT32_MAX, &eager), 0);
+        twins.slice_count += apply_guarded(twins.paced, size, NULL, steps,
+                                           1 + draw(&seed) % SLICE_WORK, &paced);
+        assert_int_equal(paced.result.status, eager.result.status);
+        assert_int_equal(paced.revision, eager.revision);
+        assert_int_equal(view_compare(paced.results, eager.results), 0);
+        sweep_and_compare(&twins);
+    }
+    assert_true(twins.slice_count > ROUNDS / 2);
+    kv_destroy(&twins.eager);
+    kv_destroy(&twins.paced);
+    buffer_fini(&twins.records);
+}
+
+enum { MANY_KEYS = LIMIT_CLEARED_KEYS + 2 };
+
+static struct kv *new_large_lease(void)
+{
+    const struct command grant = {
+        .op = {.number = OP_LEASE_GRANT, .lease = 1, .amount = 500}};
+    struct operation put = OPERATION(PUT, "k");
+    struct response response;
+    struct kv *kv = kv_new();
+    put.lease = 1;
+    kv_raise_level(kv, LEVEL_LARGE_LEASES);
+    kv_apply(kv, &grant, CASES_RIG_NOW_MS, &response);
+    assert_int_equal(cases_rig_fill(kv, put, MANY_KEYS), CS_OK);
+    return kv;
+}
+
+static void a_txn_with_guards_compares_and_deletes_any_number_of_keys(void **state)
+{
+    (void)state;
+    const struct condition all_new = {.what = CONDITION_VERSION,
+                                      .relation = RELATION_EQUAL,
+                                      .key = view_of_text("k"),
+                                      .end = view_of_text("l"),
+                                      .number = 1};
+    const struct branch_size size = {1, 1};
+    const struct operation clear = OPERATION(CLEAR, "k");
+    struct kv *kv = new_large_lease();
+    struct response response;
+    assert_int_equal(APPLY(kv, clear), CS_TOO_MANY);
+    for (uint32_t last = LIMIT_VISITED_KEYS; last < MANY_KEYS; last++) {
+        char key[8]; // the first one after the pause, and the next
+        (void)snprintf(key, sizeof key, "k%06u", last);
+        assert_int_equal(APPLY(kv, OPERATION(PUT, key)), CS_OK);
+        assert_int_equal(
+            apply_guarded(kv, size, &all_new, &clear, WORK_OF_TURN, &response), 1);
+        assert_true(view_is_text(response.branch, "0"));
+        assert_int_equal(APPLY(kv, OPERATION(DELETE, key)), CS_OK);
+        assert_int_equal(APPLY(kv, OPERATION(PUT, key)), CS_OK);
+    }
+    uint64_t revision = kv_revision(kv);
+    assert_true(apply_guarded(kv, size, &all_new, &clear, WORK_OF_TURN, &response) > 10);
+    assert_true(view_is_text(response.branch, "1"));
+    assert_true(view_is_text(response.result.value, "100002"));
+    assert_int_equal(response.revision, revision + 1);
+    assert_int_equal(kv_item_count(kv), 0);
+    kv_destroy(&kv);
+}
+
+static void a_large_lease_ends_in_one_revision_over_many_turns(void **state)
+{
+    (void)state;
+    struct kv *kv = new_large_lease();
+    struct cs_buffer records = {0};
+    struct kv *loaded = NULL;
+    uint64_t revision = kv_revision(kv);
+    struct cs_digest before = kv_digest(kv);
+    kv_save_begin(kv, &records);
+    kv_mark_after(kv, WORK_OF_TURN);
+    kv_expire(kv, CASES_RIG_NOW_MS + 500);
+    assert_false(kv_is_readable(kv) || kv_marked_count(kv) > 0);
+    assert_true(go_on(kv, NULL, WORK_OF_TURN) > 10);
+    assert_true(kv_is_complete(kv));
+    assert_int_equal(kv_revision(kv), revision + 1);
+    assert_int_equal(kv_bytes(kv), 0);
+
+    // The offline tools give no budget.
+    while (kv_save_next(kv, SIZE_MAX) == KV_SAVE_MORE) {
+    }
+    struct kv_load *load = kv_load_begin();
+    assert_null(kv_load_records(load, view_of_buffer(&records)));
+    assert_null(kv_load_end(&load, &loaded));
+    assert_int_equal(kv_digest(loaded).low, before.low);
+    kv_expire(loaded, CASES_RIG_NOW_MS + 500);
+    assert_true(kv_is_complete(loaded));
+    assert_int_equal(kv_digest(loaded).low, kv_digest(kv).low);
+    buffer_fini(&records);
+    kv_destroy(&loaded);
+    kv_destroy(&kv);
+}
+
 static void a_renewal_leaves_a_large_value_where_it_is(void **state)
 {
     (void)state;
@@ -239,6 +397,9 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_pace_changes_nothing_that_can_be_seen),
+        cmocka_unit_test(pauses_change_neither_the_state_nor_the_response),
+        cmocka_unit_test(a_txn_with_guards_compares_and_deletes_any_number_of_keys),
+        cmocka_unit_test(a_large_lease_ends_in_one_revision_over_many_turns),
         cmocka_unit_test(a_renewal_leaves_a_large_value_where_it_is),
         cmocka_unit_test(large_values_are_saved_before_one_txn),
         cmocka_unit_test(incr_reads_no_megabyte_of_zeros),

@@ -119,10 +119,10 @@ static bool is_too_large(const char *head,
 static void depth_and_parts_are_bounded(void **state)
 {
     (void)state;
-    assert_false(is_too_large("{", "\"success\":[{\"request_txn\":{", "}}]", 21, "}"));
-    assert_true(is_too_large("{", "\"success\":[{\"request_txn\":{", "}}]", 22, "}"));
-    assert_false(is_too_large("{\"x\":[", "1,", "", 30000, "1]}"));
-    assert_true(is_too_large("{\"x\":[", "1,", "", 40000, "1]}"));
+    assert_false(is_too_large("{", "\"success\":[{\"request_txn\":{", "}}]", 130, "}"));
+    assert_true(is_too_large("{", "\"success\":[{\"request_txn\":{", "}}]", 131, "}"));
+    assert_false(is_too_large("{\"x\":[", "1,", "", 120000, "1]}"));
+    assert_true(is_too_large("{\"x\":[", "1,", "", 140000, "1]}"));
 }
 
 int main(void)

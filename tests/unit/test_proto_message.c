@@ -8,7 +8,7 @@
 
 #include <cmocka.h>
 
-enum { SUCCESS = 2, STEP_PUT = 2, STEP_TXN = 4, STACK_BYTES = 256 * 1024 };
+enum { SUCCESS = 2, STEP_PUT = 2, STEP_TXN = 4, STACK_BYTES = 1024 * 1024 };
 
 static struct cs_buffer bytes;
 static struct arena arena;
@@ -71,7 +71,7 @@ static void the_deepest_message_fits_a_small_stack(void **state)
     wrap(STEP_TXN, 1);
     wrap(SUCCESS, 1);
     assert_null(unpack_on_small_stack());
-    assert_string_equal(error.text, "the message is nested more than 64 levels deep");
+    assert_string_equal(error.text, "the message is nested more than 264 levels deep");
 }
 
 static void many_small_fields_take_bounded_memory(void **state)

@@ -413,6 +413,27 @@ static void save(void)
     buffer_fini(&records);
 }
 
+/* The first branch fails, so the third runs and the second does not. */
+static void write_guards(void)
+{
+    const struct condition exists = {.what = CONDITION_VERSION,
+                                     .relation = RELATION_GREATER,
+                                     .key = TEXT("none")};
+    const struct operation steps[] = {{.number = OP_PUT, .key = TEXT("held")},
+                                      {.number = OP_PUT, .key = TEXT("failed")}};
+    const struct branch_size sizes[] = {{1, 0}, {0, 1}, {0, 1}};
+    const struct guard guards[] = {{0, false}, {1, true}, {1, false}};
+    struct cs_buffer packed = {0};
+    branches_pack(&packed, &(struct branches){.count = COUNT(sizes),
+                                              .sizes = sizes,
+                                              .guards = guards,
+                                              .conditions = &exists,
+                                              .operations = steps});
+    APPLY("txn-guards", CS_CREATED, .op.number = OP_TXN,
+          .branches = view_of_buffer(&packed));
+    buffer_fini(&packed);
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -432,6 +453,8 @@ static int make_samples(void **state)
     write_etcd();
     write_txn();
     save();
+    raise_level(LEVEL_GUARDS);
+    write_guards();
     kv_destroy(&samples.kv);
     return 0;
 }

@@ -2,6 +2,7 @@
  * Conditions and operations as the log has them: what comes back, which bytes are refused, and the
  * results of operations.
  */
+#include "base/level.h"
 #include "wire/branches.h"
 #include "wire/client_response.h"
 
@@ -56,7 +57,10 @@ static void cases_come_back_as_they_were(void **state)
 {
     (void)state;
     const struct branch_size sizes[] = {{1, 3}, {3, 4}};
-    const struct branches branches = {2, sizes, CONDITIONS, OPERATIONS, NULL, {0}, 0};
+    const struct branches branches = {.count = 2,
+                                      .sizes = sizes,
+                                      .conditions = CONDITIONS,
+                                      .operations = OPERATIONS};
     struct cs_buffer bytes = {0};
     branches_pack(&bytes, &branches);
     assert_true(branches_unpack(view_of_buffer(&bytes), &room, &unpacked, &reason));
@@ -90,7 +94,11 @@ static void a_fence_is_the_last_condition_of_each_case(void **state)
     const struct branch_size sizes[] = {{1, 1}, {0, 1}};
     const struct condition fence = {CONDITION_CREATED, RELATION_EQUAL, BYTES("l"), 7,
                                     .text = NONE};
-    const struct branches branches = {2, sizes, CONDITIONS, OPERATIONS, &fence, {0}, 0};
+    const struct branches branches = {.count = 2,
+                                      .sizes = sizes,
+                                      .conditions = CONDITIONS,
+                                      .operations = OPERATIONS,
+                                      .fence = &fence};
     struct cs_buffer bytes = {0};
     branches_pack(&bytes, &branches);
     assert_true(branches_unpack(view_of_buffer(&bytes), &room, &unpacked, &reason));
@@ -191,12 +199,35 @@ static void the_name_of_a_new_key_has_room_behind_its_folder(void **state)
     }
 }
 
+static void a_guard_names_an_earlier_branch_and_needs_its_level(void **state)
+{
+    (void)state;
+#define EMPTY "\x90\x90"
+    static const struct cs_view good = BYTES("\x92\x93\x00" EMPTY "\x93\x03" EMPTY);
+    static const struct cs_view bad[] = {
+        BYTES("\x91\x93\x01" EMPTY),
+        BYTES("\x91\x93\x02" EMPTY),
+        BYTES("\x92\x93\x00" EMPTY "\x93\x01" EMPTY),
+        BYTES("\x92\x93\x00" EMPTY "\x93\x04" EMPTY),
+        BYTES("\x92\x93\x00" EMPTY "\x92" EMPTY),
+        BYTES("\x92\x92" EMPTY "\x93\x00" EMPTY),
+    };
+    assert_true(branches_unpack(good, &room, &unpacked, &reason));
+    assert_int_equal(unpacked.level, LEVEL_GUARDS);
+    assert_int_equal(unpacked.guards[1].branch, 1);
+    assert_true(unpacked.guards[1].holds);
+    for (size_t i = 0; i < sizeof bad / sizeof *bad; i++) {
+        assert_false(branches_unpack(bad[i], &room, &unpacked, &reason));
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(cases_come_back_as_they_were),
         cmocka_unit_test(a_fence_is_the_last_condition_of_each_case),
         cmocka_unit_test(other_bytes_are_refused),
+        cmocka_unit_test(a_guard_names_an_earlier_branch_and_needs_its_level),
         cmocka_unit_test(the_name_of_a_new_key_has_room_behind_its_folder),
         cmocka_unit_test(results_follow_each_other),
     };

@@ -1,8 +1,11 @@
 #include "front/etcd/checks.h"
 
 #include "api/range.h"
+#include "front/etcd/duplicates.h"
 
-_Static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_CASE_PARTS == 1024, "as in the messages");
+_Static_assert(LIMIT_KEY_BYTES == 8192 && LIMIT_GUARDED_PARTS == 4096 &&
+                   LIMIT_ETCD_TXN_DEPTH == 128,
+               "as in the messages");
 
 struct failure checks_range(const Pb__RangeRequest *range)
 {
@@ -39,10 +42,15 @@ struct failure checks_delete(const Pb__DeleteRequest *deletion)
 
 /* ---- the shape of a txn ---- */
 
-// NOLINTBEGIN(misc-no-recursion): each level uses up one of LIMIT_ETCD_TXN_OPERATIONS
+struct room {      // for a txn
+    size_t length; // of each list
+    uint32_t depth;
+};
+
+// NOLINTBEGIN(misc-no-recursion): each level uses up one of LIMIT_ETCD_TXN_DEPTH
 
 static struct failure
-check_shape(const Pb__TxnRequest *txn, size_t length_max, struct txn_survey *survey);
+check_shape(const Pb__TxnRequest *txn, struct room room, struct txn_survey *survey);
 
 static struct failure check_compare(const Pb__Compare *compare)
 {
@@ -57,7 +65,7 @@ static struct failure check_compare(const Pb__Compare *compare)
 }
 
 static struct failure
-check_step(const Pb__Step *step, size_t length_max, struct txn_survey *survey)
+check_step(const Pb__Step *step, struct room room, struct txn_survey *survey)
 {
     switch ((int)step->kind_case) {
     case PB__STEP__KIND_REQUEST_RANGE:
@@ -73,7 +81,7 @@ check_step(const Pb__Step *step, size_t length_max, struct txn_survey *survey)
         survey->write_count++;
         return checks_delete(step->request_delete_range);
     case PB__STEP__KIND_REQUEST_TXN:
-        return check_shape(step->request_txn, length_max, survey);
+        return check_shape(step->request_txn, room, survey);
     default:
         return FAILURE_NO_KEY;
     }
@@ -81,123 +89,52 @@ check_step(const Pb__Step *step, size_t length_max, struct txn_survey *survey)
 
 /* The longest list of a txn reduces the limit of the txns within it. */
 static struct failure
-check_shape(const Pb__TxnRequest *txn, size_t length_max, struct txn_survey *survey)
+check_shape(const Pb__TxnRequest *txn, struct room room, struct txn_survey *survey)
 {
     size_t length = txn->n_success > txn->n_failure ? txn->n_success : txn->n_failure;
     length = txn->n_compare > length ? txn->n_compare : length;
-    if (length > length_max) {
+    if (length > room.length) {
         return FAILURE_TOO_MANY_OPS;
     }
+    if (room.depth == 0) {
+        return OWN_FAILURE(INVALID_ARGUMENT,
+                           "the txn is nested more than 128 levels deep: split it");
+    }
+    room = (struct room){room.length - length, room.depth - 1};
+    survey->compare_count += (uint32_t)txn->n_compare;
     struct failure failure = FAILURE_NONE;
     for (size_t i = 0; i < txn->n_compare && failure.code == ETCD_OK; i++) {
         failure = check_compare(txn->compare[i]);
     }
     for (size_t i = 0; i < txn->n_success && failure.code == ETCD_OK; i++) {
-        failure = check_step(txn->success[i], length_max - length, survey);
+        failure = check_step(txn->success[i], room, survey);
     }
     for (size_t i = 0; i < txn->n_failure && failure.code == ETCD_OK; i++) {
-        failure = check_step(txn->failure[i], length_max - length, survey);
+        failure = check_step(txn->failure[i], room, survey);
     }
     return failure;
 }
 
-/* ---- keys that are written twice ---- */
-
-struct counts {
-    size_t puts;
-    size_t deletions;
-};
-
-struct writes { // those found so far
-    struct counts count;
-    const Pb__PutRequest *puts[LIMIT_CASE_PARTS];
-    const Pb__DeleteRequest *deletions[LIMIT_CASE_PARTS];
-};
-
-/* As in etcd, the end "\0" covers nothing here. The state machine refuses such an overlap. */
-static bool covers(const Pb__DeleteRequest *deletion, struct cs_view key)
-{
-    int order = view_compare(key, message_view(deletion->key));
-    return deletion->range_end.len == 0
-               ? order == 0
-               : order >= 0 && view_compare(key, message_view(deletion->range_end)) < 0;
-}
-
-static bool collides(const struct writes *writes,
-                     struct counts from,
-                     struct counts to,
-                     const Pb__PutRequest *put)
-{
-    struct cs_view key = message_view(put->key);
-    for (size_t i = from.puts; i < to.puts; i++) {
-        if (view_compare(key, message_view(writes->puts[i]->key)) == 0) {
-            return true;
-        }
-    }
-    for (size_t i = from.deletions; i < to.deletions; i++) {
-        if (covers(writes->deletions[i], key)) {
-            return true;
-        }
-    }
-    return false;
-}
-
-static bool has_duplicate(struct writes *writes, Pb__Step *const *steps, size_t count);
-
-/* The two branches exclude each other, so only the writes from `first` up to them can collide. */
-static bool
-adds_duplicate(struct writes *writes, struct counts first, const Pb__TxnRequest *txn)
-{
-    const struct counts before = writes->count;
-    bool is_found = has_duplicate(writes, txn->success, txn->n_success) ||
-                    has_duplicate(writes, txn->failure, txn->n_failure);
-    for (size_t i = before.puts; i < writes->count.puts && !is_found; i++) {
-        is_found = collides(writes, first, before, writes->puts[i]);
-    }
-    return is_found;
-}
-
-static bool has_duplicate(struct writes *writes, Pb__Step *const *steps, size_t count)
-{
-    const struct counts first = writes->count;
-    for (size_t i = 0; i < count; i++) {
-        if (steps[i]->kind_case == PB__STEP__KIND_REQUEST_DELETE_RANGE) {
-            writes->deletions[writes->count.deletions++] = steps[i]->request_delete_range;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (steps[i]->kind_case == PB__STEP__KIND_REQUEST_TXN &&
-            adds_duplicate(writes, first, steps[i]->request_txn)) {
-            return true;
-        }
-    }
-    for (size_t i = 0; i < count; i++) {
-        if (steps[i]->kind_case != PB__STEP__KIND_REQUEST_PUT) {
-            continue;
-        }
-        if (collides(writes, first, writes->count, steps[i]->request_put)) {
-            return true;
-        }
-        writes->puts[writes->count.puts++] = steps[i]->request_put;
-    }
-    return false;
-}
-
 // NOLINTEND(misc-no-recursion)
 
-struct failure checks_txn(const Pb__TxnRequest *txn, struct txn_survey *out_survey)
+struct failure
+checks_txn(const Pb__TxnRequest *txn, struct arena *arena, struct txn_survey *out_survey)
 {
+    const struct room room = {LIMIT_ETCD_TXN_OPERATIONS, LIMIT_ETCD_TXN_DEPTH};
     *out_survey = (struct txn_survey){0};
-    struct failure failure = check_shape(txn, LIMIT_ETCD_TXN_OPERATIONS, out_survey);
+    struct failure failure = check_shape(txn, room, out_survey);
     if (failure.code != ETCD_OK) {
         return failure;
     }
-    if (out_survey->write_count > LIMIT_CASE_PARTS) {
+    uint32_t write_count = out_survey->write_count;
+    if (out_survey->compare_count > LIMIT_GUARDED_PARTS ||
+        (write_count > 0 &&
+         write_count + out_survey->range_count > LIMIT_GUARDED_PARTS)) {
         return OWN_FAILURE(INVALID_ARGUMENT,
-                           "a txn has at most 1024 writes on all its levels: split it");
+                           "a txn has at most 4096 compares and 4096 operations on all "
+                           "its levels together: split it");
     }
-    struct writes writes; // large, and read only up to its counts
-    writes.count = (struct counts){0};
-    return adds_duplicate(&writes, writes.count, txn) ? FAILURE_DUPLICATE_KEY
-                                                      : FAILURE_NONE;
+    return write_count > 1 && duplicates_exist(txn, write_count, arena)
+               ? FAILURE_DUPLICATE_KEY
+               : FAILURE_NONE;
 }

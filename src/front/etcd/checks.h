@@ -13,13 +13,15 @@ struct failure checks_put(const Pb__PutRequest *put);
 struct failure checks_delete(const Pb__DeleteRequest *deletion);
 
 struct txn_survey { // of all branches on all levels
+    uint32_t compare_count;
     uint32_t write_count;
     uint32_t range_count;
     uint32_t serializable_count; // of those ranges
     bool names_revision;         // in one of them
 };
 
-/* A txn that passes is nested at most LIMIT_ETCD_TXN_OPERATIONS levels deep. */
-struct failure checks_txn(const Pb__TxnRequest *txn, struct txn_survey *out_survey);
+/* A txn that passes is nested at most LIMIT_ETCD_TXN_DEPTH levels deep. */
+struct failure
+checks_txn(const Pb__TxnRequest *txn, struct arena *arena, struct txn_survey *out_survey);
 
 #endif

@@ -1,16 +1,16 @@
 #include "front/etcd/plan.h"
 
+#include "base/check.h"
+#include "base/level.h"
 #include "front/etcd/checks.h"
 #include "front/etcd/selection.h"
 #include "front/etcd/writes.h"
-#include "wire/txn.h"
-
-_Static_assert(LIMIT_CASES == 16 && LIMIT_CASE_PARTS == 1024, "as in the messages");
+#include "wire/branches.h"
 
 /* ---- paths ---- */
 
 struct cursor {
-    uint32_t path;
+    struct cs_view path;     // decisions; any further ones hold
     uint32_t decision_count; // so far
 };
 
@@ -22,8 +22,8 @@ struct steps {
 
 static struct steps decide(struct cursor *cursor, const Pb__TxnRequest *txn)
 {
-    bool fails = txn->n_compare > 0 && cursor->decision_count < LIMIT_CASES &&
-                 (cursor->path >> cursor->decision_count & 1) != 0;
+    bool fails = txn->n_compare > 0 && cursor->decision_count < cursor->path.bytes &&
+                 cursor->path.data[cursor->decision_count] == DECISION_FAILS;
     cursor->decision_count += txn->n_compare > 0 ? 1 : 0;
     return fails ? (struct steps){false, txn->failure, txn->n_failure}
                  : (struct steps){true, txn->success, txn->n_success};
@@ -45,27 +45,32 @@ static size_t follow(struct cursor *cursor, const Pb__TxnRequest *txn)
     return leaf_count;
 }
 
+static struct cs_view path_at(const struct plan *plan, uint32_t index)
+{
+    return view_of(plan->paths[index], LIMIT_CASES);
+}
+
 /* False: there are more than LIMIT_CASES. */
 static bool list_paths(const Pb__TxnRequest *txn, struct plan *plan)
 {
-    uint32_t path = 0;
-    while (plan->branch_count < LIMIT_CASES) {
-        struct cursor cursor = {.path = path};
-        plan->paths[plan->branch_count++] = path;
+    uint8_t path[LIMIT_CASES];
+    memset(path, DECISION_HOLDS, sizeof path);
+    while (plan->path_count < LIMIT_CASES) {
+        struct cursor cursor = {.path = view_of(path, sizeof path)};
+        memcpy(plan->paths[plan->path_count++], path, sizeof path);
         (void)follow(&cursor, txn);
         uint32_t count = cursor.decision_count;
         if (count >= LIMIT_CASES) {
             return false;
         }
         // The next path fails at this one's last success.
-        while (count > 0 && (path >> (count - 1) & 1) != 0) {
-            count--;
+        while (count > 0 && path[count - 1] == DECISION_FAILS) {
+            path[--count] = DECISION_HOLDS;
         }
         if (count == 0) {
             return true;
         }
-        uint32_t bit = 1U << (count - 1);
-        path = (path & (bit - 1)) | bit;
+        path[count - 1] = DECISION_FAILS;
     }
     return false;
 }
@@ -132,73 +137,169 @@ static struct operation operation_of(const Pb__Step *step, struct arena *arena)
 struct packing {
     struct arena *arena;
     bool has_operations;
-    struct cursor cursor;
-    struct cs_buffer conditions; // of one branch
+    uint32_t branch_count;
+    struct branch_size total;
+    struct guard open; // an operation with this guard joins the last branch
+    // The arrays of struct branches.
+    struct cs_buffer sizes;
+    struct cs_buffer guards;
+    struct cs_buffer conditions;
     struct cs_buffer operations;
-    struct branch_size total; // of all branches so far
 };
 
-static void pack_path(struct packing *packing, const Pb__TxnRequest *txn)
+static struct branch_size *last_size(const struct packing *packing)
 {
-    struct steps steps = decide(&packing->cursor, txn);
-    for (size_t i = 0; steps.is_success && i < txn->n_compare; i++) {
+    struct branch_size *sizes = (void *)packing->sizes.data;
+    return &sizes[packing->branch_count - 1];
+}
+
+static void add_branch(struct packing *packing)
+{
+    buffer_append(&packing->sizes, &(struct branch_size){0}, sizeof(struct branch_size));
+    packing->branch_count++;
+}
+
+static void add_compares(struct packing *packing, const Pb__TxnRequest *txn)
+{
+    for (size_t i = 0; i < txn->n_compare; i++) {
         const struct condition condition = condition_of(txn->compare[i], packing->arena);
-        txn_condition_pack(&packing->conditions, &condition);
+        buffer_append(&packing->conditions, &condition, sizeof condition);
+        last_size(packing)->condition_count++;
         packing->total.condition_count++;
+    }
+}
+
+static void add_operation(struct packing *packing, const Pb__Step *step)
+{
+    const struct operation operation = operation_of(step, packing->arena);
+    buffer_append(&packing->operations, &operation, sizeof operation);
+    last_size(packing)->operation_count++;
+    packing->total.operation_count++;
+}
+
+/* Frees the arrays. False: the log form is too large. */
+static bool finish_packing(struct packing *packing, struct cs_buffer *out_packed)
+{
+    const struct branches branches = {.count = packing->branch_count,
+                                      .sizes = (void *)packing->sizes.data,
+                                      .guards = (void *)packing->guards.data,
+                                      .conditions = (void *)packing->conditions.data,
+                                      .operations = (void *)packing->operations.data};
+    out_packed->bytes = 0;
+    branches_pack(out_packed, &branches);
+    buffer_fini(&packing->sizes);
+    buffer_fini(&packing->guards);
+    buffer_fini(&packing->conditions);
+    buffer_fini(&packing->operations);
+    return out_packed->bytes <= LIMIT_CASES_BYTES;
+}
+
+/* ---- a branch for each path ---- */
+
+static void
+add_path(struct packing *packing, struct cursor *cursor, const Pb__TxnRequest *txn)
+{
+    struct steps steps = decide(cursor, txn);
+    if (steps.is_success) {
+        add_compares(packing, txn);
     }
     for (size_t i = 0; i < steps.count; i++) {
         const Pb__Step *step = steps.items[i];
         if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
-            pack_path(packing, step->request_txn);
+            add_path(packing, cursor, step->request_txn);
         } else if (packing->has_operations) {
-            const struct operation operation = operation_of(step, packing->arena);
-            txn_operation_pack(&packing->operations, &operation);
-            packing->total.operation_count++;
+            add_operation(packing, step);
         }
     }
 }
 
-/* Puts a branch before those in `packed`. */
-static struct failure prepend_branch(struct packing *packing,
-                                     const Pb__TxnRequest *txn,
-                                     uint32_t path,
-                                     struct cs_buffer *packed)
+/* False: the txn does not fit this form. */
+static bool pack_paths(const Pb__TxnRequest *txn,
+                       struct arena *arena,
+                       struct plan *plan,
+                       struct cs_buffer *out_packed)
 {
-    const struct branch_size before = packing->total;
-    packing->cursor = (struct cursor){.path = path};
-    packing->conditions.bytes = 0;
-    packing->operations.bytes = 0;
-    pack_path(packing, txn);
-    const struct txn_form form = {
-        .conditions = {packing->total.condition_count - before.condition_count,
-                       view_of_buffer(&packing->conditions)},
-        .operations = {packing->total.operation_count - before.operation_count,
-                       view_of_buffer(&packing->operations)},
-        .other_txn = view_of_buffer(packed),
-    };
-    struct cs_buffer joined = {0};
-    txn_pack(&joined, &form);
-    buffer_fini(packed);
-    *packed = joined;
-    if (packing->total.condition_count > LIMIT_CASE_PARTS ||
-        packing->total.operation_count > LIMIT_CASE_PARTS) {
-        return OWN_FAILURE(
-            INVALID_ARGUMENT,
-            "the possible paths through this txn have more than 1024 compares "
-            "or operations in total: split it, or nest fewer txns");
+    struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
+    if (!list_paths(txn, plan)) {
+        return false;
     }
-    // The engine applies the exact limit, to the shorter form in the log.
-    return packed->bytes > (size_t)2 * LIMIT_CASES_BYTES ? FAILURE_TOO_LARGE
-                                                         : FAILURE_NONE;
+    bool fits = true;
+    for (uint32_t i = 0; i < plan->path_count && fits; i++) {
+        add_branch(&packing);
+        add_path(&packing, &(struct cursor){.path = path_at(plan, i)}, txn);
+        fits = packing.total.condition_count <= LIMIT_CASE_PARTS &&
+               packing.total.operation_count <= LIMIT_CASE_PARTS;
+    }
+    return finish_packing(&packing, out_packed) && fits;
+}
+
+/* ---- branches with guards ---- */
+
+static void add_guarded_branch(struct packing *packing, struct guard guard)
+{
+    add_branch(packing);
+    buffer_append(&packing->guards, &guard, sizeof guard);
+    packing->open = guard;
+}
+
+static void
+add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard);
+
+static void add_steps(struct packing *packing,
+                      Pb__Step *const *steps,
+                      size_t count,
+                      struct guard guard)
+{
+    for (size_t i = 0; i < count; i++) {
+        if (steps[i]->kind_case == PB__STEP__KIND_REQUEST_TXN) {
+            add_txn(packing, steps[i]->request_txn, guard);
+        } else if (packing->has_operations) {
+            if (packing->branch_count == 0 || packing->open.branch != guard.branch ||
+                packing->open.holds != guard.holds) {
+                add_guarded_branch(packing, guard);
+            }
+            add_operation(packing, steps[i]);
+        }
+    }
+}
+
+static void
+add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard)
+{
+    if (txn->n_compare == 0) {
+        add_steps(packing, txn->success, txn->n_success, guard);
+        return;
+    }
+    add_guarded_branch(packing, guard);
+    add_compares(packing, txn);
+    const uint16_t branch = (uint16_t)packing->branch_count;
+    packing->open = (struct guard){branch, true};
+    add_steps(packing, txn->success, txn->n_success, (struct guard){branch, true});
+    add_steps(packing, txn->failure, txn->n_failure, (struct guard){branch, false});
+}
+
+static struct failure pack_guarded(const Pb__TxnRequest *txn,
+                                   struct arena *arena,
+                                   struct plan *plan,
+                                   struct cs_buffer *out_packed)
+{
+    struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
+    plan->path_count = 0;
+    add_txn(&packing, txn, (struct guard){0});
+    if (packing.branch_count == 0) {
+        add_guarded_branch(&packing, (struct guard){0});
+    }
+    return finish_packing(&packing, out_packed) ? FAILURE_NONE : FAILURE_TOO_LARGE;
 }
 
 struct failure plan_make(const Pb__TxnRequest *txn,
+                         uint32_t level,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed)
 {
     struct txn_survey survey;
-    struct failure failure = checks_txn(txn, &survey);
+    struct failure failure = checks_txn(txn, arena, &survey);
     if (failure.code != ETCD_OK) {
         return failure;
     }
@@ -212,18 +313,9 @@ struct failure plan_make(const Pb__TxnRequest *txn,
             UNIMPLEMENTED,
             "a txn that writes cannot read a past revision: use a separate Range");
     }
-    if (!list_paths(txn, out_plan)) {
-        return OWN_FAILURE(INVALID_ARGUMENT,
-                           "the nested txns allow more than 16 paths through this txn: "
-                           "split it, or nest fewer txns with compares");
-    }
-    struct packing packing = {.arena = arena, .has_operations = out_plan->has_writes};
-    for (uint32_t i = out_plan->branch_count; i > 0 && failure.code == ETCD_OK; i--) {
-        failure = prepend_branch(&packing, txn, out_plan->paths[i - 1], out_packed);
-    }
-    buffer_fini(&packing.conditions);
-    buffer_fini(&packing.operations);
-    return failure;
+    return level < LEVEL_GUARDS && pack_paths(txn, arena, out_plan, out_packed)
+               ? FAILURE_NONE
+               : pack_guarded(txn, arena, out_plan, out_packed);
 }
 
 /* ---- the response ---- */
@@ -256,9 +348,22 @@ static Pb__TxnResponse *outline_path(struct cursor *cursor,
 
 // NOLINTEND(misc-no-recursion)
 
-struct plan_outline
-plan_outline(const Pb__TxnRequest *txn, uint32_t path, struct arena *arena)
+static struct cs_view find_path(const struct plan *plan, struct cs_view branch)
 {
+    uint32_t index = 0;
+    while (view_compare(txn_branch_name(index + 1), branch) != 0) {
+        index++;
+        CHECK(index < plan->path_count); // the last branch has no condition
+    }
+    return path_at(plan, index);
+}
+
+struct plan_outline plan_outline(const Pb__TxnRequest *txn,
+                                 const struct plan *plan,
+                                 struct cs_view branch,
+                                 struct arena *arena)
+{
+    const struct cs_view path = plan->path_count > 0 ? find_path(plan, branch) : branch;
     size_t leaf_count = follow(&(struct cursor){.path = path}, txn);
     struct plan_outline outline = {
         .leaves = arena_reserve(arena, leaf_count * sizeof(struct plan_leaf))};

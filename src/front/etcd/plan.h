@@ -1,12 +1,18 @@
 /*
  * plan.h - a nested txn as the branches of a native one.
  *
- * etcd evaluates all compares before the first write, so a txn is a set of paths, each with one
- * decision for every txn on it that has compares. A path becomes a branch whose conditions are the
- * compares that succeed on it. Paths are ordered with success before failure, so that the first
- * branch whose conditions hold is the path that etcd takes:
+ * etcd evaluates all compares before the first write, so a txn takes one path, with a decision for
+ * every txn on it that has compares. There are two native forms (api/txn.h).
+ *
+ * Every cluster level has the first, and it is used below LEVEL_GUARDS. Each path becomes a
+ * branch whose conditions are the compares that succeed on it. Paths are ordered with success
+ * before failure, so that the first branch whose conditions hold is the path that etcd takes:
  *
  *   if A {if B X else Y} else Z      A and B: X;  A: Y;  Z
+ *
+ * The number of paths can be exponential. With guards, each compare and operation appears once:
+ *
+ *                                    1. A;  2. if 1 held, B: X;  3. if 2 failed: Y;  if 1 failed: Z
  *
  * Thread: any.
  */
@@ -16,14 +22,18 @@
 #include "front/etcd/failure.h"
 
 struct plan {
-    bool has_writes; // otherwise the branches have only their conditions
-    bool is_local;   // it has ranges and nothing else, and all are serializable
-    uint32_t branch_count;
-    uint32_t paths[LIMIT_CASES]; // bit N: the Nth decision is a failure
+    bool has_writes;     // otherwise the branches have only their conditions
+    bool is_local;       // it has ranges and nothing else, and all are serializable
+    uint32_t path_count; // 0: the native form has guards
+    uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 
-/* Checks the txn, and puts its native form (wire/txn.h) into the empty buffer `out_packed`. */
+/*
+ * Checks the txn, and puts its log form (wire/branches.h) into the empty buffer `out_packed`. The
+ * cluster's level may be outdated, so a txn that needs guards gets them at any level.
+ */
 struct failure plan_make(const Pb__TxnRequest *txn,
+                         uint32_t level,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed);
@@ -39,8 +49,10 @@ struct plan_outline {
     size_t leaf_count;
 };
 
-/* Builds the response for the path in the arena. */
-struct plan_outline
-plan_outline(const Pb__TxnRequest *txn, uint32_t path, struct arena *arena);
+/* Builds the response in the arena. `branch` is that of the native response. */
+struct plan_outline plan_outline(const Pb__TxnRequest *txn,
+                                 const struct plan *plan,
+                                 struct cs_view branch,
+                                 struct arena *arena);
 
 #endif

@@ -3,8 +3,6 @@
  * native transaction of conditions, which gives the path and a revision, and then a scan of each
  * range at that revision. It stays out of the log, and has the size limits of a Range only.
  */
-#include "api/txn.h"
-#include "base/check.h"
 #include "front/etcd/delivery.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/plan.h"
@@ -149,26 +147,25 @@ static void finish_scan(struct etcd_call *call)
 
 /* ---- the native transaction ---- */
 
-static uint32_t find_path(const struct plan *plan, struct cs_view branch)
-{
-    uint32_t index = 0;
-    while (view_compare(txn_branch_name(index + 1), branch) != 0) {
-        index++;
-        CHECK(index < plan->branch_count); // the last branch has no condition
-    }
-    return plan->paths[index];
-}
-
 static void
 take_outcome(struct etcd_call *call, void *context, const struct response *response)
 {
     struct txn_state *state = context;
+    if (response->result.status == CS_OLD_RELEASE && state->plan.path_count == 0) {
+        call_end(call,
+                 OWN_FAILURE(FAILED_PRECONDITION,
+                             "until all nodes run release 0.6.0, a txn that writes "
+                             "has at most 16 paths, with 1024 compares, 1024 "
+                             "operations and 1.5 MiB over all of them: split it, or "
+                             "finish the upgrade"));
+        return;
+    }
     if (!call_check(call, response)) {
         return;
     }
     state->revision = call->header.revision;
-    state->outline = plan_outline(
-        state->request, find_path(&state->plan, response->branch), &call->arena);
+    state->outline =
+        plan_outline(state->request, &state->plan, response->branch, &call->arena);
     state->selections =
         arena_alloc(&call->arena, state->outline.leaf_count * sizeof(struct selection));
     state->scan.selections = state->selections;
@@ -185,7 +182,9 @@ static void begin(struct etcd_call *call)
     struct txn_state *state = call->state;
     struct cs_buffer packed = {0};
     state->leaf_index = 0;
-    if (call_pass(call, plan_make(state->request, &call->arena, &state->plan, &packed))) {
+    uint32_t level = atomic_load(&call->etcd->progress->level);
+    if (call_pass(call, plan_make(state->request, level, &call->arena, &state->plan,
+                                  &packed))) {
         struct request request = {
             .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)},
             .consistency = state->plan.is_local ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,

@@ -80,6 +80,14 @@ static size_t find_largest(const struct branches *branches)
     return largest;
 }
 
+/* Txn of etcd's API sends the log form, as only that has guards. It is an array, not a map. */
+static bool has_log_form(const struct router *router, const struct request *request)
+{
+    struct reader reader = reader_over(request->command.branches, false);
+    return router->settings.is_inner && request->is_etcd && reader_is_at_array(&reader) &&
+           request->command.branches.bytes <= LIMIT_CASES_BYTES;
+}
+
 /* Converts a transaction to its log form. A refusal's reason may point to router->error. */
 static struct refusal
 convert_txn(struct router *router, struct request *request, struct part *part)
@@ -90,7 +98,10 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     if (router->storage == NULL) {
         router->storage = alloc_bytes(sizeof *router->storage);
     }
-    if (!txn_unpack(command->branches, router->storage, &branches, router->error)) {
+    bool is_converted = has_log_form(router, request);
+    if (is_converted
+            ? !branches_unpack(command->branches, router->storage, &branches, &reason)
+            : !txn_unpack(command->branches, router->storage, &branches, router->error)) {
         return (struct refusal){.status = CS_MALFORMED, .reason = reason};
     }
     bool is_read = txn_only_reads(&branches) && command->once.bytes == 0 &&
@@ -112,6 +123,9 @@ convert_txn(struct router *router, struct request *request, struct part *part)
     size_t value_bytes = find_largest(&branches);
     if (value_bytes > router->settings.value_bytes_max) {
         return refuse_value(router, value_bytes);
+    }
+    if (is_converted) {
+        return (struct refusal){.status = CS_OK};
     }
     const struct condition fence = command_fence(command);
     branches.fence = command->fence.bytes > 0 ? &fence : NULL;
@@ -294,7 +308,7 @@ static struct call *begin_call(struct router *router,
 static uint32_t work_of(const struct command *command)
 {
     size_t parts = command->branches.bytes / PART_BYTES_MIN;
-    parts = parts < LIMIT_CASE_PARTS ? parts : LIMIT_CASE_PARTS;
+    parts = parts < LIMIT_GUARDED_PARTS ? parts : LIMIT_GUARDED_PARTS;
     bool is_report = op_row_of(command->op.number)->kind == OP_IS_LOCAL;
     return (is_report ? REPORT_WORK : REQUEST_WORK) + (uint32_t)parts * WORK_OF_STEP +
            (uint32_t)((command->op.value.bytes + command->branches.bytes) /
