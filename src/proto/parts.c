@@ -50,8 +50,8 @@ put_range(struct cs_buffer *out, const Pb__RangeResponse *range, struct gaps *ga
     Pb__RangeResponse rest = *range;
     if (gap != NULL) {
         Pb__RangeResponse head = PB__RANGE_RESPONSE__INIT;
-        head.header = range->header;
-        rest.header = NULL;
+        head.header = range->header; // cppcheck-suppress unreadVariable
+        rest.header = NULL;          // cppcheck-suppress unreadVariable
         message_pack(out, &head.base);
         gap->offset = out->bytes;
     }
