@@ -57,6 +57,7 @@ static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
     bytes = round_to_pages(sizeof *chunk + bytes);
     // One call is cheaper than a fault for each page. The first chunk may never fill.
     int flags = MAP_PRIVATE | MAP_ANONYMOUS | (fifo->newest != NULL ? MAP_POPULATE : 0);
+    // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file
     void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory == MAP_FAILED) {
         alloc_fail();

@@ -45,6 +45,7 @@ static struct cs_view entry_key(const struct old_entry *entry)
     return view_of(entry->bytes, entry->key_bytes);
 }
 
+// NOLINTNEXTLINE(clang-analyzer-unix.Malloc): remove_old() unlinks an entry before it frees it
 KEY_TREE_DEFINE(old_tree, old_entry, entry_key);
 
 struct page_scan {
@@ -344,11 +345,25 @@ static bool pass(struct page_scan *scan, struct cs_view key)
     return skips;
 }
 
+/* Visits the item, and returns the next. *new_count: consecutive items that were created later. */
+static struct item *
+step_live(struct page_scan *scan, struct item *item, uint64_t work, uint32_t *new_count)
+{
+    visit_live(scan, item);
+    *new_count = item->created_revision > scan->revision ? *new_count + 1 : 0;
+    if (*new_count == scan->past.skip_count && *new_count > 0 &&
+        kv_marked_count(scan->kv) == 0) {
+        item = past_walk_skip_new(&scan->past, item, work, &scan->page.work);
+        *new_count = 0;
+    }
+    return skip_deleted(scan, pass(scan, item_key(item)) ? seek(scan) : items_next(item));
+}
+
 /* False: the work is spent, or more keys than allowed were visited. It visits at least one. */
 static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_max)
 {
     struct item *item = skip_deleted(scan, seek(scan));
-    uint32_t new_count = 0; // consecutive items that were created later
+    uint32_t new_count = 0;
     while (needs_more(scan)) {
         struct kv_item old;
         if (is_past_next(scan, item)) {
@@ -358,15 +373,7 @@ static bool walk_range(struct page_scan *scan, uint64_t work, uint64_t visited_m
                 item = pass(scan, old.key) ? seek(scan) : item;
             }
         } else if (item != NULL && range_reaches(scan->query.range, item_key(item))) {
-            visit_live(scan, item);
-            new_count = item->created_revision > scan->revision ? new_count + 1 : 0;
-            if (new_count == scan->past.skip_count && new_count > 0 &&
-                kv_marked_count(scan->kv) == 0) {
-                item = past_walk_skip_new(&scan->past, item, work, &scan->page.work);
-                new_count = 0;
-            }
-            item = skip_deleted(scan, pass(scan, item_key(item)) ? seek(scan)
-                                                                 : items_next(item));
+            item = step_live(scan, item, work, &new_count);
         } else {
             break;
         }

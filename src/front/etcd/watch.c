@@ -129,9 +129,10 @@ respond(struct etcd_call *call, int64_t id, uint64_t revision, Pb__WatchResponse
         call_send(call, &reply.base);
         return;
     }
-    const struct waiting waiting = {reply, header, strlen(reply.cancel_reason) + 1};
+    const char *reason = reply.cancel_reason != NULL ? reply.cancel_reason : "";
+    const struct waiting waiting = {reply, header, strlen(reason) + 1};
     buffer_append(&stream->waiting, &waiting, sizeof waiting);
-    buffer_append(&stream->waiting, reply.cancel_reason, waiting.reason_bytes);
+    buffer_append(&stream->waiting, reason, waiting.reason_bytes);
     stream->held_bytes += sizeof waiting + waiting.reason_bytes;
     (void)call_hold(call, stream->held_bytes);
 }
