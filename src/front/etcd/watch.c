@@ -25,6 +25,8 @@ enum {
         256 * 1024, // revisions that are at hand share a response up to this size
     WHOLE_BYTES_MAX =
         64 * 1024 * 1024, // a larger revision is sent in fragments, asked or not
+    // Likewise above this share of the free memory: several watches may pack it at the same time.
+    WHOLE_SHARE = 24,
     // Between notifications while the revision stays. Syncs are 15 s apart, so at most 10 minutes.
     QUIET_NOTIFY_MS = 9 * 60 * 1000 + 30 * 1000,
 };
@@ -225,9 +227,9 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         }
         return;
     }
-    const size_t bytes = watch->events.items.bytes; // JSON takes thrice as much again
+    const size_t bytes = watch->events.items.bytes;
     if (watch->events.may_fragment || stream->fragmenting == watch ||
-        bytes > WHOLE_BYTES_MAX || 4 * bytes > memory_room(MEMORY_TRANSFERS)) {
+        bytes > WHOLE_BYTES_MAX || bytes > memory_room(MEMORY_TRANSFERS) / WHOLE_SHARE) {
         stream->fragmenting = watch;
         stream->held_bytes -= bytes;
         watch_events_send_part(&watch->events, call, watch->id, response);
