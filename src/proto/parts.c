@@ -12,9 +12,15 @@ struct gaps { // those that a walk of the message has not reached yet
     const struct parts_gap *end;
 };
 
-static struct parts_gap *take_gap(struct gaps *gaps, const Pb__RangeResponse *range)
+static struct parts_gap *take_gap(struct gaps *gaps, const ProtobufCMessage *message)
 {
-    return gaps->next < gaps->end && gaps->next->range == range ? gaps->next++ : NULL;
+    if (gaps->next == gaps->end) {
+        return NULL;
+    }
+    const struct parts_gap *gap = gaps->next;
+    return message == (gap->deletion != NULL ? &gap->deletion->base : &gap->range->base)
+               ? gaps->next++
+               : NULL;
 }
 
 /* The size of a field that holds a message of this size. */
@@ -46,7 +52,7 @@ static Pb__TxnResponse without_steps(const Pb__TxnResponse *txn)
 static void
 put_range(struct cs_buffer *out, const Pb__RangeResponse *range, struct gaps *gaps)
 {
-    struct parts_gap *gap = take_gap(gaps, range);
+    struct parts_gap *gap = take_gap(gaps, &range->base);
     Pb__RangeResponse rest = *range;
     if (gap != NULL) {
         Pb__RangeResponse head = PB__RANGE_RESPONSE__INIT;
@@ -58,17 +64,40 @@ put_range(struct cs_buffer *out, const Pb__RangeResponse *range, struct gaps *ga
     message_pack(out, &rest.base);
 }
 
+/* A range, a put or a deletion. The pairs of a deletion are its last field. */
+static void
+put_leaf(struct cs_buffer *out, const ProtobufCMessage *message, struct gaps *gaps)
+{
+    if (message->descriptor == &pb__range_response__descriptor) {
+        put_range(out, (const Pb__RangeResponse *)message, gaps);
+        return;
+    }
+    struct parts_gap *gap = take_gap(gaps, message);
+    message_pack(out, message);
+    if (gap != NULL) {
+        gap->offset = out->bytes;
+    }
+}
+
+static const ProtobufCMessage *leaf_of(const Pb__StepResult *step)
+{
+    return step->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE
+               ? &step->response_range->base
+           : step->kind_case == PB__STEP_RESULT__KIND_RESPONSE_PUT
+               ? &step->response_put->base
+               : &step->response_delete_range->base;
+}
+
 // A response is nested as deeply as its request. NOLINTBEGIN(misc-no-recursion)
 
-/* The size of the range or the txn in a step, with its gaps. */
+/* The size of the message in a step, with its gaps. */
 static uint64_t measure_step(const Pb__StepResult *step, struct gaps *gaps)
 {
-    if (step->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
-        const struct parts_gap *gap = take_gap(gaps, step->response_range);
-        return protobuf_c_message_get_packed_size(&step->response_range->base) +
+    if (step->kind_case != PB__STEP_RESULT__KIND_RESPONSE_TXN) {
+        const struct parts_gap *gap = take_gap(gaps, leaf_of(step));
+        return protobuf_c_message_get_packed_size(leaf_of(step)) +
                (gap != NULL ? gap->bytes : 0);
     }
-    CHECK(step->kind_case == PB__STEP_RESULT__KIND_RESPONSE_TXN);
     const Pb__TxnResponse *txn = step->response_txn;
     const Pb__TxnResponse head = without_steps(txn);
     uint64_t bytes = protobuf_c_message_get_packed_size(&head.base);
@@ -88,8 +117,8 @@ static void put_txn(struct cs_buffer *out, const Pb__TxnResponse *txn, struct ga
         uint64_t bytes = measure_step(step, &ahead);
         put_field_head(out, RESPONSES_FIELD, field_bytes(bytes));
         put_field_head(out, (unsigned)step->kind_case, bytes);
-        if (step->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
-            put_range(out, step->response_range, gaps);
+        if (step->kind_case != PB__STEP_RESULT__KIND_RESPONSE_TXN) {
+            put_leaf(out, leaf_of(step), gaps);
         } else {
             put_txn(out, step->response_txn, gaps);
         }
@@ -127,6 +156,17 @@ static uint64_t json_pair_bytes(const Pb__KeyValue *pair)
            number_bytes(NAME_BYTES("lease"), pair->lease);
 }
 
+static void set_pairs(struct parts_gap *gap, Pb__KeyValue **pairs, size_t count)
+{
+    if (gap->deletion != NULL) {
+        gap->deletion->n_prev_kvs = count;
+        gap->deletion->prev_kvs = pairs;
+    } else {
+        gap->range->n_kvs = count;
+        gap->range->kvs = pairs;
+    }
+}
+
 /* An empty pair marks each gap. No other array begins with an empty object, or holds a bracket. */
 static void put_json_frame(struct cs_buffer *out,
                            const ProtobufCMessage *message,
@@ -138,8 +178,7 @@ static void put_json_frame(struct cs_buffer *out,
     struct cs_buffer marked = {0};
     struct json json = json_over(&marked);
     for (size_t i = 0; i < gap_count; i++) {
-        gaps[i].range->n_kvs = 1;
-        gaps[i].range->kvs = &no_pair;
+        set_pairs(&gaps[i], &no_pair, 1);
     }
     json_put_message(&json, NULL, message);
     *buffer_extend(&marked, 1) = '\0';
@@ -150,8 +189,7 @@ static void put_json_frame(struct cs_buffer *out,
         buffer_append(out, rest, (size_t)(mark - rest));
         rest = mark + strlen(MARK);
         gaps[i].offset = out->bytes;
-        gaps[i].range->n_kvs = 0;
-        gaps[i].range->kvs = NULL;
+        set_pairs(&gaps[i], NULL, 0);
     }
     buffer_append(out, rest, strlen(rest));
     buffer_fini(&marked);
@@ -181,8 +219,8 @@ void parts_put_frame(struct cs_buffer *out,
         return;
     }
     struct gaps left = {gaps, gaps + gap_count};
-    if (message->descriptor == &pb__range_response__descriptor) {
-        put_range(out, (const Pb__RangeResponse *)message, &left);
+    if (message->descriptor != &pb__txn_response__descriptor) {
+        put_leaf(out, message, &left);
     } else {
         put_txn(out, (const Pb__TxnResponse *)message, &left);
     }
@@ -203,4 +241,19 @@ void parts_put_pairs(struct cs_buffer *out,
         *buffer_extend(out, 1) = is_first && i == 0 ? '[' : ',';
         json_put_message(&json, NULL, &pairs->kvs[i]->base);
     }
+}
+
+void parts_put_previous(struct cs_buffer *out,
+                        enum parts_format format,
+                        const Pb__RangeResponse *pairs,
+                        bool is_first)
+{
+    if (format == PARTS_JSON) {
+        parts_put_pairs(out, format, pairs, is_first);
+        return;
+    }
+    Pb__DeleteResponse deletion = PB__DELETE_RESPONSE__INIT;
+    deletion.n_prev_kvs = pairs->n_kvs;
+    deletion.prev_kvs = pairs->kvs;
+    message_pack(out, &deletion.base);
 }

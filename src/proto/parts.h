@@ -1,6 +1,6 @@
 /*
- * parts.h - a RangeResponse or a TxnResponse that is encoded in parts, because its pairs are too
- * many to hold. The frame is all of the message but those pairs, and has a gap for each such range:
+ * parts.h - the response to a range, a deletion or a txn, in parts because its pairs are too many
+ * to hold. The frame is all of the message but those pairs, and has a gap for each such range:
  *
  *   frame up to the first gap, its pairs, frame up to the next gap, ..., the rest of the frame
  *
@@ -16,9 +16,10 @@
 enum parts_format { PARTS_PROTOBUF, PARTS_JSON };
 
 struct parts_gap {
-    Pb__RangeResponse *range; // within the message; it has no pairs
-    uint64_t bytes;           // parts_pair_bytes() of all its pairs; not 0
-    size_t offset;            // in the frame
+    Pb__RangeResponse *range;     // within the message; it has no pairs
+    Pb__DeleteResponse *deletion; // if not NULL, it takes the place of the range
+    uint64_t bytes;               // parts_pair_bytes() of all its pairs; not 0
+    size_t offset;                // in the frame
 };
 
 /* Reads only the lengths of the key and the value. */
@@ -34,5 +35,10 @@ void parts_put_pairs(struct cs_buffer *out,
                      enum parts_format format,
                      const Pb__RangeResponse *pairs,
                      bool is_first);
+/* Likewise for the gap of a deletion. */
+void parts_put_previous(struct cs_buffer *out,
+                        enum parts_format format,
+                        const Pb__RangeResponse *pairs,
+                        bool is_first);
 
 #endif

@@ -17,9 +17,10 @@
 struct walk {
     uint64_t truths;
     const struct plan_outline *outline;
-    const struct operation *operations; // NULL: the txn has no writes
+    const struct operation *operations;
     size_t operation_count;
     size_t leaf_count;
+    size_t logged_count; // of those leaves
 };
 
 static bool holds(const struct walk *walk, const uint8_t *key)
@@ -34,10 +35,11 @@ check_leaf(struct walk *walk, const Pb__Step *step, const Pb__StepResult *result
     CHECK(index < walk->outline->leaf_count);
     CHECK(walk->outline->leaves[index].step == step);
     CHECK(walk->outline->leaves[index].result == result);
-    if (walk->operations == NULL) {
-        CHECK(step->kind_case == PB__STEP__KIND_REQUEST_RANGE);
+    if (walk->outline->leaves[index].source != LATE_NEVER &&
+        step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
         return;
     }
+    index = walk->logged_count++;
     CHECK(index < walk->operation_count);
     const struct operation *operation = &walk->operations[index];
     bool is_put = step->kind_case == PB__STEP__KIND_REQUEST_PUT;
@@ -125,10 +127,10 @@ static void check_branches(const Pb__TxnRequest *txn,
     struct cs_view branch = select_operations(&walk, branches, selected);
     const struct plan_outline outline = plan_outline(txn, plan, branch, &arena);
     walk.outline = &outline;
-    walk.operations = plan->has_writes ? selected : NULL;
+    walk.operations = selected;
     check_path(&walk, txn, outline.response);
     CHECK(walk.leaf_count == outline.leaf_count);
-    CHECK(walk.operation_count == (plan->has_writes ? walk.leaf_count : 0));
+    CHECK(walk.operation_count == walk.logged_count);
     arena_fini(&arena);
 }
 
@@ -154,10 +156,13 @@ static void check_plan(const Pb__TxnRequest *txn,
 {
     static struct branches_storage storage;
     struct branches branches;
+    const enum late_scope scope = level == LEVEL_GUARDS && truths % 3 == 0
+                                      ? LATE_ALL_POSSIBLE
+                                      : LATE_NAMED_REVISIONS;
     struct plan plan;
     struct cs_buffer packed = {0};
     const char *reason = NULL;
-    struct failure failure = plan_make(txn, level, arena, &plan, &packed);
+    struct failure failure = plan_make(txn, level, scope, arena, &plan, &packed);
     CHECK((failure.code == ETCD_OK) == (failure.text[0] == '\0'));
     if (failure.code == ETCD_OK) {
         CHECK(branches_unpack(view_of_buffer(&packed), &storage, &branches, &reason));

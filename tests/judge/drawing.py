@@ -129,7 +129,8 @@ class Drawer:
             return pb.RequestOp(request_txn=self.nested_txn(depth + 1, may_write))
         if kind < 5 or not may_write:
             request = self.range()
-            request.revision = 0 if may_write else max(0, request.revision)
+            is_gone = not self.compacted <= request.revision <= self.revision
+            request.revision = 0 if may_write and is_gone else max(0, request.revision)
             return pb.RequestOp(request_range=request)
         if kind < 8:
             return pb.RequestOp(request_put=self.put())
@@ -185,6 +186,20 @@ class Drawer:
                    self.nested_txn(0, may_write=not self.once_in(4)))
             if not hides_a_double_write(txn):
                 return txn
+
+    def large_calls(self):
+        """Writes that return more than a logged result holds."""
+        def put(number, value=b""):
+            return pb.PutRequest(key=b"large/%02d" % number, value=value)
+        fill = [("Put", put(number, self.chance.randbytes(900000))) for number in range(12)]
+        bounds = {"key": b"large/", "range_end": b"large0"}
+        last = pb.PutRequest(key=b"a", prev_kv=True)
+        read = pb.RequestOp(request_range=pb.RangeRequest(**bounds))
+        deletion = pb.DeleteRangeRequest(**bounds, prev_kv=True)
+        nested = pb.TxnRequest(success=[pb.RequestOp(request_delete_range=deletion), read])
+        return [*fill, ("Txn", pb.TxnRequest(success=[read, pb.RequestOp(request_put=put(3)), read])),
+                ("DeleteRange", deletion), *fill,
+                ("Txn", pb.TxnRequest(success=[pb.RequestOp(request_txn=nested), pb.RequestOp(request_put=last)]))]
 
     def lease_call(self):
         lease = self.chance.choice(LEASES)

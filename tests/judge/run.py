@@ -146,6 +146,8 @@ def main():
     try:
         for done in range(0, arguments.requests, ROUND_REQUESTS):
             trial.run_round(min(ROUND_REQUESTS, arguments.requests - done))
+        for call in trial.drawer.large_calls():
+            trial.ask(*call)
     except Difference as difference:
         text = re.sub(r"(.)\1{20,}", lambda run: f"{run[1]}*{len(run[0])}", " ".join(str(difference).split()))
         print(f"seed {arguments.seed}, at revision {trial.drawer.revision}:", text.replace(" --- ", "\n--- "))

@@ -250,8 +250,7 @@ static void a_txn_is_checked_on_all_its_paths(void **state)
     TXN("'failure':[{}]", "error 3: etcdserver: key not found");
     TXN("'compare':[{}]", "error 3: etcdserver: key is not provided");
     TXN("'compare':[{'key':<a>,'target':5}]", "error 3: consens: *unknown*");
-    TXN("'success':[" SET("a") "," GET("'key':<a>,'revision':1") "]",
-        "error 12: *past revision*");
+    TXN("'success':[" SET("a") "," GET("'key':<a>,'revision':2") "]", FUTURE);
     const char *get = GET("'key':<a>") ",";
     etcd_rig_ask("/kv/txn", repeat("{'success':[", get, 1024, SET("a") "]}"),
                  "error 3: etcdserver: too many operations in txn request");

@@ -369,6 +369,57 @@ static void a_range_sorted_by_value_waits_for_memory(void **state)
 
 #define RANGES_TEST(name) cmocka_unit_test_setup_teardown(name, etcd_rig_setup, teardown)
 
+/* ---- the reads of a write ---- */
+
+#define SET(key)    "{'request_put':{'key':<" key ">,'value':<new>}}"
+#define DEL(fields) "{'request_delete_range':{" fields "}}"
+#define A_TO_Z      "'key':<a>,'range_end':<z>"
+
+/* From a to y, with more than LIMIT_READ_BYTES. */
+static void fill_beyond_the_log(void)
+{
+    RANGE("'key':<a>", "r1");
+    for (int key = 'a'; key <= 'y'; key++) {
+        put_large((char)key);
+    }
+}
+
+static void a_txn_that_writes_reads_a_past_revision(void **state)
+{
+    (void)state;
+    fill();
+    TXN("'success':[" SET("z") "," GET("'key':<z>,'revision':10") "," GET(
+            "'key':<z>") "," GET(ALL ",'revision':4") "]",
+        "r11 succeeded put{r11} range{r11 kvs:z=old@10/10/1 count:1} "
+        "range{r11 kvs:z=new@10/11/2 count:1} range{r11 kvs:c=c* kvs:h=h* count:3}");
+    etcd_rig_ask("/kv/compaction", "{'revision':5}", "r11");
+    TXN("'success':[" SET("z") "," GET("'key':<z>,'revision':4") "]", COMPACTED);
+    RANGE("'key':<z>", "r11 *");
+}
+
+static void large_reads_of_a_write_show_the_state_at_their_place(void **state)
+{
+    (void)state;
+    fill_beyond_the_log();
+    TXN("'success':[" GET(A_TO_Z) "," SET("a") "," GET(
+            "'key':<a>,'range_end':<c>") "," SET("b") "," GET(A_TO_Z) "]",
+        "r27 succeeded range{r26 kvs:a=a* kvs:b=b* count:25} put{r27} "
+        "range{r27 kvs:a=new@2/27/2 kvs:b=b*@3/3/1 count:2} put{r27} "
+        "range{r27 kvs:a=new@2/27/2 kvs:b=new@3/27/2 kvs:c=c* count:25}");
+    put_large('a');
+    TXN("'success':[" SET("a") "," GET(A_TO_Z) "," SET("b") "]",
+        "error 9: consens: * 8 MiB *");
+    RANGE("'key':<x>", "r28 *");
+}
+
+static void a_deletion_returns_more_than_a_logged_result_holds(void **state)
+{
+    (void)state;
+    fill_beyond_the_log();
+    etcd_rig_ask("/kv/deleterange", "{" A_TO_Z ",'prev_kv':true}",
+                 "r27 deleted:25 prev_kvs:a=a* prev_kvs:y=y*@26/26/1");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -381,6 +432,9 @@ int main(void)
         RANGES_TEST(an_unread_range_is_buffered_once_its_revision_costs_more),
         RANGES_TEST(a_page_that_the_node_refuses_is_read_again),
         RANGES_TEST(a_range_sorted_by_value_waits_for_memory),
+        RANGES_TEST(a_txn_that_writes_reads_a_past_revision),
+        RANGES_TEST(large_reads_of_a_write_show_the_state_at_their_place),
+        RANGES_TEST(a_deletion_returns_more_than_a_logged_result_holds),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

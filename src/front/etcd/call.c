@@ -86,6 +86,10 @@ void call_end(struct etcd_call *call, struct failure failure)
             !failure_is_timeout(failure)) {
             failure = FAILURE_TIMED_OUT;
         }
+        if (call->has_written && failure.code != ETCD_OK &&
+            !failure_is_timeout(failure)) {
+            failure = FAILURE_RESULTS_DROPPED;
+        }
         call->has_ended = true;
         call->has_succeeded = failure.code == ETCD_OK;
         call->sink->end(call->sink, failure.code, failure.text);

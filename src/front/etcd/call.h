@@ -52,7 +52,8 @@ struct etcd_call {
     struct credential credential;
     bool is_tls;
     bool needs_leader;
-    bool is_busy; // set by the handler: see etcd_call_is_busy()
+    bool is_busy;     // set by the handler: see etcd_call_is_busy()
+    bool has_written; // set by the handler: any error now says that the write was applied
     bool has_ended;
     bool has_succeeded; // it has ended with ETCD_OK
 

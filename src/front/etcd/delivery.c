@@ -75,7 +75,9 @@ send_rows(struct etcd_call *call, struct delivery *delivery, size_t first, size_
         send_piece(call, &pairs);
     } else if (count > 0) {
         struct cs_buffer *out = call_extend(call);
-        if (out != NULL) {
+        if (out != NULL && selection->deletion != NULL) {
+            parts_put_previous(out, selection->format, &pairs, is_first);
+        } else if (out != NULL) {
             parts_put_pairs(out, selection->format, &pairs, is_first);
         }
     }
@@ -306,6 +308,7 @@ void delivery_begin(struct etcd_call *call,
         row_bytes += selection_bytes(selection);
         if (selection->late_count > 0) {
             gaps[gap_count++] = (struct parts_gap){.range = selection->response,
+                                                   .deletion = selection->deletion,
                                                    .bytes = selection->late_bytes};
         }
     }

@@ -66,7 +66,8 @@ struct failure {
 #define FAILURE_RESULTS_DROPPED                                                          \
     OWN_FAILURE(UNKNOWN,                                                                 \
                 "the write was applied, but the node had no memory left for the "        \
-                "keys that it returns. Send fewer such requests at once")
+                "keys that it returns, or they exceed 2 GiB. "                           \
+                "Send fewer or smaller such requests")
 #define FAILURE_PLAIN_TOKEN                                                              \
     OWN_FAILURE(UNAUTHENTICATED,                                                         \
                 "the token was sent without TLS, where others may have "                 \

@@ -1,14 +1,10 @@
 /*
- * kv.c - Range, RangeStream, Put, DeleteRange and Compact.
+ * kv.c - Range, RangeStream, Put and Compact.
  */
-#include "base/check.h"
-#include "base/level.h"
 #include "front/etcd/checks.h"
 #include "front/etcd/delivery.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/writes.h"
-#include "wire/branches.h"
-#include "wire/client_response.h"
 
 /* ---- Range ---- */
 
@@ -67,14 +63,7 @@ const struct etcd_handler etcd_range_handler = {.state_bytes = sizeof(struct ran
                                                 .receive = receive_range,
                                                 .close = close_range};
 
-/* ---- Put and DeleteRange ---- */
-
-static bool check_write(struct etcd_call *call, const struct response *response)
-{
-    return call_check(call, response) &&
-           call_pass(call, writes_is_dropped(&response->result) ? FAILURE_RESULTS_DROPPED
-                                                                : FAILURE_NONE);
-}
+/* ---- Put ---- */
 
 static void
 finish_put(struct etcd_call *call, void *context, const struct response *response)
@@ -82,7 +71,7 @@ finish_put(struct etcd_call *call, void *context, const struct response *respons
     (void)context;
     Pb__PutResponse reply = PB__PUT_RESPONSE__INIT;
     reply.header = &call->header;
-    if (check_write(call, response)) {
+    if (call_check(call, response) && call_pass(call, writes_check(&response->result))) {
         writes_finish_put(&response->result, &call->arena, &reply);
         call_reply(call, &reply.base);
     }
@@ -98,66 +87,6 @@ static void receive_put(struct etcd_call *call, const ProtobufCMessage *message)
 }
 
 const struct etcd_handler etcd_put_handler = {.receive = receive_put};
-
-static void
-finish_delete(struct etcd_call *call, void *context, const struct response *response)
-{
-    (void)context;
-    Pb__DeleteResponse reply = PB__DELETE_RESPONSE__INIT;
-    reply.header = &call->header;
-    if (check_write(call, response)) {
-        writes_finish_delete(&response->result, &call->arena, &reply);
-        call_reply(call, &reply.base);
-    }
-}
-
-static void finish_large_delete(struct etcd_call *call,
-                                void *context,
-                                const struct response *response)
-{
-    struct response single = *response;
-    if (response->result.status == CS_OK) {
-        bool has_result = key_result_take(&single.results, &single.result);
-        CHECK(has_result);
-    }
-    finish_delete(call, context, &single);
-}
-
-/* Only a transaction with guards may delete more than LIMIT_CLEARED_KEYS (Q4). */
-static void
-take_delete(struct etcd_call *call, void *context, const struct response *response)
-{
-    if (response->result.status != CS_TOO_MANY ||
-        atomic_load(&call->etcd->progress->level) < LEVEL_GUARDS) {
-        finish_delete(call, NULL, response);
-        return;
-    }
-    const struct branches branches = {.count = 1,
-                                      .sizes =
-                                          &(struct branch_size){.operation_count = 1},
-                                      .guards = &(struct guard){0},
-                                      .operations = context};
-    struct cs_buffer packed = {0};
-    branches_pack(&packed, &branches);
-    struct request request = {
-        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)}};
-    (void)call_ask(call, &request, finish_large_delete, NULL);
-    buffer_fini(&packed);
-}
-
-static void receive_delete(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    const Pb__DeleteRequest *deletion = (const Pb__DeleteRequest *)message;
-    if (call_pass(call, checks_delete(deletion))) {
-        struct operation *operation = call->state;
-        *operation = writes_delete_operation(deletion, &call->arena);
-        struct request request = {.command.op = *operation};
-        (void)call_ask(call, &request, take_delete, operation);
-    }
-}
-
-const struct etcd_handler etcd_delete_handler = {.state_bytes = sizeof(struct operation),
-                                                 .receive = receive_delete};
 
 /* ---- Compact ---- */
 

@@ -137,6 +137,8 @@ static struct operation operation_of(const Pb__Step *step, struct arena *arena)
 struct packing {
     struct arena *arena;
     bool has_operations;
+    struct late_reads late;
+    size_t late_cursor;
     uint32_t branch_count;
     struct branch_size total;
     struct guard open; // an operation with this guard joins the last branch
@@ -169,9 +171,8 @@ static void add_compares(struct packing *packing, const Pb__TxnRequest *txn)
     }
 }
 
-static void add_operation(struct packing *packing, const Pb__Step *step)
+static void add_operation(struct packing *packing, struct operation operation)
 {
-    const struct operation operation = operation_of(step, packing->arena);
     buffer_append(&packing->operations, &operation, sizeof operation);
     last_size(packing)->operation_count++;
     packing->total.operation_count++;
@@ -208,7 +209,7 @@ add_path(struct packing *packing, struct cursor *cursor, const Pb__TxnRequest *t
         if (step->kind_case == PB__STEP__KIND_REQUEST_TXN) {
             add_path(packing, cursor, step->request_txn);
         } else if (packing->has_operations) {
-            add_operation(packing, step);
+            add_operation(packing, operation_of(step, packing->arena));
         }
     }
 }
@@ -242,6 +243,21 @@ static void add_guarded_branch(struct packing *packing, struct guard guard)
     packing->open = guard;
 }
 
+/* A late range stays for the check of rights, behind a guard that never opens. */
+static void add_leaf(struct packing *packing, const Pb__Step *step, struct guard guard)
+{
+    struct operation operation = operation_of(step, packing->arena);
+    if (late_source_of(&packing->late, step, &packing->late_cursor) != LATE_NEVER) {
+        operation.flags = 0;
+        guard = op_is_write(operation.number) ? guard : (struct guard){1, false};
+    }
+    if (packing->branch_count == 0 || packing->open.branch != guard.branch ||
+        packing->open.holds != guard.holds) {
+        add_guarded_branch(packing, guard);
+    }
+    add_operation(packing, operation);
+}
+
 static void
 add_txn(struct packing *packing, const Pb__TxnRequest *txn, struct guard guard);
 
@@ -254,11 +270,7 @@ static void add_steps(struct packing *packing,
         if (steps[i]->kind_case == PB__STEP__KIND_REQUEST_TXN) {
             add_txn(packing, steps[i]->request_txn, guard);
         } else if (packing->has_operations) {
-            if (packing->branch_count == 0 || packing->open.branch != guard.branch ||
-                packing->open.holds != guard.holds) {
-                add_guarded_branch(packing, guard);
-            }
-            add_operation(packing, steps[i]);
+            add_leaf(packing, steps[i], guard);
         }
     }
 }
@@ -285,6 +297,10 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 {
     struct packing packing = {.arena = arena, .has_operations = plan->has_writes};
     plan->path_count = 0;
+    packing.late = plan->late;
+    if (plan->late.count > 0) { // branch 1 always holds
+        add_guarded_branch(&packing, (struct guard){0});
+    }
     add_txn(&packing, txn, (struct guard){0});
     if (packing.branch_count == 0) {
         add_guarded_branch(&packing, (struct guard){0});
@@ -294,6 +310,7 @@ static struct failure pack_guarded(const Pb__TxnRequest *txn,
 
 struct failure plan_make(const Pb__TxnRequest *txn,
                          uint32_t level,
+                         enum late_scope scope,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed)
@@ -308,12 +325,12 @@ struct failure plan_make(const Pb__TxnRequest *txn,
         .is_local = survey.write_count == 0 && survey.range_count > 0 &&
                     survey.serializable_count == survey.range_count,
     };
-    if (out_plan->has_writes && survey.names_revision) {
-        return OWN_FAILURE(
-            UNIMPLEMENTED,
-            "a txn that writes cannot read a past revision: use a separate Range");
+    if (out_plan->has_writes && (survey.names_revision || scope == LATE_ALL_POSSIBLE)) {
+        out_plan->late =
+            late_find(txn, survey.write_count + survey.range_count, scope, arena);
     }
-    return level < LEVEL_GUARDS && pack_paths(txn, arena, out_plan, out_packed)
+    return level < LEVEL_GUARDS && out_plan->late.count == 0 &&
+                   pack_paths(txn, arena, out_plan, out_packed)
                ? FAILURE_NONE
                : pack_guarded(txn, arena, out_plan, out_packed);
 }
@@ -340,7 +357,8 @@ static Pb__TxnResponse *outline_path(struct cursor *cursor,
             result->response_txn =
                 outline_path(cursor, step->request_txn, arena, outline);
         } else {
-            outline->leaves[outline->leaf_count++] = (struct plan_leaf){step, result};
+            outline->leaves[outline->leaf_count++] =
+                (struct plan_leaf){.step = step, .result = result};
         }
     }
     return response;
@@ -368,5 +386,11 @@ struct plan_outline plan_outline(const Pb__TxnRequest *txn,
     struct plan_outline outline = {
         .leaves = arena_reserve(arena, leaf_count * sizeof(struct plan_leaf))};
     outline.response = outline_path(&(struct cursor){.path = path}, txn, arena, &outline);
+    size_t cursor = 0;
+    for (size_t i = 0; i < leaf_count; i++) {
+        struct plan_leaf *leaf = &outline.leaves[i];
+        leaf->source = plan->has_writes ? late_source_of(&plan->late, leaf->step, &cursor)
+                                        : LATE_BEFORE;
+    }
     return outline;
 }

@@ -20,11 +20,13 @@
 #define CONSENS_FRONT_ETCD_PLAN_H
 
 #include "front/etcd/failure.h"
+#include "front/etcd/late.h"
 
 struct plan {
-    bool has_writes;     // otherwise the branches have only their conditions
-    bool is_local;       // it has ranges and nothing else, and all are serializable
-    uint32_t path_count; // 0: the native form has guards
+    bool has_writes;        // otherwise the branches have only their conditions
+    bool is_local;          // it has ranges and nothing else, and all are serializable
+    struct late_reads late; // of a txn with writes; the native form leaves them out
+    uint32_t path_count;    // 0: the native form has guards
     uint8_t paths[LIMIT_CASES][LIMIT_CASES]; // their decisions
 };
 
@@ -34,13 +36,15 @@ struct plan {
  */
 struct failure plan_make(const Pb__TxnRequest *txn,
                          uint32_t level,
+                         enum late_scope scope,
                          struct arena *arena,
                          struct plan *out_plan,
                          struct cs_buffer *out_packed);
 
 struct plan_leaf { // a range, a put or a delete
     const Pb__Step *step;
-    Pb__StepResult *result; // still without a kind
+    Pb__StepResult *result;  // still without a kind
+    enum late_source source; // a late range has no native result
 };
 
 struct plan_outline {

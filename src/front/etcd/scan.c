@@ -95,17 +95,23 @@ bool scan_keep(struct etcd_call *call, struct scan *scan)
 
 /* ---- pages ---- */
 
+struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t revision)
+{
+    struct scan_step *step = &scan->step;
+    if (step->id == 0) {
+        step->id = atomic_fetch_add(&call->etcd->last_scan_id, 1) + 1;
+        step->revision = revision;
+        (void)atomic_fetch_add(&call->etcd->scan_count, 1);
+    }
+    step->revision = revision < step->revision ? revision : step->revision;
+    return *step;
+}
+
 /* From now on the selection is only measured, and the engine keeps its revision. */
 static void defer(struct etcd_call *call, struct scan *scan)
 {
-    struct scan_step *step = &scan->step;
     selection_defer(scan->selection, call->sink->format);
-    if (step->id == 0) {
-        step->id = atomic_fetch_add(&call->etcd->last_scan_id, 1) + 1;
-        step->revision = scan->revision;
-        (void)atomic_fetch_add(&call->etcd->scan_count, 1);
-    }
-    step->revision = scan->revision < step->revision ? scan->revision : step->revision;
+    (void)scan_hold(call, scan, scan->revision);
 }
 
 static struct request request_of(const struct etcd_call *call,

@@ -43,6 +43,8 @@ struct scan {
     uint64_t wait_until_ms;  // for that memory
 };
 
+/* Returns the step with which a request makes the engine keep this revision and all later ones. */
+struct scan_step scan_hold(struct etcd_call *call, struct scan *scan, uint64_t revision);
 /* Reads `selection`. The scan must last as long as the call. Any error ends the call. */
 void scan_begin(struct etcd_call *call, struct scan *scan);
 /* For `finish`, if further ranges follow: keeps the complete selection. False: do not go on. */

@@ -31,6 +31,8 @@ struct selection {
     uint64_t late_count;         // of the pairs that the response lacks
     uint64_t late_bytes;         // parts_pair_bytes() of those
     Pb__RangeResponse *response; // of selection_finish()
+    Pb__DeleteResponse
+        *deletion; // for its user: the late pairs are its previous keys; or NULL
 };
 
 /* The request has passed checks_range(). It and the arena must outlive the selection. */

@@ -1,8 +1,13 @@
 /*
- * txn.c - Txn. One with writes is a single native transaction (plan.h). One without them is a
- * native transaction of conditions, which gives the path and a revision, and then a scan of each
- * range at that revision. It stays out of the log, and has the size limits of a Range only.
+ * txn.c - Txn and DeleteRange. A txn is one native transaction (plan.h), which gives the path and a
+ * revision, and then a scan of each range that it has left out.
+ *
+ * A txn without writes leaves out all ranges, and stays out of the log. One with writes leaves out
+ * those of a past revision. If the engine refuses it as too large, it leaves out all that it can
+ * (late.h). A DeleteRange that is refused in this way becomes such a txn.
  */
+#include "base/level.h"
+#include "front/etcd/checks.h"
 #include "front/etcd/delivery.h"
 #include "front/etcd/handlers.h"
 #include "front/etcd/plan.h"
@@ -13,7 +18,11 @@ struct txn_state {
     const Pb__TxnRequest *request;
     struct plan plan;
     struct plan_outline outline;
+    bool is_deletion; // the call is a DeleteRange, and `request` has only that step
+    bool is_large;    // the engine has refused the first attempt
+    struct cs_buffer packed;
     int64_t revision;
+    int64_t revision_before;
     struct selection *selections; // one for each leaf; only ranges use theirs
     size_t leaf_index;            // of the range being scanned
     struct scan scan;
@@ -23,6 +32,7 @@ struct txn_state {
 static void close_txn(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
+    buffer_fini(&state->packed);
     delivery_fini(&state->delivery);
     scan_fini(call, &state->scan);
 }
@@ -31,8 +41,15 @@ static void reply(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
     call->header.revision = state->revision;
+    ProtobufCMessage *message = &state->outline.response->base;
     state->outline.response->header = &call->header;
-    delivery_begin(call, &state->delivery, &state->scan, &state->outline.response->base);
+    if (state->is_deletion) {
+        Pb__DeleteResponse *deletion =
+            state->outline.leaves->result->response_delete_range;
+        deletion->header = &call->header;
+        message = &deletion->base;
+    }
+    delivery_begin(call, &state->delivery, &state->scan, message);
 }
 
 /* Within a txn, a header has only the revision. */
@@ -43,18 +60,16 @@ static Pb__Header *new_header(struct etcd_call *call, int64_t revision)
     return header;
 }
 
-static void set_range(struct etcd_call *call,
-                      struct selection *selection,
-                      Pb__Header *header,
-                      Pb__StepResult *out)
+static Pb__RangeResponse *
+set_range(struct etcd_call *call, Pb__Header *header, Pb__StepResult *out)
 {
     out->kind_case = PB__STEP_RESULT__KIND_RESPONSE_RANGE;
     out->response_range = message_new(&pb__range_response__descriptor, &call->arena);
     out->response_range->header = header;
-    selection_finish(selection, &call->arena, out->response_range);
+    return out->response_range;
 }
 
-/* ---- with writes ---- */
+/* ---- the native results ---- */
 
 struct headers {
     Pb__Header *before; // of the steps before the first change
@@ -89,46 +104,72 @@ static void set_result(struct etcd_call *call,
         struct cs_view last_key;
         selection_init(selection, step->request_range, &call->arena);
         selection_add(selection, result, &last_key);
-        set_range(call, selection,
-                  headers->has_changed ? headers->after : headers->before, out);
+        Pb__Header *header = headers->has_changed ? headers->after : headers->before;
+        selection_finish(selection, &call->arena, set_range(call, header, out));
     }
 }
 
-static void finish_writes(struct etcd_call *call, struct cs_view results)
+/* False: the call has ended. The response points into the results. */
+static bool take_results(struct etcd_call *call, struct cs_view results)
 {
-    const struct txn_state *state = call->state;
+    struct txn_state *state = call->state;
     struct headers headers = {.before = new_header(call, state->revision),
                               .after = new_header(call, state->revision)};
     for (size_t i = 0; i < state->outline.leaf_count; i++) {
+        const struct plan_leaf *leaf = &state->outline.leaves[i];
         struct key_result result;
-        if (!key_result_take(&results, &result) || writes_is_dropped(&result)) {
-            call_end(call, FAILURE_RESULTS_DROPPED);
-            return;
+        if (leaf->source != LATE_NEVER &&
+            leaf->step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
+            (void)set_range(call, headers.has_changed ? headers.after : headers.before,
+                            leaf->result);
+        } else if (call_pass(call, key_result_take(&results, &result)
+                                       ? writes_check(&result)
+                                       : FAILURE_RESULTS_DROPPED)) {
+            set_result(call, i, &result, &headers);
+        } else {
+            return false;
         }
-        set_result(call, i, &result, &headers);
     }
     headers.before->revision -= headers.has_changed ? 1 : 0;
-    reply(call);
+    state->revision_before = headers.before->revision;
+    return true;
 }
 
-/* ---- without writes ---- */
+/* ---- the ranges that were left out ---- */
+
+/* For a deletion, the range of its previous keys. */
+static const Pb__RangeRequest *range_of(const Pb__Step *step, struct arena *arena)
+{
+    if (step->kind_case == PB__STEP__KIND_REQUEST_RANGE) {
+        return step->request_range;
+    }
+    Pb__RangeRequest *range = message_new(&pb__range_request__descriptor, arena);
+    range->key = step->request_delete_range->key;
+    range->range_end = step->request_delete_range->range_end;
+    return range;
+}
 
 static void scan_next(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
+    while (state->leaf_index < state->outline.leaf_count &&
+           state->outline.leaves[state->leaf_index].source == LATE_NEVER) {
+        state->leaf_index++;
+    }
     if (state->leaf_index == state->outline.leaf_count) {
         reply(call);
         return;
     }
-    const Pb__RangeRequest *range =
-        state->outline.leaves[state->leaf_index].step->request_range;
+    const struct plan_leaf *leaf = &state->outline.leaves[state->leaf_index];
+    const Pb__RangeRequest *range = range_of(leaf->step, &call->arena);
     if (range->revision > state->revision) {
         call_end(call, FAILURE_FUTURE);
         return;
     }
     struct scan *scan = &state->scan;
+    int64_t own = leaf->source == LATE_BEFORE ? state->revision_before : state->revision;
     scan->selection = &state->selections[state->leaf_index];
-    scan->revision = (uint64_t)(range->revision > 0 ? range->revision : state->revision);
+    scan->revision = (uint64_t)(range->revision > 0 ? range->revision : own);
     scan->is_local = true;
     selection_init(scan->selection, range, &call->arena);
     scan_begin(call, scan);
@@ -137,32 +178,62 @@ static void scan_next(struct etcd_call *call)
 static void finish_scan(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    struct scan *scan = &state->scan;
-    if (scan_keep(call, scan)) {
-        set_range(call, scan->selection, new_header(call, state->revision),
-                  state->outline.leaves[state->leaf_index++].result);
-        scan_next(call);
+    struct selection *selection = state->scan.selection;
+    if (!scan_keep(call, &state->scan)) {
+        return;
     }
+    Pb__StepResult *result = state->outline.leaves[state->leaf_index++].result;
+    if (result->kind_case == PB__STEP_RESULT__KIND_RESPONSE_RANGE) {
+        selection_finish(selection, &call->arena, result->response_range);
+    } else {
+        Pb__RangeResponse *range =
+            message_new(&pb__range_response__descriptor, &call->arena);
+        selection_finish(selection, &call->arena, range);
+        selection->deletion = result->response_delete_range;
+        selection->deletion->n_prev_kvs = range->n_kvs;
+        selection->deletion->prev_kvs = range->kvs;
+    }
+    scan_next(call);
 }
 
 /* ---- the native transaction ---- */
+
+static void begin(struct etcd_call *call);
+
+static uint32_t level_of(const struct etcd_call *call)
+{
+    return atomic_load(&call->etcd->progress->level);
+}
+
+/* True if the request was not applied, and the engine may take it in another form. */
+static bool is_too_large(const struct etcd_call *call, const struct response *response)
+{
+    const struct txn_state *state = call->state;
+    return response->result.status == CS_TOO_MANY && !state->is_large &&
+           level_of(call) >= LEVEL_GUARDS;
+}
 
 static void
 take_outcome(struct etcd_call *call, void *context, const struct response *response)
 {
     struct txn_state *state = context;
+    if (is_too_large(call, response)) {
+        state->is_large = true;
+        begin(call);
+        return;
+    }
     if (response->result.status == CS_OLD_RELEASE && state->plan.path_count == 0) {
         call_end(call,
                  OWN_FAILURE(FAILED_PRECONDITION,
                              "until all nodes run release 0.6.0, a txn that writes "
-                             "has at most 16 paths, with 1024 compares, 1024 "
-                             "operations and 1.5 MiB over all of them: split it, or "
-                             "finish the upgrade"));
-        return;
+                             "reads no past revision, and has at most 16 paths with "
+                             "1024 compares, 1024 operations and 1.5 MiB in total: "
+                             "split it, or finish the upgrade"));
     }
     if (!call_check(call, response)) {
         return;
     }
+    call->has_written = state->plan.has_writes;
     state->revision = call->header.revision;
     state->outline =
         plan_outline(state->request, &state->plan, response->branch, &call->arena);
@@ -170,28 +241,68 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
         arena_alloc(&call->arena, state->outline.leaf_count * sizeof(struct selection));
     state->scan.selections = state->selections;
     state->scan.selection_count = state->outline.leaf_count;
-    if (state->plan.has_writes) {
-        finish_writes(call, response->results);
-    } else {
+    struct cs_view results = response->results;
+    if (state->plan.late.count > 0) { // the reply comes later
+        results.data = arena_copy(&call->arena, results);
+    }
+    if (take_results(call, results)) {
         scan_next(call);
     }
+}
+
+static void ask_txn(struct etcd_call *call, struct txn_state *state)
+{
+    // Only in the log can compares pause (Q4), and a txn that may wait goes there.
+    bool needs_log = state->is_large && !state->plan.has_writes;
+    struct request request = {
+        .command = {.op.number = OP_TXN, .branches = view_of_buffer(&state->packed)},
+        .consistency =
+            state->plan.is_local && !needs_log ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,
+        .wait_ms = needs_log ? 1 : 0,
+        .caller.scan = state->scan.step,
+    };
+    (void)call_ask(call, &request, take_outcome, state);
+    buffer_fini(&state->packed);
+}
+
+/* The revisions of the late reads exist. From here on the engine keeps them. */
+static void
+take_revision(struct etcd_call *call, void *context, const struct response *response)
+{
+    struct txn_state *state = context;
+    if (call_check(call, response) &&
+        call_pass(call, state->plan.late.revision_max > call->header.revision
+                            ? FAILURE_FUTURE
+                            : FAILURE_NONE)) {
+        (void)scan_hold(call, &state->scan, response->revision);
+        ask_txn(call, state);
+    }
+}
+
+/* Reads any key that the txn may read, at the oldest revision that it needs. */
+static void ask_revision(struct etcd_call *call, struct txn_state *state)
+{
+    const Pb__RangeRequest *range = range_of(state->plan.late.reads->step, &call->arena);
+    struct request request = {
+        .command.op = {.number = OP_HEAD,
+                       .key =
+                           keys_range_of(range->key, range->range_end, &call->arena).key},
+        .past.revision = (uint64_t)state->plan.late.revision_min,
+    };
+    (void)call_ask(call, &request, take_revision, state);
 }
 
 static void begin(struct etcd_call *call)
 {
     struct txn_state *state = call->state;
-    struct cs_buffer packed = {0};
+    enum late_scope scope = state->is_large ? LATE_ALL_POSSIBLE : LATE_NAMED_REVISIONS;
     state->leaf_index = 0;
-    uint32_t level = atomic_load(&call->etcd->progress->level);
-    if (call_pass(call, plan_make(state->request, level, &call->arena, &state->plan,
-                                  &packed))) {
-        struct request request = {
-            .command = {.op.number = OP_TXN, .branches = view_of_buffer(&packed)},
-            .consistency = state->plan.is_local ? REQUEST_LOCAL : REQUEST_LINEARIZABLE,
-        };
-        (void)call_ask(call, &request, take_outcome, state);
+    if (call->has_written) { // a scan has lost its revision, or its memory
+        call_end(call, FAILURE_RESULTS_DROPPED);
+    } else if (call_pass(call, plan_make(state->request, level_of(call), scope,
+                                         &call->arena, &state->plan, &state->packed))) {
+        (state->plan.late.count > 0 ? ask_revision : ask_txn)(call, state);
     }
-    buffer_fini(&packed);
 }
 
 static void receive_txn(struct etcd_call *call, const ProtobufCMessage *message)
@@ -205,3 +316,48 @@ static void receive_txn(struct etcd_call *call, const ProtobufCMessage *message)
 const struct etcd_handler etcd_txn_handler = {.state_bytes = sizeof(struct txn_state),
                                               .receive = receive_txn,
                                               .close = close_txn};
+
+/* ---- DeleteRange ---- */
+
+static void delete_in_txn(struct etcd_call *call, Pb__DeleteRequest *deletion)
+{
+    struct txn_state *state = call->state;
+    Pb__Step *step = message_new(&pb__step__descriptor, &call->arena);
+    Pb__TxnRequest *txn = message_new(&pb__txn_request__descriptor, &call->arena);
+    step->kind_case = PB__STEP__KIND_REQUEST_DELETE_RANGE;
+    step->request_delete_range = deletion;
+    txn->n_success = 1;
+    txn->success = arena_reserve(&call->arena, sizeof(Pb__Step *));
+    txn->success[0] = step;
+    state->is_deletion = state->is_large = true;
+    receive_txn(call, &txn->base);
+}
+
+static void
+take_deletion(struct etcd_call *call, void *context, const struct response *response)
+{
+    Pb__DeleteResponse deletion = PB__DELETE_RESPONSE__INIT;
+    deletion.header = &call->header;
+    if (is_too_large(call, response)) {
+        delete_in_txn(call, context);
+    } else if (call_check(call, response) &&
+               call_pass(call, writes_check(&response->result))) {
+        writes_finish_delete(&response->result, &call->arena, &deletion);
+        call_reply(call, &deletion.base);
+    }
+}
+
+static void receive_delete(struct etcd_call *call, const ProtobufCMessage *message)
+{
+    Pb__DeleteRequest *deletion = arena_reserve(&call->arena, sizeof *deletion);
+    *deletion = *(const Pb__DeleteRequest *)message;
+    if (call_pass(call, checks_delete(deletion))) {
+        struct request request = {.command.op =
+                                      writes_delete_operation(deletion, &call->arena)};
+        (void)call_ask(call, &request, take_deletion, deletion);
+    }
+}
+
+const struct etcd_handler etcd_delete_handler = {.state_bytes = sizeof(struct txn_state),
+                                                 .receive = receive_delete,
+                                                 .close = close_txn};

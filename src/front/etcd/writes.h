@@ -8,6 +8,7 @@
 #define CONSENS_FRONT_ETCD_WRITES_H
 
 #include "api/request.h"
+#include "front/etcd/failure.h"
 #include "front/etcd/keys.h"
 
 /* The request has passed its checks (checks.h). The result points into the arguments. */
@@ -15,10 +16,11 @@ struct operation writes_put_operation(const Pb__PutRequest *put);
 struct operation writes_delete_operation(const Pb__DeleteRequest *deletion,
                                          struct arena *arena);
 
-/* True if the router has dropped the result's keys, because too many responses were unread. */
-static inline bool writes_is_dropped(const struct key_result *result)
+/* Fails if the router has dropped the result's keys, because too many responses were unread. */
+static inline struct failure writes_check(const struct key_result *result)
 {
-    return result->has_more_items && result->item_count == 0;
+    return result->has_more_items && result->item_count == 0 ? FAILURE_RESULTS_DROPPED
+                                                             : FAILURE_NONE;
 }
 
 /* These set all but the header. The response points into the result and the arena. */

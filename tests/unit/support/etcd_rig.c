@@ -336,11 +336,14 @@ static bool is_full(struct etcd_sink *sink)
 
 static void note_parts(struct etcd_rig_call *call)
 {
-    bool is_txn = call->method->request == &pb__txn_request__descriptor;
+    const ProtobufCMessageDescriptor *request = call->method->request;
+    const ProtobufCMessageDescriptor *type =
+        request == &pb__txn_request__descriptor      ? &pb__txn_response__descriptor
+        : request == &pb__delete_request__descriptor ? &pb__delete_response__descriptor
+                                                     : &pb__range_response__descriptor;
     assert_int_equal(call->parts.bytes, call->announced_bytes);
-    ProtobufCMessage *message = protobuf_c_message_unpack(
-        is_txn ? &pb__txn_response__descriptor : &pb__range_response__descriptor, NULL,
-        call->parts.bytes, call->parts.data);
+    ProtobufCMessage *message =
+        protobuf_c_message_unpack(type, NULL, call->parts.bytes, call->parts.data);
     assert_non_null(message);
     note_message(&call->sink, message);
     protobuf_c_message_free_unpacked(message, NULL);
