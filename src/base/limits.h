@@ -149,7 +149,7 @@ enum {
 
     /* ---- others ---- */
     LIMIT_HTTP_THREADS = 4096,
-    // Connections without a request; at most half of the open files.
+    // Connections without a request; at most three quarters of the open files.
     LIMIT_HTTP_ALL_STRANGERS = 16384,
     // The same of one address. At a limit of connections, further ones close first.
     LIMIT_HTTP_STRANGERS = 256,

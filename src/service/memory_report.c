@@ -29,7 +29,7 @@ void memory_report_write_status(struct json *json)
     for (enum memory_part part = MEMORY_DATA; part < MEMORY_PARTS; part++) {
         json_put_u64(json, PARTS[part].field, memory_used(part));
     }
-    json_put_u64(json, "room_bytes", memory_room(MEMORY_WATCHES));
+    json_put_u64(json, "room_bytes", memory_room_for_watches());
     json_close_object(json);
 }
 
@@ -48,13 +48,13 @@ void memory_report_write_metrics(struct cs_buffer *out)
                        "Memory that the process may use.", memory_budget());
     metric_write_gauge(out, "consens_memory_room_bytes",
                        "Memory that is left for further watches and connections.",
-                       memory_room(MEMORY_WATCHES));
+                       memory_room_for_watches());
 }
 
 bool memory_report_add_warning(struct error *out)
 {
     uint64_t used_bytes = memory_used(MEMORY_WATCHES) + memory_used(MEMORY_CONNECTIONS);
-    uint64_t room_bytes = memory_room(MEMORY_WATCHES);
+    uint64_t room_bytes = memory_room_for_watches();
     if (room_bytes > used_bytes / (WARNING_PART - 1)) {
         return false;
     }

@@ -65,7 +65,11 @@ static void who_reads_is_told_beside_any_number_of_sleepers(void **state)
     free(line);
 }
 
-enum { VALUE_BYTES = 1024 * 1024, VALUES_MAX = 64 };
+enum {
+    VALUE_BYTES = 1024 * 1024,
+    ESCAPED_BYTES = 6 * VALUE_BYTES, // the last admitted value, whose zeros JSON escapes
+    VALUES_MAX = 64,
+};
 
 /* Sends values to clients in turn until all are refused. Returns their number. */
 static int send_until_refused(struct clients *clients, zmq_msg_t *messages)
@@ -93,7 +97,7 @@ static void unread_values_stay_within_the_memory_budget(void **state)
         clients_init(&clients, has_shares);
         int count = send_until_refused(&clients, messages);
         assert_in_range(memory_used(MEMORY_TRANSFERS), MEMORY_CLIENTS_MIN_BYTES * 3 / 4,
-                        MEMORY_CLIENTS_MIN_BYTES + VALUE_BYTES);
+                        MEMORY_CLIENTS_MIN_BYTES + ESCAPED_BYTES);
         const struct client *other = meet(&clients, 99);
         assert_true(clients_may_send_value(&clients, other, 1000));
         assert_true(clients_may_pass_read(&clients, other, 1000));
