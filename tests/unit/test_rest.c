@@ -38,6 +38,12 @@ struct engine_client *engine_client_open(void *zmq_context)
     return &engine;
 }
 
+struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
+{
+    (void)lane;
+    return engine_client_open(zmq_context);
+}
+
 void engine_client_close(struct engine_client **client)
 {
     *client = NULL;
