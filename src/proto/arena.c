@@ -9,6 +9,10 @@
 enum {
     BLOCK_BYTES_MIN = 960, // holds a typical request; malloc() caches blocks of this size
     BLOCK_BYTES_MAX = 64 * 1024,
+    // A large arena gets blocks that malloc() maps while memory is tight (node/resources.c). Small
+    // ones would stay in the heap of their thread when they are freed, uncounted.
+    LARGE_ARENA_BYTES = 2 * 1024 * 1024,
+    LARGE_BLOCK_BYTES = 1024 * 1024,
 };
 
 struct arena_block {
@@ -23,6 +27,7 @@ static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
     size_t usual = arena->bytes < BLOCK_BYTES_MIN   ? BLOCK_BYTES_MIN
                    : arena->bytes < BLOCK_BYTES_MAX ? arena->bytes
                                                     : BLOCK_BYTES_MAX;
+    usual = arena->bytes < LARGE_ARENA_BYTES ? usual : LARGE_BLOCK_BYTES;
     // A large piece gets a block of its own, and the current block stays in use.
     bool is_large = needed_bytes > usual / 4;
     size_t bytes = is_large ? needed_bytes : usual;

@@ -3,6 +3,7 @@
 
 #include "base/memory.h"
 #include "front/etcd/call.h"
+#include "front/etcd/selection.h"
 #include "front/zmq/internal.h"
 #include "kv/kv.h"
 
@@ -367,6 +368,35 @@ static void a_range_sorted_by_value_waits_for_memory(void **state)
     memory_count(MEMORY_WATCHES, &taken_bytes, 0);
 }
 
+static void a_selection_holds_only_what_it_counts(void **state)
+{
+    (void)state;
+    enum { KEYS = 1000 };
+    struct arena arena = {0};
+    struct selection selection;
+    Pb__RangeRequest request = PB__RANGE_REQUEST__INIT;
+    request.key = message_bytes(view_of_text("a"));
+    request.sort_target = PB__RANGE_REQUEST__TARGET__MOD;
+    request.sort_order = PB__RANGE_REQUEST__ORDER__DESCEND;
+    for (request.limit = 0; request.limit <= 1; request.limit++) {
+        selection_init(&selection, &request, &arena);
+        for (uint64_t i = 1; i <= KEYS; i++) {
+            struct cs_view last_key;
+            selection_add(&selection, &(struct key_result){.item_revision = i},
+                          &last_key);
+        }
+        selection_keep(&selection);
+        uint64_t count = request.limit == 0 ? KEYS : 1;
+        assert_int_equal(selection_row_count(&selection), count);
+        assert_in_range(selection.rows.capacity_bytes + selection.owned.bytes, 1,
+                        selection_bytes(&selection));
+        assert_in_range(selection_bytes(&selection), 1, 2048 + 200 * count);
+        assert_in_range(selection_scratch_bytes(&selection), 1, 16 * count);
+        selection_fini(&selection);
+    }
+    arena_fini(&arena);
+}
+
 #define RANGES_TEST(name) cmocka_unit_test_setup_teardown(name, etcd_rig_setup, teardown)
 
 /* ---- the reads of a write ---- */
@@ -432,6 +462,7 @@ int main(void)
         RANGES_TEST(an_unread_range_is_buffered_once_its_revision_costs_more),
         RANGES_TEST(a_page_that_the_node_refuses_is_read_again),
         RANGES_TEST(a_range_sorted_by_value_waits_for_memory),
+        cmocka_unit_test(a_selection_holds_only_what_it_counts),
         RANGES_TEST(a_txn_that_writes_reads_a_past_revision),
         RANGES_TEST(large_reads_of_a_write_show_the_state_at_their_place),
         RANGES_TEST(a_deletion_returns_more_than_a_logged_result_holds),

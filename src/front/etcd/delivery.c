@@ -322,7 +322,7 @@ void delivery_begin(struct etcd_call *call,
             return;
         }
     }
-    delivery->row_bytes = row_bytes + delivery->frame.bytes;
+    delivery->row_bytes = row_bytes + delivery->frame.bytes + call->arena.bytes;
     call_count(call, delivery->row_bytes);
     begin_next_range(call, delivery);
     advance(call, delivery);

@@ -186,7 +186,8 @@ take_page(struct etcd_call *call, void *context, const struct response *response
     }
     defer(call, scan);
     selection_keep(selection);
-    if (hold(call, scan, scan->other_bytes + selection_bytes(selection))) {
+    uint64_t bytes = selection_bytes(selection) + selection_scratch_bytes(selection);
+    if (hold(call, scan, scan->other_bytes + bytes)) {
         ask_page(call, scan, last_key);
     }
 }

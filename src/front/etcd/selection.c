@@ -1,5 +1,6 @@
 #include "front/etcd/selection.h"
 
+#include "base/alloc.h"
 #include "wire/client_response.h"
 
 #include <stdlib.h>
@@ -7,8 +8,10 @@
 #define ALL_KEYS UINT64_MAX
 
 enum {
-    KEPT_VALUE_BYTES_MAX = 128
-}; // in a row; fetching such a value again would cost more
+    KEPT_VALUE_BYTES_MAX = 128, // in a row; fetching such a value again would cost more
+    SPARE_BYTES_MAX = 1024,     // of the buffer of rows, between two pages
+    SORT_BYTES = 2 * sizeof(void *), // that glibc's qsort() allocates for each row
+};
 
 struct row {
     Pb__KeyValue pair;
@@ -218,6 +221,17 @@ static void sort_and_cut(struct selection *selection)
     }
 }
 
+/* The buffer has held a whole page, and a txn keeps one for each of its ranges. */
+static void shrink_rows(struct selection *selection)
+{
+    struct cs_buffer *rows = &selection->rows;
+    if (rows->bytes > 0 && rows->capacity_bytes - rows->bytes > SPARE_BYTES_MAX) {
+        uint8_t *data = alloc_resize(rows->data, rows->bytes);
+        rows->data = data;
+        rows->capacity_bytes = rows->bytes;
+    }
+}
+
 static void measure_rows(struct selection *selection)
 {
     size_t count = selection_row_count(selection);
@@ -258,11 +272,21 @@ void selection_keep(struct selection *selection)
     }
     own_rows(selection);
     arena_fini(&outdated);
+    shrink_rows(selection);
 }
 
 uint64_t selection_bytes(const struct selection *selection)
 {
-    return selection->rows.bytes + selection->owned.bytes;
+    return selection->rows.capacity_bytes + selection->owned.bytes;
+}
+
+uint64_t selection_scratch_bytes(const struct selection *selection)
+{
+    uint64_t count = selection_row_count(selection);
+    uint64_t limit = limit_of(selection->request);
+    // A cut copies the rows that remain. Their mean size stands for that of each.
+    uint64_t copied_bytes = count > limit ? selection->owned.bytes / count * limit : 0;
+    return copied_bytes + (selection_is_sorted(selection) ? count * SORT_BYTES : 0);
 }
 
 void selection_finish(struct selection *selection,
@@ -278,6 +302,7 @@ void selection_finish(struct selection *selection,
         selection_keep(selection);
     }
     sort_and_cut(selection);
+    shrink_rows(selection);
     size_t row_count = selection_row_count(selection);
     for (size_t i = 0; request->keys_only && i < row_count; i++) {
         selection_pair(selection, i)->value.len = 0;

@@ -56,6 +56,8 @@ bool selection_omits_values(const struct selection *selection);
 /* Copies the borrowed bytes that it still needs. */
 void selection_keep(struct selection *selection);
 uint64_t selection_bytes(const struct selection *selection);
+/* The further memory that sorting and cutting its present rows takes for a moment. */
+uint64_t selection_scratch_bytes(const struct selection *selection);
 
 /* Sets all but the header. The response points into the selection and the arena. */
 void selection_finish(struct selection *selection,
