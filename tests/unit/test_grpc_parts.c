@@ -1,5 +1,7 @@
-/* A gRPC message that its call sends in parts. */
+/* Large gRPC messages: responses in parts, and the memory of requests. */
 #include "unit/support/grpc_rig.h"
+
+#include "front/grpc/stream.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
@@ -56,9 +58,68 @@ static void it_holds_back_no_call_and_is_padded_if_it_fails(void **state)
     rig_fini(&session);
 }
 
+// The stream gets the prefix of the message, and the rest if it has memory for it.
+static struct stream *offer(struct session *session, uint8_t id, struct cs_view message)
+{
+    uint8_t header[] = CALL;
+    header[FRAME_HEAD_BYTES - 1] = id;
+    session_receive(session, view_of(header, sizeof header - 1));
+    struct stream *stream = TAILQ_LAST(&session->streams, stream_queue);
+    stream_receive(stream, view_of(message.data, PREFIX_BYTES));
+    rig_settle(session, NULL);
+    if (stream->reserved_bytes > 0) {
+        stream_receive(
+            stream, view_of(message.data + PREFIX_BYTES, message.bytes - PREFIX_BYTES));
+        state_wake(stream);
+        rig_settle(session, NULL);
+    }
+    return stream;
+}
+
+static void without_memory_a_large_request_waits_for_others_or_is_refused(void **state)
+{
+    (void)state;
+    enum { MIB = 1 << 20 };
+    static uint8_t value[MIB];
+    struct hub hub;
+    uint64_t taken_bytes = 0;
+    struct cs_buffer message = {0};
+    Pb__PutRequest request = PB__PUT_REQUEST__INIT;
+    request.value = (ProtobufCBinaryData){sizeof value, value};
+    request.lease = 2 * MIB - 1; // the size of the echo
+    buffer_append(&message, "\0\0\x10\0\x08", PREFIX_BYTES);
+    message_pack(&message, &request.base);
+    assert_int_equal(message.bytes, PREFIX_BYTES + MIB + 8);
+    assert_true(hub_init(&hub, NULL));
+    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    session_init(&session);
+    session_receive(&session, view_of(PREFACE, sizeof PREFACE - 1));
+    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, memory_room(MEMORY_TRANSFERS));
+
+    fake.is_held = true;
+    const struct stream *last = NULL;
+    for (uint8_t id = 1; id <= 7; id += 2) {
+        last = offer(&session, id, view_of_buffer(&message));
+    }
+    assert_int_equal(fake.request_count, 3);
+    assert_false(last->has_ended);
+    fake.is_held = false;
+    rig_settle(&session, NULL); // unread responses take their place
+    assert_int_equal(last->code, ETCD_RESOURCE_EXHAUSTED);
+
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
+    assert_int_equal(offer(&session, 9, view_of_buffer(&message))->code, ETCD_OK);
+    assert_int_equal(fake.request_count, 4);
+    memory_set_budget(0);
+    buffer_fini(&message);
+    rig_fini(&session);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(it_holds_back_no_call_and_is_padded_if_it_fails)};
+        cmocka_unit_test(it_holds_back_no_call_and_is_padded_if_it_fails),
+        cmocka_unit_test(without_memory_a_large_request_waits_for_others_or_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

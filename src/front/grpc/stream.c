@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/limits.h"
+#include "front/etcd/failure.h"
 #include "front/grpc/response.h"
 
 #include <stdlib.h>
@@ -9,6 +10,8 @@
 enum {
     RESPONSES_MAX = 256, // of a lasting call's link, in one turn
     SESSION_SHARES = 8,  // of the limit of unsent events
+    REQUEST_COPIES =
+        3, // of a large request: the call's, the engine's, and a previous value
 };
 
 // Any method that is neither lasting nor public can check a credential. It gets no request.
@@ -273,6 +276,15 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
         session->hub->reserved_bytes + bytes > state_share_bytes()) {
         return wait_a_turn(stream);
     }
+    // An excess would cost clients their connections. Running calls will free their memory.
+    size_t running_bytes = session->hub->reserved_bytes;
+    size_t needed_bytes = REQUEST_COPIES * (running_bytes + bytes);
+    if (session->hub->memory_bytes + running_bytes > MEMORY_OWN_BYTES &&
+        needed_bytes > memory_room(MEMORY_TRANSFERS)) {
+        return running_bytes > 0 ? wait_a_turn(stream)
+                                 : response_fail(stream, FAILURE_OVERLOADED.code, "%s",
+                                                 FAILURE_OVERLOADED.text);
+    }
     stream->reserved_bytes = bytes;
     session->reserved_bytes += bytes;
     session->hub->reserved_bytes += bytes;
@@ -329,7 +341,9 @@ static void deliver(struct stream *stream, struct cs_view bytes)
     struct arena arena = {0};
     struct error error = {0};
     ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
-    release_memory(stream);
+    if (method->takes_stream || method->is_lasting) { // others keep it until they respond
+        release_memory(stream);
+    }
     if (request == NULL) {
         (void)response_fail(stream, ETCD_INTERNAL,
                             "grpc: error unmarshalling request: %s", error.text);
@@ -407,6 +421,9 @@ void stream_advance(struct stream *stream)
     }
     if (stream->link != NULL) {
         read_link(stream);
+    }
+    if (stream->is_in_parts || (stream->is_input_closed && stream->output.bytes > 0)) {
+        release_memory(stream);
     }
     if (stream->has_ended) {
         close_call(stream);
