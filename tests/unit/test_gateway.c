@@ -4,6 +4,7 @@
  */
 #include "front/gateway/gateway.h"
 
+#include "base/memory.h"
 #include "net/refusal.h"
 
 #include <setjmp.h>
@@ -80,6 +81,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
 void etcd_link_close(struct etcd_link **link)
 {
     (*link)->open_count--;
+    *link = NULL;
 }
 
 int etcd_link_descriptor(const struct etcd_link *link)
@@ -160,8 +162,7 @@ int http_client_watch(struct http_client *client, bool is_long_poll)
 
 bool http_client_has_gone(struct http_client *client)
 {
-    (void)client;
-    return false;
+    return client != NULL;
 }
 
 /* ---- the scripted link ---- */
@@ -178,6 +179,26 @@ static void time_out(void)
 {
     last_call.sink->end(last_call.sink, ETCD_UNAVAILABLE, "late");
     only_link.next = succeed; // if the call were repeated
+}
+
+static void read_pages_for_ever(void)
+{
+    only_link.next = read_pages_for_ever;
+}
+
+enum { LARGE_BYTES = MEMORY_OWN_BYTES };
+
+static void send_large_range(void)
+{
+    static uint8_t value[LARGE_BYTES];
+    Pb__KeyValue pair = PB__KEY_VALUE__INIT;
+    Pb__KeyValue *pairs[] = {&pair};
+    Pb__RangeResponse response = PB__RANGE_RESPONSE__INIT;
+    pair.value = (ProtobufCBinaryData){sizeof value, value};
+    response.n_kvs = 1;
+    response.kvs = pairs;
+    last_call.sink->send(last_call.sink, &response.base);
+    last_call.sink->end(last_call.sink, ETCD_OK, "");
 }
 
 static void create_and_cancel(void)
@@ -373,6 +394,35 @@ static void a_call_that_the_engine_may_not_read_is_refused_as_stopped(void **sta
     assert_null(last_call.sink);
 }
 
+static void a_busy_call_ends_when_its_client_has_gone(void **state)
+{
+    request.client = (struct http_client *)state; // any client has gone
+    assert_int_equal(ask("/v3/put", "{}", read_pages_for_ever)->status, 503);
+    gateway_handler.finish(worker);
+    assert_null(last_call.sink);
+    assert_int_equal(only_link.open_count, 0);
+}
+
+static void a_large_call_is_counted_or_refused(void **state)
+{
+    (void)state;
+    uint64_t taken_bytes = 0;
+    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    const struct http_reply *reply = ask("/v3/put", "{}", send_large_range);
+    assert_int_equal(reply->status, 200);
+    assert_in_range(memory_used(MEMORY_TRANSFERS), reply->body.bytes, 2 * LARGE_BYTES);
+    gateway_handler.finish(worker);
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, memory_for_clients() - LARGE_BYTES);
+    assert_int_equal(ask("/v3/put", "{}", send_large_range)->status, 429);
+    static char body[LARGE_BYTES];
+    memset(body, ' ', sizeof body - 1);
+    assert_int_equal(ask("/v3/put", body, succeed)->status, 429);
+    assert_int_equal(last_call.request_count, 0);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, 0);
+    memory_set_budget(0);
+}
+
 static void pages_of_other_sites_make_no_call(void **state)
 {
     (void)state;
@@ -426,6 +476,8 @@ int main(void)
         TEST(a_client_whose_certificate_expires_gets_no_further_event),
         TEST(a_call_that_the_engine_may_not_read_is_refused_as_stopped),
         TEST(a_lock_gets_a_late_plain_reply_also_when_the_server_stops),
+        TEST(a_busy_call_ends_when_its_client_has_gone),
+        TEST(a_large_call_is_counted_or_refused),
         TEST(pages_of_other_sites_make_no_call),
         TEST(a_stranger_gets_no_admission_and_no_link),
     };

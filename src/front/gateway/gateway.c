@@ -26,7 +26,7 @@ enum {
     STRANGER_BODY_BYTES_MAX = 4096,
     CALL_MS = 15 * 1000, // without progress; reached only if the engine is stuck
     LOADING_MS = 20,     // how often a worker checks whether the node has loaded its data
-    SLICE_MS = 250,      // how often a waiting worker checks whether the server stops
+    SLICE_MS = 250, // how often a worker checks whether the server or its client has gone
 };
 
 struct gateway {
@@ -40,6 +40,8 @@ struct exchange { // one request
     struct target target;
     struct etcd_caller caller;
     struct relay relay;
+    bool (*has_left)(struct relay *relay); // the client; NULL: the call does not ask
+    bool is_abandoned;                     // by the client
     bool is_unpooled;
     bool is_trusted; // the node demands no credential, or has accepted this one
     bool is_refused;
@@ -143,26 +145,44 @@ static bool is_judged(const struct relay *relay)
     return relay->has_ended || etcd_call_is_trusted(relay->call);
 }
 
+static bool has_left_before_reply(struct relay *relay)
+{
+    return relay->sink.has_left(&relay->sink);
+}
+
+// A closed socket has answered the head with a reset. A probe would become a part of the body.
+static bool has_left_during_reply(struct relay *relay)
+{
+    struct pollfd reset = {.fd = http_client_watch(relay->client, false)};
+    return poll(&reset, 1, 0) > 0;
+}
+
 static void run_until(struct exchange *exchange, bool (*is_done)(const struct relay *))
 {
     struct relay *relay = &exchange->relay;
     struct pollfd polled = {.fd = etcd_link_descriptor(relay->link), .events = POLLIN};
     uint64_t deadline_ms = 0;
+    uint64_t checked_ms = clock_now_ms();
     while (!is_done(relay)) {
+        uint64_t now_ms = clock_now_ms();
+        if (exchange->has_left != NULL && now_ms - checked_ms >= SLICE_MS) {
+            checked_ms = now_ms;
+            exchange->is_abandoned = exchange->has_left(relay);
+        }
         // Read first: the engine has sent its last response before this is set.
         bool is_stopping = atomic_load(exchange->request->is_stopping);
-        if (relay_advance(relay)) {
+        if (!exchange->is_abandoned && relay_advance(relay)) {
             deadline_ms = 0;
             continue;
         }
-        uint64_t now_ms = clock_now_ms();
         deadline_ms = deadline_ms != 0 ? deadline_ms : now_ms + CALL_MS;
-        if (now_ms >= deadline_ms || is_stopping) {
+        if (now_ms >= deadline_ms || is_stopping || exchange->is_abandoned) {
             relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
         } else {
             (void)poll(&polled, 1, SLICE_MS);
         }
     }
+    relay_count(relay);
     exchange->is_trusted = exchange->is_trusted || etcd_call_is_trusted(relay->call);
 }
 
@@ -278,6 +298,14 @@ static void put_output(struct exchange *exchange)
     }
 }
 
+// A link keeps the engine's last response until it is read again, and the client may be slow.
+static void release_response(struct worker *worker)
+{
+    if (worker->exchange.relay.has_ended) {
+        (void)etcd_link_receive(worker->link);
+    }
+}
+
 static bool serve_call(struct worker *worker)
 {
     struct exchange *exchange = &worker->exchange;
@@ -286,7 +314,9 @@ static bool serve_call(struct worker *worker)
         return false;
     }
     relay_read_body(&exchange->relay, exchange->request->body);
+    exchange->has_left = has_left_before_reply;
     run_until(exchange, has_output);
+    release_response(worker);
     put_output(exchange);
     return true;
 }
@@ -381,15 +411,24 @@ static bool read_more(void *state, struct cs_view *out_part)
     struct exchange *exchange = &((struct worker *)state)->exchange;
     exchange->relay.output.bytes = 0;
     exchange->relay.is_full = false;
+    exchange->has_left = has_left_during_reply;
     run_until(exchange, has_output);
+    release_response(state);
     *out_part = view_of_buffer(&exchange->relay.output);
     return exchange->relay.code == ETCD_OK;
 }
 
 static void finish(void *state)
 {
-    struct exchange *exchange = &((struct worker *)state)->exchange;
+    struct worker *worker = state;
+    struct exchange *exchange = &worker->exchange;
+    bool is_cut_off = exchange->is_abandoned ||
+                      (exchange->relay.announced_bytes > 0 && !exchange->relay.has_ended);
     relay_close(&exchange->relay);
+    // The pages that are on their way would stay in the link until the worker's next call.
+    if (is_cut_off && worker->link != NULL) {
+        etcd_link_close(&worker->link);
+    }
     buffer_fini(&exchange->body);
     buffer_fini(&exchange->fields);
 }

@@ -7,6 +7,38 @@
 
 enum { FULL_BYTES = 64 * 1024 }; // of output, beyond which the next part waits
 
+static _Atomic uint64_t all_counted_bytes; // of all relays
+
+static void count_bytes(struct relay *relay, uint64_t bytes)
+{
+    if (bytes != relay->counted_bytes) {
+        // The difference may wrap around.
+        (void)atomic_fetch_add(&all_counted_bytes, bytes - relay->counted_bytes);
+        memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, bytes);
+    }
+}
+
+// False: the budget has no room, and the call has ended.
+static bool reserve(struct relay *relay, uint64_t bytes)
+{
+    if (bytes < FULL_BYTES || bytes <= relay->counted_bytes) {
+        return true;
+    }
+    if (!memory_allows(atomic_load(&all_counted_bytes), bytes - relay->counted_bytes)) {
+        relay_fail(relay, FAILURE_OVERLOADED.code, FAILURE_OVERLOADED.text);
+        return false;
+    }
+    count_bytes(relay, bytes);
+    return true;
+}
+
+// The engine has admitted only its own copy of a range. The result of a write is never refused.
+static bool admit(struct relay *relay, const ProtobufCMessage *message)
+{
+    return message->descriptor != &pb__range_response__descriptor ||
+           reserve(relay, protobuf_c_message_get_packed_size(message) / 3 * 4); // base64
+}
+
 void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
 {
     if (relay->has_ended) {
@@ -43,7 +75,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
 {
     struct relay *relay = (struct relay *)sink;
     struct json json = json_over(&relay->output);
-    if (relay->has_ended) {
+    if (relay->has_ended || !admit(relay, message)) {
         return;
     }
     relay->has_response = true;
@@ -69,7 +101,6 @@ static void announce(struct etcd_sink *sink, uint64_t bytes)
 static struct cs_buffer *extend(struct etcd_sink *sink)
 {
     struct relay *relay = (struct relay *)sink;
-    memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, relay->output.bytes);
     return relay->has_ended ? NULL : &relay->output;
 }
 
@@ -133,6 +164,10 @@ void relay_read_body(struct relay *relay, struct cs_view body)
         etcd_call_end_input(relay->call);
         return;
     }
+    // For the decoded request, and for the engine's copy or a previous value.
+    if (!is_stream && !relay->method->is_lasting && !reserve(relay, 2 * body.bytes)) {
+        return;
+    }
     decode_request(relay, &body);
     if (is_stream && json_has_message(body)) {
         buffer_append(&relay->later, body.data, body.bytes);
@@ -180,6 +215,14 @@ bool relay_advance(struct relay *relay)
            etcd_link_receive(relay->link);
 }
 
+void relay_count(struct relay *relay)
+{
+    // The buffer keeps the pages of its largest part.
+    if (relay->output.bytes > relay->counted_bytes) {
+        count_bytes(relay, relay->output.bytes);
+    }
+}
+
 struct http_reply relay_head(const struct relay *relay)
 {
     return (struct http_reply){
@@ -192,7 +235,7 @@ void relay_close(struct relay *relay)
     if (relay->call != NULL) {
         etcd_call_close(&relay->call);
     }
-    memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, 0);
+    count_bytes(relay, 0);
     arena_fini(&relay->arena);
     buffer_fini(&relay->later);
     buffer_fini(&relay->output);

@@ -26,7 +26,7 @@ struct relay {             // must not move while it is open
     struct cs_buffer output;
     uint64_t
         announced_bytes; // of a response in parts, which its reader takes from `output`
-    uint64_t counted_bytes; // of that response, in the memory budget
+    uint64_t counted_bytes; // of a short call's request or output, in the memory budget
     bool is_full; // its next part waits until the reader empties `output` and clears this
     bool has_response;
     bool has_ended;
@@ -42,6 +42,8 @@ void relay_open(struct relay *relay,
 void relay_read_body(struct relay *relay, struct cs_view body);
 /* Passes on a request or a response. False: nothing happens until the link becomes readable. */
 bool relay_advance(struct relay *relay);
+/* Counts the output of a short call in the memory budget, until the relay closes. */
+void relay_count(struct relay *relay);
 /* Ends it with an error, unless it has ended. */
 void relay_fail(struct relay *relay, enum etcd_code code, const char *text);
 /* The head of the reply, once there is output or the call has ended. */
