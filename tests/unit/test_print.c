@@ -101,6 +101,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "        level = \"info\"\n"
               "        audit = 0\n"
               "    limits\n"
+              "        key = 1K\n"
               "        value = 1M\n"
               "        history = 16M\n"
               "        memory = \"60%\"\n");
