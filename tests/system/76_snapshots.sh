@@ -47,9 +47,11 @@ until_true 20 is_ready 0
 is "a first write" created "$(put 0 first 1)"
 kill_nine 2
 is "the largest value" created "$(curl -s -m 10 -T "$work/largest" "$(url 1)/largest")"
-kill_nine 1
-start 1
-until_true 20 is_ready 1
+for i in 0 1; do # they then keep no log for node 2, because they have not heard it (S12)
+    kill_nine $i
+    start $i
+    until_true 20 is_ready $i
+done
 is "it is in both logs, and survives a restart" "same same" "$(largest 0) $(largest 1)"
 is "40 keys of 900 kB, four times" 0 "$(fill 0 4)"
 until_true 10 test ! -e "$(data 0)/log-0000000001"

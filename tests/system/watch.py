@@ -8,7 +8,7 @@ import msgpack
 import zmq
 
 VALUE = bytes(500 * 1000)
-PUTS = 32
+PUTS = 64
 context = zmq.Context()
 
 
