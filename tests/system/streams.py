@@ -53,7 +53,7 @@ def many(port, count=500):
     assert found == [str(count)], found
 
 
-def slow(port, writes=24):
+def slow(port, writes=48):
     """What it does not read is left out, but it ends with the right state."""
     stream = lines_of(begin(port, "/slow?watch", room=4096))
     value = "v" * 1000000
