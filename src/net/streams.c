@@ -6,6 +6,7 @@
 #include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/starvation.h"
 #include "base/text.h"
 #include "net/refusal.h"
 #include "net/render.h"
@@ -51,6 +52,7 @@ struct streams {
     struct trunk trunk;
     uint64_t unsent_bytes; // of all streams, in MEMORY_TRANSFERS
     uint64_t held_bytes;   // their other memory
+    uint64_t starvation;   // a cursor
 };
 
 struct stream {
@@ -169,17 +171,22 @@ static bool send_unsent(struct stream *stream)
     return sent >= 0 || errno == EAGAIN || errno == EINTR;
 }
 
-// False: slow clients hold too much memory already, and this one would add to it.
+static bool exceeds_share(const struct streams *all)
+{
+    return all->unsent_bytes > LIMIT_HTTP_STREAM_BYTES ||
+           all->unsent_bytes > memory_for_clients() / UNSENT_SHARES;
+}
+
+// False: the memory budget is exceeded, and this stream would add to it.
 static bool account_unsent(struct stream *stream)
 {
     struct streams *all = stream->all;
-    size_t bytes = count_unsent(stream);
+    size_t bytes = stream->unsent.bytes;
     bool is_more = bytes > stream->counted_bytes;
     memory_count(MEMORY_TRANSFERS, &all->unsent_bytes,
                  all->unsent_bytes + bytes - stream->counted_bytes);
     stream->counted_bytes = bytes;
-    return !is_more || (all->unsent_bytes <= LIMIT_HTTP_STREAM_BYTES &&
-                        all->unsent_bytes <= memory_for_clients() / UNSENT_SHARES);
+    return !is_more || !exceeds_share(all) || memory_excess() == 0;
 }
 
 static bool
@@ -290,8 +297,32 @@ static void end_with(struct stream *stream, const struct refusal *refusal)
     }
 }
 
+static bool is_stalled(const struct stream *stream, uint64_t now_ms)
+{
+    return count_unsent(stream) > 0 && now_ms >= stream->active_ms + STARVATION_STALL_MS;
+}
+
+// epoll reports a socket only when much of its buffer is free, so each gets another attempt.
+static void end_stalled(struct streams *all, uint64_t now_ms)
+{
+    struct stream *stream = NULL;
+    struct stream *next = NULL;
+    LIST_FOREACH_SAFE(stream, &all->running, links, next)
+    {
+        if (is_stalled(stream, now_ms)) {
+            advance(stream);
+        }
+        if (!stream->has_ended && is_stalled(stream, now_ms)) {
+            end(stream);
+        }
+    }
+}
+
 static void tick(struct streams *all, uint64_t now_ms)
 {
+    if (starvation_poll(&all->starvation) || exceeds_share(all)) {
+        end_stalled(all, now_ms);
+    }
     struct stream *next = NULL;
     struct refusal refusal;
     for (struct stream *stream = LIST_FIRST(&all->running); stream != NULL;

@@ -308,10 +308,21 @@ static void begin(struct watches *watches, struct watcher *watcher)
     }
 }
 
+static bool can_send(const struct watches *watches, const struct watcher *watcher)
+{
+    const struct service_callbacks *callbacks = &watches->responder->callbacks;
+    return callbacks->can_send == NULL ||
+           callbacks->can_send(callbacks->context, watcher->client);
+}
+
 /* False: the client reads too slowly. */
 static bool send_due(struct watches *watches, struct watcher *watcher)
 {
     if (watcher_must_wait(watcher)) {
+        return false;
+    }
+    // Since check_slow(), the watchers before this one may have taken the free memory.
+    if (watcher->is_refused && !can_send(watches, watcher)) {
         return false;
     }
     if (watcher->opening != WATCH_EVENT_NONE) {
@@ -348,6 +359,7 @@ static void serve(struct watches *watches, struct watcher *watcher)
         begin(watches, watcher);
     }
     bool can_read = watcher->is_lost || send_due(watches, watcher);
+    watcher->is_refused = !can_read;
     if (watcher->is_lost) {
         watches_end_lost(watches, watcher);
     } else if (!can_read) {
@@ -375,12 +387,11 @@ static bool wake_idle(struct watches *watches)
 }
 
 /*
- * Slow watchers become due once their client has read something. Building messages of up to 1 MiB
+ * Slow watchers become due once their client has read something. Building messages of up to 4 MiB
  * only to have them refused would keep the node busy.
  */
 static void check_slow(struct watches *watches)
 {
-    const struct service_callbacks *callbacks = &watches->responder->callbacks;
     struct watcher *watcher = NULL;
     if (replica_now_ms(watches->replica) < watches->check_ms) {
         return;
@@ -389,9 +400,8 @@ static void check_slow(struct watches *watches)
     uint32_t checks = SLOW_CHECKS + watches->slow.count / SLOW_ROUND_CHECKS;
     for (uint32_t i = 0;
          i < checks && (watcher = watcher_queue_first(&watches->slow)) != NULL; i++) {
-        bool is_due = callbacks->can_send == NULL ||
-                      callbacks->can_send(callbacks->context, watcher->client);
-        watches_move(watches, watcher, is_due ? &watches->due : &watches->slow);
+        watches_move(watches, watcher,
+                     can_send(watches, watcher) ? &watches->due : &watches->slow);
     }
 }
 

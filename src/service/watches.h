@@ -43,6 +43,7 @@ struct watcher {
     bool is_progress;        // a `progress` request, not a watch
     uint64_t bare_revision;  // its changes go without previous items; 0: none
     bool has_begun;
+    bool is_refused;                  // its client could not take the last message
     bool is_lost;                     // it needs every change, and one is lost
     struct subscription subscription; // to its key, or to the common prefix of its range
     struct subscription name;         // by client and ticket

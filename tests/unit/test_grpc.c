@@ -330,7 +330,7 @@ static void an_unread_watch_holds_back_only_its_own_link(void **state)
     assert_int_equal(fake.link_count, 1);
 }
 
-static void unread_output_holds_back_new_calls_and_all_watches(void **state)
+static void unread_output_holds_back_new_calls_but_no_watch(void **state)
 {
     (void)state;
     start(false);
@@ -348,10 +348,8 @@ static void unread_output_holds_back_new_calls_and_all_watches(void **state)
     put_header(id, "/Watch", "");
     put_data(id, 0, message_of(1, 1));
     send_unread();
-    assert_int_equal(fake.echo_count, 0);
-    hub.lasting_bytes -= state_share_bytes();
-    send_unread();
     assert_int_equal(fake.echo_count, 1);
+    hub.lasting_bytes -= state_share_bytes();
 }
 
 static void a_stranger_gets_no_link_and_no_window_until_it_is_known(void **state)
@@ -630,7 +628,7 @@ int main(void)
         TEST(large_requests_take_turns_with_their_memory),
         TEST(a_stream_of_requests_pauses_while_its_call_is_busy),
         TEST(an_unread_watch_holds_back_only_its_own_link),
-        TEST(unread_output_holds_back_new_calls_and_all_watches),
+        TEST(unread_output_holds_back_new_calls_but_no_watch),
         TEST(a_stranger_gets_no_link_and_no_window_until_it_is_known),
         TEST(open_streams_leave_room_for_calls),
         TEST(without_memory_a_stream_is_refused_and_a_call_is_served),

@@ -1,4 +1,4 @@
-/* Large gRPC messages: responses in parts, and the memory of requests. */
+/* Large gRPC messages: requests, a response in parts, and unread events. */
 #include "unit/support/grpc_rig.h"
 
 #include "front/grpc/stream.h"
@@ -116,9 +116,59 @@ static void without_memory_a_large_request_waits_for_others_or_is_refused(void *
     rig_fini(&session);
 }
 
+#define WATCH(id)                                                                        \
+    "\0\0\x1d\1\4\0\0\0" id "\x83\x86\4\6/Watch\x0f\x10\x10"                             \
+    "application/grpc"
+#define WIDEN(id)    "\0\0\4\x08\0\0\0\0" id "\0\4\0\0" // its window, by 256 KiB
+#define FRAMES(text) view_of(text, sizeof(text) - 1)
+
+static void talk(struct session *session, struct cs_view frames, uint64_t then_ms)
+{
+    struct cs_buffer output = {0};
+    session_receive(session, frames);
+    rig_settle(session, &output);
+    for (uint64_t i = 0; i < then_ms / SESSION_TICK_MS; i++) {
+        session_tick(session);
+        rig_settle(session, &output);
+    }
+    buffer_fini(&output);
+}
+
+static void a_stalled_watch_gives_up_its_memory(void **state)
+{
+    (void)state;
+    static const uint8_t events[RIG_VALUE_BYTES];
+    struct hub hub;
+    struct stream *stream = NULL;
+    assert_true(hub_init(&hub, NULL));
+    struct session session = {.hub = &hub, .address = "::1", .is_trusted = true};
+    session_init(&session);
+    talk(&session, FRAMES(PREFACE WIDEN("\0") WATCH("\1") WATCH("\3") WATCH("\5")), 0);
+    TAILQ_FOREACH(stream, &session.streams, siblings)
+    {
+        buffer_append(stream->sink.extend(&stream->sink), events,
+                      stream->id == 1 ? sizeof events : sizeof events / 2);
+    }
+    talk(&session, FRAMES(""), 20000);
+    assert_int_equal(fake.call_count, 3);
+    talk(&session, FRAMES(""), 20000); // the largest goes although nobody waits
+    assert_int_equal(fake.call_count, 2);
+    hub.is_starved = true;
+    talk(&session, FRAMES(WIDEN("\5")), 1000); // the one that was read stays
+    assert_int_equal(fake.call_count, 1);
+    talk(&session, FRAMES(""), 2000);
+    assert_int_equal(fake.call_count, 0);
+    assert_in_range(hub.memory_bytes, 0, STREAM_WINDOW_BYTES);
+    assert_int_equal(TAILQ_FIRST(&session.streams)->code, ETCD_UNAVAILABLE);
+    talk(&session, FRAMES(WIDEN("\0") WIDEN("\1") WIDEN("\3") WIDEN("\5")), 0);
+    assert_int_equal(hub.stream_count, 0); // each has got its status
+    rig_fini(&session);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_stalled_watch_gives_up_its_memory),
         cmocka_unit_test(it_holds_back_no_call_and_is_padded_if_it_fails),
         cmocka_unit_test(without_memory_a_large_request_waits_for_others_or_is_refused)};
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -2,6 +2,9 @@
 // The life of a stream's descriptor. test_http_watch.c tests streams through the server.
 #include "net/streams.h"
 
+#include "base/memory.h"
+#include "base/starvation.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -78,10 +81,54 @@ static void a_stream_that_ends_before_its_worker_closes_is_no_longer_polled(void
     (void)close(destroyed);
 }
 
+static const struct http_reply *accept_at_once(struct http_stream *stream,
+                                               uint64_t waited_ms)
+{
+    static struct http_reply endless = {.status = 200};
+    (void)waited_ms;
+    endless.stream = stream;
+    return &endless;
+}
+
+static enum http_flow read_zeros(struct http_stream *stream, struct cs_buffer *out)
+{
+    static const uint8_t zeros[64 * 1024];
+    (void)stream;
+    buffer_append(out, zeros, sizeof zeros);
+    return HTTP_FLOW_MORE;
+}
+
+static void an_unread_stream_ends_while_watchers_starve(void **state)
+{
+    (void)state;
+    enum { REPORT_MS = 10 };
+    int ends[2];
+    struct refusal refusal;
+    struct http_stream source = {.begin = accept_at_once,
+                                 .read = read_zeros,
+                                 .destroy = note_destroyed};
+    struct streams *streams = streams_start();
+    destroyed = eventfd(0, EFD_CLOEXEC);
+    assert_int_equal(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends), 0);
+    struct connection connection = {.descriptor = ends[0]};
+    assert_true(streams_add(streams, &connection, &source, true, &refusal));
+    struct pollfd waited = {.fd = destroyed, .events = POLLIN};
+    for (int ms = 0; poll(&waited, 1, REPORT_MS) == 0; ms += REPORT_MS) {
+        assert_true(ms < PATIENCE_MS);
+        starvation_report();
+    }
+    assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
+    streams_stop(&streams);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+    (void)close(destroyed);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stream_that_ends_before_its_worker_closes_is_no_longer_polled),
+        cmocka_unit_test(an_unread_stream_ends_while_watchers_starve),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -4,6 +4,7 @@
 #include "unit/support/port_rig.h"
 
 #include "base/memory.h"
+#include "base/starvation.h"
 #include "front/zmq/clients.h"
 
 #include <stdlib.h>
@@ -110,12 +111,52 @@ static void unread_values_stay_within_the_memory_budget(void **state)
     memory_set_budget(0);
 }
 
+static void count_stalled(void *count, const struct client *client)
+{
+    (void)client;
+    ++*(uint8_t *)count;
+}
+
+static void stalled_watchers_make_room_for_one_that_waits(void **state)
+{
+    (void)state;
+    static const uint8_t value[VALUE_BYTES];
+    static zmq_msg_t messages[VALUES_MAX];
+    struct clients clients;
+    uint8_t count = 0;
+    uint8_t stalled_count = 0;
+    memory_set_budget(1);
+    clients_init(&clients, true);
+    for (; clients_may_send_event(&clients, meet(&clients, count), VALUE_BYTES);
+         count++) {
+        client_make_event(&clients, meet(&clients, count), view_of(value, VALUE_BYTES), 0,
+                          &messages[count]);
+    }
+    assert_in_range(count, 2, VALUES_MAX);
+    // The fronts can still copy them all into base64.
+    assert_true(memory_room(MEMORY_TRANSFERS) >= (uint64_t)count * VALUE_BYTES / 3 * 4);
+    assert_true(clients_may_send_event(&clients, meet(&clients, VALUES_MAX), 100));
+    for (uint64_t now_ms = 1; now_ms <= 1 + STARVATION_STALL_MS; now_ms++) {
+        assert_int_equal(stalled_count, 0);
+        assert_false(client_has_drained(meet(&clients, count))); // so no message is built
+        clients_find_stalled(&clients, now_ms, count_stalled, &stalled_count);
+    }
+    assert_int_equal(stalled_count, count);
+    for (int i = 0; i < count; i++) {
+        (void)zmq_msg_close(&messages[i]);
+    }
+    assert_true(client_has_drained(meet(&clients, count)));
+    clients_fini(&clients);
+    memory_set_budget(0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(small_answers_are_counted_together),
         cmocka_unit_test(who_reads_is_told_beside_any_number_of_sleepers),
         cmocka_unit_test(unread_values_stay_within_the_memory_budget),
+        cmocka_unit_test(stalled_watchers_make_room_for_one_that_waits),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

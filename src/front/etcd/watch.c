@@ -23,6 +23,7 @@ enum {
     NO_WATCH_ID = -1, // of a refusal, and of the progress of all watches
     BATCH_BYTES =
         256 * 1024, // revisions that are at hand share a response up to this size
+    COUNTED_BYTES_MIN = 4096, // a smaller batch is not worth an atomic operation
     WHOLE_BYTES_MAX =
         64 * 1024 * 1024, // a larger revision is sent in fragments, asked or not
     // Likewise above this share of the free memory: several watches may pack it at the same time.
@@ -224,6 +225,10 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
         if (stream->fragmenting == watch) {
             send_batch(call);
             end_fragments(call);
+        } else if (watch->events.items.bytes >= BATCH_BYTES) {
+            send_batch(call); // or a stream that is not read would take another message
+        } else if (stream->held_bytes >= COUNTED_BYTES_MIN) {
+            call_count(call, stream->held_bytes);
         }
         return;
     }

@@ -1,6 +1,7 @@
 #include "front/gateway/stream.h"
 
 #include "base/alloc.h"
+#include "base/memory.h"
 #include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/relay.h"
@@ -67,6 +68,7 @@ static void take_object(struct stream *stream, struct cs_buffer *out)
         stream->taken_bytes = 0;
         buffer_fini(output);
     }
+    memory_count(MEMORY_TRANSFERS, &stream->relay.counted_bytes, output->bytes);
 }
 
 static enum http_flow read_part(struct http_stream *http, struct cs_buffer *out)

@@ -11,6 +11,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "base/starvation.h"
 #include "front/grpc/hub.h"
 #include "front/grpc/session.h"
 #include "net/channel.h"
@@ -27,9 +28,8 @@ enum {
     ARRIVALS_MAX = 64,     // beyond the limit of connections, until others have made room
     REPLACEABLE_MS = 1000, // a connection that has been idle for less is not replaced
     CLOSING_MS = 1000,     // for the client to close after the last frame
-    STALLED_MS = 2000, // for which unread events may hold up the lasting calls of others
-    TURN_CLOSES = 16,  // for lack of memory
-    STRANGERS_SHARE = 4, // of the open files
+    TURN_CLOSES = 16,      // for lack of memory
+    STRANGERS_SHARE = 4,   // of the open files
     STRANGERS_MIN = 16,
     STOP_MS = 500,
     HOLDING_MS = 10, // how often held connections are reconsidered
@@ -68,7 +68,7 @@ struct grpc {
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
     uint64_t ticked_ms;
-    uint64_t flowed_ms;     // the links of lasting calls could last be read
+    uint64_t starvation;    // a cursor
     uint64_t counted_bytes; // in MEMORY_TRANSFERS
     uint64_t search_ms;     // until then, no idle connection is found to replace
     uint64_t stop_ms;
@@ -207,11 +207,6 @@ static size_t count_strangers_memory(const struct session *session)
     return session->is_trusted ? 0 : session->memory_bytes;
 }
 
-static size_t count_unread_events(const struct session *session)
-{
-    return session->lasting_bytes;
-}
-
 // Of equal ones, it closes the oldest.
 static void close_largest(struct grpc *grpc,
                           size_t (*count)(const struct session *session),
@@ -261,14 +256,6 @@ static void limit_memory(struct grpc *grpc)
     while (has_excess(grpc) && !memory_must_shed(hub->standing_bytes)) {
         close_largest(grpc, count_memory,
                       "gRPC clients use too much memory, and this one uses the most");
-    }
-    while (hub->lasting_bytes >= hub->lasting_bytes_max &&
-           hub->now_ms - grpc->flowed_ms >= STALLED_MS) {
-        close_largest(grpc, count_unread_events,
-                      "unread events hold up all watches, and this client has the most");
-    }
-    if (hub->lasting_bytes < hub->lasting_bytes_max || TAILQ_EMPTY(&hub->waiting)) {
-        grpc->flowed_ms = hub->now_ms;
     }
 }
 
@@ -420,6 +407,7 @@ static void tick(struct grpc *grpc)
     struct client *client = NULL;
     struct client *next = NULL;
     grpc->ticked_ms = grpc->hub.now_ms;
+    grpc->hub.is_starved = starvation_poll(&grpc->starvation);
     drop_abandoned(grpc);
     TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
     {

@@ -119,8 +119,12 @@ on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
     }
     earn(context, CREDIT_PER_RESPONSE_FRAME);
     struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
-    if (stream != NULL && stream->awaits_output) {
-        state_wake(stream);
+    ((struct session *)context)->has_sent_data |= frame->hd.type == NGHTTP2_DATA;
+    if (stream != NULL) {
+        stream->unread_ticks = 0;
+        if (stream->awaits_output) {
+            state_wake(stream);
+        }
     }
     // After the trailers, the client need not send the rest of its request.
     if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0 &&
@@ -259,6 +263,7 @@ void session_tick(struct session *session)
     {
         stream_tick(stream);
     }
+    session->has_sent_data = false;
     if (!session->is_trusted && age_ms >= LIMIT_GRPC_STRANGER_MS) {
         session_drain(session);
         session->is_broken =

@@ -55,10 +55,10 @@ struct hub {
     struct session_queue dirty; // these may have output
     size_t reserved_bytes;      // for large requests
     size_t lasting_bytes;       // unsent output of lasting calls
-    // Beyond this, none of their links is read. A large value with many watchers is thus sent to
-    // some of them at a time.
+    // Beyond this, such a call reads its link only when it has no output left.
     uint64_t lasting_bytes_max;
-    size_t memory_bytes;     // for MEMORY_TRANSFERS
+    bool is_starved;     // during a tick: a watcher waits for memory (base/starvation.h)
+    size_t memory_bytes; // for MEMORY_TRANSFERS
     uint64_t standing_bytes; // of the sessions
     size_t strangers_bytes;  // the part of that in sessions that are not trusted
 };
@@ -76,6 +76,7 @@ struct session {
     bool is_draining;          // GOAWAY has been submitted
     bool is_broken;            // it closes after one more attempt to send
     bool is_distrusted;        // its certificate is no longer valid
+    bool has_sent_data;        // since the last tick
     int32_t credit;            // for frames without data
     uint32_t open_ended_count; // of its streams
     uint32_t streams_max;      // as last announced
@@ -115,6 +116,7 @@ struct stream {
     struct lane lane;       // likewise
     bool is_open_ended;     // it does not count against LIMIT_GRPC_CALLS
     bool awaits_output;     // its link is read again once its output has been sent
+    uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:
     struct cs_buffer output;
     size_t sent_bytes; // of `output`

@@ -2,8 +2,10 @@
 
 #include "base/alloc.h"
 #include "base/limits.h"
+#include "base/starvation.h"
 #include "front/etcd/failure.h"
 #include "front/grpc/response.h"
+#include "front/grpc/session.h"
 
 #include <stdlib.h>
 
@@ -12,6 +14,9 @@ enum {
     SESSION_SHARES = 8,  // of the limit of unsent events
     REQUEST_COPIES =
         3, // of a large request: the call's, the engine's, and a previous value
+    // Even if nobody waits for memory, a buffer of this size is not kept unread for longer.
+    LARGE_OUTPUT_BYTES = 2 * 1024 * 1024,
+    LARGE_UNREAD_MS = 30 * 1000,
 };
 
 // Any method that is neither lasting nor public can check a credential. It gets no request.
@@ -390,13 +395,10 @@ static void read_link(struct stream *stream)
     while (count < RESPONSES_MAX && !stream->has_ended && !response_is_full(stream)) {
         // The unread streams of one client leave most of the limit to the others.
         if (stream->counted_unsent_bytes > 0 &&
-            stream->session->lasting_bytes >= bytes_max / SESSION_SHARES) {
+            (stream->session->lasting_bytes >= bytes_max / SESSION_SHARES ||
+             hub->lasting_bytes >= bytes_max)) {
             stream->awaits_output = true;
             break;
-        }
-        if (hub->lasting_bytes >= bytes_max) {
-            state_queue(stream, &stream->session->hub->waiting);
-            return;
         }
         if (!etcd_link_receive(stream->link)) {
             break;
@@ -433,6 +435,37 @@ void stream_advance(struct stream *stream)
     response_submit(stream);
 }
 
+// Counts ticks instead of time, so that a pause of this thread is not blamed on the client.
+static bool is_stalled(struct stream *stream)
+{
+    const struct session *session = stream->session;
+    if (stream->counted_unsent_bytes == 0 ||
+        (session->has_sent_data && // it only waits behind other streams
+         nghttp2_session_get_stream_remote_window_size(session->http2, stream->id) > 0)) {
+        stream->unread_ticks = 0;
+        return false;
+    }
+    const uint64_t unread_ms = (uint64_t)stream->unread_ticks++ * SESSION_TICK_MS;
+    if (stream->output.bytes >= LARGE_OUTPUT_BYTES && unread_ms >= LARGE_UNREAD_MS) {
+        return true;
+    }
+    return session->hub->is_starved && unread_ms >= STARVATION_STALL_MS &&
+           (stream->output.bytes >= STREAM_WINDOW_BYTES || stream->awaits_output);
+}
+
+// Clients discard the message that is cut short. The connection's other calls go on.
+static void end_stalled(struct stream *stream)
+{
+    stream->has_ended = false; // an earlier status would hide the loss
+    buffer_fini(&stream->message);
+    (void)response_fail(stream, ETCD_UNAVAILABLE,
+                        "consens: this stream was not read, and the node needs its "
+                        "memory. Watch again from the last revision that you received");
+    stream->sent_bytes = 0;
+    buffer_fini(&stream->output);
+    response_count(stream);
+}
+
 void stream_tick(struct stream *stream)
 {
     struct session *session = stream->session;
@@ -440,6 +473,10 @@ void stream_tick(struct stream *stream)
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
     (void)is_trusted(stream);
+    if (stream->is_open_ended && stream->fields.method->is_lasting &&
+        is_stalled(stream)) {
+        end_stalled(stream);
+    }
     if (is_late && !stream->has_fields) {
         session->is_broken = true; // no other frame may come between those of a header
         state_mark_dirty(session);

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/memory.h"
+#include "base/starvation.h"
 #include "base/tree.h"
 #include "base/tsan.h"
 #include "front/zmq/chunk.h"
@@ -301,27 +302,97 @@ void client_make_response(struct clients *clients,
 
 /* ---- watch events ------------------------------------------------------------------ */
 
+enum {
+    // Up to this much, or with a single event, a client keeps up. More is a backlog.
+    KEEPING_UP_BYTES = 256 * 1024,
+    PROVEN_BYTES = 512 * 1024, // a client that has read so much goes before the others
+    SMALL_EVENTS_BYTES = LIMIT_UNREAD_BYTES / 8, // of the limit, for them alone
+    // The free memory that all unread events must leave, in halves of their size. The fronts have
+    // yet to copy them, perhaps into base64.
+    PROVEN_HALVES = 3,
+    UNPROVEN_HALVES = 4,
+    BACKLOG_HALVES = 16,
+    STALL_CHECK_MS = 250,
+};
+
+static bool has_room_for_events(uint64_t all, uint64_t halves)
+{
+    return all <= MEMORY_OWN_BYTES || all / 2 * halves <= memory_room(MEMORY_TRANSFERS);
+}
+
+/* Clients with a backlog leave half of the limit, and most of the memory, to those that keep up. */
+static bool admits_event(const struct client *client, uint64_t bytes)
+{
+    CHECK(client->events != NULL);
+    const uint64_t own = count_unread(client->events);
+    const uint64_t all = count_unread(client->events->all) + bytes;
+    if (own > 0 && own + bytes > KEEPING_UP_BYTES) {
+        return is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2, all,
+                       LIMIT_UNREAD_BYTES / 2) &&
+               has_room_for_events(all, BACKLOG_HALVES);
+    }
+    if (own + bytes <= EXEMPT_BYTES && all <= LIMIT_UNREAD_BYTES &&
+        (own == 0 || memory_room(MEMORY_TRANSFERS) > 0)) {
+        return true;
+    }
+    const bool is_proven = client->event_bytes - own >= PROVEN_BYTES;
+    if (all <= LIMIT_UNREAD_BYTES - SMALL_EVENTS_BYTES &&
+        has_room_for_events(all, is_proven ? PROVEN_HALVES : UNPROVEN_HALVES)) {
+        return true;
+    }
+    starvation_report();
+    return false;
+}
+
 bool clients_may_send_event(const struct clients *clients,
                             struct client *client,
                             uint64_t bytes)
 {
-    uint64_t own = count_unread(client->events);
-    uint64_t all = count_unread(clients->events);
-    // Half of the limit is reserved for clients that have read all their events. They keep
-    // receiving changes even if thousands of others read nothing.
-    bool is_within = own == 0 ? all + bytes <= LIMIT_UNREAD_BYTES
-                              : is_fair(own + bytes, LIMIT_CLIENT_UNREAD_BYTES / 2,
-                                        all + bytes, LIMIT_UNREAD_BYTES / 2);
-    // The same holds for the room in the memory budget.
-    is_within &=
-        own == 0 ? has_memory(bytes, all) : memory_allows(2 * all, all + own + bytes);
-    client->stalled_bytes = is_within ? client->stalled_bytes : own;
-    return is_within;
+    if (client->events == NULL) {
+        client->events = unread_new(clients->events);
+    }
+    if (admits_event(client, bytes)) {
+        client->refused_bytes = 0;
+        return true;
+    }
+    client->stalled_bytes = count_unread(client->events);
+    client->refused_bytes = bytes;
+    return false;
 }
 
 bool client_has_drained(const struct client *client)
 {
-    return count_unread(client->events) <= client->stalled_bytes / 2;
+    return client->refused_bytes == 0 ||
+           (count_unread(client->events) <= client->stalled_bytes / 2 &&
+            admits_event(client, client->refused_bytes));
+}
+
+void clients_find_stalled(struct clients *clients,
+                          uint64_t now_ms,
+                          void (*found)(void *context, const struct client *client),
+                          void *context)
+{
+    if (now_ms < clients->stall_check_ms) {
+        return;
+    }
+    clients->stall_check_ms = now_ms + STALL_CHECK_MS;
+    if (!starvation_poll(&clients->starvation)) {
+        return;
+    }
+    struct client *client = NULL;
+    RB_FOREACH(client, client_tree, &clients->tree)
+    {
+        const uint64_t own = count_unread(client->events);
+        if (own <= EXEMPT_BYTES) {
+            client->read_ms = 0;
+        } else if (client->read_ms == 0 ||
+                   client->read_bytes != client->event_bytes - own) {
+            client->read_bytes = client->event_bytes - own;
+            client->read_ms = now_ms;
+        } else if (now_ms - client->read_ms >= STARVATION_STALL_MS) {
+            found(context, client);
+        }
+    }
 }
 
 void client_make_event(struct clients *clients,
@@ -333,7 +404,9 @@ void client_make_event(struct clients *clients,
     if (client->events == NULL) {
         client->events = unread_new(clients->events);
     }
-    wrap(client->events, bytes.bytes + envelope_bytes + EVENT_WEIGHT, bytes, out_message);
+    const size_t weight = bytes.bytes + envelope_bytes + EVENT_WEIGHT;
+    client->event_bytes += weight;
+    wrap(client->events, weight, bytes, out_message);
 }
 
 /* ---- connections ------------------------------------------------------------------- */

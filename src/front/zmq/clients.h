@@ -61,6 +61,10 @@ struct client {
     struct unread *unread;  // NULL: an HTTP worker
     struct unread *events;  // unread watch events; NULL: none was sent yet
     uint64_t stalled_bytes; // their size when an event was last refused
+    uint64_t refused_bytes; // of that event; 0: one was accepted since
+    uint64_t event_bytes;   // of all its events so far
+    uint64_t read_bytes;    // of those, as clients_find_stalled() last saw them
+    uint64_t read_ms;       // when it first saw that figure; 0: it has not
     struct client_load load;
     uint32_t small_count; // small responses since the last counted one
     struct chunk *chunk;  // for its next small response; or NULL
@@ -100,6 +104,8 @@ struct clients {
     struct connections connections;
     uint32_t count;
     uint32_t sweep_at; // the count at which idle clients are freed
+    uint64_t stall_check_ms;
+    uint64_t starvation; // a cursor (base/starvation.h)
 };
 
 void clients_init(struct clients *clients, bool has_shares);
@@ -145,8 +151,13 @@ void client_make_response(struct clients *clients,
 bool clients_may_send_event(const struct clients *clients,
                             struct client *client,
                             uint64_t bytes);
-/* True if the client has read half of its backlog since an event was last refused. */
+/* True if the client has read half of its backlog since an event was refused, and that fits now. */
 bool client_has_drained(const struct client *client);
+/* Call this often. While watchers starve, it finds the clients that do not read their events. */
+void clients_find_stalled(struct clients *clients,
+                          uint64_t now_ms,
+                          void (*found)(void *context, const struct client *client),
+                          void *context);
 /* Like client_make_response(), for a watch event. */
 void client_make_event(struct clients *clients,
                        struct client *client,

@@ -149,8 +149,18 @@ void *router_monitor_socket(struct router *router)
     return router->monitor.events;
 }
 
+static void disconnect(void *monitor, const struct client *client)
+{
+    if (client->has_connection) {
+        conn_monitor_shut_down(monitor, (int)client->descriptor);
+    }
+}
+
 bool router_tick(struct router *router, uint64_t now_ms)
 {
+    if (!router->settings.is_inner) { // the other fronts end their own streams
+        clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
+    }
     conn_monitor_close_dead(&router->monitor, now_ms);
     conn_monitor_shed(&router->monitor, now_ms);
     inbox_review(router->inbox, now_ms);
