@@ -67,45 +67,65 @@ static struct response_item take_item(struct cs_view *rest)
     return item;
 }
 
-/* Fills in the reply's events, and its revision. */
-static void convert_all(const struct watch_events *events,
+struct reader {
+    const struct watch_events *events;
+    struct cs_view rest;
+    size_t taken_count;
+    size_t end_at; // in `revisions`, of that of the next item or an earlier one
+};
+
+static struct revision_end end_at(const struct watch_events *events, size_t at)
+{
+    struct revision_end end;
+    CHECK(at < events->revisions.bytes);
+    memcpy(&end, events->revisions.data + at, sizeof end);
+    return end;
+}
+
+/* Converts the next item that the filters leave. NULL: there is none. */
+static Pb__Event *read_event(struct reader *reader, struct arena *arena)
+{
+    const struct watch_events *events = reader->events;
+    while (reader->taken_count < events->item_count) {
+        while (end_at(events, reader->end_at).item_count <= reader->taken_count) {
+            reader->end_at += sizeof(struct revision_end);
+        }
+        const struct response_item item = take_item(&reader->rest);
+        reader->taken_count++;
+        if (item.reason == REASON_WRITTEN ? !events->omits_puts
+                                          : !events->omits_deletes) {
+            struct event *event = arena_alloc(arena, sizeof *event);
+            convert(&item, end_at(events, reader->end_at).revision, event);
+            return &event->message;
+        }
+    }
+    return NULL;
+}
+
+/*
+ * Fills in the reply's events, and returns true if others are left for the next fragment. Converted
+ * events are many times larger than small items, so only those of one message exist at a time.
+ */
+static bool read_events(struct reader *reader,
+                        bool splits,
                         struct arena *arena,
                         Pb__WatchResponse *reply)
 {
-    struct event *converted = arena_alloc(arena, events->item_count * sizeof *converted);
-    struct cs_view rest = view_of_buffer(&events->items);
-    size_t taken = 0;
-    reply->events =
-        (Pb__Event **)arena_alloc(arena, events->item_count * sizeof(Pb__Event *));
-    for (size_t at = 0; at < events->revisions.bytes; at += sizeof(struct revision_end)) {
-        struct revision_end end;
-        memcpy(&end, events->revisions.data + at, sizeof end);
-        for (; taken < end.item_count; taken++) {
-            const struct response_item item = take_item(&rest);
-            if (item.reason == REASON_WRITTEN ? !events->omits_puts
-                                              : !events->omits_deletes) {
-                convert(&item, end.revision, &converted[taken]);
-                reply->events[reply->n_events++] = &converted[taken].message;
-            }
-        }
-        // Not the node's revision: some clients resume after that of the header.
-        reply->header->revision = (int64_t)end.revision;
-    }
-    CHECK(taken == events->item_count);
-}
-
-/* The number of events in the next fragment, at least 1. */
-static size_t count_fitting(Pb__Event *const *events, size_t count)
-{
     enum { FRAMING_BYTES = 5 }; // an event's tag and length
+    size_t count_max = reader->events->item_count - reader->taken_count;
     size_t bytes = 0;
-    for (size_t i = 0; i < count; i++) {
-        bytes += FRAMING_BYTES + pb__event__get_packed_size(events[i]);
-        if (bytes > LIMIT_ETCD_REQUEST_BYTES && i > 0) {
-            return i;
+    reply->events = (Pb__Event **)arena_alloc(arena, count_max * sizeof(Pb__Event *));
+    reply->n_events = 0;
+    struct reader next = *reader;
+    for (Pb__Event *event = NULL; (event = read_event(&next, arena)) != NULL;
+         *reader = next) {
+        bytes += splits ? FRAMING_BYTES + pb__event__get_packed_size(event) : 0;
+        if (bytes > LIMIT_ETCD_REQUEST_BYTES && reply->n_events > 0) {
+            return true;
         }
+        reply->events[reply->n_events++] = event;
     }
-    return count;
+    return false;
 }
 
 /* Returns the last revision, or 0 if it has sent nothing. */
@@ -114,24 +134,28 @@ static uint64_t send_events(struct watch_events *events,
                             int64_t id,
                             bool has_more)
 {
-    struct arena arena = {0};
+    struct reader reader = {.events = events, .rest = view_of_buffer(&events->items)};
     Pb__Header header = call->header;
+    // Not the node's revision: some clients resume after that of the header.
+    header.revision =
+        (int64_t)end_at(events, events->revisions.bytes - sizeof(struct revision_end))
+            .revision;
     Pb__WatchResponse reply = watch_response_empty();
     reply.header = &header;
     reply.watch_id = id;
-    convert_all(events, &arena, &reply);
     const bool splits = events->may_fragment || events->is_fragmented || has_more;
-    // The filters may leave nothing of the last part, but clients wait for it.
-    const bool sends = reply.n_events > 0 || (events->is_fragmented && !has_more);
-    size_t left = reply.n_events;
-    for (bool is_due = sends; is_due; is_due = left > 0) {
-        reply.n_events = splits ? count_fitting(reply.events, left) : left;
-        left -= reply.n_events;
-        reply.fragment = left > 0 || has_more;
-        call_send(call, &reply.base);
-        reply.events += reply.n_events;
+    bool sends = false;
+    for (bool is_due = true; is_due;) {
+        struct arena arena = {0};
+        is_due = read_events(&reader, splits, &arena, &reply);
+        reply.fragment = is_due || has_more;
+        // The filters may leave nothing of the last part, but clients wait for it.
+        if (reply.n_events > 0 || (events->is_fragmented && !has_more)) {
+            sends = true;
+            call_send(call, &reply.base);
+        }
+        arena_fini(&arena);
     }
-    arena_fini(&arena);
     watch_events_fini(events);
     events->is_fragmented = has_more && (sends || events->is_fragmented);
     return sends ? (uint64_t)header.revision : 0;
