@@ -7,6 +7,7 @@
 #include "service/admission.h"
 
 #include "base/memory.h"
+#include "kv/pace.h"
 #include "service/errors.h"
 #include "service/health.h"
 #include "service/watches.h"
@@ -63,6 +64,15 @@ static void end_unreached(struct admission *admission, struct watcher *watcher)
     watches_end(admission->watches, watcher, CS_CHANGES_LOST, why.text);
 }
 
+static bool awaits_deletion(const struct admission *admission)
+{
+    const struct replica *replica = admission->replica;
+    return replica_now_ms(replica) < admission->stale_ms + ADMISSION_DELETION_MS &&
+           watches_can_serve(admission->watches) && replica_hears_quorum(replica) &&
+           (kv_needs_sweep(replica_state(replica)) ||
+            kv_is_applying(replica_state(replica)));
+}
+
 static void maybe_end_served(struct admission *admission)
 {
     if (watches_find_served(admission->watches) == NULL || is_up_to_date(admission)) {
@@ -70,6 +80,9 @@ static void maybe_end_served(struct admission *admission)
         return;
     }
     if (admission->end_ms == 0) {
+        admission->stale_ms = replica_now_ms(admission->replica);
+    }
+    if (admission->end_ms == 0 || awaits_deletion(admission)) {
         admission->end_ms = replica_now_ms(admission->replica) + ADMISSION_GRACE_MS;
     }
     struct watcher *watcher = NULL;

@@ -18,6 +18,8 @@ enum {
     ADMISSION_LAG_MS = 5000, // a node that lags more is stale
     // Lets watches survive a leader change or a short pause of the process.
     ADMISSION_GRACE_MS = 3000,
+    // A large deletion delays every node, so watches wait this long for it instead.
+    ADMISSION_DELETION_MS = 60 * 1000,
 };
 
 struct admission {
@@ -28,7 +30,8 @@ struct admission {
     bool wants_read;   // one of them needs a new read barrier
     uint64_t asked_id; // of the last such barrier
     uint64_t confirmed_id;
-    uint64_t end_ms; // when the served watches end; 0: the node is up to date
+    uint64_t stale_ms; // since when the node has not been up to date, while end_ms is set
+    uint64_t end_ms;   // when the served watches end; 0: the node is up to date
 };
 
 void admission_add(struct admission *admission,

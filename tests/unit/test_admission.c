@@ -1,9 +1,11 @@
 // When a watch begins and ends, and the changes that `every` gets (K9).
 #include "service/admission.h"
 
+#include "kv/pace.h"
 #include "kv/state.h"
 #include "replica/internal.h"
 #include "service/chains.h"
+#include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>
@@ -171,6 +173,46 @@ static void a_node_that_hears_a_quorum_but_gets_no_writes_ends_its_watches(void 
     assert_ends(heard, CS_STARTING, ADMISSION_LAG_MS + ADMISSION_GRACE_MS + 500);
 }
 
+/* The follower frees one key in a turn, and each millisecond with turns lasts `step_ms`. */
+static const struct heard *watch_slow_deletion(uint64_t step_ms)
+{
+    enum { KEYS = 10000 };
+    for (uint32_t seat = 0; seat < 3; seat++) {
+        assert_int_equal(
+            cases_rig_fill(nodes->node[seat].replica->kv, OPERATION(PUT, "k"), KEYS),
+            CS_OK);
+    }
+    const struct heard *heard = watch(follower, "k", (struct watching){0});
+    struct replica *replica = nodes->node[follower].replica;
+    const struct request clear = {.ticket = ++nodes->last_ticket,
+                                  .command.op = OPERATION(CLEAR, "k"),
+                                  .timeout_ms = TIMEOUT_MS};
+    replica->settings.turn_work = 1;
+    nodes_request(nodes, leader, &clear);
+    nodes_run(nodes, 20);
+    const uint64_t began_ms = nodes->now_ms;
+    while (kv_needs_sweep(replica->kv)) {
+        nodes->now_ms += step_ms - 1;
+        nodes_run(nodes, 1);
+    }
+    assert_true(nodes->now_ms - began_ms > ADMISSION_LAG_MS + ADMISSION_GRACE_MS);
+    nodes_run(nodes, ADMISSION_GRACE_MS);
+    return heard;
+}
+
+static void a_watch_waits_while_its_node_applies_a_large_deletion(void **state)
+{
+    (void)state;
+    const struct heard *heard = watch_slow_deletion(6);
+    assert_null(nodes_answer_to(nodes, heard->ticket));
+}
+
+static void a_watch_does_not_wait_for_a_deletion_without_end(void **state)
+{
+    (void)state;
+    assert_ends(watch_slow_deletion(90), CS_STARTING, 1);
+}
+
 static void a_watch_waits_for_a_cluster_to_form_until_its_time_out(void **state)
 {
     (void)state;
@@ -325,6 +367,8 @@ int main(void)
         ON_NODES(a_node_without_a_quorum_ends_its_watches_and_takes_none),
         ON_NODES(a_watch_outlasts_short_breaks_and_a_change_of_leader),
         ON_NODES(a_node_that_hears_a_quorum_but_gets_no_writes_ends_its_watches),
+        ON_NODES(a_watch_waits_while_its_node_applies_a_large_deletion),
+        ON_NODES(a_watch_does_not_wait_for_a_deletion_without_end),
         ON_NODES(a_watch_waits_for_a_cluster_to_form_until_its_time_out),
         ON_NODES(a_revision_that_the_store_lacks_is_a_reset_or_an_error),
         ON_NODES(a_revision_that_only_this_node_lacks_is_waited_for),
