@@ -87,6 +87,10 @@ static void close_client(struct grpc *grpc, struct client *client)
 {
     session_fini(&client->session);
     TAILQ_REMOVE(&grpc->clients, client, links);
+    // The analyzer cannot follow the lists' back links.
+    CHECK(TAILQ_FIRST(&grpc->clients) != client &&
+          TAILQ_LAST(&grpc->clients, client_list) != client &&
+          TAILQ_FIRST(&grpc->hub.dirty) != &client->session);
     grpc->client_count--;
     drop(client->channel);
     buffer_fini(&client->unsent);
