@@ -17,8 +17,9 @@
 #include <stdint.h>
 
 enum {
-    // The program, thread stacks, and the buffers of the log, of snapshots and of peers.
-    MEMORY_FIXED_BYTES = 48 * 1024 * 1024,
+    // The program, thread stacks, and the buffers of the log, of snapshots and of peers; and
+    // free memory that glibc has not returned yet.
+    MEMORY_FIXED_BYTES = 64 * 1024 * 1024,
     // Clients get this much even if the data's limit leaves less.
     MEMORY_CLIENTS_MIN_BYTES = 32 * 1024 * 1024,
     // Each holder of transfers may have this much, so that none can stop the others.

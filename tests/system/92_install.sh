@@ -85,7 +85,7 @@ broken_links() { # PAGE...: prints each link whose file or heading is missing
         grep -oP '\]\(\K[^)]+' "$page" | while IFS='#' read -r file heading; do
             file=$(dirname "$page")/${file:-${page##*/}}
             [ -f "$file" ] && { [ -z "$heading" ] ||
-                sed -n 's/^##* //p' "$file" | tr 'A-Z ' a-z- | grep -qx -- "$heading"; } ||
+                sed -n 's/^##* //p' "$file" | tr -d , | tr 'A-Z ' a-z- | grep -qx -- "$heading"; } ||
                 echo "$page: $file#$heading"
         done
     done

@@ -103,10 +103,10 @@ class Node:
 
 
 class Stream:
-    def __init__(self, node):
+    def __init__(self, node, timeout=3 * PATIENCE_S):
         self.requests = queue.Queue()
         method = node.channel.stream_stream("/etcdserverpb.Watch/Watch", pack, Message)
-        self.responses = method(iter(self.requests.get, None), timeout=3 * PATIENCE_S)
+        self.responses = method(iter(self.requests.get, None), timeout=timeout)
 
     def ask(self, *requests):
         for request in requests:
@@ -295,7 +295,7 @@ def test_election(node, other):
 
 def main():
     node, other = Node(sys.argv[2]), Node(sys.argv[3])
-    notified = Stream(other)
+    notified = Stream(other, timeout=None)  # it lasts as long as all tests
     start = notified.ask({1: {1: b"quiet", 4: 1}})[0].revision
     test_requests(node)
     test_events(node)
