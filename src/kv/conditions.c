@@ -17,7 +17,7 @@ static struct key_range range_of(const struct condition *condition)
 uint64_t conditions_count_keys(const struct kv *kv, struct key_range range, uint64_t most)
 {
     uint64_t count = items_count(&kv->items, range);
-    kv->scratch->work += 2 * WORK_OF_STEP;
+    kv->scratch->work += (uint64_t)2 * WORK_OF_STEP;
     return count < most ? count : most;
 }
 

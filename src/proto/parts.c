@@ -253,7 +253,7 @@ void parts_put_previous(struct cs_buffer *out,
         return;
     }
     Pb__DeleteResponse deletion = PB__DELETE_RESPONSE__INIT;
-    deletion.n_prev_kvs = pairs->n_kvs;
-    deletion.prev_kvs = pairs->kvs;
+    deletion.n_prev_kvs = pairs->n_kvs; // cppcheck-suppress unreadVariable
+    deletion.prev_kvs = pairs->kvs;     // cppcheck-suppress unreadVariable
     message_pack(out, &deletion.base);
 }

@@ -206,10 +206,11 @@ static void draw_txn(struct world *world, struct etcd_call *call, bool only_read
         bool is_of_owner = draw_one_in(world, 5) && !may_both_run;
         sizes[i].operation_count =
             is_of_owner ? 1 : 1 + (uint32_t)draw_below(world, STEPS_MAX);
+        struct operation (*draw_write)(struct world *) =
+            is_of_owner ? draw_owner_step : draw_step;
+        struct operation (*draw)(struct world *) = only_reads ? draw_read : draw_write;
         for (uint32_t j = 0; j < sizes[i].operation_count; j++) {
-            *step = only_reads    ? draw_read(world)
-                    : is_of_owner ? draw_owner_step(world)
-                                  : draw_step(world);
+            *step = draw(world);
             call->is_logged = op_is_write(step++->number) || call->is_logged;
         }
     }

@@ -148,7 +148,7 @@ static void a_large_range_has_the_keys_of_a_small_one(void **state)
                                           ",'max_create_revision':1"};
     static const int LIMITS[] = {0, 1, 5, 9};
     fill();
-    for (size_t i = 0; i < 5 * 4 * 4; i++) {
+    for (size_t i = 0; i < (uint64_t)5 * 4 * 4; i++) {
         char fields[256];
         (void)snprintf(fields, sizeof fields, "%s%s,'limit':%d", ORDERS[i % 5],
                        FILTERS[i / 5 % 4], LIMITS[i / 20]);
@@ -306,7 +306,7 @@ static void an_unread_range_is_buffered_once_its_revision_costs_more(void **stat
 {
     (void)state;
     fill();
-    limit_history(4 * MIB);
+    limit_history((uint64_t)4 * MIB);
     struct etcd_rig_call *call = open_unread("{" ALL "}");
     for (int i = 0; i < 30; i++) {
         put_large('a');
@@ -351,8 +351,8 @@ static void a_range_sorted_by_value_waits_for_memory(void **state)
     (void)state;
     uint64_t taken_bytes = 0;
     fill();
-    set_clients_memory(64 * MIB);
-    memory_count(MEMORY_TRANSFERS, &taken_bytes, call_hold_max() - 2 * MIB);
+    set_clients_memory((uint64_t)64 * MIB);
+    memory_count(MEMORY_TRANSFERS, &taken_bytes, call_hold_max() - (uint64_t)2 * MIB);
     RANGE(ALL, FILLED);
     RANGE(ALL ",'sort_order':'DESCEND'", "r10 kvs:z* kvs:a=a* count:9");
     struct etcd_rig_call *call = open_unread("{" BY_VALUE "}");
@@ -362,7 +362,7 @@ static void a_range_sorted_by_value_waits_for_memory(void **state)
     etcd_rig_expect(call, FILLED " | ok");
     etcd_rig_close(call);
 
-    memory_count(MEMORY_WATCHES, &taken_bytes, memory_for_clients() - 2 * MIB);
+    memory_count(MEMORY_WATCHES, &taken_bytes, memory_for_clients() - (uint64_t)2 * MIB);
     RANGE(BY_VALUE,
           "error 9: consens: sorting this range takes more than * Set `limit`*");
     memory_count(MEMORY_WATCHES, &taken_bytes, 0);

@@ -150,7 +150,8 @@ static struct page read_page(const struct kv *kv, struct listing listing)
     struct page page;
     assert_true(page_read(kv, &query, UINT64_MAX, &items, &page));
     buffer_fini(&items);
-    assert_in_range(page.work, 1, 4 * WORK_OF_STEP + 2 * listing.limit * WORK_OF_VISIT);
+    assert_in_range(page.work, 1,
+                    (uint64_t)4 * WORK_OF_STEP + 2 * listing.limit * WORK_OF_VISIT);
     return page;
 }
 

@@ -83,7 +83,7 @@ static void five_minutes_of_updates_cost_one_value_each_and_then_expire(void **s
 {
     (void)state;
     enum { CAP_BYTES = 70 * 1000 * 1000, KEYS = 15000, UPDATES = 9000, BYTES = 7000 };
-    start((struct history_limits){CAP_BYTES, 8 * MIB, RETENTION_MS});
+    start((struct history_limits){CAP_BYTES, (uint64_t)8 * MIB, RETENTION_MS});
     for (uint32_t i = 0; i < KEYS; i++) {
         put(i, BYTES);
     }
@@ -110,11 +110,11 @@ static void a_hold_keeps_a_revision_within_its_extra_bytes(void **state)
     enum { BYTES = 10 * 1000, EACH_MIB = 100 };
     start((struct history_limits){MIB, MIB / 2, RETENTION_MS});
     put(1, BYTES);
-    kv_hold_history(kv, 1, 2 * MIB);
+    kv_hold_history(kv, 1, (uint64_t)2 * MIB);
     for (uint32_t i = 0; i < 3 * EACH_MIB; i++) {
         put(1, BYTES);
     }
-    now_ms += 2 * RETENTION_MS;
+    now_ms += (uint64_t)2 * RETENTION_MS;
     (void)trim();
     assert_int_equal(history_oldest_readable(history), 1);
     for (uint32_t i = 0; i < EACH_MIB; i++) {
@@ -132,7 +132,7 @@ static void a_large_deletion_hands_its_items_to_the_history(void **state)
     (void)state;
     enum { COUNT = 3000, BYTES = 7000 };
     uint64_t seed = 1;
-    start((struct history_limits){.bytes_max = 64 * MIB});
+    start((struct history_limits){.bytes_max = (uint64_t)64 * MIB});
     draw_bytes(&seed, noise, BYTES);
     for (uint32_t i = 0; i < 2 * COUNT; i++) {
         put(i, BYTES);
@@ -191,7 +191,7 @@ static void assert_no_less_than_rings(void)
         if (sizes[position - 1].revision < sizes[position].revision) {
             assert_true(history->floor < sizes[position].revision);
             assert_true(history_oldest_readable(history) < sizes[position].revision ||
-                        old_bytes > RINGS_BYTES / 8 * 3);
+                        old_bytes > (uint64_t)RINGS_BYTES / 8 * 3);
         }
     }
 }
@@ -206,7 +206,7 @@ static void no_mix_of_changes_is_held_for_less_than_in_fixed_rings(void **state)
         uint32_t bytes = 1;
         uint32_t deletions = 0;
         start(run % 2 == 0 ? (struct history_limits){.bytes_max = RINGS_BYTES}
-                           : (struct history_limits){64 * MIB, RINGS_BYTES, 1});
+                           : (struct history_limits){(uint64_t)64 * MIB, RINGS_BYTES, 1});
         memset(value_bytes, 0, sizeof value_bytes);
         kv_observe(kv, note_sizes, NULL);
         for (uint32_t i = 0; i < CHANGES; i++, now_ms++) {
@@ -273,7 +273,7 @@ static void a_page_of_the_past_costs_its_own_length(void **state)
     (void)state;
     enum { PAGE_WORK = 20000 }; // 2 ms
     uint64_t seed = 1;
-    start((struct history_limits){.bytes_max = 256 * MIB});
+    start((struct history_limits){.bytes_max = (uint64_t)256 * MIB});
     for (uint32_t i = 0; i < OLD_KEYS; i++) {
         put(i * SPACING, 10 + i % 7);
     }

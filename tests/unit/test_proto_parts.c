@@ -30,7 +30,7 @@ static int64_t pick_number(void)
 static ProtobufCBinaryData pick_bytes(size_t bytes_min)
 {
     static const size_t NEAR[] = {0, 100, 16350}; // where a length needs another byte
-    size_t bytes = bytes_min + NEAR[pick(3)] + pick(2) * pick(40);
+    size_t bytes = bytes_min + NEAR[pick(3)] + (uint64_t)pick(2) * pick(40);
     return (ProtobufCBinaryData){bytes, memset(arena_reserve(&arena, bytes), '[', bytes)};
 }
 
@@ -92,7 +92,7 @@ static void put_in_parts(struct cs_buffer *out,
                          const ProtobufCMessage *message)
 {
     struct parts_gap gaps[GAPS_MAX];
-    Pb__RangeResponse whole[GAPS_MAX];
+    Pb__RangeResponse whole[GAPS_MAX] = {0};
     struct cs_buffer frame = {0};
     size_t offset = 0;
     for (size_t i = 0; i < range_count; i++) {

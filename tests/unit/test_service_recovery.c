@@ -211,7 +211,8 @@ static void old_values_do_not_push_out_the_changes(void **state)
     uint64_t clear = ask(
         (struct request){.command.op = {.number = OP_CLEAR, .key = view_of_text("b")}});
     assert_int_equal(nodes_await(nodes, clear, TIMEOUT_MS)->reply.revision, KEYS + 2);
-    nodes_run(nodes, 21 * 1000); // the history keeps everything for them so long (V7)
+    nodes_run(nodes,
+              (uint64_t)21 * 1000); // the history keeps everything for them so long (V7)
     is_slow = false;
     assert_int_equal(finish(demanding), KEYS + 3);
     assert_int_equal(finish(native), 0);
