@@ -150,7 +150,7 @@ static struct watched *find(const struct sim_watcher *watcher, struct cs_view ke
 
 static struct watched *add(struct sim_watcher *watcher, struct cs_view key)
 {
-    CHECK(key.bytes <= KEY_NAME_BYTES);
+    CHECK(key.bytes <= LIMIT_KEY_BYTES);
     if (watcher->count == watcher->capacity) {
         watcher->capacity = watcher->capacity * 2 + 64;
         watcher->items =

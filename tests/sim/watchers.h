@@ -8,6 +8,7 @@
 #ifndef CONSENS_TESTS_SIM_WATCHERS_H
 #define CONSENS_TESTS_SIM_WATCHERS_H
 
+#include "base/limits.h"
 #include "sim/options.h"
 
 #include <stddef.h>
@@ -15,7 +16,7 @@
 enum { WATCHERS_MAX = 4 };
 
 struct watched { // an item of the copy
-    char key[KEY_NAME_BYTES];
+    char key[LIMIT_KEY_BYTES];
     size_t key_bytes;
     uint64_t modified;
     uint64_t created;
