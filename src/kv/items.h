@@ -127,7 +127,7 @@ struct item *items_skip_marked(const struct items *items, struct item *item);
 /* The next item in key order. */
 struct item *items_next(struct item *item);
 
-/* What a walk that reads a long key counts beside the visit itself, as work and against limits. */
+/* The further visits that reading a long key costs a walk, as work and against limits. */
 static inline uint64_t visits_of_long_key(size_t key_bytes)
 {
     return key_bytes > LIMIT_SHORT_KEY_BYTES ? key_bytes / WORK_COPIED_BYTES : 0;

@@ -99,7 +99,7 @@ size_t connection_read(struct connection *connection,
  * connection_destroy() then discards what the client has not taken, which the kernel would keep.
  */
 void connection_reserve_output(struct connection *connection, size_t bytes);
-/* Ends the output. What the client still sends is then discarded, without TLS. */
+/* Ends the output. Any further input is then discarded, without TLS. */
 void connection_begin_closing(struct connection *connection);
 /* Whether the client has yet to acknowledge a part of the reserved output. */
 bool connection_is_sending(const struct connection *connection);
