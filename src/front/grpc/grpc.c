@@ -427,7 +427,7 @@ static void tick(struct grpc *grpc)
     }
 }
 
-// The order keeps every event valid: input can destroy streams, and an arrival other connections.
+// The order keeps every event valid: input can destroy streams.
 static void take_events(struct grpc *grpc, const struct epoll_event *events, int count)
 {
     struct polled sources[EVENTS_MAX];
@@ -445,7 +445,6 @@ static void take_events(struct grpc *grpc, const struct epoll_event *events, int
     if (is_woken) {
         take_arrivals(grpc);
     }
-    adopt_held(grpc);
 }
 
 static void *run(void *context)
@@ -467,6 +466,8 @@ static void *run(void *context)
             tick(grpc);
         }
         hub_advance(hub);
+        // Only now is a client whose first response has just come no longer a stranger.
+        adopt_held(grpc);
         flush_all(grpc);
         limit_memory(grpc);
         atomic_store_explicit(&progress->grpc_connections, grpc->client_count,
