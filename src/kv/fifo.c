@@ -3,6 +3,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "kv/huge.h"
 
 #include <sys/mman.h>
 #include <unistd.h>
@@ -10,7 +11,8 @@
 enum {
     CHUNK_SHARE = 256, // of the memory so far; about two chunks are unused at any time
     CHUNK_BYTES_MIN = 64 * 1024,
-    CHUNK_BYTES_MAX = 2 * 1024 * 1024,
+    CHUNK_BYTES_MAX = HUGE_PAGE_BYTES,
+    HUGE_FROM_BYTES = 8 * HUGE_PAGE_BYTES,
     GAP_SHARE = 32, // of a chunk; a larger gap is returned to the system
 };
 
@@ -40,12 +42,40 @@ void fifo_shrink(struct fifo *fifo)
     }
 }
 
+static void *map(size_t bytes, int flags)
+{
+    // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file
+    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
+                        MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
+    if (memory == MAP_FAILED) {
+        alloc_fail();
+    }
+    return memory;
+}
+
+/* The kernel provides a huge page in a fraction of the time of its small ones. */
+static void *map_huge_page(void)
+{
+    uint8_t *start = map((size_t)2 * HUGE_PAGE_BYTES, 0);
+    size_t before_bytes = -(uintptr_t)start % HUGE_PAGE_BYTES;
+    uint8_t *page = start + before_bytes;
+    if (before_bytes > 0) {
+        (void)munmap(start, before_bytes);
+    }
+    (void)munmap(page + HUGE_PAGE_BYTES, HUGE_PAGE_BYTES - before_bytes);
+    (void)madvise(page, HUGE_PAGE_BYTES, MADV_HUGEPAGE);
+    (void)madvise(page, HUGE_PAGE_BYTES, MADV_POPULATE_WRITE); // if it has no huge one
+    return page;
+}
+
 /* A new chunk fits a whole number of such blocks, as the next ones are often alike. */
 static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
 {
     size_t bytes = fifo->bytes / CHUNK_SHARE;
     bytes = bytes < CHUNK_BYTES_MIN ? CHUNK_BYTES_MIN : bytes;
-    bytes = bytes > CHUNK_BYTES_MAX ? CHUNK_BYTES_MAX : bytes;
+    bool is_huge = fifo->may_be_huge && fifo->bytes >= HUGE_FROM_BYTES &&
+                   block_bytes <= HUGE_PAGE_BYTES / GAP_SHARE;
+    bytes = bytes > CHUNK_BYTES_MAX || is_huge ? CHUNK_BYTES_MAX : bytes;
     struct fifo_chunk *chunk = fifo->spare;
     if (chunk != NULL && chunk->bytes >= sizeof *chunk + block_bytes &&
         chunk->bytes >= bytes / 4) {
@@ -54,16 +84,11 @@ static struct fifo_chunk *take_chunk(struct fifo *fifo, size_t block_bytes)
     }
     fifo_shrink(fifo);
     bytes = bytes < block_bytes ? block_bytes : bytes - bytes % block_bytes;
-    bytes = round_to_pages(sizeof *chunk + bytes);
+    bytes = is_huge ? HUGE_PAGE_BYTES : round_to_pages(sizeof *chunk + bytes);
     // One call is cheaper than a fault for each page. The first chunk may never fill.
-    int flags = MAP_PRIVATE | MAP_ANONYMOUS | (fifo->newest != NULL ? MAP_POPULATE : 0);
-    // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
-    if (memory == MAP_FAILED) {
-        alloc_fail();
-    }
+    chunk =
+        is_huge ? map_huge_page() : map(bytes, fifo->newest != NULL ? MAP_POPULATE : 0);
     fifo->bytes += bytes;
-    chunk = memory;
     chunk->bytes = bytes;
     return chunk;
 }

@@ -24,6 +24,7 @@ struct fifo { // all zero: empty
     struct fifo_chunk *spare; // saves the system calls and page faults of a steady flow
     uint64_t bytes;           // of all chunks
     uint64_t gap_bytes;       // unused at the ends of full chunks
+    bool may_be_huge; // a few unused megabytes do not matter, so it may use huge pages
 };
 
 /* For the two functions below. */

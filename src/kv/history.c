@@ -14,6 +14,7 @@ enum {
     COPIED_BYTES_MAX = 4 * 1024 * 1024,
     TAKEN_BYTES_MIN = 512,
     TAKEN_KEY_BYTES_MIN = 128, // a shorter key is copied anyway
+    RECENT_BLOCKS = 8,         // are searched first
 };
 
 _Static_assert(LIMIT_VALUE_BYTES < 1 << 24 && LIMIT_KEY_BYTES < 1 << 16 &&
@@ -74,6 +75,11 @@ static void add_header(struct history *history, struct header *header)
 static uint64_t find_block(const struct history *history, uint64_t revision)
 {
     uint64_t number = history->first_block;
+    if (history->end_block - number > RECENT_BLOCKS &&
+        entry_at(history, history->end_block - RECENT_BLOCKS - 1)->last_revision <
+            revision) {
+        number = history->end_block - RECENT_BLOCKS;
+    }
     for (uint64_t count = history->end_block - number; count > 1; count -= count / 2) {
         bool is_later =
             entry_at(history, number + count / 2 - 1)->last_revision < revision;
@@ -92,14 +98,23 @@ static uint32_t *bucket_of(const struct history *history,
     return &entry_at(history, number)->block->buckets[hash % BLOCK_RECORDS];
 }
 
-/* The newest record replaces the item that a put of this revision wrote. */
-static void
-link_successor(struct history *history, struct header *header, uint64_t revision)
+struct chain { // of the successors of some puts
+    uint32_t *bucket;
+    uint64_t first; // the position of its block's first record
+};
+
+/* For the record that will replace this item. The bucket loads while that record is written. */
+static struct chain find_chain(const struct history *history,
+                               const struct history_change *change)
 {
-    uint64_t number = find_block(history, revision);
-    uint32_t *bucket = bucket_of(history, number, header_key(header), revision);
-    header->next = *bucket;
-    *bucket = (uint32_t)(history->end - number * BLOCK_RECORDS);
+    const uint64_t revision = change->old->modified_revision;
+    if (revision <= history->floor || history->tail == history->end) {
+        return (struct chain){0};
+    }
+    const uint64_t number = find_block(history, revision);
+    uint32_t *bucket = bucket_of(history, number, change->item->key, revision);
+    __builtin_prefetch(bucket, 1);
+    return (struct chain){bucket, number * BLOCK_RECORDS};
 }
 
 struct header *history_find_successor(const struct history *history,
@@ -271,6 +286,7 @@ static size_t place_old_value(struct history *history,
 struct history_appended history_append(struct history *history,
                                        const struct history_change *change)
 {
+    const struct chain chain = find_chain(history, change);
     struct header header = header_of(change);
     const struct history_need need = {.revision = change->revision,
                                       .time_ms = change->time_ms,
@@ -298,8 +314,10 @@ struct history_appended history_append(struct history *history,
         bytes += place_old_value(history, &header, change);
     }
     struct header *added = add_record(history, &header, change);
-    if (change->old->modified_revision > history->floor) {
-        link_successor(history, added, change->old->modified_revision);
+    // Making room may have dropped the put, and freed its block.
+    if (chain.bucket != NULL && change->old->modified_revision > history->floor) {
+        added->next = *chain.bucket;
+        *chain.bucket = (uint32_t)(history->end - chain.first);
     }
     return (struct history_appended){.work = work + bytes / WORK_COPIED_BYTES,
                                      .takes_old_item = header.place == VALUE_IN_ITEM};

@@ -98,6 +98,7 @@ struct history_appended {
 /* An empty history of this table that keeps nothing. The table must outlive it. */
 void history_init(struct history *history, struct items *items);
 void history_fini(struct history *history);
+void history_set_limits(struct history *history, struct history_limits limits);
 /* Discards all records, and sets the floor. */
 void history_forget(struct history *history, uint64_t revision);
 

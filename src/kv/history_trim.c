@@ -12,6 +12,7 @@
 #include "base/alloc.h"
 #include "base/work.h"
 #include "kv/history_store.h"
+#include "kv/huge.h"
 #include "kv/past.h"
 
 #include <stdlib.h>
@@ -165,6 +166,16 @@ static uint64_t drop_old_value(struct history *history)
 }
 
 /* ---- the limits ---------------------------------------------------------------------- */
+
+void history_set_limits(struct history *history, struct history_limits limits)
+{
+    // Each of the two fifos leaves up to two chunks unused.
+    const bool has_slack =
+        limits.bytes_max / SLACK_SHARE >= (uint64_t)4 * HUGE_PAGE_BYTES;
+    history->limits = limits;
+    history->records.may_be_huge = has_slack;
+    history->values.may_be_huge = has_slack;
+}
 
 static inline uint64_t
 limit_for(const struct history *history, uint64_t revision, uint64_t age_ms)

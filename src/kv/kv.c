@@ -61,7 +61,7 @@ void kv_limit_sessions(struct kv *kv, uint64_t count_max, uint64_t idle_ms)
 
 void kv_keep_history(struct kv *kv, struct history_limits limits)
 {
-    kv->history.limits = limits;
+    history_set_limits(&kv->history, limits);
     history_forget(&kv->history, kv->revision);
 }
 
