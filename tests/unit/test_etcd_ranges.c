@@ -283,7 +283,10 @@ static void an_unread_range_holds_its_revision_and_no_values(void **state)
     etcd_rig_close(call);
 
     call = open_unread("{" ALL "}");
-    etcd_rig_close(call); // the teardown finds no hold
+    assert_int_not_equal(etcd_rig_held_revision(), 0);
+    etcd_rig_close(call);
+    etcd_rig_run(10);
+    assert_int_equal(etcd_rig_held_revision(), 0);
 }
 
 static void a_range_that_loses_its_revision_fails(void **state)

@@ -131,10 +131,13 @@ static void expire_at(uint64_t time_ms)
     now_ms = time_ms;
     for (size_t i = 0; i < 2; i++) {
         struct kv *kv = twins[i].kv;
+        uint32_t steps = 0;
         while (kv_next_deadline(kv) <= now_ms) {
+            assert_in_range(++steps, 0, 100 * GROUPS);
             kv_mark_after(kv, 10 * (uint64_t)WORK_OF_TURN);
             kv_expire(kv, now_ms);
             while (kv_needs_sweep(kv)) {
+                assert_in_range(++steps, 0, 100 * GROUPS);
                 kv_compact(kv, i * SLICE_WORK);
                 kv_sweep(kv, SLICE_WORK);
             }
