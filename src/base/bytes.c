@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/check.h"
+#include "base/recycler.h"
 
 #include <stdlib.h>
 
@@ -16,8 +17,8 @@ void buffer_grow(struct cs_buffer *buffer, size_t bytes)
     while (capacity < wanted) {
         capacity *= 2;
     }
-    uint8_t *data = alloc_resize(buffer->data, capacity);
-    buffer->data = data;
+    buffer->data = buffer->data == NULL ? recycler_alloc(capacity)
+                                        : alloc_resize(buffer->data, capacity);
     buffer->capacity_bytes = capacity;
 }
 
@@ -30,7 +31,7 @@ void buffer_append(struct cs_buffer *buffer, const void *data, size_t bytes)
 
 void buffer_fini(struct cs_buffer *buffer)
 {
-    free(buffer->data);
+    recycler_free(buffer->data);
     buffer->data = NULL;
     buffer->bytes = 0;
     buffer->capacity_bytes = 0;

@@ -1,13 +1,12 @@
 #include "proto/arena.h"
 
-#include "base/alloc.h"
 #include "base/check.h"
+#include "base/recycler.h"
 
 #include <stdalign.h>
-#include <stdlib.h>
 
 enum {
-    BLOCK_BYTES_MIN = 960, // holds a typical request; malloc() caches blocks of this size
+    BLOCK_BYTES_MIN = 960, // holds a typical request; blocks of this size are cached
     BLOCK_BYTES_MAX = 64 * 1024,
     // A large arena gets blocks that malloc() maps while memory is tight (node/resources.c). Small
     // ones would stay in the heap of their thread when they are freed, uncounted.
@@ -31,7 +30,7 @@ static struct arena_block *add_block(struct arena *arena, size_t needed_bytes)
     // A large piece gets a block of its own, and the current block stays in use.
     bool is_large = needed_bytes > usual / 4;
     size_t bytes = is_large ? needed_bytes : usual;
-    struct arena_block *block = alloc_bytes(sizeof *block + bytes);
+    struct arena_block *block = recycler_alloc(sizeof *block + bytes);
     struct arena_block **place =
         is_large && arena->blocks != NULL ? &arena->blocks->next : &arena->blocks;
     *block = (struct arena_block){.next = *place, .bytes = bytes};
@@ -73,7 +72,7 @@ void arena_fini(struct arena *arena)
     while (arena->blocks != NULL) {
         struct arena_block *block = arena->blocks;
         arena->blocks = block->next;
-        free(block);
+        recycler_free(block);
     }
     arena->bytes = 0;
 }

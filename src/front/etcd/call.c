@@ -9,6 +9,7 @@
 #include "base/clock.h"
 #include "base/digest.h"
 #include "base/memory.h"
+#include "base/recycler.h"
 #include "base/text.h"
 #include "front/etcd/link.h"
 
@@ -383,7 +384,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
 {
     struct etcd *etcd = etcd_link_front(link);
     size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
-    struct call_block *block = alloc_bytes(sizeof *block + state_bytes);
+    struct call_block *block = recycler_alloc(sizeof *block + state_bytes);
     struct caller anonymous = {.address = view_of_text(caller->address)};
     struct etcd_call *call = &block->call;
     *call = (struct etcd_call){
@@ -490,6 +491,6 @@ void etcd_call_close(struct etcd_call **call)
     if (closing != NULL) {
         closing->has_ended = true;
         maybe_release(closing);
-        free(closing);
+        recycler_free(closing);
     }
 }

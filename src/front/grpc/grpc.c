@@ -10,6 +10,7 @@
 #include "base/descriptors.h"
 #include "base/limits.h"
 #include "base/log.h"
+#include "base/recycler.h"
 #include "base/socket.h"
 #include "base/starvation.h"
 #include "front/grpc/hub.h"
@@ -67,6 +68,7 @@ struct grpc {
     struct client_list clients; // oldest first
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
+    struct recycler recycler;
     uint64_t ticked_ms;
     uint64_t starvation;    // a cursor
     uint64_t counted_bytes; // in MEMORY_TRANSFERS
@@ -412,6 +414,7 @@ static void tick(struct grpc *grpc)
     struct client *next = NULL;
     grpc->ticked_ms = grpc->hub.now_ms;
     grpc->hub.is_starved = starvation_poll(&grpc->starvation);
+    recycler_empty(&grpc->recycler);
     drop_abandoned(grpc);
     TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
     {
@@ -453,9 +456,13 @@ static void *run(void *context)
     struct hub *hub = &grpc->hub;
     struct progress *progress = grpc->setup.progress;
     struct epoll_event events[EVENTS_MAX];
+#ifndef __SANITIZE_ADDRESS__ // it must see every free()
+    recycler_use(&grpc->recycler);
+#endif
     while (grpc->phase != STOPPING ||
            (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
-        int wait_ms = grpc->client_count > 0 ? SESSION_TICK_MS : -1;
+        int wait_ms =
+            grpc->client_count > 0 || grpc->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
         wait_ms = STAILQ_EMPTY(&grpc->held) ? wait_ms : HOLDING_MS;
         int count = epoll_wait(
             hub->poll, events, EVENTS_MAX,
@@ -482,6 +489,7 @@ static void *run(void *context)
         close_client(grpc, client);
     }
     memory_count(MEMORY_TRANSFERS, &grpc->counted_bytes, 0);
+    recycler_empty(&grpc->recycler);
     return NULL;
 }
 

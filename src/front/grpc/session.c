@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/limits.h"
+#include "base/recycler.h"
 #include "front/grpc/response.h"
 #include "front/grpc/stream.h"
 
@@ -146,12 +147,39 @@ on_stream_closed(nghttp2_session *http2, int32_t id, uint32_t error, void *conte
     return 0;
 }
 
+/* ---- nghttp2's memory ---- */
+
+static void *allocate(size_t bytes, void *context)
+{
+    (void)context;
+    return recycler_alloc(bytes);
+}
+
+static void release(void *memory, void *context)
+{
+    (void)context;
+    recycler_free(memory);
+}
+
+static void *allocate_zeroed(size_t count, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_zeroed(count, bytes);
+}
+
+static void *resize(void *memory, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_resize(memory, bytes);
+}
+
 /* ---- the session ---- */
 
 static void open_http2(struct session *session)
 {
     nghttp2_session_callbacks *callbacks = NULL;
     nghttp2_option *option = NULL;
+    nghttp2_mem memory = {NULL, allocate, release, allocate_zeroed, resize};
     CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 &&
           nghttp2_option_new(&option) == 0);
     nghttp2_session_callbacks_set_on_begin_frame_callback(callbacks, on_begin_frame);
@@ -167,7 +195,8 @@ static void open_http2(struct session *session)
     nghttp2_option_set_no_closed_streams(option, 1);
     // The credit replaces its limit of 33 resets a second, which busy clients exceed.
     nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
-    CHECK(nghttp2_session_server_new2(&session->http2, callbacks, session, option) == 0);
+    CHECK(nghttp2_session_server_new3(&session->http2, callbacks, session, option,
+                                      &memory) == 0);
     nghttp2_option_del(option);
     nghttp2_session_callbacks_del(callbacks);
 }

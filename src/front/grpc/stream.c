@@ -1,13 +1,11 @@
 #include "front/grpc/stream.h"
 
-#include "base/alloc.h"
 #include "base/limits.h"
+#include "base/recycler.h"
 #include "base/starvation.h"
 #include "front/etcd/failure.h"
 #include "front/grpc/response.h"
 #include "front/grpc/session.h"
-
-#include <stdlib.h>
 
 enum {
     RESPONSES_MAX = 256, // of a lasting call's link, in one turn
@@ -24,7 +22,7 @@ enum {
 
 struct stream *stream_new(struct session *session, int32_t id)
 {
-    struct stream *stream = alloc_bytes(sizeof *stream);
+    struct stream *stream = recycler_alloc(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
@@ -202,7 +200,7 @@ void stream_destroy(struct stream *stream)
     session->active_ms = session->hub->now_ms;
     fields_fini(&stream->fields);
     buffer_fini(&stream->message);
-    free(stream);
+    recycler_free(stream);
 }
 
 /* ---- input ---- */
