@@ -17,5 +17,7 @@ enum { STARVATION_STALL_MS = 2000 };
 void starvation_report(void);
 /* True if there was a report since the last call with this cursor, which starts at 0. */
 bool starvation_poll(uint64_t *cursor);
+/* Logs that a front has ended such a watcher, at most once in 10 s. */
+void starvation_log_ended(const char *protocol);
 
 #endif

@@ -313,6 +313,7 @@ static void end_stalled(struct streams *all, uint64_t now_ms)
             advance(stream);
         }
         if (!stream->has_ended && is_stalled(stream, now_ms)) {
+            starvation_log_ended("http");
             end(stream);
         }
     }

@@ -454,6 +454,7 @@ static bool is_stalled(struct stream *stream)
 // Clients discard the message that is cut short. The connection's other calls go on.
 static void end_stalled(struct stream *stream)
 {
+    starvation_log_ended("grpc");
     stream->has_ended = false; // an earlier status would hide the loss
     buffer_fini(&stream->message);
     (void)response_fail(stream, ETCD_UNAVAILABLE,

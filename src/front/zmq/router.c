@@ -6,6 +6,7 @@
 #include "base/descriptors.h"
 #include "base/memory.h"
 #include "base/socket.h"
+#include "base/starvation.h"
 #include "front/zmq/internal.h"
 
 #include <stdio.h>
@@ -152,6 +153,7 @@ void *router_monitor_socket(struct router *router)
 static void disconnect(void *monitor, const struct client *client)
 {
     if (client->has_connection) {
+        starvation_log_ended("zeromq");
         conn_monitor_shut_down(monitor, (int)client->descriptor);
     }
 }
