@@ -276,10 +276,6 @@ static struct guard *find_guard(const struct address *local)
     return guard;
 }
 
-// The C name differs from the symbol, because libc declares the address as a union.
-int guard_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags) __asm__(
-    "accept4") __attribute__((used, visibility("default")));
-
 int guard_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags)
 {
     int descriptor = (int)syscall(SYS_accept4, listener, out, bytes, flags);

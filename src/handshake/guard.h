@@ -4,9 +4,9 @@
  *
  * libzmq accepts any number of strangers. Each may send frames of ZMQ_MAXMSGSIZE, whose metadata
  * libzmq parses before the ZAP handler has replied. That takes only milliseconds, so no other
- * thread could intervene in time. The guard therefore runs inside libzmq's calls: it defines
- * accept4(), and net/seam.c passes recv() to it. Both also serve the inboxes (inbox.h), and behave
- * as usual for all other sockets.
+ * thread could intervene in time. The guard therefore runs inside libzmq's calls: overrides/seam.c
+ * passes accept4() and recv() to it. Both also serve the inboxes (inbox.h), and behave as usual for
+ * all other sockets.
  *
  * Thread: any. The port's socket must have one I/O thread (ZMQ_AFFINITY), so that no descriptor is
  * reused while the guard closes its connection.
@@ -17,7 +17,7 @@
 #include "handshake/refusals.h"
 
 #include <stddef.h>
-#include <sys/types.h>
+#include <sys/socket.h>
 
 enum {
     // Each stranger takes a descriptor and about 30 KiB. Beyond these limits an old one is closed.
@@ -41,6 +41,8 @@ void guard_review(struct guard *guard, uint64_t now_ms);
 /* Of all guards. */
 uint32_t guard_count_strangers(void);
 
+/* accept4(), which also registers the connection with its port's guard and inbox. */
+int guard_accept(int listener, struct sockaddr *out, socklen_t *bytes, int flags);
 /*
  * recv(), except that it fails with ECONNRESET if a stranger sends more than a handshake, and with
  * EAGAIN while the connection's inbox is full.

@@ -9,7 +9,7 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/log.h"
-#include "net/seam.h"
+#include "overrides/seam.h"
 
 #include <fcntl.h>
 #include <stdio.h>

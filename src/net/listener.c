@@ -13,7 +13,7 @@
 #include "net/crowding.h"
 #include "net/handshakes.h"
 #include "net/listen.h"
-#include "net/seam.h"
+#include "overrides/seam.h"
 
 #include <errno.h>
 #include <stdlib.h>

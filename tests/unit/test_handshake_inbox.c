@@ -7,7 +7,7 @@
 #include "base/clock.h"
 #include "base/curve.h"
 #include "base/socket.h"
-#include "net/seam.h"
+#include "overrides/seam.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

@@ -8,7 +8,7 @@
 #include "base/limits.h"
 #include "front/zmq/calls.h"
 #include "handshake/inbox.h"
-#include "net/seam.h"
+#include "overrides/seam.h"
 
 #include <arpa/inet.h>
 #include <errno.h>

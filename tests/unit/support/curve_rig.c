@@ -1,7 +1,7 @@
 #include "unit/support/curve_rig.h"
 
 #include "base/socket.h"
-#include "net/seam.h"
+#include "overrides/seam.h"
 #include "wire/client_response.h"
 
 #include <arpa/inet.h>

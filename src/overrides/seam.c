@@ -1,5 +1,5 @@
-#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): accept4, syscall
-#include "net/seam.h"
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): RTLD_NEXT, syscall
+#include "overrides/seam.h"
 
 #include "base/check.h"
 #include "handshake/guard.h"
@@ -27,6 +27,8 @@ static _Thread_local void *own_context;
 int seam_listen(int descriptor, int backlog) REPLACES("listen");
 int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
     REPLACES("accept");
+int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int flags)
+    REPLACES("accept4");
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags) REPLACES("recv");
 
 void seam_catch_listen(int *out_socket)
@@ -81,7 +83,7 @@ int seam_listen(int descriptor, int backlog)
 int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
 {
     if (own_admit == NULL) {
-        return accept4(descriptor, out, bytes, 0);
+        return guard_accept(descriptor, out, bytes, 0);
     }
     if (own_admit(own_context)) {
         return NO_SOCKET;
@@ -90,7 +92,12 @@ int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
     return -1;
 }
 
-// libzmq's calls arrive here too, and go to the guard of its handshakes. The rest of this folder
+int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int flags)
+{
+    return guard_accept(descriptor, out, bytes, flags);
+}
+
+// libzmq's calls arrive here too, and go to the guard of its handshakes. The code in net
 // calls read(), which the sanitizers check.
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
 {

@@ -8,8 +8,8 @@
  *
  * Thread: each function affects only the thread that calls it.
  */
-#ifndef CONSENS_NET_SEAM_H
-#define CONSENS_NET_SEAM_H
+#ifndef CONSENS_OVERRIDES_SEAM_H
+#define CONSENS_OVERRIDES_SEAM_H
 
 #include <stdbool.h>
 #include <stddef.h>
