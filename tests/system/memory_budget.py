@@ -100,6 +100,11 @@ def unread_txns():
     return offer(30, post(b"POST /-/txn", reads.encode()))
 
 
+def unread_writing_txns():
+    steps = [["put", "small", "v"]] + [["get", f"large/{k}"] for k in range(7)]
+    return offer(30, post(b"POST /-/txn", json.dumps({"then": steps}).encode()))
+
+
 def unfinished_puts():
     return offer(150, post(b"PUT /large/0", LARGE[1:], missing=1))
 
@@ -151,7 +156,8 @@ def main():
     fill()
     check("the data is near its limit", True, status()["bytes"] > 275 * MIB)
     check("the budget in MiB", BUDGET_MIB, status()["memory"]["budget_bytes"] // MIB)
-    kinds = unread_gets, unread_txns, unfinished_puts, unread_messages, written_messages
+    kinds = (unread_gets, unread_txns, unread_writing_txns, unfinished_puts, unread_messages,
+             written_messages)
     for kind in kinds:
         press(kind)
     press(*reversed(kinds))

@@ -174,6 +174,7 @@ static void saves_retries_and_expiry_do_not_notice_moves(void **state)
     kv_save_begin(twins[0].kv, &twins[0].records);
     kv_save_begin(twins[1].kv, &twins[1].records);
     for (uint64_t round = 0; kv_needs_compaction(twins[1].kv); round++) {
+        assert_in_range(round, 0, 100 * GROUPS);
         uint32_t group = 10 * draw_below(&seed, GROUPS / 20);
         kv_compact(twins[1].kv, SLICE_WORK);
         write_group(group, LONG_MS, 3 + round);

@@ -163,7 +163,7 @@ bool clients_may_request(const struct clients *clients, const struct client *cli
 }
 
 /* True if the client and the total stay within `times` their bounds with `bytes` more. */
-static bool may_have_unread(const struct clients *clients,
+static inline bool may_have_unread(const struct clients *clients,
                             const struct client *client,
                             uint64_t bytes,
                             uint64_t times)

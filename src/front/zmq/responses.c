@@ -277,7 +277,8 @@ maybe_drop_reads(struct router *router, const struct call *call, struct response
     size_t bytes = sent->results.bytes + sent->result.items.bytes;
     if (bytes <= CLIENT_SMALL_RESPONSE_BYTES ||
         (call->bytes.bytes <= LIMIT_CLIENT_ANSWER_BYTES &&
-         clients_may_send_value(&router->clients, call->client, bytes))) {
+         clients_may_send_value(&router->clients, call->client, bytes) &&
+         clients_may_pass_read(&router->clients, call->client, bytes))) {
         return;
     }
     struct key_result result;
