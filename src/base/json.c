@@ -171,19 +171,27 @@ static bool is_utf8(struct cs_view bytes)
     return at == bytes.bytes;
 }
 
+static inline void encode_group(const uint8_t *from, uint8_t *to)
+{
+    const uint32_t bits = (uint32_t)from[0] << 16 | (uint32_t)from[1] << 8 | from[2];
+    to[0] = (uint8_t)BASE64[bits >> 18];
+    to[1] = (uint8_t)BASE64[bits >> 12 & 63];
+    to[2] = (uint8_t)BASE64[bits >> 6 & 63];
+    to[3] = (uint8_t)BASE64[bits & 63];
+}
+
 static void append_base64(struct json *json, struct cs_view bytes)
 {
     append(json, "\"");
     uint8_t *to = buffer_extend(json->out, (bytes.bytes + 2) / 3 * 4);
-    for (size_t at = 0; at < bytes.bytes; at += 3) {
-        size_t left = bytes.bytes - at;
-        uint32_t bits = (uint32_t)bytes.data[at] << 16;
-        bits |= left > 1 ? (uint32_t)bytes.data[at + 1] << 8 : 0;
-        bits |= left > 2 ? bytes.data[at + 2] : 0U;
-        const char digits[] = {BASE64[bits >> 18], BASE64[bits >> 12 & 63],
-                               left > 1 ? BASE64[bits >> 6 & 63] : '=',
-                               left > 2 ? BASE64[bits & 63] : '='};
-        memcpy(to + at / 3 * 4, digits, sizeof digits);
+    const size_t left = bytes.bytes % 3;
+    for (size_t at = 0; at < bytes.bytes - left; at += 3, to += 4) {
+        encode_group(bytes.data + at, to);
+    }
+    if (left > 0) {
+        uint8_t last[3] = {0};
+        encode_group(memcpy(last, bytes.data + bytes.bytes - left, left), to);
+        memset(to + 1 + left, '=', 3 - left);
     }
     append(json, "\"");
 }
@@ -223,15 +231,17 @@ bool json_decode_base64(struct cs_view digits, struct cs_buffer *out)
         count--;
     }
     bool is_padded = count == digits.bytes || digits.bytes % 4 == 0;
+    uint8_t values[UINT8_MAX + 1] = {0}; // each plus 1; 0: not a digit
+    for (uint8_t i = 0; i < 64; i++) {
+        values[(uint8_t)BASE64[i]] = i + 1;
+    }
     for (size_t i = 0; i < count; i++) {
-        const char *digit = digits.data[i] == 0 ? NULL : strchr(BASE64, digits.data[i]);
-        if (digit == NULL) {
+        if (values[digits.data[i]] == 0) {
             return false;
         }
-        bits = bits << 6 | (uint32_t)(digit - BASE64);
+        bits = bits << 6 | (values[digits.data[i]] - 1U);
         if (i % 4 != 0) {
-            uint8_t byte = (uint8_t)(bits >> (6 - 2 * (i % 4)));
-            buffer_append(out, &byte, 1);
+            *buffer_extend(out, 1) = (uint8_t)(bits >> (6 - 2 * (i % 4)));
         }
     }
     return is_padded && count % 4 != 1;
