@@ -22,7 +22,7 @@ XXH3_128bits_withSeed_dispatch(const void *data, size_t bytes, XXH64_hash_t seed
 #define LONG_128 XXH3_128bits_withSeed
 #endif
 
-enum { LONG_BYTES = 1024 };
+enum { LONG_BYTES = 1024, USUAL_WORDS = 9 };
 
 static struct cs_digest digest_of(XXH128_hash_t hash)
 {
@@ -48,11 +48,19 @@ uint64_t digest_64(const void *data, size_t bytes, uint64_t seed)
                                : LONG_64(data, bytes, seed);
 }
 
+/* Those of a plain item. With a constant length, XXH3 has no branches. */
+__attribute__((flatten, noinline, unused)) static struct cs_digest
+digest_usual_words(const uint64_t *words)
+{
+    return digest_of(XXH3_128bits(words, USUAL_WORDS * sizeof *words));
+}
+
 struct cs_digest digest_words(const uint64_t *words, size_t count)
 {
     CHECK(count <= DIGEST_WORDS_MAX);
 #if __BYTE_ORDER__ == __ORDER_LITTLE_ENDIAN__
-    return digest_unseeded(words, count * sizeof(uint64_t));
+    return count == USUAL_WORDS ? digest_usual_words(words)
+                                : digest_unseeded(words, count * sizeof(uint64_t));
 #else
     uint8_t bytes[DIGEST_WORDS_MAX * sizeof(uint64_t)];
     for (size_t i = 0; i < count; i++) {

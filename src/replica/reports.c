@@ -165,7 +165,8 @@ struct state_limit replica_state_limit(const struct replica *replica)
         smallest = limits[own];
         smallest.seat = own;
     }
-    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+    // Every write asks, so the loop ends at the last voter.
+    for (uint32_t seat = 0; replica->view.voters >> seat != 0; seat++) {
         bool is_heard = (replica->view.heard_mask >> seat & 1u) != 0;
         // Otherwise the state could outgrow a volume while its node restarts (S10).
         is_heard =

@@ -64,9 +64,10 @@ void long_keys_note(const struct router *router,
 /* The length of a long key among the items or as the owner; 0: there is none. */
 static size_t find_in_result(const struct key_result *result)
 {
-    return result->owner.bytes > LIMIT_SHORT_KEY_BYTES
-               ? result->owner.bytes
-               : response_items_find_long_key(result->items);
+    if (result->owner.bytes > LIMIT_SHORT_KEY_BYTES) {
+        return result->owner.bytes;
+    }
+    return result->items.bytes == 0 ? 0 : response_items_find_long_key(result->items);
 }
 
 static size_t find_in_response(const struct response *response)
