@@ -2,6 +2,7 @@
 import base64
 import contextlib
 import itertools
+import mmap
 import json
 import math
 import re
@@ -28,6 +29,7 @@ LARGE_PUT = Workload("zeromq", "put", 16, value_bytes=65536)
 HTTP_PUT = Workload("http", "put", 64)
 HTTP_GET = Workload("http", "get", 64)
 GRPC_PUT = Workload("grpc", "put", 1024)
+WARM_BYTES = 256 << 20  # more than a node takes in one turn
 
 
 @dataclass
@@ -249,6 +251,13 @@ def scale(bench: Bench) -> None:
     bench.add("full", OURS, size_mb=10 * tenth)
 
 
+def warm_free_memory() -> None:
+    """A virtual machine may return free pages to its host, which makes their next use ten times dearer."""
+    with mmap.mmap(-1, WARM_BYTES, mmap.MAP_PRIVATE | mmap.MAP_ANONYMOUS) as memory:
+        memory.madvise(mmap.MADV_HUGEPAGE)
+        memory[::mmap.PAGESIZE] = bytes(WARM_BYTES // mmap.PAGESIZE)
+
+
 def cost(bench: Bench) -> None:
     """Among 100 million possible keys, nearly every put creates one."""
     for has_port, (kind, keys) in itertools.product((False, True), {"old": 1000, "new": 100000000}.items()):
@@ -258,6 +267,7 @@ def cost(bench: Bench) -> None:
                     Consens(bench.builds[EARLIER], 1, has_port) as earlier:
                 seeds = {OURS: itertools.count(1), EARLIER: itertools.count(1)}
                 for system in bench.interleave(OURS, EARLIER):
+                    warm_free_memory()
                     outcome = generate(ours if system == OURS else earlier, replace(workload, keys=keys),
                                        bench.slice_seconds, seed=next(seeds[system]))
                     bench.record(f"cost_{name}_{kind}", system, outcome)
