@@ -164,9 +164,9 @@ bool clients_may_request(const struct clients *clients, const struct client *cli
 
 /* True if the client and the total stay within `times` their bounds with `bytes` more. */
 static inline bool may_have_unread(const struct clients *clients,
-                            const struct client *client,
-                            uint64_t bytes,
-                            uint64_t times)
+                                   const struct client *client,
+                                   uint64_t bytes,
+                                   uint64_t times)
 {
     uint64_t own = client->load.response_bytes + count_unread(client->unread) + bytes;
     uint64_t all = clients->load.response_bytes + count_unread(clients->unread);
