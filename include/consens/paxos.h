@@ -24,7 +24,7 @@
  *   5. ANSWER   reads up to read_ready_id once applied >= read_ready_slot.
  *   6. SERVE    if serve.wanted: send the given slots as PAXOS_ENTRIES (paxos_stamp()).
  *   7. PULL     while pull.slot is not 0: receive a snapshot of that slot or a later one from
- *               member pull.from, and restart with it (paxos_adopt_snapshot()). On failure,
+ *               member pull.from, and restart with it (paxos_fate_of_log()). On failure,
  *               step PAXOS_EVENT_PULL_FAILED (S6).
  *   8. HALT     if halt is not NONE: stop sending, report the reason, end the process.
  *
@@ -349,13 +349,12 @@ bool paxos_config_fits(const struct paxos_settings *settings,
                        const struct paxos_config *config);
 
 /*
- * Reconciles the recovered log with this node's snapshot, whether written locally (S5) or received
- * from a peer (S6). Entries dropped from the log must also be removed from disk before the core is
- * created. The tail may start later afterwards; the caller still owns its memory. Pure and
- * idempotent.
+ * Decides what a start does with the log under this node's snapshot, whether written locally (S5)
+ * or received from a peer (S6). Reads only the log's slots and chains. The caller carries the
+ * decision out, also on disk, and counts the snapshot's slot as decided, before paxos_init().
  */
-enum paxos_log_fate paxos_adopt_snapshot(struct paxos_recovered *recovered,
-                                         const struct paxos_snapshot *snapshot);
+enum paxos_log_fate paxos_fate_of_log(const struct paxos_recovered *log,
+                                      const struct paxos_snapshot *snapshot);
 
 /*
  * Creates a core in `memory`: aligned to 16, paxos_core_bytes() long, owned by the caller and valid

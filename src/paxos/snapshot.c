@@ -7,81 +7,38 @@
 
 /* ---- startup ---- */
 
-enum agreement { AGREES = 1, DIFFERS, UNKNOWN };
-
-static enum agreement compare_chains(struct paxos_digest left, struct paxos_digest right)
-{
-    return digest_equal(left, right) ? AGREES : DIFFERS;
-}
-
-/* Checks whether the snapshot was made from this log, up to the snapshot's slot. */
-static enum agreement compare(const struct paxos_recovered *log,
-                              const struct paxos_snapshot *snapshot)
+/* True if the log contradicts the snapshot's chain. Lost slots may hide that it does. */
+static bool differs(const struct paxos_recovered *log,
+                    const struct paxos_snapshot *snapshot)
 {
     if (snapshot->slot == log->base) {
-        return compare_chains(log->base_chain, snapshot->chain);
+        return !digest_equal(log->base_chain, snapshot->chain);
     }
-    if (snapshot->slot == log->length) {
-        return compare_chains(log->length_chain, snapshot->chain);
+    if (snapshot->slot == log->length) { // known even if the slot is lost
+        return !digest_equal(log->length_chain, snapshot->chain);
     }
     for (uint32_t i = 0; i < log->tail_count; i++) {
         const struct paxos_entry *entry = &log->tail[i];
         if (entry->slot == snapshot->slot) {
-            return compare_chains(entry->chain, snapshot->chain);
+            return !digest_equal(entry->chain, snapshot->chain);
         }
         if (entry->slot == snapshot->slot + 1) { // the slot itself is lost
-            return compare_chains(entry->chain, paxos_chain_next(snapshot->chain, entry));
+            return !digest_equal(entry->chain, paxos_chain_next(snapshot->chain, entry));
         }
     }
-    return UNKNOWN;
+    // The node may have voted for later entries, so it keeps them and abstains (P5).
+    return false;
 }
 
-/* The log counts as beginning after the snapshot's slot: earlier slots may be lost. */
-static void move_base(struct paxos_recovered *log, const struct paxos_snapshot *snapshot)
-{
-    while (log->tail_count > 0 && log->tail[0].slot <= snapshot->slot) {
-        log->tail++;
-        log->tail_count--;
-    }
-    log->cut = log->base = snapshot->slot;
-    log->cut_chain = log->base_chain = snapshot->chain;
-    log->base_time_ms = snapshot->time_ms;
-    log->decided = snapshot->slot;
-    if (log->decided_whole < snapshot->slot) {
-        log->decided_whole = snapshot->slot;
-    }
-}
-
-static void begin_anew(struct paxos_recovered *log, const struct paxos_snapshot *snapshot)
-{
-    move_base(log, snapshot);
-    log->tail_count = 0;
-    log->decided_whole = snapshot->slot;
-    log->length = snapshot->slot;
-    log->length_chain = snapshot->chain;
-}
-
-enum paxos_log_fate paxos_adopt_snapshot(struct paxos_recovered *recovered,
-                                         const struct paxos_snapshot *snapshot)
+enum paxos_log_fate paxos_fate_of_log(const struct paxos_recovered *log,
+                                      const struct paxos_snapshot *snapshot)
 {
     cs_slot slot = snapshot->slot;
-    enum agreement agreement = compare(recovered, snapshot);
-    bool is_decided = slot <= recovered->decided || slot <= recovered->decided_whole;
-    if (agreement == DIFFERS && is_decided) {
-        return PAXOS_LOG_DIVERGED; // decided logs differ (I7)
+    if (!differs(log, snapshot)) {
+        return slot > log->length ? PAXOS_LOG_BEGINS_ANEW : PAXOS_LOG_STAYS;
     }
-    if (agreement == DIFFERS || slot > recovered->length) {
-        begin_anew(recovered, snapshot);
-        return PAXOS_LOG_BEGINS_ANEW;
-    }
-    // A longer log whose chain is unknown there has lost slots. The node may have voted for entries
-    // after them, so it keeps the log and abstains (P5).
-    if (slot > recovered->decided) {
-        move_base(recovered, snapshot); // lost slots up to there are no longer needed
-    } else if (slot == recovered->base) {
-        recovered->base_time_ms = snapshot->time_ms;
-    }
-    return PAXOS_LOG_STAYS;
+    bool is_decided = slot <= log->decided || slot <= log->decided_whole;
+    return is_decided ? PAXOS_LOG_DIVERGED : PAXOS_LOG_BEGINS_ANEW;
 }
 
 /* ---- sending offers ---- */

@@ -195,23 +195,37 @@ take_tail(struct wal *wal, struct tail *tail, struct paxos_recovered *out)
     return WAL_OK;
 }
 
-/*
- * Continues the log from its base. If the log ends before that slot or has a different chain there,
- * it is discarded (S6), and the next block begins a new segment. If the chain is unknown because of
- * lost slots, the log is kept.
- */
+static enum paxos_log_fate find_fate(const struct wal *wal, const struct tail *tail)
+{
+    const struct wal_base *base = &wal->superblock.base;
+    const struct paxos_snapshot snapshot = {.slot = base->slot, .chain = base->chain};
+    struct paxos_recovered log = {
+        .decided_whole = wal->state.decided,
+        .length = wal->state.length,
+        .length_chain = wal->state.chain,
+        .base = tail->is_base_unknown ? wal->state.length : tail->base,
+        .base_chain = tail->is_base_unknown ? wal->state.chain : tail->base_chain,
+    };
+    struct paxos_entry *entries = tail_copy(tail, log.base, &log.tail_count);
+    log.tail = entries;
+    enum paxos_log_fate fate = paxos_fate_of_log(&log, &snapshot);
+    free(entries);
+    return fate;
+}
+
+/* Continues the log from its base. If it begins anew (S6), the next block begins a new segment. */
 static enum wal_status begin_at_base(struct wal *wal, struct tail *tail)
 {
     const struct wal_base *base = &wal->superblock.base;
     struct log_state *state = &wal->state;
-    bool differs = tail_differs(tail, base->slot, base->chain);
-    if (differs && base->slot <= state->decided) {
+    enum paxos_log_fate fate = find_fate(wal, tail);
+    if (fate == PAXOS_LOG_DIVERGED) {
         return wal_set_error(wal, WAL_DAMAGED,
                              "the log and the snapshot of slot %" PRIu64
                              " contradict each other, and both are decided. %s",
                              base->slot, wal_advice(wal));
     }
-    if (differs || state->length < base->slot) {
+    if (fate == PAXOS_LOG_BEGINS_ANEW) {
         state->length = base->slot;
         state->chain = base->chain;
         tail_truncate(tail, base->slot);

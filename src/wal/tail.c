@@ -130,20 +130,6 @@ bool tail_chain_of(const struct tail *tail, cs_slot slot, struct paxos_digest *o
     return entry != NULL;
 }
 
-bool tail_differs(const struct tail *tail, cs_slot slot, struct paxos_digest chain)
-{
-    struct paxos_digest own = {0};
-    if (!tail_chain_of(tail, slot, &own)) {
-        const struct paxos_entry *next = find(tail, slot + 1); // the slot itself is lost
-        if (next == NULL) {
-            return false;
-        }
-        own = next->chain;
-        chain = paxos_chain_next(chain, next);
-    }
-    return own.high != chain.high || own.low != chain.low;
-}
-
 bool tail_choose_base(const struct tail *tail,
                       const struct tail_limits *limits,
                       cs_slot *out_base,

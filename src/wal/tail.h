@@ -42,9 +42,6 @@ void tail_fill(struct tail *tail, const struct paxos_entry *entry);
 /* Finds chain(slot). Returns false if it is unknown. */
 bool tail_chain_of(const struct tail *tail, cs_slot slot, struct paxos_digest *out_chain);
 
-/* True if the log's entry at the slot contradicts `chain`. */
-bool tail_differs(const struct tail *tail, cs_slot slot, struct paxos_digest chain);
-
 struct tail_limits {
     cs_slot begin;   // the state after this slot is known without the log
     cs_slot decided; // the core needs its entry if it is after `begin`

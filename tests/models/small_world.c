@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "paxos/core.h"
+#include "support/adopt.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -312,7 +313,7 @@ static void start_node(struct small_world *world, uint32_t at)
     CHECK(paxos_core_bytes(&settings) <= CORE_BYTES);
     struct paxos_recovered recovered = recover(node);
     if (node->disk.snapshot.slot != 0) {
-        CHECK(paxos_adopt_snapshot(&recovered, &node->disk.snapshot) == PAXOS_LOG_STAYS);
+        CHECK(adopt_snapshot(&recovered, &node->disk.snapshot) == PAXOS_LOG_STAYS);
     }
     memset(node->memory, 0, sizeof node->memory);
     CHECK(paxos_init(node->memory, &settings, &recovered) == world_core(node));
@@ -351,7 +352,7 @@ static void install(struct small_world *world, uint32_t at, uint32_t from)
         .time_ms = source->entries[slot - 1].time_ms,
     };
     struct paxos_recovered recovered = recover(node);
-    enum paxos_log_fate fate = paxos_adopt_snapshot(&recovered, &snapshot);
+    enum paxos_log_fate fate = adopt_snapshot(&recovered, &snapshot);
     if (fate == PAXOS_LOG_DIVERGED) {
         world->broken = "S6 a snapshot of the decided log is refused";
         return;

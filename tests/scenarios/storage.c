@@ -1,4 +1,5 @@
 #include "scenarios/world.h"
+#include "support/adopt.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -102,7 +103,7 @@ void storage_recover(const struct storage *storage,
     };
     memcpy(out_recovered->watermarks, storage->watermarks, sizeof storage->watermarks);
     if (storage->snapshot.slot != 0) {
-        CHECK(paxos_adopt_snapshot(out_recovered, &storage->snapshot) == PAXOS_LOG_STAYS);
+        CHECK(adopt_snapshot(out_recovered, &storage->snapshot) == PAXOS_LOG_STAYS);
     }
 }
 
@@ -125,7 +126,7 @@ enum paxos_log_fate storage_install(struct storage *storage, const struct storag
     const struct paxos_snapshot *snapshot = &source->snapshot;
     struct paxos_recovered recovered;
     storage_recover(storage, SLOTS_MAX, &recovered);
-    enum paxos_log_fate fate = paxos_adopt_snapshot(&recovered, snapshot);
+    enum paxos_log_fate fate = adopt_snapshot(&recovered, snapshot);
     if (fate == PAXOS_LOG_DIVERGED) {
         return fate;
     }

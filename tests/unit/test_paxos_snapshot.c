@@ -2,6 +2,7 @@
  * Logs that begin behind a snapshot (S5), and nodes that need the snapshot of another one (S6).
  */
 #include "paxos/core.h"
+#include "support/adopt.h"
 #include "unit/support/damaged.h"
 #include "unit/support/monitored.h"
 
@@ -23,7 +24,7 @@ static enum paxos_log_fate adopt(struct paxos_rig *rig, cs_slot slot, uint64_t f
         .chain = paxos_rig_chain(slot, first),
         .time_ms = rig->recovered.tail_count > 0 ? slot : SNAPSHOT_MS,
     };
-    return paxos_adopt_snapshot(&rig->recovered, &snapshot);
+    return adopt_snapshot(&rig->recovered, &snapshot);
 }
 
 static void start(struct paxos_rig *rig)

@@ -162,6 +162,29 @@ static void a_longer_log_that_has_lost_the_slot_stays(void **state)
     assert_true(lost > 0);
 }
 
+/* Later headers repeat the chain of the last slot, so the log is known to be another one. */
+static void a_log_whose_lost_last_slot_differs_begins_anew(void **state)
+{
+    (void)state;
+    for (uint64_t page = DAMAGED_LOG_FILE_PAGES; page < DAMAGED_LOG_PAGES; page++) {
+        struct log_fixture *fixture = damaged_log_new();
+        struct twin *twin = fixture->twin;
+        if (damaged_log_has_page(fixture, page)) {
+            assert_true(twin->decided < twin->length);
+            damaged_log_spoil(fixture, page);
+            twin_decide(twin, twin->length);
+            twin_set_base(twin, twin->length);
+            struct wal_base base = twin->base;
+            base.chain.low ^= 1;
+            assert_int_equal(wal_adopt_base(&fixture->files, &base), 0);
+            assert_int_equal(log_fixture_try_open(fixture), WAL_OK);
+            assert_int_equal(fixture->recovery.core.length, base.slot);
+            assert_int_equal(fixture->recovery.core.length_chain.low, base.chain.low);
+        }
+        log_fixture_destroy(&fixture);
+    }
+}
+
 /* ---- crashes ----------------------------------------------------------------------- */
 
 /* A start finds the log with its old beginning, or with the new one: never less. */
@@ -228,6 +251,7 @@ int main(void)
         TEST(a_log_that_differs_at_a_decided_slot_refuses_the_start),
         TEST(a_log_that_has_the_slot_stays),
         cmocka_unit_test(a_longer_log_that_has_lost_the_slot_stays),
+        cmocka_unit_test(a_log_whose_lost_last_slot_differs_begins_anew),
         cmocka_unit_test(a_crash_at_any_call_leaves_the_log_before_or_after),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
