@@ -124,7 +124,8 @@ $(GENERATED)/%.pb-c.h $(GENERATED)/%.pb-c.c: src/proto/%.proto
 # ---- the program and libconsens -----------------------------------------------------------
 
 objects = $(patsubst %.c,$(B)/%.o,$(wildcard $(1)))
-OBJECTS := $(call objects,src/*/*.c src/*/*/*.c) $(B)/etcd.pb-c.o $(B)/assets.o
+MAIN    := $(call objects,src/main.c src/overrides/getpid.c)
+OBJECTS := $(filter-out $(MAIN),$(call objects,src/*/*.c src/*/*/*.c)) $(B)/etcd.pb-c.o $(B)/assets.o
 ARCHIVE := $(B)/libconsens-all.a
 PROGRAM := $(B)/consens
 SONAME  := libconsens.so.0
@@ -158,7 +159,7 @@ $(B)/assets.c: config/embed.sh $(ASSETS) $(B)/assets.list
 	@config/embed.sh $(ASSETS) >$@
 $(B)/assets.o: $(B)/assets.c $(B)/flags
 	@$(COMPILE) $(SHARED) -c $< -o $@
--include $(OBJECTS:.o=.d) $(B)/src/main.d
+-include $(OBJECTS:.o=.d) $(MAIN:.o=.d)
 
 $(ARCHIVE): $(OBJECTS)
 	@rm -f $@
@@ -180,7 +181,7 @@ $(B)/lto/%.o: %.c $(B)/flags | $(B)/has-headers
 	@$(COMPILE) $(SHARED) -flto -c $< -o $@
 -include $(LTO_OBJECTS:.o=.d)
 
-$(PROGRAM): $(B)/src/main.o $(LTO_OBJECTS) $(ARCHIVE)
+$(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE)
 	@echo "LINK $@"
 	@$(LINK) $(if $(LTO_OBJECTS),-flto -flto-partition=one) -o $@ $^ $(LIBS)
 

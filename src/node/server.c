@@ -20,9 +20,9 @@
 #include "node/etcd_port.h"
 #include "node/founding.h"
 #include "node/notify.h"
-#include "node/pid_cache.h"
 #include "node/resources.h"
 #include "node/trim.h"
+#include "overrides/pid_cache.h"
 #include "wire/card.h"
 
 #include <errno.h>

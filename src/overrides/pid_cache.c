@@ -1,5 +1,5 @@
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): syscall
-#include "node/pid_cache.h"
+#include "overrides/pid_cache.h"
 
 #include "base/check.h"
 

@@ -7,8 +7,8 @@
  *
  * Thread: main for pid_cache_start(); any for pid_cache_get().
  */
-#ifndef CONSENS_NODE_PID_CACHE_H
-#define CONSENS_NODE_PID_CACHE_H
+#ifndef CONSENS_OVERRIDES_PID_CACHE_H
+#define CONSENS_OVERRIDES_PID_CACHE_H
 
 #include <sys/types.h>
 
