@@ -23,6 +23,7 @@
 #include "node/resources.h"
 #include "node/trim.h"
 #include "overrides/pid_cache.h"
+#include "overrides/self_test.h"
 #include "wire/card.h"
 
 #include <errno.h>
@@ -324,15 +325,17 @@ static int serve(struct settings *settings, const char *version)
     resources_tune_allocator();
     void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
-    if (context != NULL) {
+    if (context != NULL && self_test_libzmq(context, &error)) {
         struct restart restart = {0};
         do {
             code = serve_once(context, settings, version, &restart);
             settings->is_restart = true;
         } while (code == ENGINE_EXIT_AGAIN);
-        (void)zmq_ctx_term(context);
     } else {
         (void)fail(&error, code);
+    }
+    if (context != NULL) {
+        (void)zmq_ctx_term(context);
     }
     log_flush();
     return code;

@@ -8,6 +8,7 @@
 #include <errno.h>
 #include <limits.h>
 #include <pthread.h>
+#include <stdatomic.h>
 #include <string.h>
 #include <sys/syscall.h>
 #include <unistd.h>
@@ -20,6 +21,9 @@ static _Thread_local int *caught_socket;
 static _Thread_local bool (*own_admit)(void *context);
 static _Thread_local size_t (*own_receive)(void *context, void *out, size_t bytes);
 static _Thread_local void *own_context;
+
+static atomic_bool has_accepted;
+static atomic_bool has_received;
 
 // The C names differ from the symbols, because libc's headers define some of these inline.
 #define REPLACES(symbol) __asm__(symbol) __attribute__((used, visibility("default")))
@@ -83,7 +87,7 @@ int seam_listen(int descriptor, int backlog)
 int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
 {
     if (own_admit == NULL) {
-        return guard_accept(descriptor, out, bytes, 0);
+        return seam_accept4(descriptor, out, bytes, 0);
     }
     if (own_admit(own_context)) {
         return NO_SOCKET;
@@ -92,8 +96,16 @@ int seam_accept(int descriptor, struct sockaddr *out, socklen_t *bytes)
     return -1;
 }
 
+const char *seam_take_unused(void)
+{
+    bool had_accepted = atomic_exchange(&has_accepted, false);
+    bool had_received = atomic_exchange(&has_received, false);
+    return !had_accepted ? "accept4" : !had_received ? "recv" : NULL;
+}
+
 int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int flags)
 {
+    atomic_store(&has_accepted, true);
     return guard_accept(descriptor, out, bytes, flags);
 }
 
@@ -102,6 +114,9 @@ int seam_accept4(int descriptor, struct sockaddr *out, socklen_t *bytes, int fla
 ssize_t seam_recv(int descriptor, void *out, size_t bytes, int flags)
 {
     if (descriptor != NO_SOCKET || own_receive == NULL) {
+        if (!atomic_load(&has_received)) { // a store each time would slow other cores
+            atomic_store(&has_received, true);
+        }
         return guard_recv(descriptor, out, bytes, flags);
     }
     return (ssize_t)own_receive(own_context, out, bytes);

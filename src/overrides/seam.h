@@ -31,4 +31,10 @@ void seam_replace_recv(size_t (*receive)(void *context, void *out, size_t bytes)
  */
 int seam_accept_client(int descriptor, struct sockaddr_storage *out_address);
 
+/*
+ * libzmq's calls of accept4() and recv() go to handshake/guard.h. This names one of the two that no
+ * thread has called since the last time, or returns NULL.
+ */
+const char *seam_take_unused(void);
+
 #endif

@@ -1,0 +1,17 @@
+/*
+ * self_test.h - tests that libzmq calls the program's accept4() and recv() (seam.h).
+ *
+ * Otherwise the guards and inboxes of src/handshake would see nothing, and any client could fill a
+ * node's memory. The test passes one message over a socket of its own, which no port counts.
+ *
+ * Thread: main, while no other thread uses a socket.
+ */
+#ifndef CONSENS_OVERRIDES_SELF_TEST_H
+#define CONSENS_OVERRIDES_SELF_TEST_H
+
+#include "base/error.h"
+
+/* False: the node must not start. If the system denies the socket, it only logs a warning. */
+bool self_test_libzmq(void *zmq_context, struct error *out_error);
+
+#endif
