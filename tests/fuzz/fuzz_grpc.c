@@ -5,6 +5,7 @@
  * For any input the output is whole frames, the calls obey etcd.h, a stranger gets neither a link
  * nor reserved memory, the buffered input stays within its window, and the end frees everything.
  */
+#include "base/log.h"
 #include "fuzz/input.h"
 #include "unit/support/grpc_rig.h"
 
@@ -51,7 +52,7 @@ static void take_step(struct session *session, struct input *input, struct cs_bu
     }
     switch (step >> STEP_RARE_SHIFT) {
     case 1:
-        session_drain(session);
+        session_drain(session, "drained");
         break;
     case 2:
         session_distrust(session, "expired");
@@ -73,6 +74,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct input input = input_over(data, bytes);
     struct cs_buffer out = {0};
     struct hub hub;
+    log_set_level(LOG_LEVEL_ERROR);
     fake.is_secure = (input_take_byte(&input) & 1) != 0;
     CHECK(hub_init(&hub, NULL));
     hub.now_ms = 1;

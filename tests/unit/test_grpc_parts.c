@@ -156,12 +156,15 @@ static void a_stalled_watch_gives_up_its_memory(void **state)
     hub.is_starved = true;
     talk(&session, FRAMES(WIDEN("\5")), 1000); // the one that was read stays
     assert_int_equal(fake.call_count, 1);
-    talk(&session, FRAMES(""), 2000);
+    for (int i = 0; i < 2000 / SESSION_TICK_MS; i++) {
+        session_tick(&session);
+        rig_settle(&session, NULL);
+    }
     assert_int_equal(fake.call_count, 0);
     assert_in_range(hub.memory_bytes, 0, STREAM_WINDOW_BYTES);
     assert_int_equal(TAILQ_FIRST(&session.streams)->code, ETCD_UNAVAILABLE);
-    talk(&session, FRAMES(WIDEN("\0") WIDEN("\1") WIDEN("\3") WIDEN("\5")), 0);
-    assert_int_equal(hub.stream_count, 0); // each has got its status
+    talk(&session, FRAMES(""), 0);
+    assert_int_equal(hub.stream_count, 0); // a status needs no window
     rig_fini(&session);
 }
 

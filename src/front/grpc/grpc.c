@@ -230,9 +230,10 @@ static void close_largest(struct grpc *grpc,
 }
 
 // GOAWAY leads the client to another node.
-static void dismiss(struct grpc *grpc, struct client *client)
+static void dismiss(struct grpc *grpc, struct client *client, const char *reason)
 {
-    session_drain(&client->session);
+    log_closing(grpc, client->channel->address, reason);
+    session_drain(&client->session, reason);
     (void)send_frames(grpc, client);
     close_client(grpc, client);
 }
@@ -252,11 +253,8 @@ static void limit_memory(struct grpc *grpc)
                       "connections without a credential use too much memory");
     }
     for (int i = 0; i < TURN_CLOSES && memory_must_shed(hub->standing_bytes); i++) {
-        struct client *newest = TAILQ_LAST(&grpc->clients, client_list);
-        log_closing(
-            grpc, newest->channel->address,
-            "the data needs the memory of connections, and this one is the newest");
-        dismiss(grpc, newest);
+        dismiss(grpc, TAILQ_LAST(&grpc->clients, client_list),
+                "the data needs the memory of connections, and this one is the newest");
     }
     // Watches and connections are shed first, which takes a few turns.
     while (has_excess(grpc) && !memory_must_shed(hub->standing_bytes)) {
@@ -310,13 +308,15 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
     // A search visits all connections, and refused clients come again and again.
     bool may_find = grpc->hub.strangers_bytes > 0 || grpc->hub.now_ms >= grpc->search_ms;
     struct client *victim = may_find ? find_replaceable(grpc) : NULL;
-    log_closing(grpc, (victim != NULL ? victim->channel : channel)->address, shortage);
     if (victim != NULL) {
-        dismiss(grpc, victim);
-    } else if (may_find) {
+        dismiss(grpc, victim, shortage);
+        return true;
+    }
+    log_closing(grpc, channel->address, shortage);
+    if (may_find) {
         grpc->search_ms = grpc->hub.now_ms + SESSION_TICK_MS;
     }
-    return victim != NULL;
+    return false;
 }
 
 /* ---- the thread ---- */
@@ -354,7 +354,11 @@ static void enter_phase(struct grpc *grpc, enum phase phase)
     }
     TAILQ_FOREACH(client, &grpc->clients, links)
     {
-        (phase == STOPPING ? session_stop : session_drain)(&client->session);
+        if (phase == STOPPING) {
+            session_stop(&client->session);
+        } else {
+            session_drain(&client->session, REASON_STOPPING);
+        }
     }
 }
 
@@ -421,7 +425,7 @@ static void tick(struct grpc *grpc)
         if (client->closing_ms == 0) {
             check_certificate(client);
             if (is_catching_up(grpc)) {
-                session_drain(&client->session);
+                session_drain(&client->session, "the node is catching up");
             }
             session_tick(&client->session);
         } else if (grpc->hub.now_ms - client->closing_ms >= CLOSING_MS) {

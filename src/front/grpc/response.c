@@ -2,6 +2,7 @@
 
 #include "base/limits.h"
 #include "front/etcd/failure.h"
+#include "front/grpc/frames.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -9,9 +10,8 @@
 enum {
     FULL_BYTES = 64 * 1024,
     KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
-    STREAM_BYTES = 1536,   // its own state, nghttp2's and the call's
+    STREAM_BYTES = 1536,   // its own state and the call's
     TEXT_BYTES = 512,
-    FIELDS_MAX = 4,
 };
 
 static size_t count_unsent(const struct stream *stream)
@@ -71,14 +71,6 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
     return output;
 }
 
-// The flag is the highest byte, 0.
-static void store_prefix(uint8_t *to, uint64_t bytes)
-{
-    for (size_t i = 0; i < PREFIX_BYTES; i++) {
-        to[i] = (uint8_t)(bytes >> 8 * (PREFIX_BYTES - 1 - i));
-    }
-}
-
 static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
 {
     struct stream *stream = (struct stream *)sink;
@@ -89,7 +81,8 @@ static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message
     size_t start = output->bytes;
     (void)buffer_extend(output, PREFIX_BYTES);
     message_pack(output, message);
-    store_prefix(output->data + start, output->bytes - start - PREFIX_BYTES);
+    frames_store(output->data + start, PREFIX_BYTES,
+                 output->bytes - start - PREFIX_BYTES);
     response_count(stream);
 }
 
@@ -101,7 +94,7 @@ static void announce(struct etcd_sink *sink, uint64_t bytes)
     }
     stream->is_in_parts = true;
     stream->owed_bytes = PREFIX_BYTES + (size_t)bytes;
-    store_prefix(buffer_extend(extend(sink), PREFIX_BYTES), bytes);
+    frames_store(buffer_extend(extend(sink), PREFIX_BYTES), PREFIX_BYTES, bytes);
 }
 
 static bool is_full(struct etcd_sink *sink)
@@ -165,50 +158,70 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
     return false;
 }
 
-/* ---- to nghttp2 ---- */
+/* ---- to the client ---- */
 
-// The name must be a literal. nghttp2 copies the value.
-static nghttp2_nv field_of(const char *name, struct cs_view value)
+// Returns where the frame begins. Its fields follow.
+static size_t begin_block(struct stream *stream, struct cs_buffer *out, uint8_t flags)
 {
-    return (nghttp2_nv){.name = message_bytes(view_of_text(name)).data,
-                        .namelen = strlen(name),
-                        .value = message_bytes(value).data,
-                        .valuelen = value.bytes,
-                        .flags = NGHTTP2_NV_FLAG_NO_COPY_NAME};
-}
-
-static size_t put_header(const struct stream *stream, nghttp2_nv *out)
-{
-    const char *status = !stream->fields.is_post   ? "405"
-                         : !stream->fields.is_grpc ? "415"
-                                                   : "200";
-    if (stream->fields.bytes > LIMIT_GRPC_HEADER_BYTES) {
-        status = "200"; // its method and type may have been ignored
+    size_t start = out->bytes;
+    frames_put(out, (struct frame){.type = NGHTTP2_HEADERS,
+                                   .flags = flags | NGHTTP2_FLAG_END_HEADERS,
+                                   .id = stream->id});
+    if (stream->session->owes_table_size) {
+        stream->session->owes_table_size = false;
+        *buffer_extend(out, 1) = 0x20; // size 0
     }
-    out[0] = field_of(":status", view_of_text(status));
-    out[1] = field_of("content-type", view_of_text("application/grpc"));
-    return 2;
+    state_earn(stream->session, CREDIT_PER_RESPONSE_FRAME);
+    return start;
 }
 
-static size_t put_trailers(const struct stream *stream, nghttp2_nv *out)
+static void end_block(struct cs_buffer *out, size_t start)
 {
-    static const char *const CODES[ETCD_UNAUTHENTICATED + 1] = {
-        "0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
-        "9", "10", "11", "12", "13", "14", "15", "16"};
-    out[0] = field_of("grpc-status", view_of_text(CODES[stream->code]));
-    out[1] = field_of("grpc-message", view_of_buffer(&stream->message));
-    return stream->message.bytes > 0 ? 2 : 1;
+    frames_store(out->data + start, 3, out->bytes - start - FRAME_HEAD_BYTES);
 }
 
-static size_t take_output(struct stream *stream, uint8_t *out, size_t capacity_bytes)
+// The fields of nearly all responses are encoded by hand, with the static table of RFC 7541.
+static void put_header(const struct stream *stream, struct cs_buffer *out)
 {
-    size_t bytes =
-        count_unsent(stream) < capacity_bytes ? count_unsent(stream) : capacity_bytes;
+    const struct fields *fields = &stream->fields;
+    // Beyond the limit, its method and type may have been ignored.
+    if ((fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
+        *buffer_extend(out, 1) = 0x88; // :status 200
+    } else {
+        frames_put_field(out, view_of_text(":status"),
+                         view_of_text(fields->is_post ? "415" : "405"));
+    }
+    text_append(out, "\x0f\x10\x10"
+                     "application/grpc"); // content-type
+}
+
+static void put_trailers(const struct stream *stream, struct cs_buffer *out)
+{
+    static const char OK[] = "\0\x0bgrpc-status\1"
+                             "0";
+    if (stream->code == ETCD_OK) {
+        buffer_append(out, OK, sizeof OK - 1);
+        return;
+    }
+    char code[16];
+    (void)snprintf(code, sizeof code, "%d", (int)stream->code);
+    frames_put_field(out, view_of_text("grpc-status"), view_of_text(code));
+    if (stream->message.bytes > 0) {
+        frames_put_field(out, view_of_text("grpc-message"),
+                         view_of_buffer(&stream->message));
+    }
+}
+
+// The bytes for DATA frames: its output, or else the padding of a message that has failed.
+static size_t count_ready(const struct stream *stream)
+{
+    size_t bytes = count_unsent(stream);
+    return bytes == 0 && stream->has_ended ? stream->owed_bytes : bytes;
+}
+
+static void drop_output(struct stream *stream, size_t bytes)
+{
     bool was_full = response_is_full(stream);
-    if (bytes == 0) {
-        return 0;
-    }
-    memcpy(out, stream->output.data + stream->sent_bytes, bytes);
     stream->sent_bytes += bytes;
     if (count_unsent(stream) == 0) {
         stream->sent_bytes = 0;
@@ -219,82 +232,111 @@ static size_t take_output(struct stream *stream, uint8_t *out, size_t capacity_b
             buffer_fini(&stream->output);
         }
     }
-    if (was_full && !response_is_full(stream)) {
+    if (stream->awaits_output || (was_full && !response_is_full(stream))) {
         state_wake(stream);
     }
     response_count(stream);
-    return bytes;
 }
 
-// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
-static ssize_t read_data(nghttp2_session *http2,
-                         int32_t id,
-                         uint8_t *out,
-                         size_t capacity_bytes,
-                         uint32_t *flags,
-                         nghttp2_data_source *source,
-                         void *context)
+static int64_t min_of(int64_t left, int64_t right)
 {
-    (void)context;
-    struct stream *stream = source->ptr;
-    size_t bytes = take_output(stream, out, capacity_bytes);
-    if (stream->is_in_parts) {
-        if (bytes == 0 && stream->has_ended) {
-            bytes =
-                stream->owed_bytes < capacity_bytes ? stream->owed_bytes : capacity_bytes;
-            memset(out, 0, bytes);
-        }
-        stream->owed_bytes -= bytes;
-    }
-    if (count_unsent(stream) > 0 || stream->owed_bytes > 0 || !stream->has_ended) {
-        return bytes > 0 ? (ssize_t)bytes : NGHTTP2_ERR_DEFERRED;
-    }
-    nghttp2_nv fields[FIELDS_MAX];
-    size_t count = put_trailers(stream, fields);
-    *flags |= NGHTTP2_DATA_FLAG_EOF | NGHTTP2_DATA_FLAG_NO_END_STREAM;
-    return nghttp2_submit_trailer(http2, id, fields, count) == 0
-               ? (ssize_t)bytes
-               : NGHTTP2_ERR_CALLBACK_FAILURE;
+    return left < right ? left : right;
 }
 
-// gRPC clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
-static bool maybe_refuse(struct stream *stream)
+// One frame, if the windows allow it.
+static void put_data(struct stream *stream, struct cs_buffer *out)
 {
-    const struct etcd_method *method = stream->fields.method;
-    if (!stream->is_unserved || count_unsent(stream) > 0 || method == NULL ||
-        method->takes_stream) {
-        return false;
+    static const uint8_t ZEROS[FRAME_PAYLOAD_BYTES_MAX];
+    struct session *session = stream->session;
+    int64_t bytes =
+        min_of(min_of((int64_t)count_ready(stream), FRAME_PAYLOAD_BYTES_MAX),
+               min_of(state_output_window(stream), session->output_window_bytes));
+    if (bytes <= 0) {
+        return;
     }
-    state_drain(stream->session);
-    stream->has_response = true;
-    (void)nghttp2_submit_rst_stream(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
-                                    NGHTTP2_REFUSED_STREAM);
-    return true;
+    bool is_padding = count_unsent(stream) == 0;
+    const uint8_t *data = is_padding ? ZEROS : stream->output.data + stream->sent_bytes;
+    frames_put(out,
+               (struct frame){NGHTTP2_DATA, 0, stream->id, view_of(data, (size_t)bytes)});
+    stream->output_window_change -= bytes;
+    stream->owed_bytes -= stream->is_in_parts ? (size_t)bytes : 0;
+    stream->unread_ticks = 0;
+    session->output_window_bytes -= bytes;
+    session->has_sent_data = true;
+    state_earn(session, CREDIT_PER_RESPONSE_FRAME);
+    drop_output(stream, is_padding ? 0 : (size_t)bytes);
+}
+
+static void put_reset(const struct stream *stream, struct cs_buffer *out, uint8_t code)
+{
+    const uint8_t payload[] = {0, 0, 0, code};
+    frames_put(out, (struct frame){NGHTTP2_RST_STREAM, 0, stream->id,
+                                   view_of(payload, sizeof payload)});
+}
+
+static void put_end(struct stream *stream, struct cs_buffer *out)
+{
+    if (stream->is_refused) {
+        put_reset(stream, out, NGHTTP2_REFUSED_STREAM);
+        return;
+    }
+    size_t start = begin_block(stream, out, NGHTTP2_FLAG_END_STREAM);
+    if (!stream->has_response) {
+        put_header(stream, out);
+    }
+    put_trailers(stream, out);
+    end_block(out, start);
+    if (!stream->has_input_ended) { // the client need not send the rest of its request
+        put_reset(stream, out, NGHTTP2_NO_ERROR);
+    }
+}
+
+bool response_write(struct stream *stream, struct cs_buffer *out)
+{
+    struct session *session = stream->session;
+    if (!stream->has_response && count_ready(stream) > 0) {
+        size_t start = begin_block(stream, out, 0);
+        put_header(stream, out);
+        end_block(out, start);
+        stream->has_response = true;
+    }
+    put_data(stream, out);
+    if (count_ready(stream) == 0 && stream->has_ended) {
+        put_end(stream, out);
+        return true;
+    }
+    if (count_ready(stream) == 0 || state_output_window(stream) <= 0) {
+        state_line_up(stream, NULL);
+    } else {
+        state_line_up(stream, session->output_window_bytes > 0 ? &session->sending
+                                                               : &session->blocked);
+    }
+    return false;
+}
+
+void response_resume(struct stream *stream)
+{
+    if (stream->line == NULL && stream->has_response && count_ready(stream) > 0) {
+        state_line_up(stream, &stream->session->sending);
+    }
 }
 
 void response_submit(struct stream *stream)
 {
     struct session *session = stream->session;
-    if (count_unsent(stream) == 0 && !stream->has_ended) {
+    const struct etcd_method *method = stream->fields.method;
+    if (count_ready(stream) == 0 && !stream->has_ended) {
         return;
+    }
+    // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
+    if (stream->is_unserved && !stream->has_response && count_ready(stream) == 0 &&
+        method != NULL && !method->takes_stream) {
+        stream->is_refused = true;
+        frames_drain(session, REASON_STOPPING);
+    }
+    // Trailers need no window.
+    if (stream->line == NULL || count_ready(stream) == 0) {
+        state_line_up(stream, &session->sending);
     }
     state_mark_dirty(session);
-    if (stream->has_response) {
-        (void)nghttp2_session_resume_data(session->http2,
-                                          stream->id); // if it was deferred
-        return;
-    }
-    if (maybe_refuse(stream)) {
-        return;
-    }
-    const nghttp2_data_provider data = {.source.ptr = stream, .read_callback = read_data};
-    bool has_data = count_unsent(stream) > 0;
-    nghttp2_nv fields[FIELDS_MAX];
-    size_t count = put_header(stream, fields);
-    count += has_data ? 0 : put_trailers(stream, fields + count);
-    stream->has_response = true;
-    if (nghttp2_submit_response(session->http2, stream->id, fields, count,
-                                has_data ? &data : NULL) != 0) {
-        session->is_broken = true;
-    }
 }

@@ -28,7 +28,7 @@ bool session_is_over(const struct session *session);
 /* Call every SESSION_TICK_MS. Enforces the deadlines. */
 void session_tick(struct session *session);
 /* Sends GOAWAY: running calls go on, and the client repeats later ones on another connection. */
-void session_drain(struct session *session);
+void session_drain(struct session *session, const char *reason);
 /* Drains it, and ends all calls except those that await the outcome of a request. */
 void session_distrust(struct session *session, const char *reason);
 /* Drains it, and ends all calls. */

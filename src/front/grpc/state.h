@@ -2,8 +2,8 @@
  * state.h - the state of the gRPC thread, which the files of this folder share. The hub has
  * sessions (HTTP/2 connections), and a session has streams (calls).
  *
- * Callbacks of nghttp2 and of etcd's calls only store their data and queue the stream. The work is
- * done later in the turn, so neither library is entered from its own callback.
+ * Frames and the callbacks of etcd's calls only store their data and queue the stream. The work is
+ * done later in the turn, so a call is never entered from its own callback.
  *
  * Thread: gRPC.
  */
@@ -13,6 +13,7 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "front/grpc/fields.h"
+#include "front/grpc/index.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -23,9 +24,15 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
-    SESSION_BYTES = 32 * 1024, // nghttp2's buffers and header tables
+    SESSION_BYTES = 32 * 1024, // the header table, and an incomplete frame
     SESSION_TLS_BYTES = 16 * 1024,
+    // Frames that do no work cost credit (reader.c), and a connection without credit is closed.
+    CREDIT_MAX = 4 * LIMIT_GRPC_CALLS,
+    CREDIT_PER_TICK = 500,
+    CREDIT_PER_RESPONSE_FRAME = 4, // clients react to them
 };
+
+#define REASON_STOPPING "the node is stopping" // of GOAWAY
 
 enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_TRUNK };
 
@@ -61,23 +68,46 @@ struct hub {
     size_t memory_bytes; // for MEMORY_TRANSFERS
     uint64_t standing_bytes; // of the sessions
     size_t strangers_bytes;  // the part of that in sessions that are not trusted
+    uint64_t log_period_end_ms;
+    uint32_t logged_count;   // of GOAWAYs, in this period
+    uint32_t unlogged_count; // since the last line
+};
+
+struct reader {
+    struct cs_buffer partial; // an incomplete frame
+    nghttp2_hd_inflater *inflater;
+    bool has_preface;
+    bool has_new_window; // for all streams
+    uint32_t opened_id;  // the highest of the client's streams
+    uint32_t block_id;   // the stream whose header block must continue; 0: none
+    size_t block_bytes;
+    uint32_t data_bytes; // since the last update of the connection's window
 };
 
 struct session {
     struct hub *hub;
-    nghttp2_session *http2;
     const char *address;
     struct cs_view client_name;
     bool is_tls;
+    struct reader reader;
     struct stream_queue streams;
+    struct index index;
+    uint32_t served_id; // no later stream has run
+    // The output:
+    struct cs_buffer control;    // frames
+    struct stream_queue sending; // these have a frame to send, and take turns
+    struct stream_queue blocked; // these wait for the connection's window
+    int64_t output_window_bytes;
+    int64_t initial_window_bytes; // of each stream
+    bool owes_table_size;         // the client has limited its header table
     TAILQ_ENTRY(session) dirty_links;
     bool is_dirty;
     bool is_trusted;
-    bool is_draining;          // GOAWAY has been submitted
-    bool is_broken;            // it closes after one more attempt to send
-    bool is_distrusted;        // its certificate is no longer valid
-    bool has_sent_data;        // since the last tick
-    int32_t credit;            // for frames without data
+    bool is_draining;   // GOAWAY has been queued
+    bool is_broken;     // it closes after one more attempt to send
+    bool is_distrusted; // its certificate is no longer valid
+    bool has_sent_data; // since the last tick
+    int32_t credit;
     uint32_t open_ended_count; // of its streams
     uint32_t streams_max;      // as last announced
     // Once it is trusted: its own memory and that of those streams, in MEMORY_CONNECTIONS.
@@ -94,7 +124,7 @@ struct session {
 struct stream {
     struct etcd_sink sink; // must come first
     struct session *session;
-    int32_t id;
+    uint32_t id;
     TAILQ_ENTRY(stream) siblings;
     TAILQ_ENTRY(stream) links;
     struct stream_queue *queue; // of the hub; or NULL
@@ -102,6 +132,7 @@ struct stream {
     struct fields fields;
     bool has_fields; // all of them
     struct cs_buffer input;
+    size_t input_window_bytes;
     bool has_input_ended;  // on the wire
     bool is_input_closed;  // the call takes no more
     size_t reserved_bytes; // for the large message that is arriving
@@ -118,13 +149,17 @@ struct stream {
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:
+    TAILQ_ENTRY(stream) line_links;
+    struct stream_queue *line;    // `sending` or `blocked` of the session; or NULL
+    int64_t output_window_change; // from the session's initial window
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
     bool is_in_parts;
-    size_t owed_bytes; // of a message in parts: those that nghttp2 has not taken yet
-    bool has_response; // its header has been submitted
+    size_t owed_bytes; // of a message in parts: those that are in no frame yet
+    bool has_response; // its header has been sent
     bool has_ended;    // only `output` and the status are left to send
     bool is_unserved;  // the node stops, and has not applied the request
+    bool is_refused;   // so it gets RST_STREAM instead of a response
     enum etcd_code code;
     struct cs_buffer message; // encoded
     // Its part of the session's sums:
@@ -186,17 +221,28 @@ static inline void state_mark_clean(struct session *session)
     }
 }
 
-/* Submits GOAWAY, once. */
-static inline void state_drain(struct session *session)
+static inline void state_earn(struct session *session, int32_t credit)
 {
-    if (!session->is_draining) {
-        session->is_draining = true;
-        (void)nghttp2_submit_goaway(
-            session->http2, NGHTTP2_FLAG_NONE,
-            nghttp2_session_get_last_proc_stream_id(session->http2), NGHTTP2_NO_ERROR,
-            NULL, 0);
-        state_mark_dirty(session);
+    credit += session->credit;
+    session->credit = credit < CREDIT_MAX ? credit : CREDIT_MAX;
+}
+
+/* The bytes that the stream's own window lets it send. May be negative. */
+static inline int64_t state_output_window(const struct stream *stream)
+{
+    return stream->session->initial_window_bytes + stream->output_window_change;
+}
+
+/* Moves the stream into a line of its session, or with NULL out of its line. */
+static inline void state_line_up(struct stream *stream, struct stream_queue *line)
+{
+    if (stream->line != NULL) {
+        TAILQ_REMOVE(stream->line, stream, line_links);
     }
+    if (line != NULL) {
+        TAILQ_INSERT_TAIL(line, stream, line_links);
+    }
+    stream->line = line;
 }
 
 /* Moves the stream into a queue of the hub, or with NULL out of its queue. */

@@ -4,6 +4,7 @@
 #include "base/recycler.h"
 #include "base/starvation.h"
 #include "front/etcd/failure.h"
+#include "front/grpc/frames.h"
 #include "front/grpc/response.h"
 #include "front/grpc/session.h"
 
@@ -20,14 +21,16 @@ enum {
 // Any method that is neither lasting nor public can check a credential. It gets no request.
 #define PROBE_PATH "/etcdserverpb.KV/Put"
 
-struct stream *stream_new(struct session *session, int32_t id)
+struct stream *stream_new(struct session *session, uint32_t id)
 {
     struct stream *stream = recycler_alloc(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
+                              .input_window_bytes = STREAM_WINDOW_BYTES,
                               .awaited_ms = session->hub->now_ms};
     TAILQ_INSERT_TAIL(&session->streams, stream, siblings);
+    index_add(&session->index, id, stream);
     session->hub->stream_count++;
     response_count(stream);
     return stream;
@@ -86,10 +89,7 @@ static void keep_room_for_calls(struct session *session)
         return;
     }
     session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
-    const nghttp2_settings_entry entry = {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS,
-                                          session->streams_max};
-    (void)nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, &entry, 1);
-    state_mark_dirty(session);
+    frames_queue_settings(session);
 }
 
 // Admits a stream that its client may keep open for hours. False: it has been refused.
@@ -108,7 +108,6 @@ static bool admit_open_ended(struct stream *stream)
     }
     stream->is_open_ended = true;
     session->open_ended_count++;
-    session->credit++; // for its header, since it may get no response for long
     state_count_standing(session);
     keep_room_for_calls(session);
     return true;
@@ -186,16 +185,17 @@ void stream_destroy(struct stream *stream)
     struct session *session = stream->session;
     close_call(stream);
     state_queue(stream, NULL);
+    state_line_up(stream, NULL);
     stream->sent_bytes = 0;
     buffer_fini(&stream->output);
     response_count(stream);
     state_count(session, &stream->counted_bytes, 0);
     if (stream->is_open_ended) {
         session->open_ended_count--;
-        session->credit++; // for its reset: a client may cancel all at once
         state_count_standing(session);
     }
     TAILQ_REMOVE(&session->streams, stream, siblings);
+    index_remove(&session->index, stream->id);
     session->hub->stream_count--;
     session->active_ms = session->hub->now_ms;
     fields_fini(&stream->fields);
@@ -245,8 +245,7 @@ static bool measure(struct stream *stream, struct cs_view input, size_t *out_byt
         return true;
     }
     const uint8_t *prefix = input.data;
-    uint32_t bytes = (uint32_t)prefix[1] << 24 | (uint32_t)prefix[2] << 16 |
-                     (uint32_t)prefix[3] << 8 | prefix[4];
+    uint32_t bytes = frames_load(prefix + 1, PREFIX_BYTES - 1);
     if (prefix[0] != 0) {
         return response_fail(
             stream, ETCD_UNIMPLEMENTED,
@@ -297,14 +296,12 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
 // Lets the client send the rest of a message of `bytes`, and as much more as the window holds.
 static void grant_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
 {
-    nghttp2_session *http2 = stream->session->http2;
-    int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
-    size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
+    size_t granted_bytes = buffered_bytes + stream->input_window_bytes;
     size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
     if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
-        (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
-                                           (int32_t)(allowed_bytes - granted_bytes));
-        state_mark_dirty(stream->session);
+        frames_queue_number(stream->session, NGHTTP2_WINDOW_UPDATE, stream->id,
+                            (uint32_t)(allowed_bytes - granted_bytes));
+        stream->input_window_bytes += allowed_bytes - granted_bytes;
     }
 }
 
@@ -439,7 +436,7 @@ static bool is_stalled(struct stream *stream)
     const struct session *session = stream->session;
     if (stream->counted_unsent_bytes == 0 ||
         (session->has_sent_data && // it only waits behind other streams
-         nghttp2_session_get_stream_remote_window_size(session->http2, stream->id) > 0)) {
+         state_output_window(stream) > 0)) {
         stream->unread_ticks = 0;
         return false;
     }
@@ -477,8 +474,9 @@ void stream_tick(struct stream *stream)
         end_stalled(stream);
     }
     if (is_late && !stream->has_fields) {
-        session->is_broken = true; // no other frame may come between those of a header
-        state_mark_dirty(session);
+        // No other frame may come between those of a header.
+        (void)frames_fail(session, NGHTTP2_PROTOCOL_ERROR,
+                          "the header fields of a request have not arrived within 30 s");
     } else if (is_late) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED,
                             "the request has not arrived within %d s",
