@@ -160,12 +160,12 @@ static enum cs_status find_refusal(const struct admission *admission,
 }
 
 void admission_add(struct admission *admission,
-                   uint64_t client,
+                   const struct requester *from,
                    const struct request *request)
 {
     struct error why = {0};
     enum cs_status refusal = find_refusal(admission, request, &why);
-    struct watcher *watcher = watches_add(admission->watches, client, request);
+    struct watcher *watcher = watches_add(admission->watches, from, request);
     if (refusal != CS_OK) {
         admission->responder->refused_count++;
         watches_end(admission->watches, watcher, refusal, why.text);

@@ -12,7 +12,7 @@
 #ifndef CONSENS_SERVICE_ADMISSION_H
 #define CONSENS_SERVICE_ADMISSION_H
 
-#include "service/service.h"
+#include "service/responder.h"
 
 enum {
     ADMISSION_LAG_MS = 5000, // a node that lags more is stale
@@ -35,7 +35,7 @@ struct admission {
 };
 
 void admission_add(struct admission *admission,
-                   uint64_t client,
+                   const struct requester *from,
                    const struct request *request);
 /* The node stops. Ends some watches now, and the others in the next turns. */
 void admission_stop(struct admission *admission);

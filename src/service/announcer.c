@@ -46,8 +46,7 @@ static void announce(struct announcer *announcer)
         .timeout_ms = ANNOUNCER_RETRY_MS,
     };
     announcer->retry_ms = replica_now_ms(announcer->replica) + ANNOUNCER_RETRY_MS;
-    announcer->responder->identity = (struct identity){.is_node = true};
-    (void)write_path_add(announcer->writes, 0, &request);
+    (void)write_path_add(announcer->writes, REQUESTER_NODE, &request);
 }
 
 /* ---- the state after a start (N4) ---- */
@@ -161,10 +160,9 @@ static enum cs_status status_at_deadline(const struct announcer *announcer)
     return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
 }
 
-/* The caller has not been identified yet, so a secure node treats it as a stranger. */
 static void refuse(struct announcer *announcer,
                    uint64_t client,
-                   uint64_t ticket,
+                   const struct request *request,
                    enum cs_status status)
 {
     static const char LATE[] =
@@ -172,13 +170,12 @@ static void refuse(struct announcer *announcer,
         "precede the requests of etcd's API. Nothing was applied; retry, or use another "
         "node";
     struct responder *responder = announcer->responder;
-    bool is_secure = announcer->settings->security == SERVICE_SECURE;
-    responder->identity = (struct identity){.sight = is_secure ? SEES_NOTHING : SEES_ALL};
+    const struct requester from = requester_of(announcer->settings, client, request);
     if (status == CS_OLD_RELEASE || status == CS_TIMED_OUT) {
-        responder_refuse_text(responder, client, ticket, status,
+        responder_refuse_text(responder, &from, status,
                               status == CS_OLD_RELEASE ? OLD_RELEASE : LATE);
     } else {
-        responder_refuse(responder, client, ticket, status);
+        responder_refuse(responder, &from, status);
     }
 }
 
@@ -196,7 +193,7 @@ static void refuse_held(struct announcer *announcer,
                         enum cs_status status)
 {
     (void)take(announcer, held);
-    refuse(announcer, held->client, held->request.ticket, status);
+    refuse(announcer, held->client, &held->request, status);
     free(held);
 }
 
@@ -230,7 +227,7 @@ bool announcer_check(struct announcer *announcer,
         refusal = CS_TIMED_OUT;
     }
     if (refusal != CS_OK) {
-        refuse(announcer, client, request->ticket, refusal);
+        refuse(announcer, client, request, refusal);
         return false;
     }
     struct undecided_request *held = undecided_copy(request);

@@ -178,7 +178,7 @@ static void explain_missing(const struct user *user,
 }
 
 static void forbid(struct authorizer *authorizer,
-                   uint64_t client,
+                   const struct requester *from,
                    const struct audit_subject *asked,
                    const struct missing_right *missing)
 {
@@ -193,8 +193,7 @@ static void forbid(struct authorizer *authorizer,
     authorizer->callers->denials[DENIAL_FORBIDDEN]++;
     audit_refusal(authorizer->audit, &subject, CS_FORBIDDEN,
                   replica_now_ms(authorizer->replica));
-    responder_refuse_text(authorizer->responder, client, request->ticket, CS_FORBIDDEN,
-                          why.text);
+    responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, why.text);
 }
 
 static bool is_audited(const struct service_settings *settings,
@@ -209,23 +208,22 @@ static bool is_audited(const struct service_settings *settings,
 }
 
 static bool begin_audit(struct authorizer *authorizer,
-                        uint64_t client,
+                        struct requester *from,
                         const struct audit_subject *subject)
 {
     uint64_t now_ms = replica_now_ms(authorizer->replica);
     if (audit_is_behind(authorizer->audit, subject->request)) {
         audit_refusal(authorizer->audit, subject, CS_OVERLOADED, now_ms);
-        responder_refuse_text(authorizer->responder, client, subject->request->ticket,
-                              CS_OVERLOADED, LOG_BEHIND);
+        responder_refuse_text(authorizer->responder, from, CS_OVERLOADED, LOG_BEHIND);
         return false;
     }
-    authorizer->responder->audit_entry = audit_begin(authorizer->audit, subject, now_ms);
+    from->audit_entry = audit_begin(authorizer->audit, subject, now_ms);
     return true;
 }
 
 /* `user` is NULL for a caller that needs no credential. */
 static bool check_rights(struct authorizer *authorizer,
-                         uint64_t client,
+                         struct requester *from,
                          const struct request *request,
                          const struct user *user)
 {
@@ -239,76 +237,68 @@ static bool check_rights(struct authorizer *authorizer,
         const char *reason = NULL;
         if (!branches_unpack(command->branches, authorizer->storage, &branches,
                              &reason)) {
-            responder_refuse(authorizer->responder, client, request->ticket,
-                             CS_MALFORMED);
+            responder_refuse(authorizer->responder, from, CS_MALFORMED);
             return false;
         }
         subject.branches = &branches;
         is_logged = is_logged && !txn_only_reads(&branches);
     }
     if (user != NULL && !rights_suffice(user, command, &branches, &missing)) {
-        forbid(authorizer, client, &subject, &missing);
+        forbid(authorizer, from, &subject, &missing);
         return false;
     }
-    return !is_logged || begin_audit(authorizer, client, &subject);
+    return !is_logged || begin_audit(authorizer, from, &subject);
 }
 
 /* ---- the check ---- */
 
 /* For a caller without a credential, or any caller in SERVICE_OPEN. */
 static bool check_anonymous(struct authorizer *authorizer,
-                            uint64_t client,
+                            struct requester *from,
                             const struct request *request)
 {
     uint32_t security = authorizer->settings->security;
     uint32_t number = request->command.op.number;
     enum op_right right = op_row_of(number)->right;
     bool needs_credential = right == NEEDS_TOKENS || number == OP_WHOAMI;
-    if (security == SERVICE_OPEN || security == SERVICE_MIXED) {
-        authorizer->responder->identity.sight = SEES_ALL;
-    } else {
+    if (security == SERVICE_SECURE) {
         needs_credential = right != NEEDS_NOTHING;
     }
     if (needs_credential && security == SERVICE_OPEN) {
-        responder_refuse_text(authorizer->responder, client, request->ticket,
-                              CS_FORBIDDEN, NO_SECRET);
+        responder_refuse_text(authorizer->responder, from, CS_FORBIDDEN, NO_SECRET);
         return false;
     }
     if (needs_credential) {
-        refuse_stranger(authorizer, client, request, DENIAL_MISSING);
+        refuse_stranger(authorizer, from->client, request, DENIAL_MISSING);
         return false;
     }
     authorizer->callers->anonymous_count += right != NEEDS_NOTHING;
     return !is_audited(authorizer->settings, request) ||
-           check_rights(authorizer, client, request, NULL);
+           check_rights(authorizer, from, request, NULL);
 }
 
 bool authorizer_check(struct authorizer *authorizer,
-                      uint64_t client,
+                      struct requester *from,
                       struct request *request)
 {
-    struct identity *identity = &authorizer->responder->identity;
-    *identity = (struct identity){0};
     request->command.user = 0;
     if (!command_is_valid(&request->command)) {
-        identity->sight =
-            authorizer->settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
-        responder_refuse(authorizer->responder, client, request->ticket, CS_MALFORMED);
+        responder_refuse(authorizer->responder, from, CS_MALFORMED);
         return false;
     }
     if (authorizer->settings->security == SERVICE_OPEN ||
         request->caller.kind == CREDENTIAL_NONE) {
-        return check_anonymous(authorizer, client, request);
+        return check_anonymous(authorizer, from, request);
     }
     const struct user *user =
-        callers_find(authorizer->callers, &request->caller, identity);
+        callers_find(authorizer->callers, &request->caller, &from->identity);
     if (user != NULL) {
         request->command.user = user->id;
-        return check_rights(authorizer, client, request, user);
+        return check_rights(authorizer, from, request, user);
     }
     if (op_row_of(request->command.op.number)->right == NEEDS_NOTHING) {
         return true; // as a stranger
     }
-    postpone(authorizer, client, request);
+    postpone(authorizer, from->client, request);
     return false;
 }

@@ -26,11 +26,11 @@ struct authorizer {
 };
 
 /*
- * Returns true if the request may be served; command.user is then set, and the responder knows the
- * caller. Otherwise the request is refused or undecided.
+ * Returns true if the request may be served; command.user is then set, and `from`, which begins as
+ * requester_of(), has the identity and audit entry. Otherwise the request is refused or undecided.
  */
 bool authorizer_check(struct authorizer *authorizer,
-                      uint64_t client,
+                      struct requester *from,
                       struct request *request);
 /*
  * Refuses the undecided requests whose time has come, until it finds one whose user has appeared.

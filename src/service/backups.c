@@ -93,7 +93,9 @@ void backups_confirm(struct backups *backups, struct waiter *waiter)
     enqueue(backups, waiter, false);
 }
 
-void backups_add(struct backups *backups, uint64_t client, const struct request *request)
+void backups_add(struct backups *backups,
+                 const struct requester *from,
+                 const struct request *request)
 {
     bool is_local = request->consistency == REQUEST_LOCAL;
     const struct backup_start *start = find_start(backups, request->connection);
@@ -105,10 +107,10 @@ void backups_add(struct backups *backups, uint64_t client, const struct request 
         forget_start(backups, request->connection);
     } else if (replica_view(backups->replica)->role == PAXOS_FORMING) {
         // The revision of a restored state would appear to be the newest.
-        responder_refuse(backups->responder, client, request->ticket, CS_STARTING);
+        responder_refuse(backups->responder, from, CS_STARTING);
         return;
     }
-    struct waiter *waiter = responder_await(backups->responder, client, request);
+    struct waiter *waiter = responder_await(backups->responder, from, request);
     if (waiter == NULL) {
         return;
     }

@@ -25,7 +25,9 @@ struct backups {
     bool is_reading;            // the snapshot worker is reading a part
 };
 
-void backups_add(struct backups *backups, uint64_t client, const struct request *request);
+void backups_add(struct backups *backups,
+                 const struct requester *from,
+                 const struct request *request);
 /* The backup has passed its barrier. */
 void backups_confirm(struct backups *backups, struct waiter *waiter);
 /* End of a turn: requests the snapshots and parts that backups are waiting for. */

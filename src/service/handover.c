@@ -93,10 +93,10 @@ maybe_finish(struct handovers *handovers, struct waiter *waiter, bool was_asked)
 }
 
 void handover_add(struct handovers *handovers,
-                  uint64_t client,
+                  const struct requester *from,
                   const struct request *request)
 {
-    struct waiter *waiter = responder_await(handovers->responder, client, request);
+    struct waiter *waiter = responder_await(handovers->responder, from, request);
     if (waiter == NULL) {
         return;
     }

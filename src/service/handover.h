@@ -17,7 +17,7 @@ struct handovers {
 };
 
 void handover_add(struct handovers *handovers,
-                  uint64_t client,
+                  const struct requester *from,
                   const struct request *request);
 /* End of a turn: responds to finished transfers, and asks the leader again for the others. */
 void handover_flush(struct handovers *handovers);

@@ -31,10 +31,11 @@ void holds_fini(struct holds *holds)
 static void respond(struct holds *holds, struct hold *hold, enum cs_status status)
 {
     if (hold->awaits_warning) {
-        struct response response = {.id = hold->ticket, .result.status = status};
+        const struct requester stranger = {.client = hold->client,
+                                           .ticket = hold->ticket};
+        struct response response = {.result.status = status};
         hold->awaits_warning = false;
-        holds->responder->identity = (struct identity){.sight = SEES_NOTHING};
-        responder_send(holds->responder, hold->client, &response);
+        responder_send(holds->responder, &stranger, &response);
     }
 }
 

@@ -170,11 +170,11 @@ static void end_hopeless(struct member_changes *changes)
 /* ---- asking the leader ---- */
 
 void member_changes_add(struct member_changes *changes,
-                        uint64_t client,
+                        const struct requester *from,
                         const struct request *request)
 {
     struct cs_view name = request->command.op.key;
-    struct waiter *waiter = responder_await(changes->responder, client, request);
+    struct waiter *waiter = responder_await(changes->responder, from, request);
     if (waiter == NULL) {
         return;
     }

@@ -20,7 +20,7 @@ struct member_changes {
 };
 
 void member_changes_add(struct member_changes *changes,
-                        uint64_t client,
+                        const struct requester *from,
                         const struct request *request);
 /* End of a turn: ends the requests that cannot succeed, and asks the leader again. */
 void member_changes_flush(struct member_changes *changes);

@@ -235,7 +235,7 @@ void read_path_serve(struct read_path *reads, struct waiter *waiter)
 }
 
 void read_path_add(struct read_path *reads,
-                   uint64_t client,
+                   const struct requester *from,
                    const struct request *request)
 {
     const struct read read = read_of(request);
@@ -246,11 +246,10 @@ void read_path_add(struct read_path *reads,
     if (is_ready && reads->work > 0 && is_readable(reads) &&
         try_read(reads, &read, &response)) {
         complete(reads, &read, &response);
-        response.id = request->ticket;
-        responder_send(reads->responder, client, &response);
+        responder_send(reads->responder, from, &response);
         return;
     }
-    struct waiter *waiter = responder_await(reads->responder, client, request);
+    struct waiter *waiter = responder_await(reads->responder, from, request);
     if (waiter == NULL) {
         return;
     }

@@ -41,7 +41,7 @@ struct read_path {
 /* True if the request is a transaction that is served as a read, and stays out of the log (V3). */
 bool read_path_takes_txn(struct read_path *reads, const struct request *request);
 void read_path_add(struct read_path *reads,
-                   uint64_t client,
+                   const struct requester *from,
                    const struct request *request);
 /* The read has passed its barrier. */
 void read_path_confirm(struct read_path *reads, struct waiter *waiter);

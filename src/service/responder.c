@@ -31,25 +31,25 @@ static void deliver(struct responder *responder,
 }
 
 void responder_send(struct responder *responder,
-                    uint64_t client,
+                    const struct requester *from,
                     struct response *response)
 {
-    audit_finish(responder->audit, responder->audit_entry, response->result.status);
-    free(responder->audit_entry);
-    responder->audit_entry = NULL;
-    deliver(responder, client, &responder->identity, response);
+    response->id = from->ticket;
+    audit_finish(responder->audit, from->audit_entry, response->result.status);
+    free(from->audit_entry);
+    deliver(responder, from->client, &from->identity, response);
 }
 
 void responder_send_public(struct responder *responder,
-                           uint64_t client,
-                           uint64_t ticket,
+                           const struct requester *from,
                            struct cs_view value)
 {
-    struct response response = {.id = ticket, .result.value = value};
-    if (responder->identity.sight == SEES_NOTHING) {
-        responder->callbacks.respond(responder->callbacks.context, client, &response);
+    struct response response = {.id = from->ticket, .result.value = value};
+    if (from->identity.sight == SEES_NOTHING) {
+        responder->callbacks.respond(responder->callbacks.context, from->client,
+                                     &response);
     } else {
-        responder_send(responder, client, &response);
+        responder_send(responder, from, &response);
     }
 }
 
@@ -121,10 +121,12 @@ static enum cs_status for_client(const struct replica *replica, enum cs_status s
     return is_disk ? CS_DISK_FULL : status;
 }
 
-static void set_overloaded(const struct responder *responder, struct error *out)
+static void set_overloaded(const struct responder *responder,
+                           const struct requester *from,
+                           struct error *out)
 {
     const struct waiters *waiters = &responder->waiters;
-    if (responder->identity.sight != SEES_ALL) {
+    if (from->identity.sight != SEES_ALL) {
         (void)error_set(out, "this node has too many pending requests. Nothing was "
                              "applied; retry later");
         return;
@@ -139,55 +141,51 @@ static void set_overloaded(const struct responder *responder, struct error *out)
 }
 
 void responder_refuse_text(struct responder *responder,
-                           uint64_t client,
-                           uint64_t ticket,
+                           const struct requester *from,
                            enum cs_status status,
                            const char *text)
 {
     struct response response = response_of(status, view_of_text(text));
-    response.id = ticket;
     responder->refused_count++;
-    responder_send(responder, client, &response);
+    responder_send(responder, from, &response);
 }
 
 void responder_refuse(struct responder *responder,
-                      uint64_t client,
-                      uint64_t ticket,
+                      const struct requester *from,
                       enum cs_status status)
 {
     struct error why;
     if (status == CS_OVERLOADED) {
-        set_overloaded(responder, &why);
+        set_overloaded(responder, from, &why);
     } else {
         errors_set_status(responder->replica, status, NULL, &why);
     }
-    responder_refuse_text(responder, client, ticket,
-                          for_client(responder->replica, status), why.text);
+    responder_refuse_text(responder, from, for_client(responder->replica, status),
+                          why.text);
 }
 
-bool responder_is_closed(const struct responder *responder)
+bool responder_is_closed(const struct responder *responder, const struct requester *from)
 {
-    return replica_is_stopping(responder->replica) && !responder->identity.is_node;
+    return replica_is_stopping(responder->replica) && !from->identity.is_node;
 }
 
 struct waiter *responder_await(struct responder *responder,
-                               uint64_t client,
+                               const struct requester *from,
                                const struct request *request)
 {
     struct replica *replica = responder->replica;
-    if (responder_is_closed(responder)) {
-        responder_refuse(responder, client, request->ticket, CS_STOPPING);
+    if (responder_is_closed(responder, from)) {
+        responder_refuse(responder, from, CS_STOPPING);
         return NULL;
     }
     struct waiter *waiter =
-        waiters_add(&responder->waiters, client, request, replica_now_ms(replica));
+        waiters_add(&responder->waiters, from->client, request, replica_now_ms(replica));
     if (waiter == NULL) {
-        responder_refuse(responder, client, request->ticket, CS_OVERLOADED);
+        responder_refuse(responder, from, CS_OVERLOADED);
         return NULL;
     }
-    waiter->identity = responder->identity;
-    waiter->audit_entry = responder->audit_entry;
-    responder->audit_entry = NULL;
+    waiter->identity = from->identity;
+    waiter->audit_entry = from->audit_entry;
     if (waiter->audit_entry != NULL) {
         waiter->held_bytes += (uint32_t)waiter->audit_entry->bytes;
         responder->waiters.held_bytes += waiter->audit_entry->bytes;

@@ -19,15 +19,35 @@
 #include "service/misses.h"
 #include "service/service.h"
 
+/*
+ * The sender of a request that is not pending yet. The one call that responds to the request, or
+ * makes it pending, takes the audit entry.
+ */
+struct requester {
+    uint64_t client; // as given to service_on_request()
+    uint64_t ticket; // the client's id of the request
+    struct identity identity;
+    struct audit_entry *audit_entry; // audit_begin(); NULL: the request is not logged
+};
+
+/* For the requests of the service itself. */
+#define REQUESTER_NODE (&(const struct requester){.identity.is_node = true})
+
+/* Until its credential is checked, a caller is a stranger to a secure node. */
+static inline struct requester requester_of(const struct service_settings *settings,
+                                            uint64_t client,
+                                            const struct request *request)
+{
+    uint32_t sight = settings->security == SERVICE_SECURE ? SEES_NOTHING : SEES_ALL;
+    return (struct requester){client, request->ticket, {.sight = sight}, NULL};
+}
+
 struct responder {
     struct replica *replica;
     struct long_polls *polls;
     struct callers *callers;
     struct audit *audit;
     struct service_callbacks callbacks;
-    // Of the request that is being dispatched (authorizer.h). Its waiter takes them over.
-    struct identity identity;
-    struct audit_entry *audit_entry;
     struct waiters waiters;
     uint64_t refused_count;
     struct misses misses;
@@ -42,30 +62,27 @@ static inline struct response response_of(enum cs_status status, struct cs_view 
     return (struct response){.result.status = status, .detail = text};
 }
 
-/* These respond to the request that is being dispatched. */
+/* These respond to a request that is not pending. */
 void responder_send(struct responder *responder,
-                    uint64_t client,
+                    const struct requester *from,
                     struct response *response);
 /* Unlike responder_send(), it gives the value to a stranger, too. */
 void responder_send_public(struct responder *responder,
-                           uint64_t client,
-                           uint64_t ticket,
+                           const struct requester *from,
                            struct cs_view value);
 void responder_refuse(struct responder *responder,
-                      uint64_t client,
-                      uint64_t ticket,
+                      const struct requester *from,
                       enum cs_status status);
 void responder_refuse_text(struct responder *responder,
-                           uint64_t client,
-                           uint64_t ticket,
+                           const struct requester *from,
                            enum cs_status status,
                            const char *text);
 
 /* True if the node stops. It then admits only the requests of the service itself. */
-bool responder_is_closed(const struct responder *responder);
+bool responder_is_closed(const struct responder *responder, const struct requester *from);
 /* Adds the request to the pending ones. Returns NULL if it refused the request instead. */
 struct waiter *responder_await(struct responder *responder,
-                               uint64_t client,
+                               const struct requester *from,
                                const struct request *request);
 
 /* These respond to a pending request and remove it. */

@@ -224,8 +224,9 @@ static bool can_serve(const struct replica *replica, const struct request *reque
             (is_local || !replica_is_receiving(replica)));
 }
 
-static void
-serve_local(struct service *service, uint64_t client, const struct request *request)
+static void serve_local(struct service *service,
+                        const struct requester *from,
+                        const struct request *request)
 {
     const struct service_callbacks *callbacks = &service->responder.callbacks;
     struct security_figures figures = {0};
@@ -243,7 +244,7 @@ serve_local(struct service *service, uint64_t client, const struct request *requ
         .settings = &service->settings,
         .figures = &figures,
         .callers = &service->callers,
-        .user = callers_user_of(&service->callers, &service->responder.identity),
+        .user = callers_user_of(&service->callers, &from->identity),
         .requests_waiting = service->responder.waiters.count,
         .watches = service->watches.count,
         .anonymous_open =
@@ -254,56 +255,54 @@ serve_local(struct service *service, uint64_t client, const struct request *requ
     struct cs_buffer text = {0};
     enum cs_status status = status_write(&facts, request->command.op.number, &text);
     struct response response = response_of(status, view_of_buffer(&text));
-    response.id = request->ticket;
-    responder_send(&service->responder, client, &response);
+    responder_send(&service->responder, from, &response);
     buffer_fini(&text);
 }
 
-static void
-serve_cluster(struct service *service, uint64_t client, const struct request *request)
+static void serve_cluster(struct service *service, const struct requester *from)
 {
-    struct responder *responder = &service->responder;
     struct cs_buffer report = {0};
-    cluster_write_report(service->replica, responder->identity.sight, &report);
-    responder_send_public(responder, client, request->ticket, view_of_buffer(&report));
+    cluster_write_report(service->replica, from->identity.sight, &report);
+    responder_send_public(&service->responder, from, view_of_buffer(&report));
     buffer_fini(&report);
 }
 
-static void
-dispatch(struct service *service, uint64_t client, const struct request *request)
+static void dispatch(struct service *service,
+                     const struct requester *from,
+                     const struct request *request)
 {
     switch (op_row_of(request->command.op.number)->kind) {
     case OP_IS_WRITE:
         if (read_path_takes_txn(&service->reads, request)) {
-            read_path_add(&service->reads, client, request);
+            read_path_add(&service->reads, from, request);
         } else if (request->caller.undo_step == UNDO_NOTE) {
-            undo_add_write(&service->undo, client, request);
+            undo_add_write(&service->undo, from, request);
         } else {
-            (void)write_path_add(&service->writes, client, request);
+            (void)write_path_add(&service->writes, from, request);
         }
         return;
     case OP_IS_READ:
-        read_path_add(&service->reads, client, request);
+        read_path_add(&service->reads, from, request);
         return;
     case OP_IS_LOCAL:
         if (request->command.op.number == OP_CLUSTER) {
-            serve_cluster(service, client, request);
+            serve_cluster(service, from);
         } else {
-            serve_local(service, client, request);
+            serve_local(service, from, request);
         }
         return;
     case OP_IS_ORDER:
         if (op_changes_members(request->command.op.number)) {
-            member_changes_add(&service->changes, client, request);
+            member_changes_add(&service->changes, from, request);
         } else {
-            handover_add(&service->handovers, client, request);
+            handover_add(&service->handovers, from, request);
         }
         return;
     case OP_IS_FILE:
-        backups_add(&service->backups, client, request);
+        backups_add(&service->backups, from, request);
         return;
     case OP_IS_WATCH:
-        admission_add(&service->admission, client, request);
+        admission_add(&service->admission, from, request);
         return;
     case OP_IS_END:
         return; // see cancel()
@@ -330,20 +329,21 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
 static void
 check_and_serve(struct service *service, uint64_t client, struct request *request)
 {
-    if (!authorizer_check(&service->authorizer, client, request)) {
+    struct requester from = requester_of(&service->settings, client, request);
+    if (!authorizer_check(&service->authorizer, &from, request)) {
         return;
     }
-    service->responder.identity.is_etcd = request->is_etcd;
-    service->responder.identity.awaits_leader = announcer_awaits_leader(request);
+    from.identity.is_etcd = request->is_etcd;
+    from.identity.awaits_leader = announcer_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;
     if (request->command.op.number == OP_ANNOUNCE) {
         responder_refuse_text(
-            &service->responder, client, request->ticket, CS_FORBIDDEN,
+            &service->responder, &from, CS_FORBIDDEN,
             "only a node announces its URL: change its setting etcd instead");
     } else if (!can_serve(service->replica, request)) {
-        responder_refuse(&service->responder, client, request->ticket, CS_STARTING);
+        responder_refuse(&service->responder, &from, CS_STARTING);
     } else {
-        dispatch(service, client, request);
+        dispatch(service, &from, request);
     }
 }
 
@@ -355,10 +355,8 @@ void service_on_request(struct service *service,
     replica_set_time(service->replica, now_ms);
     if (replica_halt(service->replica) == PAXOS_HALT_REMOVED &&
         request->command.op.number != OP_CANCEL) {
-        bool is_secure = service->settings.security == SERVICE_SECURE;
-        service->responder.identity =
-            (struct identity){.sight = is_secure ? SEES_NOTHING : SEES_ALL};
-        responder_refuse(&service->responder, client, request->ticket, CS_STOPPING);
+        const struct requester from = requester_of(&service->settings, client, request);
+        responder_refuse(&service->responder, &from, CS_STOPPING);
     }
     if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
         return; // the process is about to exit, which the client will notice

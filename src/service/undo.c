@@ -143,9 +143,9 @@ void undo_fini(struct undo *undo)
 /* The response reveals nothing, so it needs no identity. */
 static void respond(struct undo *undo, struct request_name name, enum cs_status status)
 {
-    const struct service_callbacks *callbacks = &undo->responder->callbacks;
-    struct response response = {.id = name.ticket, .result.status = status};
-    callbacks->respond(callbacks->context, name.client, &response);
+    const struct requester stranger = {.client = name.client, .ticket = name.ticket};
+    responder_send(undo->responder, &stranger,
+                   &(struct response){.result.status = status});
 }
 
 static void
@@ -157,15 +157,17 @@ maybe_respond(struct undo *undo, struct undo_entry *entry, enum cs_status status
     }
 }
 
-void undo_add_write(struct undo *undo, uint64_t client, const struct request *request)
+void undo_add_write(struct undo *undo,
+                    const struct requester *from,
+                    const struct request *request)
 {
     struct undo_entry *entry = find(undo, request->caller.undo_id);
     if (entry == NULL && memory_room(MEMORY_CONNECTIONS) == 0) {
-        responder_refuse(undo->responder, client, request->ticket, CS_OVERLOADED);
+        responder_refuse(undo->responder, from, CS_OVERLOADED);
         return;
     }
     entry = entry != NULL ? entry : add(undo, request);
-    track(undo, &entry->marked, write_path_add(undo->write_path, client, request));
+    track(undo, &entry->marked, write_path_add(undo->write_path, from, request));
 }
 
 void undo_decide(struct undo *undo, uint64_t client, const struct request *request)
@@ -240,9 +242,9 @@ static void submit_removal(struct undo *undo, struct undo_entry *entry)
         .condition_revision = entry->revision};
     const struct request request = {.command = entry->lease != 0 ? revocation : deletion,
                                     .timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS};
-    undo->responder->identity = (struct identity){.is_node = true};
     entry->removed_revision = entry->revision;
-    track(undo, &entry->removal, write_path_add(undo->write_path, 0, &request));
+    track(undo, &entry->removal,
+          write_path_add(undo->write_path, REQUESTER_NODE, &request));
 }
 
 void undo_flush(struct undo *undo)

@@ -40,7 +40,9 @@ void undo_init(struct undo *undo, struct write_path *writes);
 void undo_fini(struct undo *undo);
 
 /* Submits a put or a lease_grant with UNDO_NOTE, like write_path_add(). */
-void undo_add_write(struct undo *undo, uint64_t client, const struct request *request);
+void undo_add_write(struct undo *undo,
+                    const struct requester *from,
+                    const struct request *request);
 /*
  * Takes a request with UNDO_KEEP or UNDO_NOW. Unless it is a cancel, it gets CS_OK once nothing is
  * left of the writes, or CS_UNKNOWN after a failed attempt.

@@ -168,16 +168,17 @@ void watches_fini(struct watches *watches)
     buffer_fini(&watches->message);
 }
 
-struct watcher *
-watches_add(struct watches *watches, uint64_t client, const struct request *request)
+struct watcher *watches_add(struct watches *watches,
+                            const struct requester *from,
+                            const struct request *request)
 {
     struct cs_view key = request->command.op.key;
     struct cs_view end = request->command.op.end;
-    const struct request_name name = {client, request->ticket};
+    const struct request_name name = {from->client, from->ticket};
     struct watcher *watcher = alloc_zeroed(1, sizeof *watcher + key.bytes + end.bytes);
-    watcher->identity = watches->responder->identity;
-    watcher->client = client;
-    watcher->ticket = request->ticket;
+    watcher->identity = from->identity;
+    watcher->client = from->client;
+    watcher->ticket = from->ticket;
     watcher->watching = request->watching;
     watcher->keys_only = request->command.op.listing.keys_only;
     watcher->wants_previous = (request->command.op.flags & OPERATION_PREV_ITEM) != 0;

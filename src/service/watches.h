@@ -172,8 +172,9 @@ void recovery_end(struct watches *watches, struct watcher *watcher);
 void watches_init(struct watches *watches, struct responder *responder);
 void watches_fini(struct watches *watches);
 /* A new watcher is pending until admission.c admits or ends it. */
-struct watcher *
-watches_add(struct watches *watches, uint64_t client, const struct request *request);
+struct watcher *watches_add(struct watches *watches,
+                            const struct requester *from,
+                            const struct request *request);
 void watches_admit(struct watches *watches, struct watcher *watcher);
 /* The watcher has no unsent changes, and waits for the next one in its range. */
 void watches_subscribe(struct watches *watches, struct watcher *watcher);

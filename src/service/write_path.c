@@ -170,25 +170,26 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
     return true;
 }
 
-uint64_t
-write_path_add(struct write_path *writes, uint64_t client, const struct request *request)
+uint64_t write_path_add(struct write_path *writes,
+                        const struct requester *from,
+                        const struct request *request)
 {
     if (!replica_supports(writes->replica, &request->command)) {
         // Until the node has caught up, its state may show a lower level than the cluster has.
         bool is_known = replica_lag_ms(writes->replica) != RESPONSE_LAG_UNKNOWN;
-        responder_refuse(writes->responder, client, request->ticket,
+        responder_refuse(writes->responder, from,
                          is_known ? CS_OLD_RELEASE : CS_STARTING);
         return 0;
     }
     enum cs_status refusal =
-        responder_is_closed(writes->responder)
+        responder_is_closed(writes->responder, from)
             ? CS_STOPPING
             : replica_check_space(writes->replica, &request->command);
     if (refusal != CS_OK) {
-        responder_refuse(writes->responder, client, request->ticket, refusal);
+        responder_refuse(writes->responder, from, refusal);
         return 0;
     }
-    struct waiter *waiter = responder_await(writes->responder, client, request);
+    struct waiter *waiter = responder_await(writes->responder, from, request);
     if (waiter == NULL) {
         return 0;
     }

@@ -29,8 +29,9 @@ struct write_path {
 };
 
 /* Returns the request's id, or 0 if it was refused at once. */
-uint64_t
-write_path_add(struct write_path *writes, uint64_t client, const struct request *request);
+uint64_t write_path_add(struct write_path *writes,
+                        const struct requester *from,
+                        const struct request *request);
 /* The replica has applied the write: responds, or holds it. */
 void write_path_finish(struct write_path *writes,
                        struct waiter *waiter,
