@@ -175,15 +175,14 @@ void admission_add(struct admission *admission,
         admission->responder->refused_count++;
         end_unserved(admission, watcher);
     } else if (is_ahead(admission, watcher)) {
-        admission->wants_read = true;
+        watcher->barrier_id = barrier_want(admission->barrier);
     }
 }
 
 /* Returns true if the watch has ended. */
 static bool check_pending(struct admission *admission, struct watcher *watcher)
 {
-    bool has_barrier = watcher->is_confirmed &&
-                       replica_applied(admission->replica) >= watcher->read_slot;
+    bool has_barrier = barrier_has_passed(admission->barrier, watcher->barrier_id);
     if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
         bool is_over =
             replica_now_ms(admission->replica) >= watcher->deadline_ms ||
@@ -222,7 +221,7 @@ static void maybe_check_pending(struct admission *admission)
         replica_now_ms(admission->replica) + (watcher == NULL ? CHECK_MS : 0);
 }
 
-bool admission_flush(struct admission *admission)
+void admission_flush(struct admission *admission)
 {
     if (must_stop(admission)) {
         admission_stop(admission);
@@ -230,36 +229,6 @@ bool admission_flush(struct admission *admission)
     maybe_shed(admission);
     maybe_check_pending(admission);
     maybe_end_served(admission);
-    return admission->wants_read && is_up_to_date(admission);
-}
-
-/* ---- read barriers ---- */
-
-void admission_advance(struct admission *admission, const struct read_barriers *barriers)
-{
-    bool is_asked = barriers->asked_id != 0 && admission->wants_read;
-    if (is_asked) {
-        admission->wants_read = false;
-        admission->asked_id = barriers->asked_id;
-    }
-    bool is_answered =
-        barriers->ready_id != 0 && admission->confirmed_id < admission->asked_id;
-    if (is_answered) {
-        admission->confirmed_id = barriers->ready_id;
-    } else if (!is_asked) {
-        return;
-    }
-    struct watcher *watcher = NULL;
-    TAILQ_FOREACH(watcher, &admission->watches->pending.list, links)
-    {
-        if (is_asked && watcher->read_id == UINT64_MAX) {
-            watcher->read_id = barriers->asked_id;
-        }
-        if (!watcher->is_confirmed && watcher->read_id <= barriers->ready_id) {
-            watcher->is_confirmed = true;
-            watcher->read_slot = barriers->ready_slot;
-        }
-    }
 }
 
 uint64_t admission_next_ms(const struct admission *admission)

@@ -12,7 +12,7 @@
 #ifndef CONSENS_SERVICE_ADMISSION_H
 #define CONSENS_SERVICE_ADMISSION_H
 
-#include "service/responder.h"
+#include "service/barrier.h"
 
 enum {
     ADMISSION_LAG_MS = 5000, // a node that lags more is stale
@@ -25,11 +25,9 @@ enum {
 struct admission {
     const struct replica *replica;
     struct responder *responder;
+    struct barrier *barrier;
     struct watches *watches;
     uint64_t check_ms; // next check of the pending watches
-    bool wants_read;   // one of them needs a new read barrier
-    uint64_t asked_id; // of the last such barrier
-    uint64_t confirmed_id;
     uint64_t stale_ms; // since when the node has not been up to date, while end_ms is set
     uint64_t end_ms;   // when the served watches end; 0: the node is up to date
 };
@@ -39,9 +37,8 @@ void admission_add(struct admission *admission,
                    const struct request *request);
 /* The node stops. Ends some watches now, and the others in the next turns. */
 void admission_stop(struct admission *admission);
-/* End of a turn. If it returns true, the caller must call replica_ask_barrier(). */
-bool admission_flush(struct admission *admission);
-void admission_advance(struct admission *admission, const struct read_barriers *barriers);
+/* End of a turn. */
+void admission_flush(struct admission *admission);
 /* The time of the next scheduled work; UINT64_MAX: none. */
 uint64_t admission_next_ms(const struct admission *admission);
 

@@ -54,8 +54,8 @@ static void announce(struct announcer *announcer)
 /* Whatever an earlier run has applied was decided before this barrier began. */
 static bool has_caught_up(const struct announcer *announcer)
 {
-    return announcer->barrier != 0 &&
-           callers_has_passed(announcer->callers, announcer->barrier);
+    return announcer->barrier_id != 0 &&
+           barrier_has_passed(announcer->barrier, announcer->barrier_id);
 }
 
 bool announcer_is_current(const struct announcer *announcer)
@@ -83,8 +83,8 @@ static void follow_start(struct announcer *announcer)
     const struct replica *replica = announcer->replica;
     bool is_used = view_of_text(announcer->settings->etcd_url).bytes > 0 ||
                    announcer->held_count > 0;
-    if (announcer->barrier == 0 && is_used) {
-        announcer->barrier = callers_want_barrier(announcer->callers);
+    if (announcer->barrier_id == 0 && is_used) {
+        announcer->barrier_id = barrier_want(announcer->barrier);
     }
     if (announcer->led_ms == 0 || replica_view(replica)->leader_seat != NO_SEAT) {
         announcer->led_ms = replica_now_ms(replica);

@@ -23,11 +23,11 @@ struct announcer {
     const struct replica *replica;
     const struct service_settings *settings;
     struct responder *responder;
-    struct callers *callers;
+    struct barrier *barrier;
     struct write_path *writes;
-    uint64_t barrier;  // the first read barrier of this run; 0: not requested yet
-    uint64_t led_ms;   // when a leader was last known, or the first turn
-    uint64_t retry_ms; // no announcement is submitted before
+    uint64_t barrier_id; // the first read barrier of this run; 0: not requested yet
+    uint64_t led_ms;     // when a leader was last known, or the first turn
+    uint64_t retry_ms;   // no announcement is submitted before
     struct undecided_list held; // oldest first
     uint32_t held_count;
     size_t held_bytes;

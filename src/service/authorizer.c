@@ -70,7 +70,7 @@ postpone(struct authorizer *authorizer, uint64_t client, const struct request *r
     uint64_t timeout_ms = request->timeout_ms;
     timeout_ms = timeout_ms < SERVICE_UNDECIDED_MS ? timeout_ms : SERVICE_UNDECIDED_MS;
     added->client = client;
-    added->barrier = callers_want_barrier(authorizer->callers);
+    added->barrier_id = barrier_want(authorizer->barrier);
     added->arrival_ms = replica_now_ms(authorizer->replica);
     added->deadline_ms = added->arrival_ms + timeout_ms;
 }
@@ -96,7 +96,7 @@ struct undecided_request *authorizer_take_known(struct authorizer *authorizer)
             next->request.timeout_ms -= waited_ms;
             return undecided_take(&authorizer->undecided, i);
         }
-        if (!is_known && callers_has_passed(authorizer->callers, next->barrier)) {
+        if (!is_known && barrier_has_passed(authorizer->barrier, next->barrier_id)) {
             refuse_undecided(authorizer, i, DENIAL_UNKNOWN);
         } else if (now_ms >= next->deadline_ms || !can_decide(authorizer->replica)) {
             refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
@@ -121,10 +121,10 @@ void authorizer_cancel(struct authorizer *authorizer, uint64_t client, uint64_t 
 uint64_t authorizer_next_ms(const struct authorizer *authorizer)
 {
     uint64_t now_ms = replica_now_ms(authorizer->replica);
-    uint64_t next_ms = callers_needs_barrier(authorizer->callers) ? now_ms : UINT64_MAX;
+    uint64_t next_ms = barrier_is_due(authorizer->barrier) ? now_ms : UINT64_MAX;
     for (uint32_t i = 0; i < authorizer->undecided.count; i++) {
         const struct undecided_request *next = authorizer->undecided.requests[i];
-        if (callers_has_passed(authorizer->callers, next->barrier) ||
+        if (barrier_has_passed(authorizer->barrier, next->barrier_id) ||
             !can_decide(authorizer->replica)) {
             return now_ms;
         }

@@ -7,18 +7,22 @@
  *        |           |
  *        +--> not in this node's state --> barrier passed: 401; too late or too many: 503
  *
+ * A credential that this node's state lacks may be a token that was just created. It is unknown
+ * only once a read barrier has passed that began after the request arrived (U2).
+ *
  * Thread: engine only.
  */
 #ifndef CONSENS_SERVICE_AUTHORIZER_H
 #define CONSENS_SERVICE_AUTHORIZER_H
 
-#include "service/responder.h"
+#include "service/barrier.h"
 #include "service/undecided.h"
 
 struct authorizer {
     const struct replica *replica;
     const struct service_settings *settings;
     struct responder *responder;
+    struct barrier *barrier;
     struct callers *callers;
     struct audit *audit;
     struct undecided undecided;

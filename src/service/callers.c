@@ -91,47 +91,6 @@ uint64_t callers_generation(const struct callers *callers)
     return kv_user_removals(replica_state(callers->replica)) + callers->last_serial;
 }
 
-/* ---- barriers ---- */
-
-uint64_t callers_want_barrier(struct callers *callers)
-{
-    callers->wants_barrier = true;
-    return callers->asked_id + 1;
-}
-
-bool callers_needs_barrier(const struct callers *callers)
-{
-    uint32_t role = replica_view(callers->replica)->role;
-    return callers->wants_barrier && role != PAXOS_FORMING && role != PAXOS_GATED;
-}
-
-void callers_note_applied(struct callers *callers)
-{
-    while (callers->passed_id < callers->latest.id &&
-           callers->awaited.slot <= replica_applied(callers->replica)) {
-        callers->passed_id = callers->awaited.id;
-        callers->awaited = callers->latest;
-    }
-}
-
-void callers_advance(struct callers *callers, const struct read_barriers *barriers)
-{
-    if (barriers->asked_id != 0) {
-        callers->asked_id = barriers->asked_id;
-        callers->wants_barrier = false;
-    }
-    if (barriers->ready_id != 0) {
-        callers->latest =
-            (struct confirmed_barrier){barriers->ready_id, barriers->ready_slot};
-    }
-    callers_note_applied(callers);
-}
-
-bool callers_has_passed(const struct callers *callers, uint64_t barrier)
-{
-    return callers->passed_id >= barrier;
-}
-
 /* ---- responses ---- */
 
 #define SEE_STATUS "; /-/status, with the right monitor, has the reason"

@@ -1,10 +1,6 @@
 /*
  * callers.h - finds the user of a credential, and notices when that user has been removed.
  *
- * A credential that this node's state lacks may be a token that was just created. It is unknown
- * only once a read barrier has passed that began after the question (U2). All questions share the
- * barriers, and nothing is stored for a question.
- *
  * Thread: engine only.
  */
 #ifndef CONSENS_SERVICE_CALLERS_H
@@ -46,22 +42,11 @@ struct root_token {
     uint32_t serial; // never reused
 };
 
-struct confirmed_barrier {
-    uint64_t id;
-    cs_slot slot; // it has passed once this slot is applied
-};
-
 struct callers {
     const struct replica *replica;
     struct root_token roots[SERVICE_ROOTS_MAX];
     uint32_t root_count;
     uint32_t last_serial;
-    bool wants_barrier;
-    uint64_t asked_id; // of the latest barrier
-    // The awaited one is not replaced before it has passed, so a node that always lags gets there.
-    struct confirmed_barrier awaited;
-    struct confirmed_barrier latest;
-    uint64_t passed_id;
     uint64_t denials[DENIAL_KINDS];
     uint64_t anonymous_count; // requests without a credential in SERVICE_MIXED
 };
@@ -80,15 +65,6 @@ const struct user *callers_user_of(const struct callers *callers,
 bool callers_is_revoked(const struct callers *callers, const struct identity *identity);
 /* Changes with each revocation. */
 uint64_t callers_generation(const struct callers *callers);
-
-/* Returns the id of a barrier that will begin after this call. */
-uint64_t callers_want_barrier(struct callers *callers);
-/* If it returns true, the caller must call replica_ask_barrier(). */
-bool callers_needs_barrier(const struct callers *callers);
-void callers_advance(struct callers *callers, const struct read_barriers *barriers);
-/* Call when slots may have been applied. */
-void callers_note_applied(struct callers *callers);
-bool callers_has_passed(const struct callers *callers, uint64_t barrier);
 
 /* Removes from a response what this caller may not see. */
 void identity_redact(const struct identity *identity, struct response *response);

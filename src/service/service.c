@@ -78,8 +78,6 @@ static void advanced(void *context, const struct read_barriers *barriers)
     struct service *service = context;
     barrier_advance(&service->barrier, barriers);
     serve_passed(service);
-    admission_advance(&service->admission, barriers);
-    callers_advance(&service->callers, barriers);
 }
 
 static bool snapshot_read(void *context,
@@ -129,19 +127,21 @@ static void connect_parts(struct service *service)
     watches_init(&service->watches, responder);
     service->admission = (struct admission){.replica = replica,
                                             .responder = responder,
+                                            .barrier = barrier,
                                             .watches = &service->watches};
     service->callers.replica = replica;
     service->audit.callbacks = &responder->callbacks;
     service->authorizer.replica = replica;
     service->authorizer.settings = &service->settings;
     service->authorizer.responder = responder;
+    service->authorizer.barrier = barrier;
     service->authorizer.callers = &service->callers;
     service->authorizer.audit = &service->audit;
     service->authorizer.storage = &service->storage;
     service->announcer = (struct announcer){.replica = replica,
                                             .settings = &service->settings,
                                             .responder = responder,
-                                            .callers = &service->callers,
+                                            .barrier = barrier,
                                             .writes = &service->writes};
     TAILQ_INIT(&service->announcer.held);
     service->revocation =
@@ -393,16 +393,15 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
         return SERVICE_UNKNOWN;
     }
     if (*barrier == 0) {
-        *barrier = callers_want_barrier(&service->callers);
+        *barrier = barrier_want(&service->barrier);
     }
-    return callers_has_passed(&service->callers, *barrier) ? SERVICE_UNKNOWN
+    return barrier_has_passed(&service->barrier, *barrier) ? SERVICE_UNKNOWN
                                                            : SERVICE_UNDECIDED;
 }
 
 static void serve_undecided(struct service *service)
 {
     struct undecided_request *known = NULL;
-    callers_note_applied(&service->callers);
     while ((known = authorizer_take_known(&service->authorizer)) != NULL) {
         check_and_serve(service, known->client, &known->request);
         free(known);
@@ -432,7 +431,7 @@ static void expire(struct service *service, uint64_t until_ms)
         } else if (waiter->item != NULL) {
             write_path_expire(&service->writes, waiter);
         } else { // a partitioned node cannot know that the key is unchanged
-            long_polls_resume(&service->polls, waiter, WAITER_NEW);
+            long_polls_resume(&service->polls, waiter, WAITER_BARRIER);
             barrier_add(&service->barrier, waiter);
         }
     }
@@ -507,12 +506,9 @@ void service_flush(struct service *service, uint64_t now_ms)
     serve_announced(service);
     serve_undecided(service);
     serve_passed(service);
+    admission_flush(&service->admission);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
-    bool has_watches = admission_flush(&service->admission);
-    bool has_callers = callers_needs_barrier(&service->callers);
-    if (barrier_flush(&service->barrier) || has_watches || has_callers) {
-        replica_ask_barrier(replica);
-    }
+    barrier_flush(&service->barrier);
     backups_flush(&service->backups);
     if (is_revision_complete(replica)) {
         serve_woken(service, now_ms);

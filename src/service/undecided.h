@@ -17,7 +17,7 @@ enum { UNDECIDED_MAX = 32, UNDECIDED_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES };
 struct undecided_request {
     TAILQ_ENTRY(undecided_request) links; // for a holder other than the table
     uint64_t client;
-    uint64_t barrier; // callers_want_barrier()
+    uint64_t barrier_id;
     uint64_t arrival_ms;
     uint64_t deadline_ms;
     struct request request; // its views point into `data`

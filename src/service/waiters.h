@@ -2,7 +2,7 @@
  * waiters.h - pending requests: a fixed table, indexed by request id, with deadlines.
  *
  *   write:     SUBMITTED to the replica, until it is applied
- *   read:      NEW -> ASKED (read id) -> CONFIRMED (slot) -> [REVISION] -> [READY: for budget]
+ *   read:      BARRIER -> [REVISION] -> [READY: for budget]
  *   long poll: HELD until its key changes; after a timeout it passes a barrier like a read
  *   transfer:  HANDOVER, until the target is the leader
  *   members:   CHANGE_QUEUED -> CHANGING, from the first attempt to the leader's verdict
@@ -32,9 +32,7 @@ struct write_item;
 enum waiter_state {
     WAITER_FREE = 0,
     WAITER_SUBMITTED,
-    WAITER_NEW,
-    WAITER_ASKED,
-    WAITER_CONFIRMED,
+    WAITER_BARRIER,
     WAITER_REVISION,
     WAITER_READY,
     WAITER_HANDOVER,
@@ -87,8 +85,8 @@ struct waiter {
     uint64_t wait_until_ms; // end of the long poll; 0: it cannot be held
     uint64_t min_revision;  // reads; 0: any
     uint64_t connection;    // reads and backups: as in the request
-    uint64_t read_id;       // ASKED
-    cs_slot slot;           // CONFIRMED: served once this slot is applied
+    uint64_t barrier_id;    // BARRIER
+    cs_slot slot;           // after BARRIER: the slot that the leader has confirmed
                             // BACKUP: of the snapshot; 0: none yet
     cs_slot min_slot;       // BACKUP: the snapshot must include this slot
     uint64_t offset;        // BACKUP: of the part

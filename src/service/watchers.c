@@ -190,7 +190,7 @@ struct watcher *watches_add(struct watches *watches,
     watcher->connection = request->connection;
     watcher->sent_revision = request->watching.since;
     watcher->deadline_ms = replica_now_ms(watches->replica) + request->timeout_ms;
-    watcher->read_id = UINT64_MAX;
+    watcher->barrier_id = UINT64_MAX;
     watcher->key_bytes = (uint32_t)key.bytes;
     if (key.bytes > 0) {
         memcpy(watcher->key, key.data, key.bytes);

@@ -57,9 +57,7 @@ struct watcher {
     uint64_t synced_ms;
     // While it is pending (admission.c).
     uint64_t deadline_ms;
-    uint64_t read_id;  // of a barrier started after its arrival; UINT64_MAX: none
-    bool is_confirmed; // the barrier is passed once read_slot is applied
-    cs_slot read_slot;
+    uint64_t barrier_id; // if it is ahead of this node; UINT64_MAX: none
     // While it is resyncing (resync.c).
     bool is_resyncing;
     enum watch_event opening;  // must be sent before all other events; 0: none

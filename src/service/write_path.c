@@ -449,7 +449,7 @@ static bool is_still_blocked(const struct write_path *writes, const struct waite
 void write_path_expire(struct write_path *writes, struct waiter *waiter)
 {
     if (is_still_blocked(writes, waiter)) {
-        long_polls_resume(writes->polls, waiter, WAITER_NEW);
+        long_polls_resume(writes->polls, waiter, WAITER_BARRIER);
         barrier_add(writes->barrier, waiter);
     } else {
         write_path_retry(writes, waiter);

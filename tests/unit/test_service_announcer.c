@@ -152,7 +152,7 @@ static uint64_t start_follower_behind(void)
         secure_expect(etcd("web", OP_PUT, "web/k"), CS_CREATED, "")->reply.revision;
     struct announcer *announcer = &secure.nodes->node[secure.follower].service->announcer;
     nodes_run(secure.nodes, 1500);
-    announcer->barrier = announcer->led_ms = 0;
+    announcer->barrier_id = announcer->led_ms = 0;
     return revision;
 }
 

@@ -152,20 +152,20 @@ static void a_lagging_node_serves_a_new_token_once_it_has_caught_up(void **state
 static void a_barrier_passes_only_when_its_slot_is_applied(void **state)
 {
     (void)state;
-    const struct replica *replica = secure.nodes->node[secure.follower].replica;
-    struct callers callers = {.replica = replica};
-    cs_slot applied = replica_applied(replica);
-    callers_advance(&callers, &(struct read_barriers){7, 7, applied});
-    uint64_t barrier = callers_want_barrier(&callers);
-    assert_false(callers_has_passed(&callers, barrier)); // 7 began before the question
-    callers_advance(&callers, &(struct read_barriers){8, 8, applied + 1});
-    callers_advance(&callers, &(struct read_barriers){9, 9, applied + 100});
-    assert_false(callers_has_passed(&callers, barrier));
+    struct barrier barrier = {.replica = secure.nodes->node[secure.follower].replica};
+    cs_slot applied = replica_applied(barrier.replica);
+    barrier_advance(&barrier, &(struct read_barriers){7, 7, applied});
+    uint64_t id = barrier_want(&barrier);
+    assert_false(barrier_has_passed(&barrier, id)); // 7 began before the question
+    barrier_advance(&barrier, &(struct read_barriers){8, 8, applied + 1});
+    for (uint64_t later = 9; later < 9 + 2 * BARRIERS_CONFIRMED_MAX; later++) {
+        barrier_advance(&barrier, &(struct read_barriers){later, later, applied + 100});
+    }
+    assert_false(barrier_has_passed(&barrier, id));
     secure_expect(secure_request("root", OP_PUT, "k"), CS_CREATED, "");
     nodes_run(secure.nodes, 100);
-    callers_note_applied(&callers);
-    assert_true(callers_has_passed(&callers, barrier));
-    assert_false(callers_has_passed(&callers, 9));
+    assert_true(barrier_has_passed(&barrier, id));
+    assert_false(barrier_has_passed(&barrier, 9));
 }
 
 static void a_node_that_cannot_know_says_so_within_a_second(void **state)

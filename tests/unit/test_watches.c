@@ -553,7 +553,7 @@ static void the_newest_watches_yield_their_memory_to_the_data(void **state)
     }
     assert_int_equal(watches->count, WATCHES + 1);
     memory_set_budget(MEMORY_FIXED_BYTES); // as if the data took all
-    (void)admission_flush(&nodes->node[1].service->admission);
+    admission_flush(&nodes->node[1].service->admission);
     assert_int_equal(watches->count, KEPT);
     assert_int_equal(nodes_status_of(nodes, request.ticket), CS_OVERLOADED);
     assert_int_equal(TAILQ_FIRST(&watches->all)->ticket, oldest->ticket);
