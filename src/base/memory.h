@@ -70,6 +70,22 @@ static inline bool memory_allows(uint64_t held_bytes, uint64_t more_bytes)
            more_bytes <= memory_room(MEMORY_TRANSFERS);
 }
 
+/*
+ * memory_allows() for a table of requests, which it first counts with `held_bytes`. Small requests
+ * always pass, so that locks and leases outlast a shortage of memory.
+ */
+static inline bool memory_allows_request(uint64_t *counted_bytes,
+                                         uint64_t held_bytes,
+                                         uint64_t request_bytes)
+{
+    enum { SMALL_BYTES = 1024 };
+    if (request_bytes <= SMALL_BYTES) {
+        return true;
+    }
+    memory_count(MEMORY_TRANSFERS, counted_bytes, held_bytes);
+    return memory_allows(held_bytes, request_bytes);
+}
+
 /* memory_room() for a watch or a stream. They leave room for new connections with short calls. */
 uint64_t memory_room_for_watches(void);
 /* The number of watches with short keys that fit, including those that exist. */

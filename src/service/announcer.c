@@ -4,8 +4,6 @@
 #include "paxos/member.h"
 #include "service/seats.h"
 
-#include <stdlib.h>
-
 static const char OLD_RELEASE[] =
     "etcd's API needs cluster level 4, which begins once all nodes have run release "
     "0.4.0 or later at the same time. Nothing was applied; upgrade or start the other "
@@ -78,11 +76,17 @@ bool announcer_is_catching_up(const struct announcer *announcer)
     return lags && !(announcer_is_current(announcer) && is_leaderless(announcer));
 }
 
+/* NULL: no request is postponed. */
+static const struct postponed_request *find_oldest(const struct announcer *announcer)
+{
+    return TAILQ_FIRST(&announcer->postponed->lists[POSTPONED_FOR_ETCD].requests);
+}
+
 static void follow_start(struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
     bool is_used = view_of_text(announcer->settings->etcd_url).bytes > 0 ||
-                   announcer->held_count > 0;
+                   find_oldest(announcer) != NULL;
     if (announcer->barrier_id == 0 && is_used) {
         announcer->barrier_id = barrier_want(announcer->barrier);
     }
@@ -91,7 +95,7 @@ static void follow_start(struct announcer *announcer)
     }
 }
 
-/* ---- held requests ---- */
+/* ---- postponed requests ---- */
 
 static bool must_wait(const struct announcer *announcer, const struct request *request)
 {
@@ -160,10 +164,10 @@ static enum cs_status status_at_deadline(const struct announcer *announcer)
     return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
 }
 
-static void refuse(struct announcer *announcer,
-                   uint64_t client,
-                   const struct request *request,
-                   enum cs_status status)
+void announcer_refuse(struct announcer *announcer,
+                      uint64_t client,
+                      const struct request *request,
+                      enum cs_status status)
 {
     static const char LATE[] =
         "this node has not yet been able to add its URL to the member list, which must "
@@ -179,125 +183,61 @@ static void refuse(struct announcer *announcer,
     }
 }
 
-static struct undecided_request *take(struct announcer *announcer,
-                                      struct undecided_request *held)
-{
-    TAILQ_REMOVE(&announcer->held, held, links);
-    announcer->held_count--;
-    announcer->held_bytes -= held->bytes;
-    return held;
-}
-
-static void refuse_held(struct announcer *announcer,
-                        struct undecided_request *held,
-                        enum cs_status status)
-{
-    (void)take(announcer, held);
-    refuse(announcer, held->client, &held->request, status);
-    free(held);
-}
-
-void announcer_fini(struct announcer *announcer)
-{
-    struct undecided_request *next = TAILQ_FIRST(&announcer->held);
-    while (next != NULL) {
-        struct undecided_request *held = next;
-        next = TAILQ_NEXT(held, links);
-        free(held);
-    }
-}
-
 static bool has_ready(const struct announcer *announcer)
 {
-    const struct undecided_request *held = TAILQ_FIRST(&announcer->held);
-    return held != NULL && !must_wait(announcer, &held->request);
+    const struct postponed_request *oldest = find_oldest(announcer);
+    return oldest != NULL && !must_wait(announcer, &oldest->request);
 }
 
 bool announcer_check(struct announcer *announcer,
                      uint64_t client,
                      const struct request *request)
 {
-    // Held requests go first once they can: `progress` must not overtake a watch.
+    // Postponed requests go first once they can: `progress` must not overtake a watch.
     if (!request->is_etcd || (!must_wait(announcer, request) && !has_ready(announcer))) {
         return true;
     }
     enum cs_status refusal = find_refusal(announcer);
-    if (refusal == CS_OK && (announcer->held_count == ANNOUNCER_HELD_MAX ||
-                             announcer->held_bytes >= ANNOUNCER_HELD_BYTES_MAX)) {
-        refusal = CS_TIMED_OUT;
-    }
     if (refusal != CS_OK) {
-        refuse(announcer, client, request, refusal);
-        return false;
+        announcer_refuse(announcer, client, request, refusal);
+    } else if (postponed_add(announcer->postponed, POSTPONED_FOR_ETCD, client, request,
+                             replica_now_ms(announcer->replica)) == NULL) {
+        announcer_refuse(announcer, client, request, CS_TIMED_OUT);
     }
-    struct undecided_request *held = undecided_copy(request);
-    held->client = client;
-    held->deadline_ms = replica_now_ms(announcer->replica) + request->timeout_ms;
-    TAILQ_INSERT_TAIL(&announcer->held, held, links);
-    announcer->held_count++;
-    announcer->held_bytes += held->bytes;
     return false;
 }
 
-void announcer_cancel(struct announcer *announcer, uint64_t client, uint64_t ticket)
+bool announcer_judge(const struct announcer *announcer,
+                     const struct postponed_request *copy,
+                     enum cs_status *out_status)
 {
-    struct undecided_request *held = NULL;
-    TAILQ_FOREACH(held, &announcer->held, links)
-    {
-        if (held->client == client && held->request.ticket == ticket) {
-            refuse_held(announcer, held, CS_TIMED_OUT);
-            return;
-        }
+    *out_status = find_refusal(announcer);
+    if (*out_status != CS_OK) {
+        return true;
     }
+    if (!announcer_awaits_leader(&copy->request) && lacks_leader(announcer)) {
+        *out_status = CS_NO_QUORUM;
+    } else if (replica_now_ms(announcer->replica) >= copy->deadline_ms) {
+        *out_status = status_at_deadline(announcer);
+    }
+    return *out_status != CS_OK ||
+           (copy == find_oldest(announcer) && has_ready(announcer));
 }
 
 /* ---- a turn ---- */
 
 void announcer_flush(struct announcer *announcer)
 {
-    const struct replica *replica = announcer->replica;
-    uint64_t now_ms = replica_now_ms(replica);
-    if (now_ms >= announcer->retry_ms && wants_to_announce(announcer)) {
+    if (replica_now_ms(announcer->replica) >= announcer->retry_ms &&
+        wants_to_announce(announcer)) {
         announce(announcer);
     }
     follow_start(announcer);
-    struct undecided_request *next = TAILQ_FIRST(&announcer->held);
-    enum cs_status refusal = next != NULL ? find_refusal(announcer) : CS_OK;
-    while (next != NULL) {
-        struct undecided_request *held = next;
-        next = TAILQ_NEXT(held, links);
-        if (refusal != CS_OK) {
-            refuse_held(announcer, held, refusal);
-        } else if (!announcer_awaits_leader(&held->request) && lacks_leader(announcer)) {
-            refuse_held(announcer, held, CS_NO_QUORUM);
-        } else if (now_ms >= held->deadline_ms) {
-            refuse_held(announcer, held, status_at_deadline(announcer));
-        }
-    }
-}
-
-struct undecided_request *announcer_take_ready(struct announcer *announcer)
-{
-    struct undecided_request *held = TAILQ_FIRST(&announcer->held);
-    if (!has_ready(announcer)) {
-        return NULL;
-    }
-    // announcer_flush() has refused those whose deadline has passed.
-    held->request.timeout_ms = held->deadline_ms - replica_now_ms(announcer->replica);
-    return take(announcer, held);
 }
 
 uint64_t announcer_next_ms(const struct announcer *announcer)
 {
     uint64_t now_ms = replica_now_ms(announcer->replica);
     uint64_t next_ms = wants_to_announce(announcer) ? announcer->retry_ms : UINT64_MAX;
-    const struct undecided_request *held = NULL;
-    if (has_ready(announcer)) {
-        return now_ms;
-    }
-    TAILQ_FOREACH(held, &announcer->held, links)
-    {
-        next_ms = held->deadline_ms < next_ms ? held->deadline_ms : next_ms;
-    }
     return next_ms > now_ms ? next_ms : now_ms;
 }

@@ -5,8 +5,6 @@
 #include "service/rights.h"
 #include "wire/branches.h"
 
-#include <stdlib.h>
-
 static const char NO_SECRET[] =
     "this cluster has no secret, so it has no users or tokens and everybody has all "
     "rights. consens init creates a secure cluster; security.md explains how to secure "
@@ -60,77 +58,44 @@ static bool can_decide(const struct replica *replica)
 static void
 postpone(struct authorizer *authorizer, uint64_t client, const struct request *request)
 {
-    struct undecided_request *added = can_decide(authorizer->replica)
-                                          ? undecided_add(&authorizer->undecided, request)
-                                          : NULL;
-    if (added == NULL) {
+    struct postponed_request *copy = NULL;
+    if (can_decide(authorizer->replica)) {
+        copy = postponed_add(authorizer->postponed, POSTPONED_FOR_CREDENTIAL, client,
+                             request, replica_now_ms(authorizer->replica));
+    }
+    if (copy == NULL) {
         refuse_stranger(authorizer, client, request, DENIAL_UNDECIDED);
         return;
     }
-    uint64_t timeout_ms = request->timeout_ms;
-    timeout_ms = timeout_ms < SERVICE_UNDECIDED_MS ? timeout_ms : SERVICE_UNDECIDED_MS;
-    added->client = client;
-    added->barrier_id = barrier_want(authorizer->barrier);
-    added->arrival_ms = replica_now_ms(authorizer->replica);
-    added->deadline_ms = added->arrival_ms + timeout_ms;
+    copy->barrier_id = barrier_want(authorizer->barrier);
 }
 
-static void
-refuse_undecided(struct authorizer *authorizer, uint32_t index, enum denial_kind kind)
-{
-    struct undecided_request *taken = undecided_take(&authorizer->undecided, index);
-    refuse_stranger(authorizer, taken->client, &taken->request, kind);
-    free(taken);
-}
-
-struct undecided_request *authorizer_take_known(struct authorizer *authorizer)
+bool authorizer_judge(const struct authorizer *authorizer,
+                      const struct postponed_request *copy,
+                      enum cs_status *out_status)
 {
     uint64_t now_ms = replica_now_ms(authorizer->replica);
-    for (uint32_t i = 0; i < authorizer->undecided.count;) {
-        struct undecided_request *next = authorizer->undecided.requests[i];
-        struct identity identity;
-        uint64_t waited_ms = now_ms - next->arrival_ms;
-        bool is_known =
-            callers_find(authorizer->callers, &next->request.caller, &identity) != NULL;
-        if (is_known && waited_ms < next->request.timeout_ms) {
-            next->request.timeout_ms -= waited_ms;
-            return undecided_take(&authorizer->undecided, i);
-        }
-        if (!is_known && barrier_has_passed(authorizer->barrier, next->barrier_id)) {
-            refuse_undecided(authorizer, i, DENIAL_UNKNOWN);
-        } else if (now_ms >= next->deadline_ms || !can_decide(authorizer->replica)) {
-            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
-        } else {
-            i++;
-        }
+    struct identity identity;
+    bool is_known =
+        callers_find(authorizer->callers, &copy->request.caller, &identity) != NULL;
+    if (is_known && now_ms - copy->arrival_ms < copy->request.timeout_ms) {
+        *out_status = CS_OK;
+        return true;
     }
-    return NULL;
+    if (!is_known && barrier_has_passed(authorizer->barrier, copy->barrier_id)) {
+        *out_status = CS_UNAUTHORIZED;
+        return true;
+    }
+    *out_status = CS_TIMED_OUT;
+    return now_ms >= copy->deadline_ms || !can_decide(authorizer->replica);
 }
 
-void authorizer_cancel(struct authorizer *authorizer, uint64_t client, uint64_t ticket)
+void authorizer_refuse(struct authorizer *authorizer,
+                       const struct postponed_request *copy,
+                       enum cs_status status)
 {
-    for (uint32_t i = 0; i < authorizer->undecided.count; i++) {
-        const struct undecided_request *next = authorizer->undecided.requests[i];
-        if (next->client == client && next->request.ticket == ticket) {
-            refuse_undecided(authorizer, i, DENIAL_UNDECIDED);
-            return;
-        }
-    }
-}
-
-uint64_t authorizer_next_ms(const struct authorizer *authorizer)
-{
-    uint64_t now_ms = replica_now_ms(authorizer->replica);
-    uint64_t next_ms = barrier_is_due(authorizer->barrier) ? now_ms : UINT64_MAX;
-    for (uint32_t i = 0; i < authorizer->undecided.count; i++) {
-        const struct undecided_request *next = authorizer->undecided.requests[i];
-        if (barrier_has_passed(authorizer->barrier, next->barrier_id) ||
-            !can_decide(authorizer->replica)) {
-            return now_ms;
-        }
-        next_ms = next->deadline_ms < next_ms ? next->deadline_ms : next_ms;
-    }
-    return next_ms;
+    refuse_stranger(authorizer, copy->client, &copy->request,
+                    status == CS_UNAUTHORIZED ? DENIAL_UNKNOWN : DENIAL_UNDECIDED);
 }
 
 /* ---- users ---- */

@@ -16,7 +16,7 @@
 #define CONSENS_SERVICE_AUTHORIZER_H
 
 #include "service/barrier.h"
-#include "service/undecided.h"
+#include "service/postponed.h"
 
 struct authorizer {
     const struct replica *replica;
@@ -25,25 +25,24 @@ struct authorizer {
     struct barrier *barrier;
     struct callers *callers;
     struct audit *audit;
-    struct undecided undecided;
+    struct postponed *postponed;
     struct branches_storage *storage; // scratch
 };
 
 /*
  * Returns true if the request may be served; command.user is then set, and `from`, which begins as
- * requester_of(), has the identity and audit entry. Otherwise the request is refused or undecided.
+ * requester_of(), has the identity and audit entry. Otherwise the request is refused or postponed.
  */
 bool authorizer_check(struct authorizer *authorizer,
                       struct requester *from,
                       struct request *request);
-/*
- * Refuses the undecided requests whose time has come, until it finds one whose user has appeared.
- * The caller checks that one again, and frees it. NULL: there is none.
- */
-struct undecided_request *authorizer_take_known(struct authorizer *authorizer);
-/* Does nothing unless that request is undecided. */
-void authorizer_cancel(struct authorizer *authorizer, uint64_t client, uint64_t ticket);
-/* The time of the next scheduled work; UINT64_MAX: none. */
-uint64_t authorizer_next_ms(const struct authorizer *authorizer);
+/* False while a postponed request must wait. CS_OK: its user has appeared; check it again. */
+bool authorizer_judge(const struct authorizer *authorizer,
+                      const struct postponed_request *copy,
+                      enum cs_status *out_status);
+/* Ends a postponed request. Any status but CS_UNAUTHORIZED means that the node cannot know. */
+void authorizer_refuse(struct authorizer *authorizer,
+                       const struct postponed_request *copy,
+                       enum cs_status status);
 
 #endif

@@ -135,6 +135,7 @@ static void connect_parts(struct service *service)
     service->authorizer.settings = &service->settings;
     service->authorizer.responder = responder;
     service->authorizer.barrier = barrier;
+    service->authorizer.postponed = &service->postponed;
     service->authorizer.callers = &service->callers;
     service->authorizer.audit = &service->audit;
     service->authorizer.storage = &service->storage;
@@ -142,8 +143,9 @@ static void connect_parts(struct service *service)
                                             .settings = &service->settings,
                                             .responder = responder,
                                             .barrier = barrier,
+                                            .postponed = &service->postponed,
                                             .writes = &service->writes};
-    TAILQ_INIT(&service->announcer.held);
+    postponed_init(&service->postponed);
     service->revocation =
         (struct revocation){.responder = responder, .watches = &service->watches};
 }
@@ -192,8 +194,7 @@ void service_destroy(struct service **service_slot)
         responder_forget(&service->responder, waiter);
     }
     waiters_fini(waiters);
-    undecided_fini(&service->authorizer.undecided);
-    announcer_fini(&service->announcer);
+    postponed_fini(&service->postponed);
     undo_fini(&service->undo);
     holds_fini(&service->holds);
     audit_fini(&service->audit);
@@ -309,6 +310,18 @@ static void dispatch(struct service *service,
     }
 }
 
+static void refuse_postponed(struct service *service,
+                             struct postponed_request *copy,
+                             enum cs_status status)
+{
+    if (copy->reason == POSTPONED_FOR_ETCD) {
+        announcer_refuse(&service->announcer, copy->client, &copy->request, status);
+    } else {
+        authorizer_refuse(&service->authorizer, copy, status);
+    }
+    postponed_remove(&service->postponed, copy);
+}
+
 static void cancel(struct service *service, uint64_t client, uint64_t ticket)
 {
     struct waiter *waiter = long_polls_find(&service->polls, client, ticket);
@@ -321,8 +334,13 @@ static void cancel(struct service *service, uint64_t client, uint64_t ticket)
         }
     }
     watches_cancel(&service->watches, client, ticket);
-    announcer_cancel(&service->announcer, client, ticket);
-    authorizer_cancel(&service->authorizer, client, ticket);
+    struct postponed_request *copy = postponed_first(&service->postponed);
+    while (copy != NULL && (copy->client != client || copy->request.ticket != ticket)) {
+        copy = postponed_next(&service->postponed, copy);
+    }
+    if (copy != NULL) {
+        refuse_postponed(service, copy, CS_TIMED_OUT);
+    }
 }
 
 /* The only way to dispatch(). */
@@ -399,24 +417,34 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
                                                            : SERVICE_UNDECIDED;
 }
 
-static void serve_undecided(struct service *service)
-{
-    struct undecided_request *known = NULL;
-    while ((known = authorizer_take_known(&service->authorizer)) != NULL) {
-        check_and_serve(service, known->client, &known->request);
-        free(known);
-    }
-}
-
 /* ---- a turn ---- */
 
-static void serve_announced(struct service *service)
+static bool judge(const struct service *service,
+                  const struct postponed_request *copy,
+                  enum cs_status *out_status)
 {
-    struct undecided_request *ready = NULL;
-    announcer_flush(&service->announcer);
-    while ((ready = announcer_take_ready(&service->announcer)) != NULL) {
-        check_and_serve(service, ready->client, &ready->request);
-        free(ready);
+    return copy->reason == POSTPONED_FOR_ETCD
+               ? announcer_judge(&service->announcer, copy, out_status)
+               : authorizer_judge(&service->authorizer, copy, out_status);
+}
+
+static void serve_postponed(struct service *service, uint64_t now_ms)
+{
+    struct postponed_request *next = postponed_first(&service->postponed);
+    while (next != NULL) {
+        struct postponed_request *copy = next;
+        enum cs_status status = CS_OK;
+        next = postponed_next(&service->postponed, copy);
+        if (!judge(service, copy, &status)) {
+            continue;
+        }
+        if (status != CS_OK) {
+            refuse_postponed(service, copy, status);
+            continue;
+        }
+        copy->request.timeout_ms -= now_ms - copy->arrival_ms;
+        check_and_serve(service, copy->client, &copy->request);
+        postponed_remove(&service->postponed, copy);
     }
 }
 
@@ -486,6 +514,10 @@ static void maybe_take_leave(struct service *service)
     if (replica_halt(service->replica) == PAXOS_HALT_REMOVED) {
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
+        struct postponed_request *copy = NULL;
+        while ((copy = postponed_first(&service->postponed)) != NULL) {
+            refuse_postponed(service, copy, CS_STOPPING);
+        }
         watches_stop(&service->watches, UINT32_MAX);
     }
 }
@@ -503,8 +535,8 @@ void service_flush(struct service *service, uint64_t now_ms)
     revocation_flush(&service->revocation);
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
-    serve_announced(service);
-    serve_undecided(service);
+    announcer_flush(&service->announcer);
+    serve_postponed(service, replica_now_ms(replica));
     serve_passed(service);
     admission_flush(&service->admission);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
@@ -533,14 +565,19 @@ uint64_t service_next_tick_ms(const struct service *service)
 {
     const struct waiters *waiters = &service->responder.waiters;
     uint64_t now_ms = replica_now_ms(service->replica);
-    if (read_path_has_work(&service->reads) ||
+    if (read_path_has_work(&service->reads) || barrier_is_due(&service->barrier) ||
         revocation_has_work(&service->revocation)) {
         return now_ms;
     }
     uint64_t next_ms = replica_next_tick_ms(service->replica, waiters->count > 0);
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
-    next_ms = earlier(next_ms, authorizer_next_ms(&service->authorizer));
+    for (const struct postponed_request *copy = postponed_first(&service->postponed);
+         copy != NULL; copy = postponed_next(&service->postponed, copy)) {
+        enum cs_status status = CS_OK;
+        next_ms =
+            earlier(next_ms, judge(service, copy, &status) ? now_ms : copy->deadline_ms);
+    }
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
     next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
     next_ms = earlier(next_ms, undo_next_ms(&service->undo));
@@ -581,7 +618,6 @@ bool service_is_drained(const struct service *service)
     uint32_t own_mask = 1u << replica_settings_of(replica)->core.seat;
     bool is_alone = (replica_view(replica)->heard_mask & ~own_mask) == 0;
     return service->responder.waiters.count == 0 && service->watches.count == 0 &&
-           service->authorizer.undecided.count == 0 &&
-           service->announcer.held_count == 0 && service->undo.count == 0 &&
+           postponed_first(&service->postponed) == NULL && service->undo.count == 0 &&
            (!replica_is_candidate(replica) || is_alone);
 }

@@ -36,6 +36,7 @@ struct service {
     struct backups backups;
     struct watches watches;
     struct admission admission;
+    struct postponed postponed;
     struct authorizer authorizer;
     struct announcer announcer;
     struct revocation revocation;

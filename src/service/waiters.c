@@ -91,21 +91,14 @@ static void remove_deadline(struct waiters *waiters, struct waiter *waiter)
     }
 }
 
-void waiters_count_memory(struct waiters *waiters)
+static uint64_t total_bytes(const struct waiters *waiters)
 {
-    memory_count(MEMORY_TRANSFERS, &waiters->counted_bytes,
-                 waiters->held_bytes + (uint64_t)waiters->count * sizeof(struct waiter));
+    return waiters->held_bytes + (uint64_t)waiters->count * sizeof(struct waiter);
 }
 
-/* Small requests always pass, so that locks and leases outlast a shortage of memory. */
-static bool has_memory(struct waiters *waiters, uint64_t bytes)
+void waiters_count_memory(struct waiters *waiters)
 {
-    enum { SMALL_BYTES = 1024 };
-    if (bytes <= SMALL_BYTES) {
-        return true;
-    }
-    waiters_count_memory(waiters);
-    return memory_allows(waiters->held_bytes, bytes);
+    memory_count(MEMORY_TRANSFERS, &waiters->counted_bytes, total_bytes(waiters));
 }
 
 struct waiter *waiters_add(struct waiters *waiters,
@@ -117,7 +110,8 @@ struct waiter *waiters_add(struct waiters *waiters,
     uint64_t held_bytes = command_bytes_max(&request->command);
     if (waiters->count == waiters->capacity ||
         waiters->held_bytes + held_bytes > waiters->held_bytes_max ||
-        !has_memory(waiters, held_bytes)) {
+        !memory_allows_request(&waiters->counted_bytes, total_bytes(waiters),
+                               held_bytes)) {
         return NULL;
     }
     uint64_t timeout_ms = request->timeout_ms;

@@ -1,4 +1,5 @@
 /* Requests of etcd's API: the wait for the node's URL (N3), headers, the cluster and leases. */
+#include "base/memory.h"
 #include "kv/etcd.h"
 #include "kv/state.h"
 #include "paxos/core.h"
@@ -100,7 +101,7 @@ static void without_a_quorum_only_a_node_that_is_listed_serves(void **state)
         struct request put = etcd(NULL, OP_PUT, "k");
         put.command.op.value = view_of(value, sizeof value);
         uint64_t ticket = 0;
-        for (uint32_t k = 0; k < ANNOUNCER_HELD_BYTES_MAX / sizeof value / 2; k++) {
+        for (uint32_t k = 0; k < (POSTPONED_ETCD_BYTES_MAX - 1) / sizeof value / 2; k++) {
             ticket = secure_send(0, put);
         }
         assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL, i == 2);
@@ -154,6 +155,38 @@ static uint64_t start_follower_behind(void)
     nodes_run(secure.nodes, 1500);
     announcer->barrier_id = announcer->led_ms = 0;
     return revision;
+}
+
+static void a_removed_node_ends_its_postponed_requests(void **state)
+{
+    (void)state;
+    (void)start_follower_behind();
+    uint64_t ticket = secure_send(secure.follower, etcd("web", OP_GET, "web/k"));
+    assert_null(nodes_answer_to(secure.nodes, ticket));
+    replica_of(secure.follower)->halt = PAXOS_HALT_REMOVED;
+    service_flush(secure.nodes->node[secure.follower].service, secure.nodes->now_ms);
+    assert_int_equal(nodes_status_of(secure.nodes, ticket), CS_STOPPING);
+}
+
+static void a_shortage_of_memory_refuses_only_large_requests(void **state)
+{
+    (void)state;
+    static const uint8_t VALUE[LIMIT_VALUE_DEFAULT_BYTES];
+    struct request put = etcd("web", OP_PUT, "web/k");
+    uint64_t others_bytes = 0;
+    uint32_t count = 0;
+    put.command.op.value = view_of(VALUE, sizeof VALUE);
+    (void)start_follower_behind();
+    memory_set_budget(MEMORY_FIXED_BYTES);
+    memory_count(MEMORY_TRANSFERS, &others_bytes, memory_for_clients());
+    while (nodes_answer_to(secure.nodes, secure_send(secure.follower, put)) == NULL) {
+        count++;
+    }
+    uint64_t small = secure_send(secure.follower, etcd("web", OP_PUT, "web/k"));
+    memory_count(MEMORY_TRANSFERS, &others_bytes, 0);
+    memory_set_budget(0);
+    assert_int_equal(count, MEMORY_OWN_BYTES / sizeof VALUE - 1);
+    assert_null(nodes_answer_to(secure.nodes, small));
 }
 
 static struct request patient(uint32_t number, const char *key)
@@ -358,6 +391,8 @@ int main(void)
         FRESH_TEST(a_new_cluster_serves_from_revision_1_and_then_stays_idle),
         FRESH_TEST(without_a_quorum_only_a_node_that_is_listed_serves),
         FRESH_TEST(an_earlier_release_keeps_the_port_closed),
+        SECURE_TEST(a_removed_node_ends_its_postponed_requests),
+        SECURE_TEST(a_shortage_of_memory_refuses_only_large_requests),
         SECURE_TEST(a_node_that_has_not_caught_up_does_not_blame_a_release),
         SECURE_TEST(a_started_node_shows_nothing_until_it_has_caught_up),
         SECURE_TEST(after_an_orderly_stop_local_reads_need_no_leader),

@@ -192,12 +192,12 @@ static void strangers_fill_only_their_own_small_table(void **state)
     for (uint32_t i = 0; i < 100; i++) {
         uint64_t ticket = secure_send(secure.leader, secure_request("who", OP_GET, "k"));
         assert_int_equal(nodes_answer_to(secure.nodes, ticket) != NULL,
-                         i >= UNDECIDED_MAX);
+                         i >= POSTPONED_CREDENTIAL_MAX);
     }
     assert_int_equal(service_of(secure.leader)->responder.waiters.count, 0);
     secure_expect(secure_request("web", OP_PUT, "web/k"), CS_CREATED, "");
-    secure_await(first + UNDECIDED_MAX - 1, CS_UNAUTHORIZED, "");
-    secure_await(first + UNDECIDED_MAX, CS_TIMED_OUT, "retry");
+    secure_await(first + POSTPONED_CREDENTIAL_MAX - 1, CS_UNAUTHORIZED, "");
+    secure_await(first + POSTPONED_CREDENTIAL_MAX, CS_TIMED_OUT, "retry");
 }
 
 static void strangers_hold_few_large_values(void **state)

@@ -1,0 +1,128 @@
+#include "service/postponed.h"
+
+#include "base/alloc.h"
+#include "base/memory.h"
+
+#include <stdlib.h>
+
+static const struct limits {
+    uint32_t count;
+    size_t bytes;
+    uint64_t wait_ms;
+} LIMITS[POSTPONED_REASONS] = {
+    [POSTPONED_FOR_ETCD] = {POSTPONED_ETCD_MAX, POSTPONED_ETCD_BYTES_MAX, UINT64_MAX},
+    [POSTPONED_FOR_CREDENTIAL] = {POSTPONED_CREDENTIAL_MAX,
+                                  POSTPONED_CREDENTIAL_BYTES_MAX, SERVICE_UNDECIDED_MS},
+};
+
+void postponed_init(struct postponed *postponed)
+{
+    for (uint32_t reason = 0; reason < POSTPONED_REASONS; reason++) {
+        TAILQ_INIT(&postponed->lists[reason].requests);
+    }
+}
+
+void postponed_fini(struct postponed *postponed)
+{
+    struct postponed_request *copy = NULL;
+    while ((copy = postponed_first(postponed)) != NULL) {
+        postponed_remove(postponed, copy);
+    }
+}
+
+static struct postponed_request *copy_request(const struct request *request)
+{
+    struct request copy = *request;
+    struct cs_view *const views[] = {
+        &copy.command.op.key,
+        &copy.command.op.value,
+        &copy.command.op.owner,
+        &copy.command.branches,
+        &copy.command.fence,
+        &copy.command.once,
+        &copy.command.op.listing.after,
+        &copy.command.op.listing.owner,
+        &copy.command.op.end,
+        &copy.caller.credential,
+        &copy.caller.address,
+    };
+    size_t bytes = 0;
+    for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
+        bytes += views[i]->bytes;
+    }
+    struct postponed_request *added = alloc_zeroed(1, sizeof *added + bytes);
+    for (size_t i = 0; i < sizeof views / sizeof views[0]; i++) {
+        if (views[i]->bytes > 0) {
+            memcpy(added->data + added->bytes, views[i]->data, views[i]->bytes);
+        }
+        views[i]->data = added->data + added->bytes;
+        added->bytes += views[i]->bytes;
+    }
+    added->request = copy;
+    return added;
+}
+
+struct postponed_request *postponed_add(struct postponed *postponed,
+                                        enum postponed_reason reason,
+                                        uint64_t client,
+                                        const struct request *request,
+                                        uint64_t now_ms)
+{
+    const struct limits *limits = &LIMITS[reason];
+    struct postponed_list *list = &postponed->lists[reason];
+    uint64_t *counted_bytes = &postponed->counted_bytes;
+    if (list->count == limits->count) {
+        return NULL;
+    }
+    struct postponed_request *copy = copy_request(request);
+    if (list->bytes + copy->bytes > limits->bytes ||
+        !memory_allows_request(counted_bytes, *counted_bytes, copy->bytes)) {
+        free(copy);
+        return NULL;
+    }
+    uint64_t wait_ms = request->timeout_ms;
+    wait_ms = wait_ms < limits->wait_ms ? wait_ms : limits->wait_ms;
+    copy->reason = reason;
+    copy->client = client;
+    copy->arrival_ms = now_ms;
+    copy->deadline_ms = now_ms + wait_ms;
+    TAILQ_INSERT_TAIL(&list->requests, copy, links);
+    list->count++;
+    list->bytes += copy->bytes;
+    memory_count(MEMORY_TRANSFERS, counted_bytes,
+                 *counted_bytes + sizeof *copy + copy->bytes);
+    return copy;
+}
+
+void postponed_remove(struct postponed *postponed, struct postponed_request *copy)
+{
+    struct postponed_list *list = &postponed->lists[copy->reason];
+    TAILQ_REMOVE(&list->requests, copy, links);
+    list->count--;
+    list->bytes -= copy->bytes;
+    memory_count(MEMORY_TRANSFERS, &postponed->counted_bytes,
+                 postponed->counted_bytes - sizeof *copy - copy->bytes);
+    free(copy);
+}
+
+static struct postponed_request *first_from(const struct postponed *postponed,
+                                            uint32_t reason)
+{
+    struct postponed_request *copy = NULL;
+    for (; copy == NULL && reason < POSTPONED_REASONS; reason++) {
+        copy = TAILQ_FIRST(&postponed->lists[reason].requests);
+    }
+    return copy;
+}
+
+struct postponed_request *postponed_first(const struct postponed *postponed)
+{
+    return first_from(postponed, 0);
+}
+
+struct postponed_request *postponed_next(const struct postponed *postponed,
+                                         const struct postponed_request *copy)
+{
+    struct postponed_request *next = TAILQ_NEXT(copy, links);
+    return next != NULL ? next : first_from(postponed, copy->reason + 1);
+}

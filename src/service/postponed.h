@@ -1,0 +1,65 @@
+/*
+ * postponed.h - copies of the requests that must wait before they are dispatched. Each reason has
+ * its own limits, so strangers can displace neither other callers nor pending requests.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_POSTPONED_H
+#define CONSENS_SERVICE_POSTPONED_H
+
+#include "service/service.h"
+
+#include <bsd/sys/queue.h>
+
+enum postponed_reason {       // in the order in which a request may meet them
+    POSTPONED_FOR_ETCD,       // the node cannot serve etcd's API yet (announcer.h)
+    POSTPONED_FOR_CREDENTIAL, // it can neither accept nor refuse that yet (authorizer.h)
+    POSTPONED_REASONS,
+};
+
+enum {
+    POSTPONED_ETCD_MAX = 4096, // each turn looks at all of them
+    POSTPONED_ETCD_BYTES_MAX = 16 * 1024 * 1024 + LIMIT_COMMAND_BYTES,
+    POSTPONED_CREDENTIAL_MAX = 32,
+    POSTPONED_CREDENTIAL_BYTES_MAX = 4 * LIMIT_COMMAND_BYTES,
+};
+
+struct postponed_request {
+    TAILQ_ENTRY(postponed_request) links;
+    enum postponed_reason reason;
+    uint64_t client;
+    uint64_t barrier_id; // POSTPONED_FOR_CREDENTIAL
+    uint64_t arrival_ms;
+    uint64_t deadline_ms;
+    struct request request; // its views point into `data`
+    size_t bytes;
+    uint8_t data[];
+};
+
+struct postponed {
+    struct postponed_list {
+        TAILQ_HEAD(, postponed_request) requests; // oldest first
+        uint32_t count;
+        size_t bytes;
+    } lists[POSTPONED_REASONS];
+    uint64_t counted_bytes; // in the memory budget
+};
+
+void postponed_init(struct postponed *postponed);
+void postponed_fini(struct postponed *postponed);
+
+/* Copies the request. NULL: the limits of that reason or the memory budget leave no room. */
+struct postponed_request *postponed_add(struct postponed *postponed,
+                                        enum postponed_reason reason,
+                                        uint64_t client,
+                                        const struct request *request,
+                                        uint64_t now_ms);
+/* Frees the copy. */
+void postponed_remove(struct postponed *postponed, struct postponed_request *copy);
+
+/* These walk all requests, by reason and then by age. NULL: there are no more. */
+struct postponed_request *postponed_first(const struct postponed *postponed);
+struct postponed_request *postponed_next(const struct postponed *postponed,
+                                         const struct postponed_request *copy);
+
+#endif
