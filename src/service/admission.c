@@ -10,6 +10,7 @@
 #include "kv/pace.h"
 #include "service/errors.h"
 #include "service/health.h"
+#include "service/obstacles.h"
 #include "service/watches.h"
 
 enum {
@@ -20,10 +21,9 @@ enum {
 
 static bool is_up_to_date(const struct admission *admission)
 {
-    return watches_can_serve(admission->watches) &&
-           replica_view(admission->replica)->role != PAXOS_GATED &&
-           replica_hears_quorum(admission->replica) &&
-           replica_lag_ms(admission->replica) <= ADMISSION_LAG_MS;
+    return obstacles_find(admission->replica, OBSTACLES_OLD_STATE | OBSTACLE_GATED |
+                                                  OBSTACLE_QUORUM_SILENT |
+                                                  OBSTACLE_STALE) == 0;
 }
 
 /* A watch of etcd's API may start in the future. */

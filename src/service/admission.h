@@ -15,7 +15,6 @@
 #include "service/barrier.h"
 
 enum {
-    ADMISSION_LAG_MS = 5000, // a node that lags more is stale
     // Lets watches survive a leader change or a short pause of the process.
     ADMISSION_GRACE_MS = 3000,
     // A large deletion delays every node, so watches wait this long for it instead.

@@ -2,6 +2,7 @@
 
 #include "kv/etcd.h"
 #include "paxos/member.h"
+#include "service/obstacles.h"
 #include "service/seats.h"
 
 static const char OLD_RELEASE[] =
@@ -28,10 +29,10 @@ static bool has_level(const struct replica *replica)
 static bool wants_to_announce(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
-    return !is_announced(announcer) && has_level(replica) && replica_has_state(replica) &&
-           !replica_is_receiving(replica) && !replica_is_stopping(replica) &&
-           replica_view(replica)->leader_seat != NO_SEAT &&
-           paxos_config_of(replica_core(replica))->is_guest == 0;
+    return !is_announced(announcer) && has_level(replica) &&
+           obstacles_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
+                                       OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
+                                       OBSTACLE_NO_LEADER) == 0;
 }
 
 /* The outcome is ignored: the state shows whether another attempt is needed. */
@@ -152,14 +153,12 @@ static bool lacks_leader(const struct announcer *announcer)
 static enum cs_status status_at_deadline(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
-    const struct paxos_view *view = replica_view(replica);
-    if (view->role == PAXOS_FORMING || view->role == PAXOS_GATED ||
-        replica_is_receiving(replica) || !announcer_is_current(announcer) ||
-        paxos_config_of(replica_core(replica))->is_guest != 0) {
+    uint32_t obstacles = obstacles_find(replica, OBSTACLES_LATE | OBSTACLE_LEARNER);
+    if (!announcer_is_current(announcer)) {
         return CS_STARTING;
     }
-    if (view->leader_seat == NO_SEAT) {
-        return view->quorum_heard ? CS_NO_LEADER : CS_NO_QUORUM;
+    if (obstacles != 0) {
+        return obstacles_status(obstacles);
     }
     return is_level_too_low(replica) ? CS_OLD_RELEASE : CS_TIMED_OUT;
 }

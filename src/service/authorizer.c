@@ -2,6 +2,7 @@
 
 #include "api/range.h"
 #include "base/error.h"
+#include "service/obstacles.h"
 #include "service/rights.h"
 #include "wire/branches.h"
 
@@ -52,7 +53,7 @@ static void refuse_stranger(struct authorizer *authorizer,
 
 static bool can_decide(const struct replica *replica)
 {
-    return !replica_lacks_quorum(replica) && !replica_is_stopping(replica);
+    return obstacles_find(replica, OBSTACLES_HOPELESS) == 0;
 }
 
 static void

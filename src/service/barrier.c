@@ -1,5 +1,7 @@
 #include "service/barrier.h"
 
+#include "service/obstacles.h"
+
 static uint64_t next_id(const struct barrier *barrier)
 {
     return barrier->asked_id + 1;
@@ -87,8 +89,7 @@ static void refuse_waiting(struct barrier *barrier)
 
 static bool may_ask(const struct barrier *barrier)
 {
-    uint32_t role = replica_view(barrier->replica)->role;
-    return role != PAXOS_FORMING && role != PAXOS_GATED;
+    return obstacles_find(barrier->replica, OBSTACLES_STARTING) == 0;
 }
 
 bool barrier_is_due(const struct barrier *barrier)

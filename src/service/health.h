@@ -14,10 +14,6 @@
 /* CS_OK if a write and a linearizable read would be served now. `out` gets the message. */
 enum cs_status health_find_readiness(const struct replica *replica, struct error *out);
 bool health_is_ready(const struct replica *replica);
-/* Whether pending writes have not been committed for the stall time. */
-bool health_is_stalled(const struct replica *replica);
-/* Whether this node is a learner that the leader is to promote. Until then it is not ready. */
-bool health_awaits_vote(const struct replica *replica);
 /* Explains why a node with a leader is not ready. Returns false if it is ready or has no leader. */
 bool health_add_delay(const struct replica *replica, struct error *out);
 /* The number of additional voters that can fail. */

@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "service/advice.h"
+#include "service/obstacles.h"
 #include "service/seats.h"
 #include "service/troubles.h"
 
@@ -139,17 +140,10 @@ static bool add_old_level(const struct replica *replica, struct error *out)
     return true;
 }
 
-/* Returns CS_OK, or the refusal for all requests that the leader has not seen. */
-static enum cs_status find_obstacle(const struct replica *replica)
-{
-    return replica_is_stopping(replica)    ? CS_STOPPING
-           : replica_lacks_quorum(replica) ? CS_NO_QUORUM
-                                           : CS_OK;
-}
-
 static void end_hopeless(struct member_changes *changes)
 {
-    enum cs_status obstacle = find_obstacle(changes->replica);
+    enum cs_status obstacle =
+        obstacles_status(obstacles_find(changes->replica, OBSTACLES_HOPELESS));
     struct error old_level = {0};
     struct waiter *waiter = NULL;
     if (obstacle == CS_OK && !add_old_level(changes->replica, &old_level)) {

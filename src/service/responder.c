@@ -2,6 +2,7 @@
 
 #include "service/cluster.h"
 #include "service/errors.h"
+#include "service/obstacles.h"
 
 #include <stdlib.h>
 
@@ -236,19 +237,16 @@ static enum cs_status status_at_deadline(const struct replica *replica,
         !waiter_has_ordered(waiter)) {
         return CS_STOPPING; // gRPC clients then repeat it on another node
     }
-    uint32_t role = replica_view(replica)->role;
+    uint32_t obstacles = obstacles_find(replica, OBSTACLES_LATE);
     if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||
-        (waiter->state == WAITER_BACKUP && role != PAXOS_FORMING &&
-         !replica_is_receiving(replica))) {
+        (waiter->state == WAITER_BACKUP &&
+         (obstacles & (OBSTACLE_FORMING | OBSTACLE_RECEIVING)) == 0)) {
         return CS_TIMED_OUT;
     }
-    if (role == PAXOS_FORMING || role == PAXOS_GATED || replica_is_receiving(replica)) {
-        return CS_STARTING;
+    if (obstacles != 0) {
+        return obstacles_status(obstacles);
     }
-    if (replica_view(replica)->leader_seat != NO_SEAT) {
-        return waiter->state == WAITER_HANDOVER ? CS_UNKNOWN : CS_TIMED_OUT;
-    }
-    return replica_view(replica)->quorum_heard ? CS_NO_LEADER : CS_NO_QUORUM;
+    return waiter->state == WAITER_HANDOVER ? CS_UNKNOWN : CS_TIMED_OUT;
 }
 
 void responder_finish_late(struct responder *responder, struct waiter *waiter)

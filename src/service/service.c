@@ -5,6 +5,7 @@
 #include "base/check.h"
 #include "kv/pace.h"
 #include "service/cluster.h"
+#include "service/obstacles.h"
 #include "service/state.h"
 #include "service/status.h"
 
@@ -210,21 +211,6 @@ void service_destroy(struct service **service_slot)
 
 /* ---- requests ---- */
 
-/*
- * A node that needs a peer's snapshot can serve only local reads of its old state; watches stay
- * pending. Watches cannot begin before a restored state has its new revision (C10).
- */
-static bool can_serve(const struct replica *replica, const struct request *request)
-{
-    uint32_t kind = op_row_of(request->command.op.number)->kind;
-    bool is_local = (kind == OP_IS_READ || request->command.op.number == OP_TXN) &&
-                    request->consistency == REQUEST_LOCAL;
-    return kind == OP_IS_LOCAL ||
-           (kind == OP_IS_WATCH && !replica_awaits_cluster(replica)) ||
-           (kind != OP_IS_WATCH && replica_has_state(replica) &&
-            (is_local || !replica_is_receiving(replica)));
-}
-
 static void serve_local(struct service *service,
                         const struct requester *from,
                         const struct request *request)
@@ -354,12 +340,13 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
     from.identity.is_etcd = request->is_etcd;
     from.identity.awaits_leader = announcer_awaits_leader(request);
     request->command.is_patient = request->wait_ms > 0;
+    uint32_t obstacles = obstacles_of_request(service->replica, request);
     if (request->command.op.number == OP_ANNOUNCE) {
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only a node announces its URL: change its setting etcd instead");
-    } else if (!can_serve(service->replica, request)) {
-        responder_refuse(&service->responder, &from, CS_STARTING);
+    } else if (obstacles != 0) {
+        responder_refuse(&service->responder, &from, obstacles_status(obstacles));
     } else {
         dispatch(service, &from, request);
     }

@@ -2,6 +2,7 @@
 #include "paxos/fitness.h"
 #include "service/cluster.h"
 #include "service/health.h"
+#include "service/obstacles.h"
 #include "service/seats.h"
 #include "service/troubles.h"
 
@@ -49,39 +50,6 @@ static struct error list_faults(const struct replica *replica)
     return faults;
 }
 
-/* For a node that is not ready. The text follows its name. */
-static const char *find_obstacle(const struct replica *replica)
-{
-    const struct paxos_view *view = replica_view(replica);
-    if (replica_is_stopping(replica)) {
-        return "is shutting down";
-    }
-    if (paxos_config_of(replica_core(replica))->is_guest != 0) {
-        return "is a learner and cannot serve until it has caught up";
-    }
-    if (view->role == PAXOS_FORMING) {
-        return "is waiting for the cluster to form";
-    }
-    if (!replica_hears_quorum(replica)) {
-        return "has no quorum and cannot serve";
-    }
-    if (replica_is_behind(replica) || replica_is_receiving(replica) ||
-        view->lost_first != 0) {
-        return "is recovering its data and cannot serve yet";
-    }
-    if (view->role == PAXOS_GATED) {
-        return "is starting and cannot serve yet";
-    }
-    if (view->leader_seat == NO_SEAT || !view->happy) {
-        return "has no leader and cannot serve until one is elected";
-    }
-    if (health_is_stalled(replica)) {
-        return "cannot get its writes stored by a quorum in time";
-    }
-    return health_awaits_vote(replica) ? "is a learner and waits for its vote"
-                                       : "is catching up and cannot serve yet";
-}
-
 static void
 add_faulty(const struct replica *replica, const char *faults, struct error *out)
 {
@@ -127,7 +95,11 @@ summary_write(const struct replica *replica, uint32_t warning_count, struct erro
     const struct error faults = list_faults(replica);
     bool has_faults = faults.text[0] != '\0';
     if (!health_is_ready(replica)) {
-        (void)error_set(out, "%s %s%s%s.", own, find_obstacle(replica),
+        // A learner's own state comes first here, and a silent quorum counts at once.
+        uint32_t among =
+            (OBSTACLES_UNREADY & ~OBSTACLE_NO_QUORUM) | OBSTACLE_QUORUM_SILENT;
+        (void)error_set(out, "%s %s%s%s.", own,
+                        obstacles_text(obstacles_find(replica, among)),
                         has_faults ? ": " : "", faults.text);
         return "down";
     }

@@ -11,6 +11,7 @@
  */
 #include "service/watches.h"
 
+#include "service/obstacles.h"
 #include "wire/client_response.h"
 
 enum {
@@ -407,9 +408,7 @@ static void check_slow(struct watches *watches)
 
 bool watches_can_serve(const struct watches *watches)
 {
-    return replica_has_state(watches->replica) &&
-           !replica_is_receiving(watches->replica) &&
-           !replica_is_behind(watches->replica) &&
+    return obstacles_find(watches->replica, OBSTACLES_OLD_STATE) == 0 &&
            replica_lag_ms(watches->replica) != RESPONSE_LAG_UNKNOWN;
 }
 

@@ -5,6 +5,7 @@
 #include "kv/state.h"
 #include "replica/internal.h"
 #include "service/chains.h"
+#include "service/obstacles.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 
@@ -146,7 +147,7 @@ static void a_watch_outlasts_short_breaks_and_a_change_of_leader(void **state)
         nodes_run(nodes, 1000);
     }
     nodes_kill(nodes, leader);
-    nodes_run(nodes, ADMISSION_LAG_MS + ADMISSION_GRACE_MS);
+    nodes_run(nodes, OBSTACLE_STALE_MS + ADMISSION_GRACE_MS);
     assert_null(nodes_answer_to(nodes, heard->ticket));
 }
 
@@ -170,7 +171,7 @@ static void a_node_that_hears_a_quorum_but_gets_no_writes_ends_its_watches(void 
     (void)state;
     const struct heard *heard = watch(follower, "", since(1));
     (void)put_past_follower();
-    assert_ends(heard, CS_STARTING, ADMISSION_LAG_MS + ADMISSION_GRACE_MS + 500);
+    assert_ends(heard, CS_STARTING, OBSTACLE_STALE_MS + ADMISSION_GRACE_MS + 500);
 }
 
 /* The follower frees one key in a turn, and each millisecond with turns lasts `step_ms`. */
@@ -195,7 +196,7 @@ static const struct heard *watch_slow_deletion(uint64_t step_ms)
         nodes->now_ms += step_ms - 1;
         nodes_run(nodes, 1);
     }
-    assert_true(nodes->now_ms - began_ms > ADMISSION_LAG_MS + ADMISSION_GRACE_MS);
+    assert_true(nodes->now_ms - began_ms > OBSTACLE_STALE_MS + ADMISSION_GRACE_MS);
     nodes_run(nodes, ADMISSION_GRACE_MS);
     return heard;
 }
