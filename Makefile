@@ -170,7 +170,7 @@ $(ARCHIVE): $(OBJECTS)
 in = $(wildcard $(patsubst %,src/$(1)/%.c,$(2)))
 HOT := $(call in,front/zmq,calls clients intake responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer barrier callers cluster long_polls read_path reads) \
+    $(call in,service,authorizer barrier callers cluster dispatch long_polls read_path reads) \
     $(call in,service,obstacles responder service waiters write_path) $(call in,base,bytes digest) \
     $(call in,replica,apply growth inspect liveness proposals settle slot write_queue) \
     $(call in,kv,hash_index history items kv operations state)

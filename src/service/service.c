@@ -1,13 +1,10 @@
-/* service.c - connects the parts, dispatches requests by their kind, and orders a turn. */
+/* service.c - connects the parts, passes the replica's reports to them, and orders a turn. */
 #include "service/service.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "kv/pace.h"
-#include "service/cluster.h"
-#include "service/obstacles.h"
 #include "service/state.h"
-#include "service/status.h"
 
 #include <stdlib.h>
 
@@ -209,175 +206,6 @@ void service_destroy(struct service **service_slot)
     *service_slot = NULL;
 }
 
-/* ---- requests ---- */
-
-static void serve_local(struct service *service,
-                        const struct requester *from,
-                        const struct request *request)
-{
-    const struct service_callbacks *callbacks = &service->responder.callbacks;
-    struct security_figures figures = {0};
-    if (callbacks->describe != NULL &&
-        op_row_of(request->command.op.number)->right == NEEDS_MONITOR) {
-        callbacks->describe(callbacks->context, &figures);
-    }
-    if (service->settings.etcd_url != NULL && service->settings.etcd_url[0] != '\0') {
-        misses_warn(&service->responder.misses, service->replica,
-                    &figures.warnings[FIGURES_WARNING_HISTORY]);
-    }
-    const struct status_facts facts = {
-        .misses = &service->responder.misses,
-        .replica = service->replica,
-        .settings = &service->settings,
-        .figures = &figures,
-        .callers = &service->callers,
-        .user = callers_user_of(&service->callers, &from->identity),
-        .requests_waiting = service->responder.waiters.count,
-        .watches = service->watches.count,
-        .anonymous_open =
-            service->responder.waiters.anonymous_count + service->watches.anonymous_count,
-        .reads_answered = service->reads.answered_count,
-        .requests_refused = service->responder.refused_count,
-    };
-    struct cs_buffer text = {0};
-    enum cs_status status = status_write(&facts, request->command.op.number, &text);
-    struct response response = response_of(status, view_of_buffer(&text));
-    responder_send(&service->responder, from, &response);
-    buffer_fini(&text);
-}
-
-static void serve_cluster(struct service *service, const struct requester *from)
-{
-    struct cs_buffer report = {0};
-    cluster_write_report(service->replica, from->identity.sight, &report);
-    responder_send_public(&service->responder, from, view_of_buffer(&report));
-    buffer_fini(&report);
-}
-
-static void dispatch(struct service *service,
-                     const struct requester *from,
-                     const struct request *request)
-{
-    switch (op_row_of(request->command.op.number)->kind) {
-    case OP_IS_WRITE:
-        if (read_path_takes_txn(&service->reads, request)) {
-            read_path_add(&service->reads, from, request);
-        } else if (request->caller.undo_step == UNDO_NOTE) {
-            undo_add_write(&service->undo, from, request);
-        } else {
-            (void)write_path_add(&service->writes, from, request);
-        }
-        return;
-    case OP_IS_READ:
-        read_path_add(&service->reads, from, request);
-        return;
-    case OP_IS_LOCAL:
-        if (request->command.op.number == OP_CLUSTER) {
-            serve_cluster(service, from);
-        } else {
-            serve_local(service, from, request);
-        }
-        return;
-    case OP_IS_ORDER:
-        if (op_changes_members(request->command.op.number)) {
-            member_changes_add(&service->changes, from, request);
-        } else {
-            handover_add(&service->handovers, from, request);
-        }
-        return;
-    case OP_IS_FILE:
-        backups_add(&service->backups, from, request);
-        return;
-    case OP_IS_WATCH:
-        admission_add(&service->admission, from, request);
-        return;
-    case OP_IS_END:
-        return; // see cancel()
-    }
-}
-
-static void refuse_postponed(struct service *service,
-                             struct postponed_request *copy,
-                             enum cs_status status)
-{
-    if (copy->reason == POSTPONED_FOR_ETCD) {
-        announcer_refuse(&service->announcer, copy->client, &copy->request, status);
-    } else {
-        authorizer_refuse(&service->authorizer, copy, status);
-    }
-    postponed_remove(&service->postponed, copy);
-}
-
-static void cancel(struct service *service, uint64_t client, uint64_t ticket)
-{
-    struct waiter *waiter = long_polls_find(&service->polls, client, ticket);
-    if (waiter != NULL) {
-        waiter->wait_until_ms = 0; // it is not held again
-        if (waiter->item != NULL) {
-            write_path_cancel(&service->writes, waiter);
-        } else if (waiter->state == WAITER_HELD) {
-            read_path_finish(&service->reads, waiter);
-        }
-    }
-    watches_cancel(&service->watches, client, ticket);
-    struct postponed_request *copy = postponed_first(&service->postponed);
-    while (copy != NULL && (copy->client != client || copy->request.ticket != ticket)) {
-        copy = postponed_next(&service->postponed, copy);
-    }
-    if (copy != NULL) {
-        refuse_postponed(service, copy, CS_TIMED_OUT);
-    }
-}
-
-/* The only way to dispatch(). */
-static void
-check_and_serve(struct service *service, uint64_t client, struct request *request)
-{
-    struct requester from = requester_of(&service->settings, client, request);
-    if (!authorizer_check(&service->authorizer, &from, request)) {
-        return;
-    }
-    from.identity.is_etcd = request->is_etcd;
-    from.identity.awaits_leader = announcer_awaits_leader(request);
-    request->command.is_patient = request->wait_ms > 0;
-    uint32_t obstacles = obstacles_of_request(service->replica, request);
-    if (request->command.op.number == OP_ANNOUNCE) {
-        responder_refuse_text(
-            &service->responder, &from, CS_FORBIDDEN,
-            "only a node announces its URL: change its setting etcd instead");
-    } else if (obstacles != 0) {
-        responder_refuse(&service->responder, &from, obstacles_status(obstacles));
-    } else {
-        dispatch(service, &from, request);
-    }
-}
-
-void service_on_request(struct service *service,
-                        uint64_t client,
-                        struct request *request,
-                        uint64_t now_ms)
-{
-    replica_set_time(service->replica, now_ms);
-    if (replica_halt(service->replica) == PAXOS_HALT_REMOVED &&
-        request->command.op.number != OP_CANCEL) {
-        const struct requester from = requester_of(&service->settings, client, request);
-        responder_refuse(&service->responder, &from, CS_STOPPING);
-    }
-    if (replica_halt(service->replica) != PAXOS_HALT_NONE) {
-        return; // the process is about to exit, which the client will notice
-    }
-    if (request->caller.scan.id != 0 && holds_note(&service->holds, client, request)) {
-        return;
-    }
-    if (request->caller.undo_step >= UNDO_KEEP) {
-        undo_decide(&service->undo, client, request);
-    } else if (request->command.op.number == OP_CANCEL) {
-        cancel(service, client, request->ticket);
-    } else if (announcer_check(&service->announcer, client, request)) {
-        check_and_serve(service, client, request);
-    }
-}
-
 /* ---- credentials ---- */
 
 void service_set_roots(struct service *service,
@@ -405,35 +233,6 @@ service_identify(struct service *service, const struct caller *caller, uint64_t 
 }
 
 /* ---- a turn ---- */
-
-static bool judge(const struct service *service,
-                  const struct postponed_request *copy,
-                  enum cs_status *out_status)
-{
-    return copy->reason == POSTPONED_FOR_ETCD
-               ? announcer_judge(&service->announcer, copy, out_status)
-               : authorizer_judge(&service->authorizer, copy, out_status);
-}
-
-static void serve_postponed(struct service *service, uint64_t now_ms)
-{
-    struct postponed_request *next = postponed_first(&service->postponed);
-    while (next != NULL) {
-        struct postponed_request *copy = next;
-        enum cs_status status = CS_OK;
-        next = postponed_next(&service->postponed, copy);
-        if (!judge(service, copy, &status)) {
-            continue;
-        }
-        if (status != CS_OK) {
-            refuse_postponed(service, copy, status);
-            continue;
-        }
-        copy->request.timeout_ms -= now_ms - copy->arrival_ms;
-        check_and_serve(service, copy->client, &copy->request);
-        postponed_remove(&service->postponed, copy);
-    }
-}
 
 /* Ends the requests and holds whose deadline is `until_ms` or earlier. */
 static void expire(struct service *service, uint64_t until_ms)
@@ -501,10 +300,7 @@ static void maybe_take_leave(struct service *service)
     if (replica_halt(service->replica) == PAXOS_HALT_REMOVED) {
         member_changes_note_removed(&service->changes);
         responder_finish_all(&service->responder);
-        struct postponed_request *copy = NULL;
-        while ((copy = postponed_first(&service->postponed)) != NULL) {
-            refuse_postponed(service, copy, CS_STOPPING);
-        }
+        dispatch_refuse_postponed(service);
         watches_stop(&service->watches, UINT32_MAX);
     }
 }
@@ -523,7 +319,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     audit_flush(&service->audit, now_ms);
     read_path_resume(&service->reads);
     announcer_flush(&service->announcer);
-    serve_postponed(service, replica_now_ms(replica));
+    dispatch_serve_postponed(service, replica_now_ms(replica));
     serve_passed(service);
     admission_flush(&service->admission);
     // Reads first: the Accepts of the writes then carry their barrier to the followers.
@@ -559,12 +355,7 @@ uint64_t service_next_tick_ms(const struct service *service)
     uint64_t next_ms = replica_next_tick_ms(service->replica, waiters->count > 0);
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
-    for (const struct postponed_request *copy = postponed_first(&service->postponed);
-         copy != NULL; copy = postponed_next(&service->postponed, copy)) {
-        enum cs_status status = CS_OK;
-        next_ms =
-            earlier(next_ms, judge(service, copy, &status) ? now_ms : copy->deadline_ms);
-    }
+    next_ms = earlier(next_ms, dispatch_next_ms(service, now_ms));
     next_ms = earlier(next_ms, announcer_next_ms(&service->announcer));
     next_ms = earlier(next_ms, member_changes_next_ms(&service->changes));
     next_ms = earlier(next_ms, undo_next_ms(&service->undo));

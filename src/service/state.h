@@ -1,5 +1,5 @@
 /*
- * state.h - the parts of a service. Only service.c, which connects them, and tests see it.
+ * state.h - the parts of a service. Only service.c, dispatch.c and tests see it.
  *
  * Thread: engine only.
  */
@@ -42,5 +42,14 @@ struct service {
     struct revocation revocation;
     struct branches_storage storage; // scratch of the parts
 };
+
+/* ---- dispatch.c ---- */
+
+/* End of a turn: serves or refuses the postponed requests that need not wait any longer. */
+void dispatch_serve_postponed(struct service *service, uint64_t now_ms);
+/* Ends them all, because this node will apply nothing more. */
+void dispatch_refuse_postponed(struct service *service);
+/* The time of the next scheduled work; UINT64_MAX: none. */
+uint64_t dispatch_next_ms(const struct service *service, uint64_t now_ms);
 
 #endif
