@@ -9,8 +9,8 @@
 #include "cli/remote.h"
 #include "client/request.h"
 #include "wire/in_json.h"
-#include "wire/reader.h"
 
+#include <jansson.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -132,7 +132,7 @@ static void print_status(const struct remote *remote, const struct consens_answe
 
 /* ---- members, as a table ---- */
 
-enum { ROWS_MAX = 16, COLUMNS = 8, CELL_BYTES = 160, FIELDS_MAX = 64 };
+enum { ROWS_MAX = 16, COLUMNS = 8, CELL_BYTES = 160 };
 
 static const struct {
     const char *field;
@@ -150,59 +150,34 @@ struct rows {
     uint32_t count;
 };
 
-static void take_cell(struct reader *reader, bool is_number, char out[CELL_BYTES])
+/* False: the value has another type. A cell without a value stays empty. */
+static bool read_cell(const json_t *value, bool is_number, char out[CELL_BYTES])
 {
-    if (reader_take_nil(reader)) {
-        return;
+    if (is_number && json_is_integer(value)) {
+        (void)snprintf(out, CELL_BYTES, "%lld", (long long)json_integer_value(value));
+    } else if (!is_number && json_is_string(value)) {
+        (void)snprintf(out, CELL_BYTES, "%s", json_string_value(value));
+        console_sanitize(out);
+    } else {
+        return value == NULL || json_is_null(value);
     }
-    if (is_number) {
-        (void)snprintf(out, CELL_BYTES, "%llu",
-                       (unsigned long long)reader_take_u64(reader, UINT64_MAX));
-        return;
-    }
-    struct cs_view text = reader_take_bytes(reader, SIZE_MAX);
-    (void)snprintf(out, CELL_BYTES, "%.*s", (int)text.bytes, (const char *)text.data);
-    console_sanitize(out);
-}
-
-/* Fields of later releases are skipped. */
-static void take_member(struct reader *reader, char cells[COLUMNS][CELL_BYTES])
-{
-    uint32_t fields = reader_take_map(reader, FIELDS_MAX);
-    for (uint32_t i = 0; i < fields; i++) {
-        struct cs_view field = reader_take_bytes(reader, SIZE_MAX);
-        uint32_t column = 0;
-        while (column < COLUMNS && !view_is_text(field, TABLE[column].field)) {
-            column++;
-        }
-        if (column < COLUMNS) {
-            take_cell(reader, TABLE[column].is_number, cells[column]);
-        } else {
-            reader_skip(reader);
-        }
-    }
+    return true;
 }
 
 /* Parses the "members" array. False: the JSON is malformed. */
 static bool read_rows(struct cs_view json, struct rows *out)
 {
-    struct cs_buffer packed = {0};
-    char reason[IN_JSON_REASON_BYTES];
-    bool is_read = in_json_read(json, &packed, reason);
-    struct reader reader = reader_over(view_of_buffer(&packed), false);
-    uint32_t fields = is_read ? reader_take_map(&reader, FIELDS_MAX) : 0;
-    for (uint32_t i = 0; i < fields; i++) {
-        if (view_is_text(reader_take_bytes(&reader, SIZE_MAX), "members")) {
-            out->count = reader_take_array(&reader, 0, ROWS_MAX);
-            for (uint32_t row = 0; row < out->count; row++) {
-                take_member(&reader, out->cells[row]);
-            }
-        } else {
-            reader_skip(&reader);
+    json_t *body = in_json_load(json);
+    const json_t *members = json_object_get(body, "members");
+    bool is_read = json_is_array(members) && json_array_size(members) <= ROWS_MAX;
+    for (; is_read && out->count < json_array_size(members); out->count++) {
+        const json_t *member = json_array_get(members, out->count);
+        for (uint32_t column = 0; is_read && column < COLUMNS; column++) {
+            is_read = read_cell(json_object_get(member, TABLE[column].field),
+                                TABLE[column].is_number, out->cells[out->count][column]);
         }
     }
-    is_read = is_read && reader_end(&reader);
-    buffer_fini(&packed);
+    json_decref(body);
     return is_read;
 }
 
@@ -252,16 +227,16 @@ static void print_members(const struct remote *remote,
 
 /* ---- status, on a terminal ---- */
 
-enum { TABLE_TIMEOUT_MS = 1000, STATUS_FIELDS_MAX = 1024, WARNINGS_MAX = 256 };
+enum { TABLE_TIMEOUT_MS = 1000 };
 
 struct headline { // lines, ready to print; empty if the status has none
     struct cs_buffer summary;
     struct cs_buffer warnings;
 };
 
-static void take_line(struct reader *reader, const char *label, struct cs_buffer *out)
+static void put_line(const json_t *value, const char *label, struct cs_buffer *out)
 {
-    struct cs_view text = reader_take_bytes(reader, SIZE_MAX);
+    struct cs_view text = in_json_view(value);
     if (text.bytes > 0) {
         text_append(out, label);
         buffer_append(out, text.data, text.bytes);
@@ -273,26 +248,17 @@ static void take_line(struct reader *reader, const char *label, struct cs_buffer
 /* False: the JSON is malformed. Earlier releases send no summary. */
 static bool read_headline(struct cs_view json, struct headline *out)
 {
-    struct cs_buffer packed = {0};
-    char reason[IN_JSON_REASON_BYTES];
-    bool is_read = in_json_read(json, &packed, reason);
-    struct reader reader = reader_over(view_of_buffer(&packed), false);
-    uint32_t fields = is_read ? reader_take_map(&reader, STATUS_FIELDS_MAX) : 0;
-    for (uint32_t i = 0; i < fields; i++) {
-        struct cs_view field = reader_take_bytes(&reader, SIZE_MAX);
-        if (view_is_text(field, "summary")) {
-            take_line(&reader, "", &out->summary);
-        } else if (view_is_text(field, "warnings")) {
-            for (uint32_t left = reader_take_array(&reader, 0, WARNINGS_MAX); left > 0;
-                 left--) {
-                take_line(&reader, "warning: ", &out->warnings);
-            }
-        } else {
-            reader_skip(&reader);
-        }
+    json_t *body = in_json_load(json);
+    const json_t *summary = json_object_get(body, "summary");
+    const json_t *warnings = json_object_get(body, "warnings");
+    bool is_read = json_is_object(body) && in_json_is_text(summary) &&
+                   (warnings == NULL || json_is_array(warnings));
+    put_line(summary, "", &out->summary);
+    for (size_t i = 0; i < json_array_size(warnings); i++) {
+        is_read = is_read && json_is_string(json_array_get(warnings, i));
+        put_line(json_array_get(warnings, i), "warning: ", &out->warnings);
     }
-    is_read = is_read && reader_end(&reader);
-    buffer_fini(&packed);
+    json_decref(body);
     return is_read;
 }
 

@@ -6,25 +6,26 @@
 #include "base/level.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "node/fetch.h"
 #include "node/server.h"
 
 #include <arpa/inet.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <signal.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
-#include <sys/time.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
 enum {
     READ_BYTES = 16 * 1024,
     LINE_BYTES_MAX = 8 * 1024, // longer lines are split
-    PROBE_US = 500 * 1000,
+    PROBE_MS = 500,
 };
 
 bool dev_node_init(struct dev_node *node)
@@ -206,31 +207,18 @@ int dev_try_port(uint32_t port)
     return error;
 }
 
-static bool probe_ready(int socket)
-{
-    static const char request[] =
-        "GET /-/ready HTTP/1.1\r\nHost: localhost\r\nConnection: close\r\n\r\n";
-    static const char wanted[] = "HTTP/1.1 200 ";
-    char response[sizeof wanted] = "";
-    size_t bytes = sizeof wanted - 1;
-    return send(socket, request, sizeof request - 1, MSG_NOSIGNAL) ==
-               (ssize_t)(sizeof request - 1) &&
-           recv(socket, response, bytes, MSG_WAITALL) == (ssize_t)bytes &&
-           strcmp(response, wanted) == 0;
-}
-
 bool dev_node_is_ready(const struct dev_node *node)
 {
-    struct sockaddr_in address = loopback(node->port);
-    struct timeval timeout = {.tv_usec = PROBE_US};
-    int handle = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (handle < 0) {
-        return false;
-    }
-    (void)setsockopt(handle, SOL_SOCKET, SO_RCVTIMEO, &timeout, sizeof timeout);
-    (void)setsockopt(handle, SOL_SOCKET, SO_SNDTIMEO, &timeout, sizeof timeout);
-    bool is_ready = connect(handle, (struct sockaddr *)&address, sizeof address) == 0 &&
-                    probe_ready(handle);
-    (void)close(handle);
-    return is_ready;
+    const struct sockaddr_in address = loopback(node->port);
+    const struct fetch_request request = {
+        .address = address_of_socket((const struct sockaddr *)&address),
+        .path = "/-/ready",
+        .patience_ms = PROBE_MS};
+    struct fetch_response response;
+    struct error unused;
+    void (*before)(int) = signal(SIGPIPE, SIG_IGN); // the node may be killed meanwhile
+    (void)fetch_get(&request, &response, &unused);
+    (void)signal(SIGPIPE, before);
+    json_decref(response.body);
+    return response.status == 200;
 }

@@ -12,15 +12,14 @@
 #include "client/client.h"
 #include "client/request.h"
 #include "wire/in_json.h"
-#include "wire/reader.h"
 #include "wire/user.h"
 
+#include <jansson.h>
 #include <signal.h>
 #include <stdio.h>
 #include <string.h>
 
 enum {
-    FIELDS_MAX = 64,
     NAME_COLUMN = 16,
     // The first token of a cluster needs all nodes, which may just have been started.
     ADD_TIMEOUT_MS = 15 * 1000,
@@ -37,63 +36,59 @@ struct rights { // the options of `token add`
 
 /* ---- printing users ---------------------------------------------------------------- */
 
-static void put_right(struct cs_buffer *rights, struct cs_view word)
+static void put_right(struct cs_buffer *rights, const char *word)
 {
     text_append(rights, rights->bytes > 0 ? ", " : "");
-    escape_append(rights, word);
+    text_append(rights, word);
 }
 
-static void
-take_grants(struct reader *reader, struct cs_view word, struct cs_buffer *rights)
+/* False, here and below: the JSON is malformed. */
+static bool put_grants(const json_t *user, const char *word, struct cs_buffer *rights)
 {
-    for (uint32_t left = reader_take_array(reader, 0, UINT32_MAX); left > 0; left--) {
+    const json_t *prefixes = json_object_get(user, word);
+    bool is_valid = prefixes == NULL || json_is_array(prefixes);
+    for (size_t i = 0; is_valid && i < json_array_size(prefixes); i++) {
+        const json_t *prefix = json_array_get(prefixes, i);
+        const json_t *digits = json_object_get(prefix, "base64");
+        struct cs_buffer bytes = {0};
+        is_valid =
+            json_is_string(prefix) ||
+            (json_is_string(digits) && json_decode_base64(in_json_view(digits), &bytes));
         put_right(rights, word);
         text_append(rights, " \"");
-        escape_append(rights, reader_take_bytes(reader, SIZE_MAX));
+        escape_append(rights,
+                      digits != NULL ? view_of_buffer(&bytes) : in_json_view(prefix));
         text_append(rights, "\"");
+        buffer_fini(&bytes);
     }
+    return is_valid;
 }
 
-/* Appends a line like `web  read "config/", write "web/", monitor`. Skips unknown fields. */
-static void take_user(struct reader *reader, struct cs_buffer *out)
+/* Appends a line like `web  read "config/", write "web/", monitor`. */
+static bool put_user(const json_t *user, struct cs_buffer *out)
 {
+    static const char *const FLAGS[] = {"monitor", "admin", "https_only"};
+    const json_t *name = json_object_get(user, "name");
     struct cs_buffer rights = {0};
     size_t start = out->bytes;
-    for (uint32_t left = reader_take_map(reader, FIELDS_MAX); left > 0; left--) {
-        struct cs_view field = reader_take_bytes(reader, SIZE_MAX);
-        if (view_is_text(field, "name")) {
-            escape_append(out, reader_take_nil(reader)
-                                   ? view_of_text("-")
-                                   : reader_take_bytes(reader, SIZE_MAX));
-        } else if (view_is_text(field, "read") || view_is_text(field, "write")) {
-            take_grants(reader, field, &rights);
-        } else if (!view_is_text(field, "monitor") && !view_is_text(field, "admin") &&
-                   !view_is_text(field, "https_only")) {
-            reader_skip(reader);
-        } else if (reader_take_bool(reader)) {
-            put_right(&rights, field);
+    bool is_valid = json_is_object(user) && in_json_is_text(name) &&
+                    put_grants(user, "read", &rights) &&
+                    put_grants(user, "write", &rights);
+    for (size_t i = 0; i < sizeof FLAGS / sizeof *FLAGS; i++) {
+        const json_t *flag = json_object_get(user, FLAGS[i]);
+        is_valid = is_valid && (flag == NULL || json_is_boolean(flag));
+        if (json_is_true(flag)) {
+            put_right(&rights, FLAGS[i]);
         }
     }
+    escape_append(out, json_is_null(name) ? view_of_text("-") : in_json_view(name));
     do {
         text_append(out, " ");
     } while (out->bytes - start < NAME_COLUMN);
     text_append(&rights, rights.bytes > 0 ? "\n" : "no rights\n");
     buffer_append(out, rights.data, rights.bytes);
     buffer_fini(&rights);
-}
-
-static void take_users(struct reader *reader, struct cs_buffer *out)
-{
-    for (uint32_t left = reader_take_map(reader, FIELDS_MAX); left > 0; left--) {
-        if (!view_is_text(reader_take_bytes(reader, SIZE_MAX), "tokens")) {
-            reader_skip(reader);
-            continue;
-        }
-        for (uint32_t count = reader_take_array(reader, 0, UINT32_MAX); count > 0;
-             count--) {
-            take_user(reader, out);
-        }
-    }
+    return is_valid;
 }
 
 static void print_json(const struct remote *remote, const struct consens_answer *answer)
@@ -105,21 +100,21 @@ static void print_json(const struct remote *remote, const struct consens_answer 
 /* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */
 static void print_users(const struct remote *remote, const struct consens_answer *answer)
 {
-    struct cs_buffer packed = {0};
     struct cs_buffer lines = {0};
-    char reason[IN_JSON_REASON_BYTES];
-    uint32_t line_index = 0;
-    bool is_read = in_json_read_part(view_of(answer->value, answer->value_bytes), &packed,
-                                     &line_index, reason);
-    struct reader reader = reader_over(view_of_buffer(&packed), false);
-    (remote->operation == OP_WHOAMI ? take_user : take_users)(&reader, &lines);
-    if (is_read && reader_end(&reader)) {
+    json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
+    const json_t *users = json_object_get(body, "tokens");
+    bool is_read =
+        remote->operation == OP_WHOAMI ? put_user(body, &lines) : json_is_array(users);
+    for (size_t i = 0; is_read && i < json_array_size(users); i++) {
+        is_read = put_user(json_array_get(users, i), &lines);
+    }
+    if (is_read) {
         console_write(lines.data, lines.bytes);
     } else {
         print_json(remote, answer);
     }
     buffer_fini(&lines);
-    buffer_fini(&packed);
+    json_decref(body);
 }
 
 /* ---- new tokens -------------------------------------------------------------------- */

@@ -1,26 +1,18 @@
 #include "cli/url.h"
 
 #include "config/members.h"
-#include "fs/files.h"
 #include "wire/in_json.h"
-#include "wire/reader.h"
 
-#include <errno.h>
-#include <openssl/err.h>
-#include <openssl/ssl.h>
+#include <openssl/crypto.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <string.h>
 #include <strings.h>
-#include <sys/time.h>
-#include <unistd.h>
 
 enum {
-    PATIENCE_S = 2, // for each step of the request
-    RESPONSE_BYTES = 4096,
     ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
-    FIELDS_MAX = 64,
-    ZMTP_SIGNATURE = 0xff,
+    GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
+    GRPC_NOT_FOUND = 5,
 };
 
 #define HTTP  "http://"
@@ -68,69 +60,31 @@ static void report_down(struct host *host, const struct address *http, const cha
     host->is_down = true;
 }
 
-static const char *explain_errno(int error, struct error *out)
-{
-    if (error == EAGAIN || error == EINPROGRESS) {
-        return "it did not respond in time";
-    }
-    if (error == ECONNREFUSED) {
-        return "the connection was refused";
-    }
-    if (error == 0) {
-        return "the connection was closed";
-    }
-    (void)error_set(out, "%s", files_strerror(error).text);
-    return out->text;
-}
-
 /* ---- the response ------------------------------------------------------------------ */
 
 struct listeners { // a port of 0: not reported
-    bool is_live;
     struct address http;
     struct address client;
     struct address client_secure;
 };
 
-static void take_address(struct reader *reader, const char *prefix, struct address *out)
+static bool read_address(const json_t *value, const char *prefix, struct address *out)
 {
-    char text[ADDRESS_NAMED_TEXT_BYTES] = "";
-    struct error ignored = {0};
-    if (reader_take_nil(reader)) {
-        return;
+    struct error ignored;
+    if (json_is_string(value)) {
+        (void)address_read(prefix, json_string_value(value), out, &ignored);
     }
-    struct cs_view value = reader_take_bytes(reader, sizeof text - 1);
-    if (value.bytes > 0) {
-        memcpy(text, value.data, value.bytes);
-    }
-    (void)address_read(prefix, text, out, &ignored);
+    return in_json_is_text(value);
 }
 
-/* False: the body is not that of /-/live. Fields of later releases are skipped. */
-static bool read_listeners(const char *body, struct listeners *out)
+/* False: the body is not that of /-/live. */
+static bool read_listeners(const json_t *body, struct listeners *out)
 {
-    struct cs_buffer packed = {0};
-    char reason[IN_JSON_REASON_BYTES];
-    bool is_read = in_json_read(view_of_text(body), &packed, reason);
-    struct reader reader = reader_over(view_of_buffer(&packed), false);
-    uint32_t fields = is_read ? reader_take_map(&reader, FIELDS_MAX) : 0;
-    for (uint32_t i = 0; i < fields; i++) {
-        struct cs_view field = reader_take_bytes(&reader, SIZE_MAX);
-        if (view_is_text(field, "live")) {
-            out->is_live = reader_take_bool(&reader);
-        } else if (view_is_text(field, "http")) {
-            take_address(&reader, "", &out->http);
-        } else if (view_is_text(field, "client")) {
-            take_address(&reader, "tcp://", &out->client);
-        } else if (view_is_text(field, "client_secure")) {
-            take_address(&reader, "tcp://", &out->client_secure);
-        } else {
-            reader_skip(&reader);
-        }
-    }
-    is_read = is_read && reader_end(&reader) && out->is_live;
-    buffer_fini(&packed);
-    return is_read;
+    return json_is_true(json_object_get(body, "live")) &&
+           read_address(json_object_get(body, "http"), "", &out->http) &&
+           read_address(json_object_get(body, "client"), "tcp://", &out->client) &&
+           read_address(json_object_get(body, "client_secure"), "tcp://",
+                        &out->client_secure);
 }
 
 /* [::] includes IPv4, whereas 0.0.0.0 excludes IPv6. */
@@ -180,22 +134,25 @@ static void choose_port(const struct endpoint *endpoint,
 
 void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
-                       const char *response,
+                       const struct fetch_response *response,
                        struct host *out_host)
 {
     struct listeners node = {0};
-    const char *body = strstr(response, "\r\n\r\n");
+    const json_t *code = json_object_get(response->body, "code");
+    // The request is well-formed, so a node can only object to its lack of TLS.
+    bool is_malformed = view_is_text(in_json_view(code), "malformed") ||
+                        json_integer_value(code) == GRPC_INVALID_ARGUMENT;
     *out_host = (struct host){0};
-    if ((uint8_t)response[0] == ZMTP_SIGNATURE) {
+    if (response->is_zeromq) {
         refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
-    } else if (body != NULL && read_listeners(body, &node)) {
+    } else if (read_listeners(response->body, &node)) {
         choose_port(endpoint, reached, &node, out_host);
-    } else if (strstr(response, "etcd's v3 API") != NULL) {
+    } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
         refuse(out_host, "it is the port of etcd's API; pass the node's HTTP port, by "
                          "default 3000");
-    } else if (strstr(response, "accepts only HTTPS") != NULL) {
+    } else if (response->status == 400 && is_malformed && !url_is_https(endpoint)) {
         refuse(out_host, "the node accepts only HTTPS; write https://");
-    } else if (strstr(response, "\"retryable\":true") != NULL) {
+    } else if (json_is_true(json_object_get(response->body, "retryable"))) {
         report_down(out_host, reached, "the node is overloaded or stopping");
     } else {
         refuse(out_host, "it does not respond like a consens node; pass the node's HTTP "
@@ -205,90 +162,28 @@ void url_take_response(const struct endpoint *endpoint,
 
 /* ---- the request ------------------------------------------------------------------- */
 
-/* Returns a connected socket, or -1 and sets errno. */
-static int dial(const struct address *address)
-{
-    const struct timeval patience = {.tv_sec = PATIENCE_S};
-    struct sockaddr_storage to;
-    socklen_t to_bytes = address_to_socket(address, &to);
-    int descriptor = socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC, 0);
-    if (descriptor < 0) {
-        return -1;
-    }
-    if (setsockopt(descriptor, SOL_SOCKET, SO_SNDTIMEO, &patience, sizeof patience) !=
-            0 ||
-        setsockopt(descriptor, SOL_SOCKET, SO_RCVTIMEO, &patience, sizeof patience) !=
-            0 ||
-        connect(descriptor, (const struct sockaddr *)&to, to_bytes) != 0) {
-        int error = errno;
-        (void)close(descriptor);
-        errno = error;
-        return -1;
-    }
-    return descriptor;
-}
-
-/* Returns a stream that owns the socket, or NULL. TLS shakes hands at the first write. */
-static BIO *open_stream(const struct endpoint *endpoint, int descriptor)
-{
-    BIO *plain = BIO_new_socket(descriptor, BIO_CLOSE);
-    if (plain == NULL) {
-        (void)close(descriptor);
-        return NULL;
-    }
-    if (!url_is_https(endpoint)) {
-        return plain;
-    }
-    SSL_CTX *context = SSL_CTX_new(TLS_client_method());
-    BIO *tls = context != NULL ? BIO_new_ssl(context, 1) : NULL;
-    SSL_CTX_free(context);
-    if (tls == NULL) {
-        BIO_free_all(plain);
-        return NULL;
-    }
-    return BIO_push(tls, plain);
-}
-
-/* Reads until the end of the response, or until it is clearly not HTTP. Sets errno. The client's
- * threads block SIGPIPE. */
-static void exchange(BIO *stream, const struct address *address, char out[RESPONSE_BYTES])
-{
-    char authority[ADDRESS_TEXT_BYTES];
-    address_format("", address, authority, sizeof authority);
-    errno = 0;
-    bool is_open =
-        BIO_printf(stream, "GET /-/live HTTP/1.0\r\nHost: %s\r\n\r\n", authority) > 0;
-    for (int used = 0; is_open && used < RESPONSE_BYTES - 1;) {
-        int bytes = BIO_read(stream, out + used, RESPONSE_BYTES - 1 - used);
-        is_open = bytes > 0 && out[0] == 'H';
-        used += bytes;
-    }
-}
-
+/* The client's threads block SIGPIPE. */
 static void
 ask(const struct endpoint *endpoint, const struct address *address, struct host *out_host)
 {
-    char response[RESPONSE_BYTES] = "";
+    const struct fetch_request request = {.address = *address,
+                                          .path = "/-/live",
+                                          .patience_ms = FETCH_PATIENCE_MS,
+                                          .is_https = url_is_https(endpoint)};
+    struct fetch_response response;
     struct error reason = {0};
-    ERR_clear_error();
-    int descriptor = dial(address);
-    BIO *stream = descriptor >= 0 ? open_stream(endpoint, descriptor) : NULL;
-    if (stream != NULL) {
-        exchange(stream, address, response);
-    }
-    int error = errno;
-    bool is_plain = ERR_GET_REASON(ERR_peek_error()) == SSL_R_WRONG_VERSION_NUMBER;
-    BIO_free_all(stream);
     *out_host = (struct host){0};
-    if (response[0] != '\0') {
-        url_take_response(endpoint, address, response, out_host);
-    } else if (is_plain) {
-        refuse(out_host, "it does not speak TLS; a client port needs tcp://, and a "
-                         "node without a secret needs http:// "
-                         "and no token");
+    if (fetch_get(&request, &response, &reason) == FETCH_OK) {
+        url_take_response(endpoint, address, &response, out_host);
+    } else if (response.lacks_tls) {
+        refuse(out_host,
+               "%s; a client port needs tcp://, and a node without a secret needs "
+               "http:// and no token",
+               reason.text);
     } else {
-        report_down(out_host, address, explain_errno(error, &reason));
+        report_down(out_host, address, reason.text);
     }
+    json_decref(response.body);
 }
 
 /* The first address at which a node responds decides. */

@@ -18,6 +18,7 @@
 #define CONSENS_CLI_URL_H
 
 #include "client/endpoints.h"
+#include "node/fetch.h"
 
 /* An endpoint_reader for tcp://, http:// and https://. Call it before any other use of OpenSSL. */
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
@@ -26,7 +27,7 @@ bool url_is_https(const struct endpoint *endpoint);
 /* Sets the one address of `out_host`, or its error, from the response that came from `reached`. */
 void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
-                       const char *response,
+                       const struct fetch_response *response,
                        struct host *out_host);
 
 #endif

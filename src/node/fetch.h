@@ -1,15 +1,17 @@
 /*
- * fetch.h - one HTTP GET from another node.
+ * fetch.h - one HTTP GET from a node, for --join, for URLs as endpoints, and for `consens dev`.
  *
- * Over HTTPS the request carries the root token, so the server must first show a certificate from
- * the CA of the same secret. Plain HTTP never carries a token.
- *
- * Thread: any. It blocks for a few seconds at most, and on a name server. SIGPIPE must be ignored.
+ * Thread: any. It blocks for a few times the patience at most. SIGPIPE must be ignored or blocked.
  */
 #ifndef CONSENS_NODE_FETCH_H
 #define CONSENS_NODE_FETCH_H
 
+#include "config/address.h"
 #include "crypto/secret.h"
+
+#include <jansson.h>
+
+enum { FETCH_PATIENCE_MS = 2000 };
 
 enum fetch_outcome {
     FETCH_OK,      // the response may have any status
@@ -17,14 +19,28 @@ enum fetch_outcome {
     FETCH_REFUSED, // it will not
 };
 
-/*
- * `url` is http://HOST:PORT or https://HOST:PORT; only the latter reads `secrets`. Replaces the
- * content of `out_response`. The error is a clause about the server.
- */
-enum fetch_outcome fetch_get(const char *url,
-                             const char *path,
-                             const struct secrets *secrets,
-                             struct cs_buffer *out_response,
+struct fetch_request {
+    struct address address; // numeric
+    const char *path;
+    uint32_t patience_ms; // for each step: connecting, the handshake, the response
+    bool is_https;
+    // Only for HTTPS. The request carries this secret's root token, so the server must first show a
+    // certificate from its CA. NULL: there is no token, and the certificate is not verified.
+    const struct secret *secret;
+};
+
+struct fetch_response {
+    uint32_t status; // 0: it is not HTTP
+    json_t *body;    // NULL: it is not JSON. The caller releases it with json_decref()
+    bool is_zeromq;  // the server speaks ZMTP
+    bool lacks_tls;  // the cause of FETCH_REFUSED
+};
+
+/* The error is a clause about the server. Only FETCH_OK yields a body. */
+enum fetch_outcome fetch_get(const struct fetch_request *request,
+                             struct fetch_response *out,
                              struct error *out_error);
+/* Its last step. The bytes may be any. */
+struct fetch_response fetch_parse(struct cs_view bytes);
 
 #endif

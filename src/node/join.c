@@ -5,56 +5,53 @@
 #include "config/address.h"
 #include "crypto/keyring.h"
 #include "wire/in_json.h"
-#include "wire/reader.h"
 
 #include <openssl/crypto.h>
 
-enum { FIELDS_MAX = 64, MESSAGE_BYTES = 400, ID_BYTES = 16 };
+enum { MESSAGE_BYTES = 400, ID_BYTES = 16 };
 
 /* ---- the response ---- */
 
-/* Takes a string or null. Bytes that a card or a terminal must not get become `other`. */
-static void take_text(struct reader *reader, char other, char *out, size_t out_bytes)
+/* False: it is no text. Bytes that a card or a terminal must not get become `other`. */
+static bool copy_text(const json_t *value, char other, char *out, size_t out_bytes)
 {
-    struct cs_view text =
-        reader_take_nil(reader) ? view_of("", 0) : reader_take_bytes(reader, SIZE_MAX);
+    struct cs_view text = in_json_view(value);
     memset(out, 0, out_bytes);
     for (size_t i = 0; i < text.bytes && i + 1 < out_bytes; i++) {
         uint8_t byte = text.data[i];
         bool is_plain = byte > ' ' && byte < 0x7f && strchr("\"'\\", byte) == NULL;
         out[i] = is_plain ? (char)byte : other;
     }
+    return in_json_is_text(value);
 }
 
-static void take_member(struct reader *reader, uint32_t index, struct address_book *book)
+static bool read_address(const json_t *member, const char *field, char *out)
 {
-    struct card card = {0};
-    uint64_t seat = index;
-    for (uint32_t left = reader_take_map(reader, FIELDS_MAX); left > 0; left--) {
-        struct cs_view field = reader_take_bytes(reader, SIZE_MAX);
-        char *address = view_is_text(field, "peer")            ? card.peer
-                        : view_is_text(field, "url")           ? card.http
-                        : view_is_text(field, "client")        ? card.client
-                        : view_is_text(field, "client_secure") ? card.secure
-                                                               : NULL;
-        if (address != NULL) {
-            take_text(reader, '?', address, CARD_ADDRESS_BYTES);
-        } else if (view_is_text(field, "name")) {
-            take_text(reader, '?', card.name, sizeof card.name);
-        } else if (view_is_text(field, "seat")) {
-            seat = reader_take_u64(reader, PAXOS_MEMBERS_MAX - 1);
-        } else {
-            reader_skip(reader);
-        }
-    }
-    book->cards[seat] = card;
+    return copy_text(json_object_get(member, field), '?', out, CARD_ADDRESS_BYTES);
 }
 
-static struct paxos_id take_id(struct reader *reader)
+/* Without a seat, a member has that of its index. */
+static bool read_member(json_t *member, size_t index, struct address_book *book)
+{
+    json_int_t seat = (json_int_t)index;
+    if (json_unpack(member, "{s?I}", "seat", &seat) != 0 || seat < 0 ||
+        seat >= PAXOS_MEMBERS_MAX) {
+        return false;
+    }
+    struct card *card = &book->cards[seat];
+    return copy_text(json_object_get(member, "name"), '?', card->name,
+                     sizeof card->name) &&
+           read_address(member, "peer", card->peer) &&
+           read_address(member, "url", card->http) &&
+           read_address(member, "client", card->client) &&
+           read_address(member, "client_secure", card->secure);
+}
+
+static struct paxos_id read_id(const json_t *text)
 {
     char digits[2 * ID_BYTES + 1];
     uint64_t halves[2] = {0};
-    take_text(reader, '?', digits, sizeof digits);
+    (void)copy_text(text, '?', digits, sizeof digits);
     for (size_t i = 0; i < 2 * (size_t)ID_BYTES; i++) {
         int value = hex_digit_value((uint8_t)digits[i]);
         if (value < 0) {
@@ -65,61 +62,40 @@ static struct paxos_id take_id(struct reader *reader)
     return (struct paxos_id){.high = halves[0], .low = halves[1]};
 }
 
-/* Returns the number of members. Fields of later releases are skipped. */
-static uint32_t
-read_body(struct cs_view body, struct join_listing *out, char *out_message)
+/* False: the body is malformed, or has no members. */
+static bool read_body(json_t *body, struct join_listing *out)
 {
-    struct cs_buffer packed = {0};
-    char unused[IN_JSON_REASON_BYTES];
-    uint32_t count = 0;
-    bool is_json = in_json_read(body, &packed, unused);
-    struct reader reader = reader_over(view_of_buffer(&packed), false);
-    for (uint32_t left = is_json ? reader_take_map(&reader, FIELDS_MAX) : 0; left > 0;
-         left--) {
-        struct cs_view field = reader_take_bytes(&reader, SIZE_MAX);
-        if (view_is_text(field, "cluster_id")) {
-            out->cluster_id = take_id(&reader);
-        } else if (view_is_text(field, "level")) {
-            out->level = reader_take_u64(&reader, UINT32_MAX);
-        } else if (view_is_text(field, "restored")) {
-            out->is_restored = reader_take_bool(&reader);
-        } else if (view_is_text(field, "detail")) {
-            take_text(&reader, ' ', out_message, MESSAGE_BYTES);
-        } else if (view_is_text(field, "members")) {
-            count = reader_take_array(&reader, 0, PAXOS_MEMBERS_MAX);
-            for (uint32_t i = 0; i < count; i++) {
-                take_member(&reader, i, &out->book);
-            }
-        } else {
-            reader_skip(&reader);
-        }
+    const json_t *members = json_object_get(body, "members");
+    const json_t *id = json_object_get(body, "cluster_id");
+    size_t count = json_array_size(members);
+    json_int_t level = 0;
+    int is_restored = 0;
+    bool is_valid =
+        count > 0 && count <= PAXOS_MEMBERS_MAX && in_json_is_text(id) &&
+        json_unpack(body, "{s?I s?b}", "level", &level, "restored", &is_restored) == 0 &&
+        level >= 0 && level <= UINT32_MAX;
+    *out = (struct join_listing){.cluster_id = read_id(id),
+                                 .level = (uint64_t)level,
+                                 .is_restored = is_restored != 0};
+    for (size_t i = 0; is_valid && i < count; i++) {
+        is_valid = read_member(json_array_get(members, i), i, &out->book);
     }
-    count = reader_end(&reader) ? count : 0;
-    buffer_fini(&packed);
-    return count;
+    return is_valid;
 }
 
-enum fetch_outcome join_read_listing(struct cs_view response,
+enum fetch_outcome join_read_listing(const struct fetch_response *response,
                                      struct join_listing *out,
                                      struct error *out_error)
 {
-    char message[MESSAGE_BYTES] = "";
-    const size_t status_at = strlen("HTTP/1.1 ");
-    memset(out, 0, sizeof *out);
-    size_t end = status_at + strlen("200");
-    while (end + 4 <= response.bytes && memcmp(response.data + end, "\r\n\r\n", 4) != 0) {
-        end++;
+    char message[MESSAGE_BYTES];
+    if (read_body(response->body, out) && response->status == 200) {
+        return FETCH_OK;
     }
-    if (end + 4 <= response.bytes) {
-        const uint8_t *status = response.data + status_at;
-        struct cs_view body = view_of(response.data + end, response.bytes - end);
-        if (read_body(body, out, message) > 0 && memcmp(status, "200", 3) == 0) {
-            return FETCH_OK;
-        }
-        if (status[0] == '5' || memcmp(status, "429", 3) == 0) {
-            (void)error_set(out_error, "it is not available: %s", message);
-            return FETCH_DOWN;
-        }
+    (void)copy_text(json_object_get(response->body, "detail"), ' ', message,
+                    sizeof message);
+    if (response->status / 100 == 5 || response->status == 429) {
+        (void)error_set(out_error, "it is not available: %s", message);
+        return FETCH_DOWN;
     }
     if (message[0] != '\0') {
         (void)error_set(out_error,
@@ -137,19 +113,36 @@ enum fetch_outcome join_ask(const struct settings *settings,
                             struct join_listing *out,
                             struct error *out_error)
 {
+    const char *url = settings->join_url;
     struct secrets secrets = {0};
-    struct cs_buffer response = {0};
+    struct fetch_response response = {0};
+    struct fetch_request request = {
+        .path = "/-/members",
+        .patience_ms = FETCH_PATIENCE_MS,
+        .is_https = view_begins_with(view_of_text(url), view_of_text("https://"))};
     uint64_t generation = 0;
+    if (!address_parse(request.is_https ? "https://" : "http://", url, &request.address,
+                       out_error)) {
+        return FETCH_DOWN;
+    }
     if (settings->keyring != NULL) {
         (void)keyring_refresh(settings->keyring, &generation, &secrets);
     }
     enum fetch_outcome outcome =
-        fetch_get(settings->join_url, "/-/members", &secrets, &response, out_error);
+        request.is_https ? FETCH_REFUSED : fetch_get(&request, &response, out_error);
+    // During a rotation the server may use any of the secrets.
+    for (uint32_t i = 0; i < secrets.count && outcome == FETCH_REFUSED; i++) {
+        request.secret = &secrets.lines[i];
+        outcome = fetch_get(&request, &response, out_error);
+    }
     if (outcome == FETCH_OK) {
-        outcome = join_read_listing(view_of_buffer(&response), out, out_error);
+        outcome = join_read_listing(&response, out, out_error);
+    } else if (response.lacks_tls) {
+        error_add(out_error,
+                  "; check the port, and use http:// for a cluster without a secret");
     }
     OPENSSL_cleanse(&secrets, sizeof secrets);
-    buffer_fini(&response);
+    json_decref(response.body);
     return outcome;
 }
 

@@ -20,8 +20,8 @@ struct join_listing {           // from /-/members
     struct address_book book; // only `cards`
 };
 
-/* Parses an HTTP response, which may hold any bytes. The error is a clause about the server. */
-enum fetch_outcome join_read_listing(struct cs_view response,
+/* The error is a clause about the server. */
+enum fetch_outcome join_read_listing(const struct fetch_response *response,
                                      struct join_listing *out,
                                      struct error *out_error);
 

@@ -37,8 +37,7 @@ static void put_text(struct cs_buffer *out, const char *text, size_t bytes)
 static bool put_base64(struct cs_buffer *out, const json_t *digits, char *out_reason)
 {
     struct cs_buffer bytes = {0};
-    bool is_valid = json_decode_base64(
-        view_of(json_string_value(digits), json_string_length(digits)), &bytes);
+    bool is_valid = json_decode_base64(in_json_view(digits), &bytes);
     msgpack_packer packer = writer_over(out);
     writer_put_bytes(&packer, view_of_buffer(&bytes));
     buffer_fini(&bytes);
@@ -208,4 +207,23 @@ bool in_json_read_part(struct cs_view text,
         explain(&error, "", out_reason);
     }
     return is_valid;
+}
+
+json_t *in_json_load(struct cs_view text)
+{
+    return text.bytes > 0 && json_measure(text).depth <= DEPTH_MAX
+               ? json_loadb((const char *)text.data, text.bytes, JSON_ALLOW_NUL, NULL)
+               : NULL;
+}
+
+struct cs_view in_json_view(const json_t *value)
+{
+    return json_is_string(value)
+               ? view_of(json_string_value(value), json_string_length(value))
+               : view_of_text("");
+}
+
+bool in_json_is_text(const json_t *value)
+{
+    return value == NULL || json_is_null(value) || json_is_string(value);
 }

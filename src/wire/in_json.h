@@ -1,5 +1,6 @@
 /*
  * in_json.h - converts a client's JSON to msgpack. {"base64": "..."} stands for arbitrary bytes.
+ * A node's own JSON is only loaded, and then read by name with jansson.
  *
  * Thread: any.
  */
@@ -35,5 +36,14 @@ bool in_json_read_part(struct cs_view text,
 bool in_json_is_utf16(struct cs_view text);
 /* The length of the text's byte-order mark, or 0. */
 size_t in_json_mark_bytes(struct cs_view text);
+
+struct json_t;
+
+/* NULL: the text is malformed or too deep. The caller releases the value with json_decref(). */
+struct json_t *in_json_load(struct cs_view text);
+/* The bytes of a string. Any other value, and NULL, has none. */
+struct cs_view in_json_view(const struct json_t *value);
+/* False: the value is neither a string, nor null, nor absent. */
+bool in_json_is_text(const struct json_t *value);
 
 #endif

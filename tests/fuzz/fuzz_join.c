@@ -59,7 +59,10 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     static struct join_listing listing;
     static struct address_book listed;
     struct error error = {0};
-    if (join_read_listing(view_of(data, bytes), &listing, &error) != FETCH_OK) {
+    struct fetch_response response = fetch_parse(view_of(data, bytes));
+    enum fetch_outcome outcome = join_read_listing(&response, &listing, &error);
+    json_decref(response.body);
+    if (outcome != FETCH_OK) {
         check_reason(&error);
         return 0;
     }

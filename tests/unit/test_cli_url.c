@@ -58,7 +58,9 @@ static struct host take(const char *reached, const char *response, bool has_cred
     struct error error = {0};
     struct host host;
     assert_true(address_read("", reached, &address, &error));
-    url_take_response(&endpoint, &address, response, &host);
+    struct fetch_response parsed = fetch_parse(view_of_text(response));
+    url_take_response(&endpoint, &address, &parsed, &host);
+    json_decref(parsed.body);
     assert_int_equal(host.count, host.error[0] == '\0');
     return host;
 }
@@ -93,6 +95,11 @@ static void a_port_is_never_guessed(void **state)
         {"10.0.0.1:80", OK "{\"live\":true,\"client\":7}", "like a consens node"},
         {"10.0.0.1:80", OK "<html>", "like a consens node"},
         {"10.0.0.1:80", "SSH-2.0", "like a consens node"},
+        {"10.0.0.1:80", "\xff", "write tcp://"},
+        {"10.0.0.1:80", "HTTP/1.1 400 \r\n\r\n{\"code\":\"malformed\"}", "https://"},
+        {"10.0.0.1:80", "HTTP/1.1 400 \r\n\r\n{\"code\":3}", "https://"},
+        {"10.0.0.1:80", "HTTP/1.1 404 \r\n\r\n{\"code\":5}", "port of etcd's API"},
+        {"10.0.0.1:80", OK "This site accepts only HTTPS", "like a consens node"},
     };
     (void)state;
     for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {

@@ -140,8 +140,9 @@ static enum fetch_outcome hear(const char *status, const char *body)
     (void)snprintf(response, sizeof response, "HTTP/1.1 %s\r\nA: b\r\n\r\n%s", status,
                    body);
     const struct card own = seating_own_card(&settings);
-    enum fetch_outcome outcome =
-        join_read_listing(view_of_text(response), &listing, &why);
+    struct fetch_response parsed = fetch_parse(view_of_text(response));
+    enum fetch_outcome outcome = join_read_listing(&parsed, &listing, &why);
+    json_decref(parsed.body);
     return outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
 }
 
@@ -197,8 +198,8 @@ static void a_listing_may_refuse_the_join(void **state)
         assert_int_equal(hear(cases[i].status, cases[i].body), cases[i].outcome);
         assert_non_null(strstr(why.text, cases[i].part));
     }
-    assert_int_equal(join_read_listing(view_of_text("\xff"), &listing, &why),
-                     FETCH_REFUSED);
+    const struct fetch_response zeromq = fetch_parse(view_of_text("\xff"));
+    assert_int_equal(join_read_listing(&zeromq, &listing, &why), FETCH_REFUSED);
 }
 
 int main(void)
