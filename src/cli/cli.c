@@ -114,7 +114,7 @@ static void print_overview(FILE *stream)
 int cli_run_help(int argc, char **argv)
 {
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, NULL, NULL, &arguments);
+    int code = cli_parse(argc, argv, NULL, NULL, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -130,12 +130,13 @@ int cli_run_help(int argc, char **argv)
     return CLI_OK;
 }
 
+const struct cli_option cli_version_options[] = {{"json", .kind = CLI_FLAG}, {0}};
+
 int cli_run_version(int argc, char **argv)
 {
     struct cli_arguments arguments = {0};
     bool is_json = false;
-    const struct cli_option options[] = {{"json", .flag = &is_json}, {0}};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_version_options, &is_json, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }

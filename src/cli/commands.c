@@ -1,5 +1,5 @@
 /*
- * commands.c - the table of commands: their names, help, completion words and functions.
+ * commands.c - the table of commands: their names, help, options and functions.
  */
 #include "cli/commands.h"
 
@@ -23,29 +23,8 @@ static const struct cli_command COMMANDS[] = {
      .about = "run a node",
      .usage =
       "usage: consens server [OPTIONS]\n"
-      "\n"
-      "  --config FILE       configuration file (or CONSENS_CONFIG)\n"
-      "  --node NAME         the name of this node in that file (or CONSENS_NODE).\n"
-      "                      Default: the node with this machine's name or address\n"
-      "  --http HOST:PORT    with --node: the address of a node that no file lists\n"
-      "  --secret FILE       the cluster's secret, in place of cluster/secret\n"
-      "  --data DIR          data directory (or CONSENS_DATA); DIR/NAME if the node\n"
-      "                      has a name. Default: ./consens-data\n"
-      "  --etcd HOST:PORT    also serve etcd's v3 API, as gRPC and JSON, on this\n"
-      "                      address (or CONSENS_ETCD). Default: off\n"
-      "  --durability MODE   sync (default), interval:10ms or none; the last two\n"
-      "                      can lose acknowledged writes\n"
-      "  --log-level LEVEL   error, warn, info (default) or debug\n"
-      "  --join=URL          join the cluster of the member at this HTTP address. The\n"
-      "                      node catches up, and then gets a vote. Under a member's\n"
-      "                      name it replaces that member, unless that one runs.\n"
-      "                      Keep it, and give it to a cluster's first node, too: a\n"
-      "                      node that knows no other founds anew on a lost disk\n"
-      "  --join              the same, through the nodes in the file or in CLUSTER\n"
-      "  --replica           with --join: serve requests, but never vote\n"
-      "  --adopt             accept a copied data directory. Use it on all nodes at\n"
-      "                      once, if most directories are copies. It has no further\n"
-      "                      effect until the node has been started without it\n"
+      "\n",
+     .notes =
       "\n"
       "Without a file, environment variables describe the cluster:\n"
       "  PORT       HTTP port. Default: 3000. If set, data is in ./consens-data-PORT\n"
@@ -54,8 +33,7 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "On SIGTERM or SIGINT the node transfers leadership and stops. A second signal\n"
       "stops it immediately.\n",
-     .words = "--config= --node= --http= --secret= --data= --etcd= --durability= "
-      "--log-level= --join --replica --adopt ",
+     .options = cli_server_options,
      .run = cli_run_server},
     {.name = "init",
      .about = "write the files of a new secure cluster",
@@ -66,23 +44,19 @@ static const struct cli_command COMMANDS[] = {
       "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"
       "port (default 3000); the peer port is 10000 higher, the client port 20000.\n"
       "It never overwrites a file.\n"
-      "\n"
-      "  --data DIR          data directory of the nodes, such as /var/lib/consens.\n"
-      "                      Default: ./consens-data\n"
-      "  --etcd              also serve etcd's v3 API, on port 2379. Further nodes on\n"
-      "                      the same host get 2479, 2579, and so on\n",
-     .words = "--data= --etcd ",
+      "\n",
+     .options = cli_init_options,
      .run = cli_run_init},
     {.name = "ca",
      .about = "print the CA file that clients need",
      .usage =
       "usage: consens ca --config FILE >ca.pem\n"
-      "\n"
-      "  --config FILE       configuration file (or CONSENS_CONFIG)\n"
+      "\n",
+     .notes =
       "\n"
       "Prints the CA certificate and the server key of each line of the cluster's\n"
       "secret. They are public. No node needs to be running.\n",
-     .words = "--config= ",
+     .options = cli_ca_options,
      .run = cli_run_ca},
     {.name = "dev",
      .about = "run a local cluster, optionally with injected faults",
@@ -95,27 +69,12 @@ static const struct cli_command COMMANDS[] = {
       "While it runs, it reads these commands from stdin:\n"
       "  add [replica]       start a further node, which joins the cluster\n"
       "  rm NAME             remove a node; likewise promote NAME, demote NAME and ls\n"
-      "\n"
-      "  --data DIR          data directory. Default: ./consens-dev\n"
-      "  --port BASE         HTTP port of n1; each further node adds 1000. A node's\n"
-      "                      peer port is 10000 higher, its client port 20000\n"
-      "  --etcd              also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
-      "                      so on. With another BASE, on each node's HTTP port + 1\n"
-      "  --log-level LEVEL   error, warn, info (default) or debug\n"
-      "  --adopt             accept data that was copied from elsewhere\n"
-      "\n"
-      "Each fault affects one node (1 to N) during the second half of every period.\n"
-      "The other nodes keep serving as long as they form a quorum.\n"
-      "  --kill NODE         kill -9 the node, then restart it\n"
-      "  --pause NODE        pause the process (SIGSTOP, SIGCONT)\n"
-      "  --partition NODE    isolate the node from its peers, but not from clients\n"
-      "  --slow-disk NODE    delay each sync of its log by 200 ms\n"
-      "  --every TIME        the period, 1s to 1h. Default: 10s\n"
+      "\n",
+     .notes =
       "\n"
       "The nodes use DIR/consens.cfg. Pass that file to \"consens server\" to restart\n"
       "a node that you have killed.\n",
-     .words = "--data= --port= --etcd --log-level= --adopt --kill= --pause= "
-      "--partition= --slow-disk= --every= ",
+     .options = cli_dev_options,
      .run = cli_run_dev},
     CLI_OPS(X)
     {.name = "ls",
@@ -175,10 +134,6 @@ static const struct cli_command COMMANDS[] = {
      .about = "run a command while holding a distributed lock",
      .usage = "usage: consens lock NAME [OPTIONS] -- COMMAND [ARGUMENT...]\n",
      .notes =
-      "  --ttl TIME          TTL of the lock's lease: how long others wait if this\n"
-      "                      machine fails. At least 1s. Default: 30s\n"
-      "  --wait TIME         how long to wait for the lock; 0s: do not wait.\n"
-      "                      Default: no limit\n"
       "\n"
       "The lock is the key NAME, which is renewed while COMMAND runs. If renewal\n"
       "fails or a signal ends COMMAND, all its processes are terminated before the\n"
@@ -190,7 +145,7 @@ static const struct cli_command COMMANDS[] = {
       "Exit codes: that of COMMAND; 3 the lock is held by another process or was\n"
       "lost; 4 no node responded; 6 access denied; 126, 127 COMMAND cannot be run.\n",
      .is_client = true,
-     .words = "--ttl= --wait= ",
+     .options = cli_lock_options,
      .run = cli_run_lock},
     {.name = "export",
      .about = "export keys as JSON lines",
@@ -248,7 +203,7 @@ static const struct cli_command COMMANDS[] = {
       "4 nothing was changed, 5 the change may still happen.\n",
      .is_client = true,
      .operation = OP_MEMBERS,
-     .words = "ls rm promote demote ",
+     .subcommands = "ls rm promote demote ",
      .run = cli_run_member},
     {.name = "leader",
      .about = "transfer leadership to a node",
@@ -272,20 +227,14 @@ static const struct cli_command COMMANDS[] = {
       "       consens token root --config FILE\n",
      .notes =
       "\n"
-      "add prints a new token, which cannot be shown again. Its rights are:\n"
-      "  --read PREFIX       read the keys that begin with PREFIX; \"\" is all keys\n"
-      "  --write PREFIX      write and read them\n"
-      "  --monitor           read the status, the members and the metrics\n"
-      "  --admin             everything, including tokens, backups and leadership\n"
-      "  --https-only        deny the token the client port, and thus this program\n"
-      "\n"
       "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
       "its watches and waits. These three need the secret of --config, or a token\n"
       "with --admin. root prints the root token, and needs no running node.\n"
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
      .is_client = true,
-     .words = "add ls rm root --read= --write= --monitor --admin --https-only ",
+     .subcommands = "add ls rm root ",
+     .options = cli_token_options,
      .run = cli_run_token},
     {.name = "whoami",
      .about = "show the name and the rights of the token in use",
@@ -326,8 +275,8 @@ static const struct cli_command COMMANDS[] = {
       "Exit codes: 0 success, 2 usage error, 4 no node responded, 6 access denied,\n"
       "65 FILE is damaged, 73 the data directory is not empty or unusable, 74 a file\n"
       "cannot be written.\n",
-     .words = "save verify restore --endpoints= --config= --node= --data= --word= "
-      "--http= --local --timeout= --json --token-file= --ca= ",
+     .subcommands = "save verify restore ",
+     .options = cli_snapshot_options,
      .run = cli_run_snapshot},
     {.name = "recover",
      .about = "go on from a stopped node after quorum loss",
@@ -339,16 +288,12 @@ static const struct cli_command COMMANDS[] = {
       "Reads the data directory of a stopped node without modifying it, and writes a\n"
       "backup that includes its entire log to FILE (- for stdout). Reports which\n"
       "writes may be lost, how to choose among several nodes, and how to restore.\n"
-      "\n"
-      "  --config, --node, --http, --data   see \"consens help server\"\n"
-      "  --force             write no backup, but make this node a new cluster of one,\n"
-      "                      which the others join empty. Its old files are kept\n"
-      "  --partial           if the log is damaged, save the state before the damage\n"
-      "  --json              print the report as one JSON object\n"
+      "\n",
+     .notes =
       "\n"
       "Exit codes: 0 success, 2 usage error, 65 the directory is damaged, 73 it is\n"
       "missing, empty or in use, 74 FILE or the directory cannot be written.\n",
-     .words = "--config= --node= --http= --data= --force --partial --json ",
+     .options = cli_recover_options,
      .run = cli_run_recover},
     {.name = "config",
      .about = "check a configuration file, or show the effective settings",
@@ -359,12 +304,13 @@ static const struct cli_command COMMANDS[] = {
       "check validates the file for every node that it lists, and the secret and\n"
       "certificates that it names.\n"
       "show prints every setting with its value, in the format of the file.\n",
-     .words = "check show --config= --node= ",
+     .subcommands = "check show ",
+     .options = cli_config_options,
      .run = cli_run_config},
     {.name = "version",
      .about = "print the version",
      .usage = "usage: consens version [--json]\n",
-     .words = "--json ",
+     .options = cli_version_options,
      .run = cli_run_version},
     {.name = "completion",
      .about = "print a shell completion script",
@@ -377,7 +323,7 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Run the line to enable completion now, or add it to the file for every new\n"
       "shell. make install installs the scripts for all users.\n",
-     .words = "bash zsh fish ",
+     .subcommands = "bash zsh fish ",
      .run = cli_run_completion},
     {.name = "help",
      .about = "show the help of a command",
@@ -420,10 +366,13 @@ void cli_print_help(const struct cli_command *command)
     struct cs_buffer out = {0};
     text_append(&out, command->usage);
     if (command->is_client) {
+        struct cli_option common[OPTIONS_MAX + 1];
+        (void)remote_list_options(takes_of(command), common);
         text_append(&out, "\n");
-        remote_append_help(&out, takes_of(command));
-        text_append(&out, command->notes);
+        cli_append_option_help(&out, common);
     }
+    cli_append_option_help(&out, command->options);
+    text_append(&out, command->notes != NULL ? command->notes : "");
     if ((takes_of(command) & TAKES_VALUE) != 0) {
         text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
     }
@@ -439,9 +388,12 @@ void cli_print_help(const struct cli_command *command)
 
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command)
 {
-    text_append(out, command->words != NULL ? command->words : "");
+    text_append(out, command->subcommands != NULL ? command->subcommands : "");
+    cli_append_option_words(out, command->options);
     if (command->is_client) {
-        remote_append_words(out, takes_of(command));
+        struct cli_option common[OPTIONS_MAX + 1];
+        (void)remote_list_options(takes_of(command), common);
+        cli_append_option_words(out, common);
     }
     text_append(out, "--help");
 }

@@ -6,7 +6,7 @@
 #ifndef CONSENS_CLI_COMMANDS_H
 #define CONSENS_CLI_COMMANDS_H
 
-#include "base/bytes.h"
+#include "cli/options.h"
 
 /* Exit codes. config/README.md explains those of the server. */
 enum {
@@ -32,10 +32,11 @@ enum {
 
 struct cli_command {
     const char *name;
-    const char *about; // one line
-    const char *usage; // the help; of a client command only its first lines
-    const char *notes; // of a client command: the help after the generated options
-    const char *words; // for completion, besides the generated ones: "show --config= "
+    const char *about;                // one line
+    const char *usage;                // the help before the options
+    const char *notes;                // the help after them, or NULL
+    const char *subcommands;          // for completion, each followed by a space; or NULL
+    const struct cli_option *options; // besides those of remote.h; or NULL
     int (*run)(int argc, char **argv); // argv[0] is the name; NULL: cli_run_operation()
     uint32_t operation; // enum op, which determines the options of a client command
     uint32_t takes;     // enum op_takes, if it has no operation
@@ -51,6 +52,10 @@ const struct cli_command *cli_find_command(const char *name);
 void cli_print_help(const struct cli_command *command);
 /* Appends the completion words, separated by spaces. An option with a value ends with "=". */
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
+
+extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
+    cli_init_options[], cli_lock_options[], cli_recover_options[], cli_server_options[],
+    cli_snapshot_options[], cli_token_options[], cli_version_options[];
 
 int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
@@ -69,12 +74,15 @@ int cli_run_member(int argc, char **argv);
 int cli_run_recover(int argc, char **argv);
 int cli_run_server(int argc, char **argv);
 int cli_run_snapshot(int argc, char **argv);
-int cli_run_snapshot_save(int argc, char **argv); // argv is without "save"
 int cli_run_status(int argc, char **argv);
 int cli_run_token(int argc, char **argv);
 int cli_run_txn(int argc, char **argv);
 int cli_run_version(int argc, char **argv);
 int cli_run_watch(int argc, char **argv);
 int cli_run_whoami(int argc, char **argv);
+
+struct remote;
+/* `snapshot save`, with its parsed options. */
+int cli_save_snapshot(const struct remote *given);
 
 #endif

@@ -213,7 +213,7 @@ int cli_run_completion(int argc, char **argv)
         void (*print)(void);
     } shells[] = {{"bash", print_bash}, {"zsh", print_zsh}, {"fish", print_fish}};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, NULL, NULL, &arguments);
+    int code = cli_parse(argc, argv, NULL, NULL, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -62,16 +62,18 @@ static int show(const char *file, const char *node)
     return code;
 }
 
+const struct cli_option cli_config_options[] = {
+    {"config", "FILE", CLI_FIELD(struct settings_source, file)},
+    {"node", "NAME", CLI_FIELD(struct settings_source, node)},
+    {0},
+};
+
 int cli_run_config(int argc, char **argv)
 {
     static const char *const SUBCOMMANDS[] = {"check", "show"};
-    const char *file = NULL;
-    const char *node = NULL;
-    const struct cli_option options[] = {{"config", .value = &file},
-                                         {"node", .value = &node},
-                                         {0}};
+    struct settings_source given = {0};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_config_options, &given, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -79,13 +81,13 @@ int cli_run_config(int argc, char **argv)
     if (strcmp(subcommand, "show") == 0) {
         return cli_allow_arguments("config show", &arguments, 1,
                                    "pass the file with --config")
-                   ? show(file, node)
+                   ? show(given.file, given.node)
                    : CLI_USAGE;
     }
     if (strcmp(subcommand, "check") != 0) {
         return cli_reject_subcommand(argv[0], subcommand, SUBCOMMANDS, 2);
     }
-    if (arguments.count != 2 || file != NULL || node != NULL) {
+    if (arguments.count != 2 || given.file != NULL || given.node != NULL) {
         log_message("consens config check: expected one file and no options, as in "
                     "\"consens config check consens.cfg\"");
         return CLI_USAGE;

@@ -21,8 +21,11 @@ enum {
 };
 
 struct dev_options { // NULL: not given
+    const char *data;
     const char *port;
+    const char *log_level;
     bool has_etcd;
+    bool adopts;
     const char *every;
     const char *faults[DEV_FAULTS];
 };
@@ -177,29 +180,48 @@ static int prepare(const struct dev_options *options,
     return dev_write_members(dev);
 }
 
+const struct cli_option cli_dev_options[] = {
+    {"data", "DIR", CLI_FIELD(struct dev_options, data),
+     .help = "data directory. Default: ./consens-dev"},
+    {"port", "BASE", CLI_FIELD(struct dev_options, port),
+     .help = "HTTP port of n1; each further node adds 1000. A node's\n"
+             "peer port is 10000 higher, its client port 20000"},
+    {"etcd", NULL, CLI_FIELD(struct dev_options, has_etcd),
+     .help = "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
+             "so on. With another BASE, on each node's HTTP port + 1"},
+    {"log-level", "LEVEL", CLI_FIELD(struct dev_options, log_level),
+     .help = "error, warn, info (default) or debug"},
+    {"adopt", NULL, CLI_FIELD(struct dev_options, adopts),
+     .help = "accept data that was copied from elsewhere"},
+    {.help =
+         "\n"
+         "Each fault affects one node (1 to N) during the second half of every period.\n"
+         "The other nodes keep serving as long as they form a quorum.\n"},
+    {"kill", "NODE", CLI_FIELD(struct dev_options, faults[DEV_KILL]),
+     .help = "kill -9 the node, then restart it"},
+    {"pause", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PAUSE]),
+     .help = "pause the process (SIGSTOP, SIGCONT)"},
+    {"partition", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PARTITION]),
+     .help = "isolate the node from its peers, but not from clients"},
+    {"slow-disk", "NODE", CLI_FIELD(struct dev_options, faults[DEV_SLOW_DISK]),
+     .help = "delay each sync of its log by 200 ms"},
+    {"every", "TIME", CLI_FIELD(struct dev_options, every),
+     .help = "the period, 1s to 1h. Default: 10s"},
+    {0},
+};
+
 int cli_run_dev(int argc, char **argv)
 {
     static struct dev dev; // the settings of seven nodes are too large for the stack
-    struct dev_options given = {0};
-    dev = (struct dev){.data = "./consens-dev"};
-    const struct cli_option options[] = {
-        {"data", .value = &dev.data},
-        {"port", .value = &given.port},
-        {"etcd", .flag = &given.has_etcd},
-        {"log-level", .value = &dev.log_level},
-        {"every", .value = &given.every},
-        {"kill", .value = &given.faults[DEV_KILL]},
-        {"pause", .value = &given.faults[DEV_PAUSE]},
-        {"partition", .value = &given.faults[DEV_PARTITION]},
-        {"slow-disk", .value = &given.faults[DEV_SLOW_DISK]},
-        {"adopt", .flag = &dev.adopts},
-        {0},
-    };
+    struct dev_options given = {.data = "./consens-dev"};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_dev_options, &given, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
+    dev = (struct dev){.data = given.data,
+                       .log_level = given.log_level,
+                       .adopts = given.adopts};
     code = prepare(&given, &arguments, &dev);
     return code == CLI_OK ? dev_run(&dev) : code;
 }

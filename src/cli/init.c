@@ -271,14 +271,21 @@ static int write_cluster(const struct plan *plan)
     return code;
 }
 
+const struct cli_option cli_init_options[] = {
+    {"data", "DIR", CLI_FIELD(struct plan, data),
+     .help = "data directory of the nodes, such as /var/lib/consens.\n"
+             "Default: ./consens-data"},
+    {"etcd", NULL, CLI_FIELD(struct plan, has_etcd),
+     .help = "also serve etcd's v3 API, on port 2379. Further nodes on\n"
+             "the same host get 2479, 2579, and so on"},
+    {0},
+};
+
 int cli_run_init(int argc, char **argv)
 {
     struct plan plan = {0};
-    const struct cli_option options[] = {{"data", .value = &plan.data},
-                                         {"etcd", .flag = &plan.has_etcd},
-                                         {0}};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_init_options, &plan, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -331,13 +338,19 @@ static bool load_secrets(const char *file, struct secrets *out, struct error *ou
     return secrets_load(settings.secret, out, out_error);
 }
 
+const struct cli_option cli_ca_options[] = {
+    {"config", "FILE", CLI_FIELD(struct settings_source, file),
+     .help = "configuration file (or CONSENS_CONFIG)"},
+    {0},
+};
+
 int cli_run_ca(int argc, char **argv)
 {
     char variable[ENVIRONMENT_TEXT_BYTES];
-    const char *file = environment_read("CONSENS_CONFIG", variable);
-    const struct cli_option options[] = {{"config", .value = &file}, {0}};
+    struct settings_source source = {.file =
+                                         environment_read("CONSENS_CONFIG", variable)};
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_ca_options, &source, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
@@ -346,7 +359,7 @@ int cli_run_ca(int argc, char **argv)
     }
     struct secrets secrets;
     struct error error;
-    if (!load_secrets(file, &secrets, &error)) {
+    if (!load_secrets(source.file, &secrets, &error)) {
         log_message("%s", error.text);
         return CLI_USAGE;
     }

@@ -546,13 +546,22 @@ static void name_holder(struct lock *lock)
                    (unsigned long long)entropy_draw_u64(), (long)getpid());
 }
 
+const struct cli_option cli_lock_options[] = {
+    {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),
+     .help = "TTL of the lock's lease: how long others wait if this\n"
+             "machine fails. At least 1s. Default: 30s"},
+    {"wait", "TIME", CLI_FIELD(struct remote, values[OPTION_WAIT]),
+     .help = "how long to wait for the lock; 0s: do not wait.\n"
+             "Default: no limit"},
+    {0}};
+
 int cli_run_lock(int argc, char **argv)
 {
     struct remote remote;
     struct lock lock = {.remote = &remote};
     uint64_t wait_ms = 0;
     char *const *child_argv = cli_take_command(&argc, argv);
-    int code = remote_parse_options(&remote, TAKES_TTL | TAKES_WAIT, argc, argv);
+    int code = remote_parse_more(&remote, TAKES_NOTHING, cli_lock_options, argc, argv);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/error.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "config/names.h"
 
@@ -12,7 +13,56 @@
 #include <stdio.h>
 #include <string.h>
 
-enum { FIRST_VALUE = 256, NAME_BYTES = 256 }; // FIRST_VALUE is above all short options
+enum {
+    FIRST_VALUE = 256, // above all short options
+    NAME_BYTES = 256,
+    HELP_COLUMN = 22,
+};
+
+bool cli_is_row(const struct cli_option *option)
+{
+    return option != NULL && (option->name != NULL || option->help != NULL);
+}
+
+void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options)
+{
+    for (const struct cli_option *row = options; cli_is_row(row); row++) {
+        if (row->name == NULL) {
+            text_append(out, row->help);
+            continue;
+        }
+        char head[HELP_COLUMN];
+        struct cs_view rest = view_of_text(row->help);
+        struct cs_view line;
+        (void)snprintf(head, sizeof head, "  --%s%s%s", row->name,
+                       row->kind == CLI_OPTIONAL ? "=" : " ",
+                       row->argument != NULL ? row->argument : "");
+        while (row->help != NULL && text_take_part(&rest, '\n', &line)) {
+            size_t padding = HELP_COLUMN - strlen(head);
+            text_append(out, head);
+            memset(buffer_extend(out, padding), ' ', padding);
+            buffer_append(out, line.data, line.bytes);
+            text_append(out, "\n");
+            head[0] = '\0';
+        }
+    }
+}
+
+static bool needs_value(const struct cli_option *option)
+{
+    return option->kind == CLI_VALUE || option->kind == CLI_LIST;
+}
+
+void cli_append_option_words(struct cs_buffer *out, const struct cli_option *options)
+{
+    for (const struct cli_option *row = options; cli_is_row(row); row++) {
+        if (row->name != NULL) {
+            text_append(out, "--");
+            text_append(out, row->name);
+            text_append(out, needs_value(row) ? "= " : " ");
+        }
+    }
+}
 
 const char *
 cli_suggest_option(const char *given, const char *const *names, size_t name_count)
@@ -83,36 +133,46 @@ static int reject_option(const char *command,
     return CLI_USAGE;
 }
 
-static void store(const struct cli_option *option, const char *value)
+static void store(enum cli_kind kind, void *field, const char *value)
 {
-    if (option->flag != NULL) {
-        *option->flag = true;
-        if (value != NULL) {
-            *option->value = value;
+    if (kind == CLI_FLAG) {
+        *(bool *)field = true;
+    } else if (kind == CLI_VALUE) {
+        *(const char **)field = value;
+    } else if (kind == CLI_OPTIONAL) {
+        struct cli_optional *optional = field;
+        optional->is_given = true;
+        optional->value = value != NULL ? value : optional->value;
+    } else {
+        struct cli_list *list = field;
+        if (list->count++ < list->capacity) {
+            list->values[list->count - 1] = value;
         }
-    } else if (option->list == NULL) {
-        *option->value = value;
-    } else if (option->list->count++ < option->list->capacity) {
-        option->list->values[option->list->count - 1] = value;
     }
 }
 
 int cli_parse(int argc,
               char **argv,
               const struct cli_option *options,
+              void *fields,
               const char *dash_advice,
               struct cli_arguments *out_arguments)
 {
     struct option longs[OPTIONS_MAX + 2] = {{.name = "help", .val = 'h'}};
-    for (int i = 0; options != NULL && options[i].name != NULL; i++) {
-        CHECK(i < OPTIONS_MAX);
-        longs[i + 1] = (struct option){
-            .name = options[i].name,
-            .has_arg = options[i].flag == NULL    ? required_argument
-                       : options[i].value != NULL ? optional_argument
-                                                  : no_argument,
-            .val = FIRST_VALUE + i,
-        };
+    const struct cli_option *named[OPTIONS_MAX] = {0};
+    int count = 0;
+    for (const struct cli_option *row = options; cli_is_row(row); row++) {
+        if (row->name != NULL) {
+            CHECK(count < OPTIONS_MAX);
+            longs[count + 1] = (struct option){
+                .name = row->name,
+                .has_arg = needs_value(row)        ? required_argument
+                           : row->kind == CLI_FLAG ? no_argument
+                                                   : optional_argument,
+                .val = FIRST_VALUE + count,
+            };
+            named[count++] = row;
+        }
     }
     opterr = 0;
     optind = 0; // resets getopt_long()
@@ -129,17 +189,17 @@ int cli_parse(int argc,
         if (value == 'h') {
             return CLI_SHOW_HELP;
         }
-        CHECK(options != NULL);
-        const struct cli_option *option = &options[value - FIRST_VALUE];
+        const struct cli_option *option = named[value - FIRST_VALUE];
+        CHECK(option != NULL);
         // An unset variable in `--write $PREFIX --https-only` must not swallow the next option.
-        if (option->list != NULL && optarg == argv[optind - 1] &&
+        if (option->kind == CLI_LIST && optarg == argv[optind - 1] &&
             strncmp(optarg, "--", 2) == 0) {
             log_message("consens %s: option --%s needs a value, but \"%s\" follows; "
                         "if that is the value, write --%s=%s",
                         argv[0], option->name, optarg, option->name, optarg);
             return CLI_USAGE;
         }
-        store(option, optarg);
+        store(option->kind, (char *)fields + option->offset, optarg);
     }
     *out_arguments =
         (struct cli_arguments){.count = argc - optind, .values = argv + optind};

@@ -1,10 +1,13 @@
 /*
- * options.h - parses the options and checks the arguments of a command.
+ * options.h - parses the options and checks the arguments of a command. One table describes its
+ * options for the parser, the help and the completion.
  *
  * Thread: main only.
  */
 #ifndef CONSENS_CLI_OPTIONS_H
 #define CONSENS_CLI_OPTIONS_H
+
+#include "base/bytes.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -17,16 +20,30 @@ struct cli_list { // the values of an option that may be repeated
     size_t count; // may exceed the capacity: further values are only counted
 };
 
-/*
- * An option has one of `value`, `flag` and `list`, or the first two if its value is optional. A
- * table of options ends with {0}.
- */
-struct cli_option {
-    const char *name;   // without dashes
-    const char **value; // receives the option's value; the last occurrence wins
-    bool *flag;         // set to true if the option is present
-    struct cli_list *list;
+struct cli_optional { // an option that may have a value: --join, --join=URL
+    bool is_given;
+    const char *value;
 };
+
+// The type of the field that receives an option. The last occurrence of a CLI_VALUE wins.
+enum cli_kind { CLI_FLAG, CLI_VALUE, CLI_LIST, CLI_OPTIONAL };
+
+/* A row without a name only adds its `help` verbatim. A table ends with {0}. */
+struct cli_option {
+    const char *name;     // without dashes
+    const char *argument; // its word in the help; NULL for a flag
+    size_t offset;        // of the field
+    enum cli_kind kind;
+    const char *help;     // lines, without the last newline; NULL: the prose describes it
+    uint32_t subcommands; // for a command that filters its table
+};
+
+// clang-format off
+#define CLI_FIELD(type, field)                                                           \
+    .offset = offsetof(type, field),                                                     \
+    .kind = _Generic(((type *)NULL)->field, bool: CLI_FLAG, const char *: CLI_VALUE,     \
+                     struct cli_list: CLI_LIST, struct cli_optional: CLI_OPTIONAL)
+// clang-format on
 
 struct cli_arguments { // the positional arguments, in order
     int count;
@@ -34,15 +51,23 @@ struct cli_arguments { // the positional arguments, in order
 };
 
 /*
- * argv[0] is the name of the command; `options` may be NULL. `dash_advice`, if not NULL, is added
- * to the error for an unknown short option, and explains how to pass an argument that begins with
- * "-". Returns CLI_CONTINUE, CLI_SHOW_HELP, or CLI_USAGE after printing an error.
+ * argv[0] is the name of the command. `options` may be NULL; `fields` is the struct that they name.
+ * `dash_advice`, if not NULL, is added to the error for an unknown short option, and explains how
+ * to pass an argument that begins with "-". Returns CLI_CONTINUE, CLI_SHOW_HELP, or CLI_USAGE after
+ * printing an error.
  */
 int cli_parse(int argc,
               char **argv,
               const struct cli_option *options,
+              void *fields,
               const char *dash_advice,
               struct cli_arguments *out_arguments);
+
+/* False at the end of a table, and for NULL. */
+bool cli_is_row(const struct cli_option *option);
+/* Append the help lines of the options, and their completion words. */
+void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options);
+void cli_append_option_words(struct cs_buffer *out, const struct cli_option *options);
 
 /* Removes "--" and all arguments after it. Returns those arguments, or NULL if there is no "--". */
 char **cli_take_command(int *argc, char **argv);

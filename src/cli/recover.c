@@ -410,20 +410,31 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     return code;
 }
 
+const struct cli_option cli_recover_options[] = {
+    {.help = "  --config, --node, --http, --data   see \"consens help server\"\n"},
+    {"config", "FILE", CLI_FIELD(struct recovery, source.file)},
+    {"node", "NAME", CLI_FIELD(struct recovery, source.node)},
+    {"http", "HOST:PORT", CLI_FIELD(struct recovery, source.http)},
+    {"data", "DIR", CLI_FIELD(struct recovery, source.data)},
+    {"force", NULL, CLI_FIELD(struct recovery, is_forced),
+     .help = "write no backup, but make this node a new cluster of one,\n"
+             "which the others join empty. Its old files are kept"},
+    {"partial", NULL, CLI_FIELD(struct recovery, is_partial),
+     .help = "if the log is damaged, save the state before the damage"},
+    {"json", NULL, CLI_FIELD(struct recovery, is_json),
+     .help = "print the report as one JSON object"},
+    {0},
+};
+
 int cli_run_recover(int argc, char **argv)
 {
     struct settings_environment environment = {0};
     struct recovery recovery = {0};
     struct settings_source *source = &recovery.source;
     settings_source_from_environment(&environment, source);
-    const struct cli_option options[] = {
-        {"config", .value = &source->file},        {"node", .value = &source->node},
-        {"http", .value = &source->http},          {"data", .value = &source->data},
-        {"partial", .flag = &recovery.is_partial}, {"json", .flag = &recovery.is_json},
-        {"force", .flag = &recovery.is_forced},    {0}};
     struct cli_arguments arguments = {0};
     struct error error = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_recover_options, &recovery, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }

@@ -39,15 +39,14 @@ bool remote_parse(struct remote *remote,
                   int *out_code);
 /* Parses the options selected by `takes` (enum op_takes). Returns as cli_parse() does. */
 int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv);
-/* The same for a command with further options of its own; `own` ends with {0}. */
+/* The same with further options, whose fields are in a struct that begins with *remote. */
 int remote_parse_more(struct remote *remote,
                       uint32_t takes,
                       const struct cli_option *own,
                       int argc,
                       char **argv);
-/* Append the help lines of those options, and their completion words. */
-void remote_append_help(struct cs_buffer *out, uint32_t takes);
-void remote_append_words(struct cs_buffer *out, uint32_t takes);
+/* Writes the table of the options that `takes` selects, and returns their number. */
+size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1]);
 /* Sets the options that apply to the request. False: one is invalid, and an error was printed. */
 bool remote_set_options(const struct remote *remote, consens_request_t *request);
 /* False: the text is not a duration in this range, and an error was printed. */

@@ -2,9 +2,9 @@
  * remote_options.c - the options and arguments of commands that send requests. They follow from
  * the tables in api/ops.h and api/options.h, and so do their help and their completion.
  */
+#include "base/check.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "base/text.h"
 #include "cli/fencing.h"
 #include "cli/remote.h"
 #include "client/request.h"
@@ -12,10 +12,6 @@
 
 #include <stdio.h>
 #include <string.h>
-
-enum {
-    HELP_COLUMN = 22,
-};
 
 struct row {
     const char *name;     // NULL: not offered
@@ -73,39 +69,27 @@ static bool is_offered(const struct row *row, uint32_t takes)
     return row->name != NULL && (takes & takes_of(row)) == takes_of(row);
 }
 
-/* ---- help --------------------------------------------------------------------------- */
-
-void remote_append_help(struct cs_buffer *out, uint32_t takes)
+static size_t offset_of(const struct row *row)
 {
-    for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
-        if (!is_offered(row, takes)) {
-            continue;
-        }
-        char head[HELP_COLUMN];
-        struct cs_view rest = view_of_text(row->help);
-        struct cs_view line;
-        (void)snprintf(head, sizeof head, "  --%s %s", row->name,
-                       row->argument != NULL ? row->argument : "");
-        while (text_take_part(&rest, '\n', &line)) {
-            size_t padding = HELP_COLUMN - strlen(head);
-            text_append(out, head);
-            memset(buffer_extend(out, padding), ' ', padding);
-            buffer_append(out, line.data, line.bytes);
-            text_append(out, "\n");
-            head[0] = '\0';
-        }
-    }
+    return row->id == OPTION_COUNT ? row->at
+           : row->argument == NULL
+               ? offsetof(struct remote, flags) + row->id * sizeof(bool)
+               : offsetof(struct remote, values) + row->id * sizeof(const char *);
 }
 
-void remote_append_words(struct cs_buffer *out, uint32_t takes)
+size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1])
 {
+    size_t count = 0;
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         if (is_offered(row, takes)) {
-            text_append(out, "--");
-            text_append(out, row->name);
-            text_append(out, row->argument != NULL ? "= " : " ");
+            CHECK(count < OPTIONS_MAX);
+            out[count++] = (struct cli_option){
+                row->name, row->argument, offset_of(row),
+                row->argument != NULL ? CLI_VALUE : CLI_FLAG, .help = row->help};
         }
     }
+    out[count] = (struct cli_option){0};
+    return count;
 }
 
 /* ---- parsing ------------------------------------------------------------------------ */
@@ -121,36 +105,21 @@ static const char *dash_advice_of(uint32_t takes)
     return (takes & TAKES_KEY) != 0 ? "pass a key that begins with \"-\" after --" : NULL;
 }
 
-static struct cli_option bind_option(struct remote *remote, const struct row *row)
-{
-    void *own = (char *)remote + row->at;
-    bool is_own = row->id == OPTION_COUNT;
-    if (row->argument == NULL) {
-        return (struct cli_option){row->name,
-                                   .flag = is_own ? own : &remote->flags[row->id]};
-    }
-    return (struct cli_option){row->name,
-                               .value = is_own ? own : &remote->values[row->id]};
-}
-
 int remote_parse_more(struct remote *remote,
                       uint32_t takes,
                       const struct cli_option *own,
                       int argc,
                       char **argv)
 {
-    struct cli_option options[ROW_COUNT + OPTIONS_MAX + 1] = {0};
-    size_t count = 0;
+    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    size_t count = remote_list_options(takes, options);
     *remote = (struct remote){.command = argv[0]};
-    for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
-        if (is_offered(row, takes)) {
-            options[count++] = bind_option(remote, row);
-        }
+    for (; cli_is_row(own); own++) {
+        CHECK(count < OPTIONS_MAX);
+        options[count++] = *own;
     }
-    for (size_t i = 0; i < OPTIONS_MAX && own[i].name != NULL; i++) {
-        options[count++] = own[i];
-    }
-    int code = cli_parse(argc, argv, options, dash_advice_of(takes), &remote->arguments);
+    int code =
+        cli_parse(argc, argv, options, remote, dash_advice_of(takes), &remote->arguments);
     if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
         remote->values[OPTION_FENCE] =
             environment_read("CONSENS_FENCE", remote->fence_variable);
@@ -163,8 +132,7 @@ int remote_parse_more(struct remote *remote,
 
 int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv)
 {
-    const struct cli_option none[] = {{0}};
-    return remote_parse_more(remote, takes, none, argc, argv);
+    return remote_parse_more(remote, takes, NULL, argc, argv);
 }
 
 static const char *surplus_advice(const struct remote *remote, uint32_t operation)

@@ -8,33 +8,62 @@
 
 #include <string.h>
 
+struct given {
+    struct settings_source source;
+    struct cli_optional join;
+};
+
+const struct cli_option cli_server_options[] = {
+    {"config", "FILE", CLI_FIELD(struct given, source.file),
+     .help = "configuration file (or CONSENS_CONFIG)"},
+    {"node", "NAME", CLI_FIELD(struct given, source.node),
+     .help = "the name of this node in that file (or CONSENS_NODE).\n"
+             "Default: the node with this machine's name or address"},
+    {"http", "HOST:PORT", CLI_FIELD(struct given, source.http),
+     .help = "with --node: the address of a node that no file lists"},
+    {"secret", "FILE", CLI_FIELD(struct given, source.secret),
+     .help = "the cluster's secret, in place of cluster/secret"},
+    {"data", "DIR", CLI_FIELD(struct given, source.data),
+     .help = "data directory (or CONSENS_DATA); DIR/NAME if the node\n"
+             "has a name. Default: ./consens-data"},
+    {"etcd", "HOST:PORT", CLI_FIELD(struct given, source.etcd),
+     .help = "also serve etcd's v3 API, as gRPC and JSON, on this\n"
+             "address (or CONSENS_ETCD). Default: off"},
+    {"durability", "MODE", CLI_FIELD(struct given, source.durability),
+     .help = "sync (default), interval:10ms or none; the last two\n"
+             "can lose acknowledged writes"},
+    {"log-level", "LEVEL", CLI_FIELD(struct given, source.log_level),
+     .help = "error, warn, info (default) or debug"},
+    {"join", "URL", CLI_FIELD(struct given, join),
+     .help = "join the cluster of the member at this HTTP address. The\n"
+             "node catches up, and then gets a vote. Under a member's\n"
+             "name it replaces that member, unless that one runs.\n"
+             "Keep it, and give it to a cluster's first node, too: a\n"
+             "node that knows no other founds anew on a lost disk"},
+    {.help =
+         "  --join              the same, through the nodes in the file or in CLUSTER\n"},
+    {"replica", NULL, CLI_FIELD(struct given, source.is_replica),
+     .help = "with --join: serve requests, but never vote"},
+    {"adopt", NULL, CLI_FIELD(struct given, source.is_adopt),
+     .help = "accept a copied data directory. Use it on all nodes at\n"
+             "once, if most directories are copies. It has no further\n"
+             "effect until the node has been started without it"},
+    {0},
+};
+
 int cli_run_server(int argc, char **argv)
 {
     struct settings_environment environment = {0};
-    struct settings_source source;
-    settings_source_from_environment(&environment, &source);
-    bool joins = false;
-    const char *url = NULL;
-    const struct cli_option options[] = {
-        {"config", .value = &source.file},
-        {"node", .value = &source.node},
-        {"data", .value = &source.data},
-        {"etcd", .value = &source.etcd},
-        {"durability", .value = &source.durability},
-        {"log-level", .value = &source.log_level},
-        {"http", .value = &source.http},
-        {"secret", .value = &source.secret},
-        {"join", .flag = &joins, .value = &url},
-        {"replica", .flag = &source.is_replica},
-        {"adopt", .flag = &source.is_adopt},
-        {0},
-    };
+    struct given given = {0};
+    settings_source_from_environment(&environment, &given.source);
     struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    int code = cli_parse(argc, argv, cli_server_options, &given, NULL, &arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
-    // cppcheck-suppress knownConditionTrueFalse ; cli_parse() sets it
+    struct settings_source source = given.source;
+    bool joins = given.join.is_given;
+    const char *url = given.join.value;
     if (joins && url == NULL && arguments.count == 1 &&
         strstr(arguments.values[0], "://") != NULL) {
         url = arguments.values[--arguments.count]; // --join URL

@@ -6,7 +6,7 @@
 #include "base/state_record.h"
 #include "cli/commands.h"
 #include "cli/console.h"
-#include "cli/options.h"
+#include "cli/remote.h"
 #include "config/settings.h"
 #include "kv/record.h"
 #include "node/restore.h"
@@ -177,20 +177,6 @@ static int verify_file(const char *path, bool is_json)
     return CLI_OK;
 }
 
-static int verify(int argc, char **argv)
-{
-    bool is_json = false;
-    const struct cli_option options[] = {{"json", .flag = &is_json}, {0}};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    return check_file("snapshot verify", &arguments)
-               ? verify_file(arguments.values[0], is_json)
-               : CLI_USAGE;
-}
-
 /* ---- restore ---- */
 
 static int
@@ -225,37 +211,80 @@ restore_file(const struct settings_source *source, const char *path, const char 
     return CLI_OK;
 }
 
-static int restore(int argc, char **argv)
+/* ---- the command ---- */
+
+enum { SAVE = 1 << 0, VERIFY = 1 << 1, RESTORE = 1 << 2 };
+
+struct given {
+    struct remote remote;
+    struct settings_source source;
+    const char *word;
+};
+
+const struct cli_option cli_snapshot_options[] = {
+    {"endpoints", "LIST", CLI_FIELD(struct given, remote.target.endpoints),
+     .subcommands = SAVE},
+    {"config", "FILE", CLI_FIELD(struct given, remote.target.config),
+     .subcommands = SAVE | RESTORE},
+    {"node", "NAME", CLI_FIELD(struct given, source.node), .subcommands = RESTORE},
+    {"data", "DIR", CLI_FIELD(struct given, source.data), .subcommands = RESTORE},
+    {"word", "WORD", CLI_FIELD(struct given, word), .subcommands = RESTORE},
+    {"http", "HOST:PORT", CLI_FIELD(struct given, source.http), .subcommands = RESTORE},
+    {"local", NULL, CLI_FIELD(struct given, remote.flags[OPTION_CONSISTENCY]),
+     .subcommands = SAVE},
+    {"timeout", "TIME", CLI_FIELD(struct given, remote.values[OPTION_TIMEOUT]),
+     .subcommands = SAVE},
+    {"json", NULL, CLI_FIELD(struct given, remote.is_json), .subcommands = VERIFY},
+    {"token-file", "FILE", CLI_FIELD(struct given, remote.target.token_file),
+     .subcommands = SAVE},
+    {"ca", "FILE", CLI_FIELD(struct given, remote.target.ca), .subcommands = SAVE},
+    {0},
+};
+
+static int run(uint32_t subcommand, int argc, char **argv)
 {
     struct settings_environment environment = {0};
-    struct settings_source source;
-    const char *word = "";
-    settings_source_from_environment(&environment, &source);
-    const struct cli_option options[] = {
-        {"config", .value = &source.file}, {"node", .value = &source.node},
-        {"http", .value = &source.http},   {"data", .value = &source.data},
-        {"word", .value = &word},          {0}};
-    struct cli_arguments arguments = {0};
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    struct given given = {.remote = {.command = argv[0]}, .word = ""};
+    struct cli_arguments *arguments = &given.remote.arguments;
+    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    size_t count = 0;
+    for (const struct cli_option *row = cli_snapshot_options; cli_is_row(row); row++) {
+        if ((row->subcommands & subcommand) != 0) {
+            options[count++] = *row;
+        }
+    }
+    settings_source_from_environment(&environment, &given.source);
+    int code = cli_parse(argc, argv, options, &given, NULL, arguments);
     if (code != CLI_CONTINUE) {
         return code;
     }
+    if (subcommand == SAVE) {
+        return cli_save_snapshot(&given.remote);
+    }
+    if (!check_file(subcommand == VERIFY ? "snapshot verify" : "snapshot restore",
+                    arguments)) {
+        return CLI_USAGE;
+    }
+    if (subcommand == VERIFY) {
+        return verify_file(arguments->values[0], given.remote.is_json);
+    }
+    if (given.remote.target.config != NULL) {
+        given.source.file = given.remote.target.config;
+    }
     // Nothing listens, so no host name is needed.
-    source.is_any_node = source.node != NULL;
-    return check_file("snapshot restore", &arguments)
-               ? restore_file(&source, arguments.values[0], word)
-               : CLI_USAGE;
+    given.source.is_any_node = given.source.node != NULL;
+    return restore_file(&given.source, arguments->values[0], given.word);
 }
 
 int cli_run_snapshot(int argc, char **argv)
 {
-    static const char *const NAMES[] = {"save", "verify", "restore"};
-    static int (*const RUNS[])(int, char **) = {cli_run_snapshot_save, verify, restore};
+    static const char *const NAMES[] = {"save", "verify",
+                                        "restore"}; // in the order of the bits
     enum { COUNT = sizeof NAMES / sizeof NAMES[0] };
     const char *name = argc > 1 ? cli_take_argument(&argc, argv, 1) : "";
     for (size_t i = 0; i < COUNT; i++) {
         if (strcmp(name, NAMES[i]) == 0) {
-            return RUNS[i](argc, argv);
+            return run(1u << i, argc, argv);
         }
     }
     if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0) {

@@ -334,31 +334,19 @@ static int save_to(struct save *save, const char *path)
     return CLI_OK;
 }
 
-int cli_run_snapshot_save(int argc, char **argv)
+int cli_save_snapshot(const struct remote *given)
 {
-    struct save save = {.remote = {.command = argv[0]},
+    struct save save = {.remote = *given,
                         .timeout_ms = CONSENS_TIMEOUT_MS,
                         .has_progress = isatty(STDERR_FILENO)};
     struct remote *remote = &save.remote;
-    const struct cli_option options[] = {
-        {"endpoints", .value = &remote->target.endpoints},
-        {"config", .value = &remote->target.config},
-        {"token-file", .value = &remote->target.token_file},
-        {"ca", .value = &remote->target.ca},
-        {"timeout", .value = &remote->values[OPTION_TIMEOUT]},
-        {"local", .flag = &remote->flags[OPTION_CONSISTENCY]},
-        {0}};
-    int code = cli_parse(argc, argv, options, NULL, &remote->arguments);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
         (remote->values[OPTION_TIMEOUT] != NULL &&
          !remote_parse_duration(remote, "timeout", remote->values[OPTION_TIMEOUT], 1,
                                 CONSENS_TIMEOUT_MAX_MS, &save.timeout_ms))) {
         return CLI_USAGE;
     }
-    code = target_read_token(remote->command, &remote->target);
+    int code = target_read_token(remote->command, &remote->target);
     code = code == CLI_OK ? target_find(remote->command, &remote->target, &save.target)
                           : code;
     if (code != CLI_OK) {

@@ -305,20 +305,36 @@ static int run(struct remote *remote, const struct rights *rights)
                             print_word, remote_print_json);
 }
 
+struct given {
+    struct remote remote; // first, for remote_parse_more()
+    struct rights rights;
+};
+
+const struct cli_option cli_token_options[] = {
+    {.help = "\n"
+             "add prints a new token, which cannot be shown again. Its rights are:\n"},
+    {"read", "PREFIX", CLI_FIELD(struct given, rights.read),
+     .help = "read the keys that begin with PREFIX; \"\" is all keys"},
+    {"write", "PREFIX", CLI_FIELD(struct given, rights.write),
+     .help = "write and read them"},
+    {"monitor", NULL, CLI_FIELD(struct given, rights.is_monitor),
+     .help = "read the status, the members and the metrics"},
+    {"admin", NULL, CLI_FIELD(struct given, rights.is_admin),
+     .help = "everything, including tokens, backups and leadership"},
+    {"https-only", NULL, CLI_FIELD(struct given, rights.is_https_only),
+     .help = "deny the token the client port, and thus this program"},
+    {0},
+};
+
 int cli_run_token(int argc, char **argv)
 {
-    struct remote remote;
-    struct rights rights = {0};
-    rights.read = (struct cli_list){rights.prefixes[0], .capacity = LIMIT_USER_GRANTS};
-    rights.write = (struct cli_list){rights.prefixes[1], .capacity = LIMIT_USER_GRANTS};
-    const struct cli_option own[] = {{"read", .list = &rights.read},
-                                     {"write", .list = &rights.write},
-                                     {"monitor", .flag = &rights.is_monitor},
-                                     {"admin", .flag = &rights.is_admin},
-                                     {"https-only", .flag = &rights.is_https_only},
-                                     {0}};
-    int code = remote_parse_more(&remote, TAKES_NOTHING, own, argc, argv);
-    return code == CLI_CONTINUE ? run(&remote, &rights) : code;
+    struct given given = {0};
+    struct rights *rights = &given.rights;
+    rights->read = (struct cli_list){rights->prefixes[0], .capacity = LIMIT_USER_GRANTS};
+    rights->write = (struct cli_list){rights->prefixes[1], .capacity = LIMIT_USER_GRANTS};
+    int code =
+        remote_parse_more(&given.remote, TAKES_NOTHING, cli_token_options, argc, argv);
+    return code == CLI_CONTINUE ? run(&given.remote, rights) : code;
 }
 
 int cli_run_whoami(int argc, char **argv)

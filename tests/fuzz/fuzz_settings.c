@@ -305,15 +305,16 @@ static void end_telling(struct told *told)
 
 static void take_options(int count, char **words)
 {
-    const char *values[3] = {NULL, NULL, NULL};
-    const struct cli_option options[] = {{"config", .value = &values[0]},
-                                         {"node", .value = &values[1]},
-                                         {"data", .value = &values[2]},
-                                         {0}};
+    struct settings_source source = {0};
+    const struct cli_option options[] = {
+        {"config", CLI_FIELD(struct settings_source, file)},
+        {"node", CLI_FIELD(struct settings_source, node)},
+        {"data", CLI_FIELD(struct settings_source, data)},
+        {0}};
     struct cli_arguments arguments = {0};
     struct told told;
     begin_telling(&told);
-    int code = cli_parse(count, words, options, NULL, &arguments);
+    int code = cli_parse(count, words, options, &source, NULL, &arguments);
     end_telling(&told);
     CHECK((code == CLI_USAGE) == (told.error_bytes > 0));
     CHECK(told.out_bytes == 0);

@@ -12,20 +12,23 @@
 #include "cli/commands.h"
 #include "unit/support/scratch.h"
 
-static const char *file;
-static const char *node;
+static struct given {
+    const char *file;
+    const char *node;
+    bool is_json;
+} given;
 static struct cli_arguments arguments;
 static char words_left[256];
 static struct scratch_run run;
 
 static int parse(int argc, char **argv)
 {
-    const struct cli_option options[] = {{"config", .value = &file},
-                                         {"node", .value = &node},
+    const struct cli_option options[] = {{"config", CLI_FIELD(struct given, file)},
+                                         {"node", CLI_FIELD(struct given, node)},
                                          {0}};
-    file = NULL;
-    node = NULL;
-    int code = cli_parse(argc, argv, options, NULL, &arguments);
+    given.file = NULL;
+    given.node = NULL;
+    int code = cli_parse(argc, argv, options, &given, NULL, &arguments);
     words_left[0] = '\0';
     for (int i = 0; code == CLI_CONTINUE && i < arguments.count; i++) {
         size_t used = strlen(words_left);
@@ -42,8 +45,8 @@ static void options_take_values_in_both_forms(void **state)
                 (const char *const[]){"server", "--config", "a.cfg", "--node=n1", NULL},
                 &run);
     assert_int_equal(run.code, CLI_CONTINUE);
-    assert_string_equal(file, "a.cfg");
-    assert_string_equal(node, "n1");
+    assert_string_equal(given.file, "a.cfg");
+    assert_string_equal(given.node, "n1");
     assert_string_equal(words_left, "");
 }
 
@@ -52,8 +55,8 @@ static void the_last_of_one_option_counts(void **state)
     (void)state;
     scratch_run(parse, (const char *const[]){"server", "--node=n1", "--node", "n2", NULL},
                 &run);
-    assert_string_equal(node, "n2");
-    assert_null(file);
+    assert_string_equal(given.node, "n2");
+    assert_null(given.file);
 }
 
 static void arguments_may_stand_between_options(void **state)
@@ -66,7 +69,7 @@ static void arguments_may_stand_between_options(void **state)
     assert_string_equal(words_left, "[show][more]");
     scratch_run(parse, (const char *const[]){"config", "--", "--node", NULL}, &run);
     assert_string_equal(words_left, "[--node]");
-    assert_null(node);
+    assert_null(given.node);
 }
 
 static void unknown_options_get_the_nearest_name(void **state)
@@ -105,16 +108,14 @@ static void shortened_options_are_unknown(void **state)
     assert_int_equal(run.code, CLI_USAGE);
 }
 
-static bool is_json;
-
 static int parse_flags(int argc, char **argv)
 {
-    const struct cli_option options[] = {{"config", .value = &file},
-                                         {"json", .flag = &is_json},
+    const struct cli_option options[] = {{"config", CLI_FIELD(struct given, file)},
+                                         {"json", CLI_FIELD(struct given, is_json)},
                                          {0}};
-    file = NULL;
-    is_json = false;
-    return cli_parse(argc, argv, options, NULL, &arguments);
+    given.file = NULL;
+    given.is_json = false;
+    return cli_parse(argc, argv, options, &given, NULL, &arguments);
 }
 
 static void flags_take_no_value(void **state)
@@ -123,8 +124,8 @@ static void flags_take_no_value(void **state)
     scratch_run(parse_flags,
                 (const char *const[]){"get", "--json", "k", "--config", "a", NULL}, &run);
     assert_int_equal(run.code, CLI_CONTINUE);
-    assert_true(is_json);
-    assert_string_equal(file, "a");
+    assert_true(given.is_json);
+    assert_string_equal(given.file, "a");
     assert_int_equal(arguments.count, 1);
     scratch_run(parse_flags, (const char *const[]){"get", "--json=1", NULL}, &run);
     assert_int_equal(run.code, CLI_USAGE);
@@ -135,7 +136,7 @@ static void flags_take_no_value(void **state)
                                  "\"--json\"?\n");
     scratch_run(parse_flags, (const char *const[]){"get", "k", NULL}, &run);
     assert_int_equal(run.code, CLI_CONTINUE);
-    assert_false(is_json);
+    assert_false(given.is_json);
 }
 
 static void an_option_without_its_value_is_named(void **state)
