@@ -446,8 +446,7 @@ int paxos_ballot_compare(struct paxos_ballot left, struct paxos_ballot right);
 uint32_t paxos_quorum_promise(uint32_t member_count);
 uint32_t paxos_quorum_accept(uint32_t member_count);
 
-/* Names for logs, tests and status: "PREPARE", "leader", "amnesia", ... Never NULL. */
-const char *paxos_message_name(uint32_t type);
+/* Names for logs, tests and status: "leader", "amnesia", ... Never NULL. */
 const char *paxos_role_name(uint32_t role);
 const char *paxos_halt_name(uint32_t halt);
 const char *paxos_trace_name(uint32_t kind);

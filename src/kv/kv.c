@@ -373,8 +373,9 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
     return CS_OK;
 }
 
-static void walk(const struct kv *kv, struct item *item, kv_visit *visit, void *context)
+void kv_walk_from(const struct kv *kv, struct cs_view key, kv_visit *visit, void *context)
 {
+    struct item *item = items_find_from(&kv->items, key);
     while ((item = items_skip_marked(&kv->items, item)) != NULL) {
         struct kv_item view = item_view(item);
         if (!visit(context, &view)) {
@@ -382,19 +383,6 @@ static void walk(const struct kv *kv, struct item *item, kv_visit *visit, void *
         }
         item = items_next(item);
     }
-}
-
-void kv_walk_from(const struct kv *kv, struct cs_view key, kv_visit *visit, void *context)
-{
-    walk(kv, items_find_from(&kv->items, key), visit, context);
-}
-
-void kv_walk_after(const struct kv *kv,
-                   struct cs_view key,
-                   kv_visit *visit,
-                   void *context)
-{
-    walk(kv, items_find_after(&kv->items, key), visit, context);
 }
 
 const struct user *kv_user_by_hash(const struct kv *kv, const uint8_t *hash)

@@ -184,16 +184,12 @@ enum cs_status kv_get(const struct kv *kv, struct cs_view key, struct kv_item *o
 uint64_t
 kv_ttl_left_ms(const struct kv *kv, const struct kv_item *item, uint64_t time_ms);
 
-/* These visit the items in key order, from or after the key, until `visit` returns false. */
+/* Visits the items in key order, from the key on, until `visit` returns false. */
 typedef bool kv_visit(void *context, const struct kv_item *item);
 void kv_walk_from(const struct kv *kv,
                   struct cs_view key,
                   kv_visit *visit,
                   void *context);
-void kv_walk_after(const struct kv *kv,
-                   struct cs_view key,
-                   kv_visit *visit,
-                   void *context);
 
 /*
  * These return NULL if there is no such user. A user is valid until the next apply. Root is not

@@ -1,34 +1,5 @@
 #include "paxos/core.h"
 
-static const char *const MESSAGE_NAMES[PAXOS_MESSAGE_TYPES] = {
-    [PAXOS_HELLO] = "HELLO",
-    [PAXOS_HELLO_REPLY] = "HELLO_REPLY",
-    [PAXOS_FORM] = "FORM",
-    [PAXOS_FORM_REPLY] = "FORM_REPLY",
-    [PAXOS_START] = "START",
-    [PAXOS_HEARTBEAT] = "HEARTBEAT",
-    [PAXOS_HEARTBEAT_REPLY] = "HEARTBEAT_REPLY",
-    [PAXOS_PREPARE] = "PREPARE",
-    [PAXOS_PROMISE] = "PROMISE",
-    [PAXOS_NACK] = "NACK",
-    [PAXOS_PREPARE_REQUEST] = "PREPARE_REQUEST",
-    [PAXOS_ACCEPT_SYNC] = "ACCEPT_SYNC",
-    [PAXOS_ACCEPT] = "ACCEPT",
-    [PAXOS_ACCEPTED] = "ACCEPTED",
-    [PAXOS_ROUND_ACK] = "ROUND_ACK",
-    [PAXOS_READ] = "READ",
-    [PAXOS_READ_REPLY] = "READ_REPLY",
-    [PAXOS_FETCH] = "FETCH",
-    [PAXOS_ENTRIES] = "ENTRIES",
-    [PAXOS_HANDOVER] = "HANDOVER",
-    [PAXOS_PREPARE_MEMBERS] = "PREPARE_MEMBERS",
-    [PAXOS_MEMBERS] = "MEMBERS",
-    [PAXOS_OFFER] = "OFFER",
-    [PAXOS_ROSTER] = "ROSTER",
-    [PAXOS_CHANGE] = "CHANGE",
-    [PAXOS_CHANGE_REPLY] = "CHANGE_REPLY",
-};
-
 static const char *const ROLE_NAMES[] = {
     [PAXOS_FORMING] = "forming",   [PAXOS_GATED] = "gated",
     [PAXOS_FOLLOWER] = "follower", [PAXOS_PREPARING] = "preparing",
@@ -69,11 +40,6 @@ static const char *const TRACE_NAMES[] = {
 static const char *name_in(const char *const *names, size_t count, uint32_t index)
 {
     return index < count && names[index] != NULL ? names[index] : "unknown";
-}
-
-const char *paxos_message_name(uint32_t type)
-{
-    return name_in(MESSAGE_NAMES, sizeof MESSAGE_NAMES / sizeof *MESSAGE_NAMES, type);
 }
 
 const char *paxos_role_name(uint32_t role)

@@ -264,7 +264,7 @@ const struct address *peer_address(const struct peer *peer)
     return peer->address.port == 0 ? NULL : &peer->address;
 }
 
-void peer_send(struct peer *peer, struct cs_view frame)
+static void peer_send(struct peer *peer, struct cs_view frame)
 {
     (void)zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
 }

@@ -54,9 +54,10 @@ void peer_close(struct peer **peer);
 /* The ZMQ_FD of each socket. Call peer_receive_lost() when one is readable. */
 void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]);
 
-/* Drops the frame if there is no connection, or if its queue is full. */
-void peer_send(struct peer *peer, struct cs_view frame);
-/* Like peer_send(), but takes the memory of a large frame and leaves its buffer zeroed. */
+/*
+ * Drops the frame if there is no connection, or if its queue is full. Takes the memory of a large
+ * frame, and leaves its buffer zeroed.
+ */
 void peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
 /* Sends on the second connection, which bypasses the first one's queue; falls back to the first. */
 void peer_send_urgent(struct peer *peer, struct cs_view frame);

@@ -254,13 +254,6 @@ static bool may_send(const struct peers *peers, uint32_t seat, struct cs_view fr
     return peers->others[seat] != NULL && !is_isolated(peers);
 }
 
-void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame)
-{
-    if (may_send(peers, seat, frame)) {
-        peer_send(peers->others[seat], frame);
-    }
-}
-
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame)
 {
     if (may_send(peers, seat, view_of_buffer(frame))) {

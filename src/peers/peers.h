@@ -60,9 +60,10 @@ void *peers_socket(const struct peers *peers);
 /* Poll this descriptor for input, then call peers_receive_lost() until it returns false. */
 int peers_descriptor(const struct peers *peers);
 
-/* A frame for a seat without a route is dropped. */
-void peers_send(struct peers *peers, uint32_t seat, struct cs_view frame);
-/* Takes the memory of a large frame instead of copying it, and leaves its buffer zeroed. */
+/*
+ * A frame for a seat without a route is dropped. Takes the memory of a large frame instead of
+ * copying it, and leaves its buffer zeroed.
+ */
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
 /* For a small frame that must not queue behind large ones: it uses a separate connection. */
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);

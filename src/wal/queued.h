@@ -13,7 +13,11 @@
 
 struct queued_record;
 
-/* The parameters are those of wal_pack_record(). The record takes its own references. */
+/*
+ * `entries` include their chains (paxos_entry_at()). Always pass `config` and `watermarks`: some
+ * kinds of records contain them. Call this before the core's next step. The record takes its own
+ * references.
+ */
 struct queued_record *queued_record_new(const struct paxos_persist *persist,
                                         const struct paxos_entry *entries,
                                         struct shared *const *payloads,

@@ -21,16 +21,6 @@ bool wal_wants_segment(const struct wal *wal, uint64_t *out_number)
     return wal->ready_count < wal->settings.ready_segments;
 }
 
-enum wal_status wal_prepare_segment(const struct files *files,
-                                    const struct wal_settings *settings,
-                                    uint64_t number,
-                                    enum wal_fill fill)
-{
-    char error[WAL_ERROR_BYTES] = "";
-    return segment_prepare(files, settings->segment_bytes, number, fill, error,
-                           sizeof error);
-}
-
 void wal_adopt_segment(struct wal *wal, uint64_t number)
 {
     CHECK(number == wal->segment.number + wal->ready_count + 1);

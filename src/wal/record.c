@@ -142,24 +142,6 @@ size_t record_pack_prefix(uint8_t *to,
     return bytes;
 }
 
-void wal_pack_record(struct cs_buffer *out,
-                     const struct paxos_persist *persist,
-                     const struct paxos_entry *entries,
-                     const struct cs_view *payloads,
-                     const struct paxos_config *config,
-                     const struct paxos_watermark *watermarks)
-{
-    size_t start = out->bytes;
-    uint8_t *prefix = buffer_extend(out, record_prefix_bytes(persist, config));
-    size_t end = start + record_pack_prefix(prefix, persist, entries, config, watermarks);
-    for (uint32_t i = 0; i < persist->entry_count; i++) {
-        CHECK(entries[i].payload_bytes == payloads[i].bytes);
-        buffer_append(out, payloads[i].data, payloads[i].bytes);
-    }
-    size_t padding_bytes = end - out->bytes;
-    memset(buffer_extend(out, padding_bytes), 0, padding_bytes);
-}
-
 static void put_members(uint8_t *at, const struct paxos_config *config)
 {
     field_put_u32(&at, config->generation);

@@ -1,6 +1,6 @@
 /*
  * record.h - a record: one change that the core asked to persist, with its entries.
- * queued.h and wal_pack_record() pack it. record.c begins with the byte layout.
+ * queued.h packs it. record.c begins with the byte layout.
  *
  * Thread: any.
  */

@@ -191,18 +191,6 @@ const char *wal_error(const struct wal *wal);
 
 /* ---- writing ----------------------------------------------------------------------- */
 
-/*
- * Appends one packed record to `out`. `entries` include their chains (paxos_entry_at()). Always
- * pass `config` and `watermarks`: some kinds of records contain them. Call this before the core's
- * next step. queued.h makes the same record without copying the payloads.
- */
-void wal_pack_record(struct cs_buffer *out,
-                     const struct paxos_persist *persist,
-                     const struct paxos_entry *entries,
-                     const struct cs_view *payloads,
-                     const struct paxos_config *config,
-                     const struct paxos_watermark *watermarks);
-
 enum { WAL_BLOCK_BODY_MAX = 24 * 1024 * 1024 };
 
 /* The maximum size of the records of one commit. */
@@ -299,14 +287,10 @@ enum wal_fill {
 enum wal_fill wal_choose_fill(const struct wal *wal);
 
 /*
- * Creates segment `number` and syncs it, which may take long. It touches only files that the log
- * does not use yet, so a helper thread may call it while the owner commits. The owner then calls
- * wal_adopt_segment(). Retry later after WAL_FULL (no space) or WAL_UNUSABLE (too many open files).
+ * segment_prepare() creates the wanted segment, which may take long. It touches only files that the
+ * log does not use yet, so a helper thread may call it while the owner commits. The owner then
+ * calls wal_adopt_segment().
  */
-enum wal_status wal_prepare_segment(const struct files *files,
-                                    const struct wal_settings *settings,
-                                    uint64_t number,
-                                    enum wal_fill fill);
 bool wal_wants_segment(const struct wal *wal, uint64_t *out_number);
 void wal_adopt_segment(struct wal *wal, uint64_t number);
 

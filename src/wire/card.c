@@ -25,20 +25,6 @@ uint64_t card_name_digest(const char *name)
     return digest != 0 ? digest : 1;
 }
 
-void address_book_list(struct address_book *book,
-                       uint32_t seat,
-                       const char *name,
-                       const char *peer)
-{
-    CHECK(seat < PAXOS_MEMBERS_MAX);
-    struct card card = {0};
-    (void)snprintf(card.name, sizeof card.name, "%s", name);
-    (void)snprintf(card.peer, sizeof card.peer, "%s", peer);
-    book->cards[seat] = card;
-    memcpy(book->dialed[seat], card.peer, sizeof card.peer);
-    memcpy(book->listed[seat], card.peer, sizeof card.peer);
-}
-
 struct home address_book_find_home(const struct address_book *stored,
                                    const struct card *own)
 {

@@ -39,12 +39,6 @@ struct address_book { // the content of the file `members`
 /* For paxos_config.name; never 0. */
 uint64_t card_name_digest(const char *name);
 
-/* Gives a seat the card and addresses that settings with this name and peer address yield. */
-void address_book_list(struct address_book *book,
-                       uint32_t seat,
-                       const char *name,
-                       const char *peer);
-
 struct
     home { // what a stored book says about the last run of its directory as a member (Z9)
     bool is_here;   // it had the address that the node has now

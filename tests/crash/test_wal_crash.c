@@ -11,6 +11,7 @@
 
 #include "support/disk.h"
 #include "support/twin.h"
+#include "support/wal_parts.h"
 
 #include <errno.h>
 #include <setjmp.h>

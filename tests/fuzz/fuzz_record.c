@@ -10,6 +10,7 @@
 
 #include "base/digest.h"
 #include "base/limits.h"
+#include "support/wal_parts.h"
 #include "wal/block.h"
 #include "wal/log_state.h"
 #include "wal/record.h"

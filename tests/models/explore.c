@@ -5,6 +5,7 @@
 #include "models/small_world.h"
 
 #include "base/check.h"
+#include "support/message_names.h"
 
 #include <inttypes.h>
 #include <stdio.h>

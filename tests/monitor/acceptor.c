@@ -3,6 +3,7 @@
  * A8, A9). What a message did is read off the step's record.
  */
 #include "monitor/model.h"
+#include "support/message_names.h"
 
 static bool is_followed(const struct monitor *monitor,
                         const struct paxos_message *message)

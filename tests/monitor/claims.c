@@ -4,6 +4,7 @@
  * the records up to `token`: those that are durable, or that it waits for.
  */
 #include "monitor/model.h"
+#include "support/message_names.h"
 
 struct speaker { // as whom the node says what is of its own ballot
     const struct paxos_view *view;

@@ -3,6 +3,7 @@
  * it halts.
  */
 #include "monitor/model.h"
+#include "support/message_names.h"
 
 #include <string.h>
 

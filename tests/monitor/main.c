@@ -3,6 +3,7 @@
  * with what it judged and `N passed, N failed`; a file without a step fails.
  */
 #include "monitor/replay.h"
+#include "support/message_names.h"
 
 #include <inttypes.h>
 #include <stdio.h>

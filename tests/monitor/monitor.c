@@ -1,6 +1,7 @@
 #include "monitor/model.h"
 
 #include "base/check.h"
+#include "support/message_names.h"
 
 #include <stdarg.h>
 #include <stdio.h>

@@ -1,4 +1,5 @@
 #include "scenarios/world.h"
+#include "support/message_names.h"
 
 /*
  * What must hold of the whole world (src/paxos/rules.md), looked at after every step and

@@ -1,4 +1,5 @@
 #include "scenarios/verbs.h"
+#include "support/message_names.h"
 
 #include <stdlib.h>
 #include <string.h>

@@ -6,6 +6,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "support/message_names.h"
 
 static int compare(struct paxos_ballot left, struct paxos_ballot right)
 {

@@ -1,6 +1,7 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "support/wal_parts.h"
 
 #include <stdlib.h>
 

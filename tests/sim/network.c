@@ -1,6 +1,8 @@
 #include "sim/world.h"
 
 #include "base/check.h"
+#include "support/address_book.h"
+#include "support/message_names.h"
 
 #include <stdlib.h>
 

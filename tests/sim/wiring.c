@@ -5,6 +5,8 @@
 #include "sim/machines.h"
 
 #include "base/check.h"
+#include "support/address_book.h"
+#include "support/message_names.h"
 #include "wal/members_file.h"
 
 #include <stdio.h>

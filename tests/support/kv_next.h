@@ -6,9 +6,18 @@
 
 #include "kv/kv.h"
 
-static inline bool kv_next_keep(void *out_item, const struct kv_item *item)
+struct kv_next_search {
+    struct cs_view after;
+    struct kv_item found;
+};
+
+static inline bool kv_next_keep(void *context, const struct kv_item *item)
 {
-    *(struct kv_item *)out_item = *item;
+    struct kv_next_search *search = context;
+    if (view_compare(item->key, search->after) == 0) {
+        return true;
+    }
+    search->found = *item;
     return false;
 }
 
@@ -16,8 +25,9 @@ static inline bool kv_next_keep(void *out_item, const struct kv_item *item)
 static inline enum cs_status
 kv_next(const struct kv *kv, struct cs_view after, struct kv_item *out_item)
 {
-    *out_item = (struct kv_item){0};
-    kv_walk_after(kv, after, kv_next_keep, out_item);
+    struct kv_next_search search = {.after = after};
+    kv_walk_from(kv, after, kv_next_keep, &search);
+    *out_item = search.found;
     return out_item->key.bytes > 0 ? CS_OK : CS_NOT_FOUND;
 }
 

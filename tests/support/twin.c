@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/digest.h"
+#include "support/wal_parts.h"
 
 #include <stddef.h>
 #include <stdlib.h>

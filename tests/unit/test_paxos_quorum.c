@@ -3,6 +3,7 @@
  * reaches.
  */
 #include "paxos/core.h"
+#include "support/message_names.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

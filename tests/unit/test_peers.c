@@ -6,6 +6,7 @@
 #include "base/clock.h"
 #include "peers/peer.h"
 #include "peers/peers.h"
+#include "support/peers_send.h"
 
 #include <poll.h>
 #include <setjmp.h>

@@ -3,6 +3,7 @@
 #include "base/clock.h"
 #include "handshake/zap.h"
 #include "peers/peers.h"
+#include "support/peers_send.h"
 #include "unit/support/scratch.h"
 #include "wire/peer_message.h"
 

@@ -2,6 +2,7 @@
 #include "base/level.h"
 #include "kv/state.h"
 #include "replica/internal.h"
+#include "support/address_book.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>

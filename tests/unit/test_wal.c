@@ -5,6 +5,7 @@
 #include "wal/internal.h"
 
 #include "support/log_fixture.h"
+#include "support/wal_parts.h"
 
 #include <errno.h>
 #include <setjmp.h>

@@ -5,6 +5,7 @@
  */
 #include "unit/support/damaged_log.h"
 
+#include "support/wal_parts.h"
 #include "wal/internal.h"
 
 #include <setjmp.h>

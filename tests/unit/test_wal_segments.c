@@ -3,6 +3,7 @@
 #include "wal/wal.h"
 
 #include "support/log_fixture.h"
+#include "support/wal_parts.h"
 
 #include <errno.h>
 #include <setjmp.h>

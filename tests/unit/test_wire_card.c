@@ -1,4 +1,5 @@
 /* Cards and the address book come back as they were packed, and damage is always noticed. */
+#include "support/address_book.h"
 #include "wire/card.h"
 #include "wire/reader.h"
 

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "kv/record.h"
 #include "replica/internal.h"
+#include "support/address_book.h"
 #include "wal/record.h"
 
 #include <setjmp.h>

@@ -1,5 +1,6 @@
 #include "unit/support/stale_disk.h"
 
+#include "support/wal_parts.h"
 #include "unit/support/damaged_log.h"
 #include "wal/internal.h"
 #include "wal/superblock.h"
