@@ -30,6 +30,11 @@ BEGIN {
         bad++
     }
 }
+function layer_of(path) {
+    while (!(path in rule) && sub(/\/[^\/]*$/, "", path) > 0) {
+    }
+    return path
+}
 function breaks(target) {
     printf "%s:%d: %s includes %s, but the rule is \"%s\"\n", FILENAME, FNR, folder, target, \
         (folder in rule) ? rule[folder] : folder ": (no line in src/LAYERS)"
@@ -39,6 +44,7 @@ FNR == 1 {
     folder = FILENAME
     sub(/^src\//, "", folder)
     sub(/\/[^\/]*$|\.c$/, "", folder)    # front/zmq/x.c -> front/zmq, main.c -> main
+    folder = layer_of(folder)
 }
 /^[ \t]*#[ \t]*include[ \t]*"/ {
     target = $0
@@ -48,7 +54,10 @@ FNR == 1 {
     if (sub(/\/[^\/]*$/, "", other) == 0) {
         printf "%s:%d: include \"%s\" by its folder: \"folder/file.h\"\n", FILENAME, FNR, target
         bad++
-    } else if (other != folder && !((folder, other) in may)) {
+        next
+    }
+    other = layer_of(other)
+    if (other != folder && !((folder, other) in may)) {
         breaks("\"" target "\"")
     } else if (other != folder && target ~ /\/internal\.h$/) {
         printf "%s:%d: %s is private to its folder\n", FILENAME, FNR, target
