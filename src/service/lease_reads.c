@@ -3,7 +3,7 @@
 #include "base/work.h"
 #include "kv/etcd.h"
 #include "kv/pace.h"
-#include "service/responder.h"
+#include "kv/page.h"
 #include "wire/client_response.h"
 
 struct key_page {

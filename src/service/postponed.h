@@ -36,9 +36,11 @@ struct postponed_request {
     uint8_t data[];
 };
 
+TAILQ_HEAD(postponed_queue, postponed_request);
+
 struct postponed {
     struct postponed_list {
-        TAILQ_HEAD(, postponed_request) requests; // oldest first
+        struct postponed_queue requests; // oldest first
         uint32_t count;
         size_t bytes;
     } lists[POSTPONED_REASONS];
