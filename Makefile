@@ -167,23 +167,28 @@ $(ARCHIVE): $(OBJECTS)
 
 # gcc's release build compiles the files that every put and get passes a second time, for link-time
 # optimization, and links them before the archive. Tests and libconsens use only the archive.
-in = $(wildcard $(patsubst %,src/$(1)/%.c,$(2)))
-HOT := $(call in,front/zmq,calls clients intake responses) $(call in,api,ops options request) \
+in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c), \
+    $(if $(wildcard src/$(1)),$(error HOT names $(name).c, which is not in src/$(1)))))
+HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
     $(call in,service,authorizer barrier callers cluster dispatch long_polls read_path reads) \
-    $(call in,service,obstacles responder service waiters write_path) $(call in,base,bytes digest) \
-    $(call in,replica,apply growth inspect liveness proposals settle slot write_queue) \
-    $(call in,kv,hash_index history items kv operations state)
+    $(call in,service,obstacles responder service waiters write_path) \
+    $(call in,base,bytes digest memory) \
+    $(call in,replica,apply growth inspect liveness proposals renewals reports) \
+    $(call in,replica,settle slot write_queue) \
+    $(call in,kv,expiry hash_index history history_trim items kv operations sessions state)
+# That path is many small functions, so more inlining spares a put 6 % of its instructions.
+LTO_FLAGS := -flto --param max-inline-insns-auto=80 --param inline-unit-growth=100
 LTO_OBJECTS := $(if $(filter 1-release,$(LTO)-$(VARIANT)$(IS_CLANG)),$(HOT:%.c=$(B)/lto/%.o))
 $(B)/lto/%.o: %.c $(B)/flags | $(B)/has-headers
 	@mkdir -p $(@D)
 	@echo "CC   $< ($(notdir $(B)), LTO)"
-	@$(COMPILE) $(SHARED) -flto -c $< -o $@
+	@$(COMPILE) $(SHARED) $(LTO_FLAGS) -c $< -o $@
 -include $(LTO_OBJECTS:.o=.d)
 
 $(PROGRAM): $(MAIN) $(LTO_OBJECTS) $(ARCHIVE)
 	@echo "LINK $@"
-	@$(LINK) $(if $(LTO_OBJECTS),-flto -flto-partition=one) -o $@ $^ $(LIBS)
+	@$(LINK) $(if $(LTO_OBJECTS),$(LTO_FLAGS) -flto-partition=one) -o $@ $^ $(LIBS)
 
 # libconsens is src/client and the objects that it needs from the archive, joined into one.
 $(B)/libconsens.o: $(filter $(B)/src/client/%,$(OBJECTS)) $(ARCHIVE)
