@@ -99,7 +99,7 @@ enum op_target { // of an HTTP request
  *            kv/operations.c, which find a reason to refuse it and the size of the new value
  *   http     HTTP(method, targets, selector): the selector is a query parameter, or NULL
  *   library  LIBRARY(shape): the parameters of consens_request_NAME() (client/request.c)
- *   cli      CLI(command, arguments, summary, notes): a command that cli/keys.c runs
+ *   cli      CLI(command, arguments, summary, notes): a command that cli/keys/keys.c runs
  *
  * A reader of the table prefixes a column that it uses with COLUMN_, and defines that macro.
  */

@@ -4,7 +4,7 @@
 #include "cli/commands.h"
 
 #include "base/text.h"
-#include "cli/remote.h"
+#include "cli/remote/remote.h"
 
 #include <stdio.h>
 #include <string.h>

@@ -1,7 +1,7 @@
 /*
  * The exit code of each kind of answer: the whole command against a node of the test's.
  */
-#include "cli/remote.h"
+#include "cli/remote/remote.h"
 
 #include "cli/cli.h"
 #include "unit/support/fake_node.h"

@@ -1,4 +1,4 @@
-#include "cli/children.h"
+#include "cli/jobs/children.h"
 
 #include "unit/support/scratch.h"
 

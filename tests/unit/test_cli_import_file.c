@@ -1,5 +1,5 @@
-/* The file of `consens import`: cli/import_file.c and cli/import_fields.c together. */
-#include "cli/import_fields.h"
+/* The file of `consens import`: cli/import/import_file.c and import_fields.c together. */
+#include "cli/import/import_fields.h"
 #include "unit/support/scratch.h"
 
 #include <setjmp.h>

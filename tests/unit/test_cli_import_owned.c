@@ -1,4 +1,4 @@
-#include "cli/import_owned.h"
+#include "cli/import/import_owned.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

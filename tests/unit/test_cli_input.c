@@ -1,4 +1,4 @@
-#include "cli/input.h"
+#include "cli/remote/input.h"
 
 #include "unit/support/scratch.h"
 

@@ -1,5 +1,5 @@
 /* A job and its guard, with real processes. */
-#include "cli/job.h"
+#include "cli/jobs/job.h"
 
 #include "base/clock.h"
 #include "unit/support/scratch.h"

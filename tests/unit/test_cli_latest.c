@@ -1,4 +1,4 @@
-#include "cli/watch_queue.h"
+#include "cli/jobs/watch_queue.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,7 +1,7 @@
 /* Which endpoints and which credential a command gets from options, variables and files. */
 #include "cli/cli.h"
 #include "cli/commands.h"
-#include "cli/target.h"
+#include "cli/remote/target.h"
 #include "unit/support/curve_node.h"
 #include "unit/support/scratch.h"
 

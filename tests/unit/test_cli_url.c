@@ -1,5 +1,5 @@
 /* URLs as endpoints: their syntax, and the client port that a response to /-/live leads to. */
-#include "cli/url.h"
+#include "cli/remote/url.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

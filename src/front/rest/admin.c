@@ -67,7 +67,7 @@ bool admin_serve_live(struct exchange *exchange)
     if (serve_check_start(exchange) && !serve_call(exchange, &request, &response)) {
         return false;
     }
-    // The command line finds the client port of a URL by these addresses (cli/url.h).
+    // The command line finds the client port of a URL by these addresses (cli/remote/url.h).
     const struct settings *settings = exchange->worker->shared->settings;
     const struct settings_node *own = &settings->nodes[settings->node_index];
     struct json json = open_confirmation(exchange, "live");

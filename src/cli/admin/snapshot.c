@@ -1,0 +1,294 @@
+/*
+ * snapshot.c - `consens snapshot save`, `verify` and `restore`.
+ */
+#include "base/json.h"
+#include "base/log.h"
+#include "base/state_record.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/remote.h"
+#include "config/settings.h"
+#include "kv/record.h"
+#include "node/restore.h"
+#include "snapshot/file.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+enum { ID_BYTES = 33, TIME_BYTES = 32 };
+
+static void format_id(struct paxos_id id, char out[ID_BYTES])
+{
+    (void)snprintf(out, ID_BYTES, "%016llx%016llx", (unsigned long long)id.high,
+                   (unsigned long long)id.low);
+}
+
+/* ---- verify ---- */
+
+/* False: the argument is missing, a stream or unreadable, and an error was printed. */
+static bool check_file(const char *command, const struct cli_arguments *arguments)
+{
+    if (!cli_require_argument(command, arguments, "file")) {
+        return false;
+    }
+    const char *path = arguments->values[0];
+    struct stat status;
+    bool exists = stat(path, &status) == 0;
+    if (exists ? S_ISFIFO(status.st_mode) : strcmp(path, "-") == 0) {
+        log_message("consens %s: %s is a stream, but a backup needs random access: "
+                    "save the stream to a file first",
+                    command, path);
+        return false;
+    }
+    if (access(path, R_OK) != 0 && errno == EACCES) {
+        log_message("consens %s: this user may not read %s. A backup is readable "
+                    "only by its owner: change the owner with chown",
+                    command, path);
+        return false;
+    }
+    return true;
+}
+
+/* Counts the users in the readable chunks. They all precede the TXNS record. */
+static uint64_t count_users(struct snapshot_reader *reader)
+{
+    uint64_t count = 0;
+    struct state_record record = {0};
+    for (uint64_t i = 0;
+         reader->head.level >= LEVEL_USERS && i < reader->head.chunk_count; i++) {
+        struct cs_view records = snapshot_reader_chunk(reader, i);
+        while (state_record_take(&records, &record)) {
+            if (record.type == KV_RECORD_TXNS) {
+                return count;
+            }
+            if (record.type == KV_RECORD_LATER &&
+                kv_record_kind(record.fields) == KV_LATER_USER) {
+                count++;
+            }
+        }
+    }
+    return count;
+}
+
+/* Reads the number of keys from the first record. False: it is unreadable. */
+static bool
+count_contents(struct snapshot_file *file, uint64_t *out_keys, uint64_t *out_users)
+{
+    struct snapshot_reader reader;
+    struct state_record record = {0};
+    uint64_t totals[KV_TOTALS] = {0};
+    bool is_read = false;
+    if (snapshot_file_open(file, &reader, KV_RECORD_NEWEST) == WAL_OK) {
+        struct cs_view records = snapshot_reader_chunk(&reader, 0);
+        is_read = state_record_take(&records, &record) &&
+                  record.type == KV_RECORD_TOTALS &&
+                  kv_record_take_words(record.fields, totals, KV_TOTALS) == KV_TOTALS;
+        *out_users = count_users(&reader);
+    }
+    snapshot_reader_close(&reader);
+    *out_keys = totals[KV_TOTAL_ITEMS];
+    return is_read;
+}
+
+/* Formats the file's mtime, which is the time of the backup unless a copy has reset it. */
+static void format_time(const char *path, char out[TIME_BYTES])
+{
+    struct stat status;
+    struct tm fields;
+    out[0] = '\0';
+    if (stat(path, &status) == 0 && gmtime_r(&status.st_mtime, &fields) != NULL) {
+        (void)strftime(out, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &fields);
+    }
+}
+
+struct summary {
+    const struct snapshot_report *report;
+    uint64_t healed; // damaged blocks that can be repaired
+    uint64_t keys;
+    uint64_t users;
+    char cluster_id[ID_BYTES];
+    char written[TIME_BYTES];
+};
+
+static void print_json(const struct summary *summary)
+{
+    const struct snapshot_report *report = summary->report;
+    struct cs_buffer line = {0};
+    struct json json = json_over(&line);
+    json_open_object(&json, NULL);
+    json_put_u64(&json, "revision", report->head.revision);
+    json_put_u64(&json, "keys", summary->keys);
+    json_put_u64(&json, "slot", report->head.slot);
+    json_put_u64(&json, "bytes", report->head.file_bytes);
+    json_put_text(&json, "cluster_id", summary->cluster_id);
+    json_put_text(&json, "written", summary->written);
+    json_put_u64(&json, "tokens", summary->users);
+    json_put_u64(&json, "healed", summary->healed);
+    json_put_u64(&json, "lost", report->lost_count);
+    (void)json_print_line(&json);
+}
+
+static void print_text(const struct summary *summary)
+{
+    const struct snapshot_report *report = summary->report;
+    (void)printf("revision: %llu\n"
+                 "keys: %llu\n"
+                 "slot: %llu\n"
+                 "bytes: %llu\n"
+                 "cluster_id: %s\n"
+                 "written: %s\n"
+                 "tokens: %llu\n"
+                 "damaged places that can be restored: %llu\n"
+                 "damaged places that cannot: %llu\n",
+                 (unsigned long long)report->head.revision,
+                 (unsigned long long)summary->keys, (unsigned long long)report->head.slot,
+                 (unsigned long long)report->head.file_bytes, summary->cluster_id,
+                 summary->written, (unsigned long long)summary->users,
+                 (unsigned long long)summary->healed,
+                 (unsigned long long)report->lost_count);
+}
+
+static int verify_file(const char *path, bool is_json)
+{
+    struct snapshot_file file;
+    struct snapshot_report report;
+    snapshot_file_init(&file, path);
+    enum wal_status status = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report);
+    struct summary summary = {.report = &report,
+                              .healed = report.repaired_count + report.bad_spares};
+    bool is_snapshot = status == WAL_OK || report.lost_count > 0;
+    if (is_snapshot) {
+        (void)count_contents(&file, &summary.keys, &summary.users);
+        format_id(report.head.cluster_id, summary.cluster_id);
+        format_time(path, summary.written);
+        (is_json ? print_json : print_text)(&summary);
+        if (console_flush(CLI_OK) != CLI_OK) {
+            return CLI_IO_ERROR;
+        }
+    }
+    if (status != WAL_OK) {
+        log_message("consens snapshot: %s", report.error);
+        return status == WAL_UNUSABLE ? CLI_USAGE : CLI_DAMAGED;
+    }
+    return CLI_OK;
+}
+
+/* ---- restore ---- */
+
+static int
+restore_file(const struct settings_source *source, const char *path, const char *word)
+{
+    struct settings settings = {0};
+    struct error error = {0};
+    struct restored seed = {0};
+    char origin[ID_BYTES];
+    int code = settings_load(source, &settings, error.text, sizeof error.text);
+    if (code == 0) {
+        code = restore_directory(&settings, path, word, &seed, &error);
+    }
+    if (code != 0) {
+        log_message("consens snapshot: %s", error.text);
+        return code;
+    }
+    format_id(seed.origin, origin);
+    (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
+                 settings.nodes[settings.node_index].name,
+                 (unsigned long long)seed.revision, (unsigned long long)seed.keys, origin,
+                 settings.data_directory);
+    if (settings.node_count > 1) {
+        (void)printf("Restore the same file for each of the %u nodes, then start them "
+                     "all. They form a new cluster once all nodes with this origin have "
+                     "connected\n",
+                     settings.node_count);
+    } else {
+        (void)puts("The settings list only this node, so it begins a cluster of one. Do "
+                   "not restore on other nodes: join them to it with empty directories");
+    }
+    return CLI_OK;
+}
+
+/* ---- the command ---- */
+
+enum { SAVE = 1 << 0, VERIFY = 1 << 1, RESTORE = 1 << 2 };
+
+struct given {
+    struct remote remote;
+    struct settings_source source;
+    const char *word;
+};
+
+const struct cli_option cli_snapshot_options[] = {
+    {"endpoints", "LIST", CLI_FIELD(struct given, remote.target.endpoints),
+     .subcommands = SAVE},
+    {"config", "FILE", CLI_FIELD(struct given, remote.target.config),
+     .subcommands = SAVE | RESTORE},
+    {"node", "NAME", CLI_FIELD(struct given, source.node), .subcommands = RESTORE},
+    {"data", "DIR", CLI_FIELD(struct given, source.data), .subcommands = RESTORE},
+    {"word", "WORD", CLI_FIELD(struct given, word), .subcommands = RESTORE},
+    {"http", "HOST:PORT", CLI_FIELD(struct given, source.http), .subcommands = RESTORE},
+    {"local", NULL, CLI_FIELD(struct given, remote.flags[OPTION_CONSISTENCY]),
+     .subcommands = SAVE},
+    {"timeout", "TIME", CLI_FIELD(struct given, remote.values[OPTION_TIMEOUT]),
+     .subcommands = SAVE},
+    {"json", NULL, CLI_FIELD(struct given, remote.is_json), .subcommands = VERIFY},
+    {"token-file", "FILE", CLI_FIELD(struct given, remote.target.token_file),
+     .subcommands = SAVE},
+    {"ca", "FILE", CLI_FIELD(struct given, remote.target.ca), .subcommands = SAVE},
+    {0},
+};
+
+static int run(uint32_t subcommand, int argc, char **argv)
+{
+    struct settings_environment environment = {0};
+    struct given given = {.remote = {.command = argv[0]}, .word = ""};
+    struct cli_arguments *arguments = &given.remote.arguments;
+    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    size_t count = 0;
+    for (const struct cli_option *row = cli_snapshot_options; cli_is_row(row); row++) {
+        if ((row->subcommands & subcommand) != 0) {
+            options[count++] = *row;
+        }
+    }
+    settings_source_from_environment(&environment, &given.source);
+    int code = cli_parse(argc, argv, options, &given, NULL, arguments);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (subcommand == SAVE) {
+        return cli_save_snapshot(&given.remote);
+    }
+    if (!check_file(subcommand == VERIFY ? "snapshot verify" : "snapshot restore",
+                    arguments)) {
+        return CLI_USAGE;
+    }
+    if (subcommand == VERIFY) {
+        return verify_file(arguments->values[0], given.remote.is_json);
+    }
+    if (given.remote.target.config != NULL) {
+        given.source.file = given.remote.target.config;
+    }
+    // Nothing listens, so no host name is needed.
+    given.source.is_any_node = given.source.node != NULL;
+    return restore_file(&given.source, arguments->values[0], given.word);
+}
+
+int cli_run_snapshot(int argc, char **argv)
+{
+    static const char *const NAMES[] = {"save", "verify",
+                                        "restore"}; // in the order of the bits
+    enum { COUNT = sizeof NAMES / sizeof NAMES[0] };
+    const char *name = argc > 1 ? cli_take_argument(&argc, argv, 1) : "";
+    for (size_t i = 0; i < COUNT; i++) {
+        if (strcmp(name, NAMES[i]) == 0) {
+            return run(1u << i, argc, argv);
+        }
+    }
+    if (strcmp(name, "--help") == 0 || strcmp(name, "-h") == 0) {
+        return CLI_SHOW_HELP;
+    }
+    return cli_reject_subcommand(argv[0], name[0] == '-' ? "" : name, NAMES, COUNT);
+}

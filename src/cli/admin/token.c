@@ -1,0 +1,349 @@
+/*
+ * token.c - `consens token add|ls|rm|root` and `consens whoami`.
+ *
+ * The command generates a new token's secret itself and sends only its digests.
+ */
+#include "base/escape.h"
+#include "base/log.h"
+#include "base/text.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/remote.h"
+#include "client/client.h"
+#include "client/request.h"
+#include "wire/in_json.h"
+#include "wire/user.h"
+
+#include <jansson.h>
+#include <signal.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    NAME_COLUMN = 16,
+    // The first token of a cluster needs all nodes, which may just have been started.
+    ADD_TIMEOUT_MS = 15 * 1000,
+};
+
+struct rights { // the options of `token add`
+    const char *prefixes[2][LIMIT_USER_GRANTS];
+    struct cli_list read;
+    struct cli_list write;
+    bool is_monitor;
+    bool is_admin;
+    bool is_https_only;
+};
+
+/* ---- printing users ---------------------------------------------------------------- */
+
+static void put_right(struct cs_buffer *rights, const char *word)
+{
+    text_append(rights, rights->bytes > 0 ? ", " : "");
+    text_append(rights, word);
+}
+
+/* False, here and below: the JSON is malformed. */
+static bool put_grants(const json_t *user, const char *word, struct cs_buffer *rights)
+{
+    const json_t *prefixes = json_object_get(user, word);
+    bool is_valid = prefixes == NULL || json_is_array(prefixes);
+    for (size_t i = 0; is_valid && i < json_array_size(prefixes); i++) {
+        const json_t *prefix = json_array_get(prefixes, i);
+        const json_t *digits = json_object_get(prefix, "base64");
+        struct cs_buffer bytes = {0};
+        is_valid =
+            json_is_string(prefix) ||
+            (json_is_string(digits) && json_decode_base64(in_json_view(digits), &bytes));
+        put_right(rights, word);
+        text_append(rights, " \"");
+        escape_append(rights,
+                      digits != NULL ? view_of_buffer(&bytes) : in_json_view(prefix));
+        text_append(rights, "\"");
+        buffer_fini(&bytes);
+    }
+    return is_valid;
+}
+
+/* Appends a line like `web  read "config/", write "web/", monitor`. */
+static bool put_user(const json_t *user, struct cs_buffer *out)
+{
+    static const char *const FLAGS[] = {"monitor", "admin", "https_only"};
+    const json_t *name = json_object_get(user, "name");
+    struct cs_buffer rights = {0};
+    size_t start = out->bytes;
+    bool is_valid = json_is_object(user) && in_json_is_text(name) &&
+                    put_grants(user, "read", &rights) &&
+                    put_grants(user, "write", &rights);
+    for (size_t i = 0; i < sizeof FLAGS / sizeof *FLAGS; i++) {
+        const json_t *flag = json_object_get(user, FLAGS[i]);
+        is_valid = is_valid && (flag == NULL || json_is_boolean(flag));
+        if (json_is_true(flag)) {
+            put_right(&rights, FLAGS[i]);
+        }
+    }
+    escape_append(out, json_is_null(name) ? view_of_text("-") : in_json_view(name));
+    do {
+        text_append(out, " ");
+    } while (out->bytes - start < NAME_COLUMN);
+    text_append(&rights, rights.bytes > 0 ? "\n" : "no rights\n");
+    buffer_append(out, rights.data, rights.bytes);
+    buffer_fini(&rights);
+    return is_valid;
+}
+
+static void print_json(const struct remote *remote, const struct consens_answer *answer)
+{
+    (void)remote;
+    console_write(answer->value, answer->value_bytes);
+}
+
+/* Prints the JSON itself if it cannot be parsed, so that no token is ever left out. */
+static void print_users(const struct remote *remote, const struct consens_answer *answer)
+{
+    struct cs_buffer lines = {0};
+    json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
+    const json_t *users = json_object_get(body, "tokens");
+    bool is_read =
+        remote->operation == OP_WHOAMI ? put_user(body, &lines) : json_is_array(users);
+    for (size_t i = 0; is_read && i < json_array_size(users); i++) {
+        is_read = put_user(json_array_get(users, i), &lines);
+    }
+    if (is_read) {
+        console_write(lines.data, lines.bytes);
+    } else {
+        print_json(remote, answer);
+    }
+    buffer_fini(&lines);
+    json_decref(body);
+}
+
+/* ---- new tokens -------------------------------------------------------------------- */
+
+static void
+print_token(const struct remote *remote, const char *name, const struct token *token)
+{
+    char text[TOKEN_TEXT_BYTES];
+    token_format(token, text);
+    if (!remote->is_json) {
+        (void)puts(text);
+        return;
+    }
+    struct cs_buffer line = {0};
+    struct json json = json_over(&line);
+    json_open_object(&json, NULL);
+    json_put_text(&json, "name", name);
+    json_put_text(&json, "token", text);
+    (void)json_print_line(&json);
+}
+
+static void add_grants(struct user *user, const struct cli_list *prefixes, bool may_write)
+{
+    for (size_t i = 0; i < prefixes->count; i++) {
+        user->grants[user->grant_count++] =
+            (struct grant){view_of_text(prefixes->values[i]), may_write};
+    }
+}
+
+static consens_request_t *
+request_add(const char *name, const struct rights *rights, const struct token *token)
+{
+    struct cs_buffer value = {0};
+    struct user user = {.digests = token_digests_of(token),
+                        .is_https_only = rights->is_https_only,
+                        .is_monitor = rights->is_monitor,
+                        .is_admin = rights->is_admin};
+    add_grants(&user, &rights->read, false);
+    add_grants(&user, &rights->write, true);
+    user_pack(&value, &user);
+    consens_request_t *request =
+        request_of(OP_TOKEN_ADD, name, strlen(name), value.data, value.bytes);
+    consens_request_set_timeout(request, ADD_TIMEOUT_MS);
+    buffer_fini(&value);
+    return request;
+}
+
+static int send_add(const struct remote *remote,
+                    consens_client_t *client,
+                    const char *name,
+                    const struct rights *rights)
+{
+    const uint8_t unknown[CURVE_KEY_BYTES] = {0};
+    struct token token = token_generate(unknown);
+    consens_future_t *future =
+        remote_call(remote, client, request_add(name, rights, &token));
+    int code =
+        future != NULL ? remote_check(remote, consens_future_get(future)) : CLI_USAGE;
+    consens_future_destroy(&future);
+    if (code == CLI_OK) {
+        client_copy_server_key(client, token.server_key);
+        (void)signal(SIGPIPE, SIG_IGN); // a lost token must be reported
+        print_token(remote, name, &token);
+        code = console_flush(code);
+        if (code != CLI_OK) {
+            log_message(
+                "consens token: %s was added, but its token is lost; run \"consens "
+                "token rm %s\" and add it again",
+                name, name);
+        }
+    } else if (code == CLI_UNKNOWN) {
+        log_message(
+            "consens token: %s may have been added, with a token that nobody has; "
+            "run \"consens token rm %s\" and add it again",
+            name, name);
+    }
+    return code;
+}
+
+static int add(const struct remote *remote, const char *name, const struct rights *rights)
+{
+    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
+        log_message(
+            "consens token: a token has at most %d prefixes; use shorter ones that "
+            "cover several",
+            LIMIT_USER_GRANTS);
+        return CLI_USAGE;
+    }
+    consens_client_t *client = NULL;
+    int code = remote_connect(remote, &client);
+    code = code == CLI_OK ? send_add(remote, client, name, rights) : code;
+    consens_client_destroy(&client);
+    return code;
+}
+
+static int print_root(const struct remote *remote)
+{
+    struct secrets secrets;
+    int code = target_load_secrets(remote->command, &remote->target, &secrets);
+    if (code != CLI_OK) {
+        return code;
+    }
+    struct token token = secret_root_token(&secrets.lines[0]);
+    print_token(remote, USER_ROOT_NAME, &token);
+    return console_flush(CLI_OK);
+}
+
+/* ---- the commands ------------------------------------------------------------------ */
+
+enum subcommand { ADD, LS, RM, ROOT, SUBCOMMANDS };
+
+static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "root"};
+
+static bool has_rights(const struct rights *rights)
+{
+    return rights->read.count > 0 || rights->write.count > 0 || rights->is_monitor ||
+           rights->is_admin || rights->is_https_only;
+}
+
+/* `arguments` are those after the subcommand. False: an error was printed. */
+static bool check_arguments(enum subcommand subcommand,
+                            const struct cli_arguments *arguments,
+                            const struct rights *rights)
+{
+    char command[32];
+    struct error error = {0};
+    (void)snprintf(command, sizeof command, "token %s", NAMES[subcommand]);
+    if (subcommand != ADD && has_rights(rights)) {
+        log_message("consens %s: only \"token add\" takes rights", command);
+        return false;
+    }
+    for (int i = 0; i < arguments->count; i++) {
+        if (strlen(arguments->values[i]) > LIMIT_USER_NAME_BYTES &&
+            strncmp(arguments->values[i], TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0) {
+            log_message("consens %s: an argument is a token; pass its name, which "
+                        "\"consens whoami\" shows",
+                        command);
+            return false;
+        }
+    }
+    if (subcommand == LS || subcommand == ROOT) {
+        return cli_allow_arguments(command, arguments, 0, "it takes only options");
+    }
+    if (!cli_require_argument(command, arguments, "name")) {
+        return false;
+    }
+    if (!user_check_name(view_of_text(arguments->values[0]), &error)) {
+        log_message("consens %s: %s", command, error.text);
+        return false;
+    }
+    return true;
+}
+
+static void print_word(const struct remote *remote, const struct consens_answer *answer)
+{
+    (void)remote;
+    (void)puts(answer->word);
+}
+
+static int run(struct remote *remote, const struct rights *rights)
+{
+    const struct cli_arguments all = remote->arguments;
+    const char *given = all.count > 0 ? all.values[0] : "";
+    enum subcommand subcommand = ADD;
+    while (subcommand < SUBCOMMANDS && strcmp(given, NAMES[subcommand]) != 0) {
+        subcommand++;
+    }
+    if (subcommand == SUBCOMMANDS) {
+        return cli_reject_subcommand(remote->command, given, NAMES, SUBCOMMANDS);
+    }
+    const struct cli_arguments rest = {all.count - 1, all.values + 1};
+    if (!check_arguments(subcommand, &rest, rights)) {
+        return CLI_USAGE;
+    }
+    remote->arguments.count = 0; // they must not be printed as a key
+    remote->target.needs_credential = true;
+    if (subcommand == ROOT) {
+        return print_root(remote);
+    }
+    if (subcommand == LS) {
+        return remote_run(remote, request_of(OP_TOKENS, NULL, 0, NULL, 0), print_users,
+                          print_json);
+    }
+    const char *name = rest.values[0];
+    return subcommand == ADD
+               ? add(remote, name, rights)
+               : remote_run(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0),
+                            print_word, remote_print_json);
+}
+
+struct given {
+    struct remote remote; // first, for remote_parse_more()
+    struct rights rights;
+};
+
+const struct cli_option cli_token_options[] = {
+    {.help = "\n"
+             "add prints a new token, which cannot be shown again. Its rights are:\n"},
+    {"read", "PREFIX", CLI_FIELD(struct given, rights.read),
+     .help = "read the keys that begin with PREFIX; \"\" is all keys"},
+    {"write", "PREFIX", CLI_FIELD(struct given, rights.write),
+     .help = "write and read them"},
+    {"monitor", NULL, CLI_FIELD(struct given, rights.is_monitor),
+     .help = "read the status, the members and the metrics"},
+    {"admin", NULL, CLI_FIELD(struct given, rights.is_admin),
+     .help = "everything, including tokens, backups and leadership"},
+    {"https-only", NULL, CLI_FIELD(struct given, rights.is_https_only),
+     .help = "deny the token the client port, and thus this program"},
+    {0},
+};
+
+int cli_run_token(int argc, char **argv)
+{
+    struct given given = {0};
+    struct rights *rights = &given.rights;
+    rights->read = (struct cli_list){rights->prefixes[0], .capacity = LIMIT_USER_GRANTS};
+    rights->write = (struct cli_list){rights->prefixes[1], .capacity = LIMIT_USER_GRANTS};
+    int code =
+        remote_parse_more(&given.remote, TAKES_NOTHING, cli_token_options, argc, argv);
+    return code == CLI_CONTINUE ? run(&given.remote, rights) : code;
+}
+
+int cli_run_whoami(int argc, char **argv)
+{
+    struct remote remote;
+    int code = 0;
+    if (!remote_parse(&remote, OP_WHOAMI, argc, argv, &code)) {
+        return code;
+    }
+    return remote_run(&remote, request_of(OP_WHOAMI, NULL, 0, NULL, 0), print_users,
+                      print_json);
+}

@@ -1,0 +1,227 @@
+/*
+ * dev.c - `consens dev`: parses the options, and chooses the nodes and their ports.
+ */
+#include "cli/dev/dev.h"
+
+#include "base/log.h"
+#include "base/plural.h"
+#include "cli/commands.h"
+#include "cli/options.h"
+#include "config/address.h"
+#include "config/members.h"
+#include "config/value.h"
+
+#include <stdio.h>
+
+enum {
+    DEFAULT_NODES = 3,
+    DEFAULT_PORT = 3000,
+    EVERY_MIN_MS = 1000,
+    EVERY_MAX_MS = 3600000,
+};
+
+struct dev_options { // NULL: not given
+    const char *data;
+    const char *port;
+    const char *log_level;
+    bool has_etcd;
+    bool adopts;
+    const char *every;
+    const char *faults[DEV_FAULTS];
+};
+
+/* ---- options ------------------------------------------------------------------------ */
+
+/* Returns a number from 1 to `max`, or 0 if the text is invalid. */
+static uint32_t read_number(const char *text, uint32_t max)
+{
+    const struct value_rule rule = {VALUE_COUNT, 1, max, 0};
+    struct value value;
+    struct error unused;
+    return value_parse(&rule, text, &value, &unused) ? (uint32_t)value.number : 0;
+}
+
+static bool read_count(const struct cli_arguments *arguments, uint32_t *out_count)
+{
+    if (!cli_allow_arguments("dev", arguments, 1, "see \"consens help dev\"")) {
+        return false;
+    }
+    *out_count = arguments->count == 0
+                     ? DEFAULT_NODES
+                     : read_number(arguments->values[0], SETTINGS_NODES_MAX);
+    if (*out_count == 0) {
+        log_message("consens dev: \"%s\" is not a number of nodes: use 1 to %d, as "
+                    "in \"consens dev 3\"",
+                    arguments->values[0], SETTINGS_NODES_MAX);
+    }
+    return *out_count != 0;
+}
+
+/* The number of the last member. */
+static uint32_t find_last(const struct dev *dev)
+{
+    uint32_t number = SETTINGS_NODES_MAX;
+    while (number > 1 && dev->nodes[number - 1].origin == DEV_ABSENT) {
+        number--;
+    }
+    return number;
+}
+
+static bool read_port(const struct dev_options *options, struct dev *dev)
+{
+    const char *text = options->port;
+    uint32_t max =
+        ADDRESS_PORT_MAX - MEMBERS_CLIENT_STEP - DEV_PORT_STEP * (find_last(dev) - 1);
+    uint32_t port = text == NULL ? DEFAULT_PORT : read_number(text, max);
+    if (port == 0) {
+        log_message("consens dev: --port \"%s\" is invalid: expected 1 to %u, "
+                    "because a cluster of %s needs ports up to BASE + %u",
+                    text, max, plural_of(find_last(dev), "node").text,
+                    ADDRESS_PORT_MAX - max);
+    }
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        struct dev_node *node = &dev->nodes[i];
+        node->number = i + 1;
+        node->port = port + i * DEV_PORT_STEP;
+        if (options->has_etcd) {
+            node->etcd_port = port == DEFAULT_PORT
+                                  ? MEMBERS_ETCD_PORT + i * MEMBERS_ETCD_STEP
+                                  : node->port + 1;
+        }
+        (void)snprintf(node->name, sizeof node->name, "n%u", node->number);
+    }
+    return port != 0;
+}
+
+static bool read_fault(enum dev_fault fault, const char *text, struct dev *dev)
+{
+    static const char *const NAMES[DEV_FAULTS] = {"kill", "pause", "partition",
+                                                  "slow-disk"};
+    if (text == NULL) {
+        return true;
+    }
+    uint32_t number = read_number(text, find_last(dev));
+    if (number == 0) {
+        log_message("consens dev: --%s \"%s\" is not a node: use 1 to %u", NAMES[fault],
+                    text, find_last(dev));
+        return false;
+    }
+    if (dev->nodes[number - 1].origin == DEV_ABSENT) {
+        log_message("consens dev: --%s: n%u has been removed", NAMES[fault], number);
+        return false;
+    }
+    if (fault == DEV_PARTITION && dev_count_members(dev) == 1) {
+        log_message("consens dev: --partition needs at least two nodes");
+        return false;
+    }
+    dev->victims[fault] = &dev->nodes[number - 1];
+    return true;
+}
+
+static bool read_faults(const struct dev_options *options, struct dev *dev)
+{
+    const struct value_rule rule = {VALUE_DURATION, EVERY_MIN_MS, EVERY_MAX_MS, 0};
+    const char *every = options->every != NULL ? options->every : "10s";
+    struct value period;
+    struct error error = {0};
+    if (!value_parse(&rule, every, &period, &error)) {
+        log_message("consens dev: --every: %s", error.text);
+        return false;
+    }
+    for (int i = 0; i < DEV_FAULTS; i++) {
+        if (!read_fault((enum dev_fault)i, options->faults[i], dev)) {
+            return false;
+        }
+        if (dev->victims[i] != NULL) {
+            dev->phase_ms = period.number / 2;
+        }
+    }
+    if (options->every != NULL && dev->phase_ms == 0) {
+        log_message("consens dev: --every needs one of --kill, --pause, --partition "
+                    "or --slow-disk");
+        return false;
+    }
+    return true;
+}
+
+/* ---- the command -------------------------------------------------------------------- */
+
+static int prepare(const struct dev_options *options,
+                   const struct cli_arguments *arguments,
+                   struct dev *dev)
+{
+    uint32_t count = 0;
+    if (!read_count(arguments, &count)) {
+        return CLI_USAGE;
+    }
+    int code = dev_read_members(dev);
+    if (code != CLI_OK) {
+        return code;
+    }
+    uint32_t existing = dev_count_members(dev);
+    for (uint32_t i = 0; existing == 0 && i < count; i++) {
+        dev->nodes[i].origin = DEV_FOUNDER;
+    }
+    if (existing != 0 && existing != count && arguments->count > 0) {
+        log_message(
+            "consens dev: %s holds a cluster of %u, not %u; run \"consens dev %u\" "
+            "and type add or rm there, or choose another directory with --data",
+            dev->data, existing, count, existing);
+        return CLI_USAGE;
+    }
+    if (!read_port(options, dev) || !read_faults(options, dev)) {
+        return CLI_USAGE;
+    }
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        if (dev->nodes[i].origin != DEV_ABSENT && !dev_check_ports(&dev->nodes[i])) {
+            return CLI_UNAVAILABLE;
+        }
+    }
+    return dev_write_members(dev);
+}
+
+const struct cli_option cli_dev_options[] = {
+    {"data", "DIR", CLI_FIELD(struct dev_options, data),
+     .help = "data directory. Default: ./consens-dev"},
+    {"port", "BASE", CLI_FIELD(struct dev_options, port),
+     .help = "HTTP port of n1; each further node adds 1000. A node's\n"
+             "peer port is 10000 higher, its client port 20000"},
+    {"etcd", NULL, CLI_FIELD(struct dev_options, has_etcd),
+     .help = "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
+             "so on. With another BASE, on each node's HTTP port + 1"},
+    {"log-level", "LEVEL", CLI_FIELD(struct dev_options, log_level),
+     .help = "error, warn, info (default) or debug"},
+    {"adopt", NULL, CLI_FIELD(struct dev_options, adopts),
+     .help = "accept data that was copied from elsewhere"},
+    {.help =
+         "\n"
+         "Each fault affects one node (1 to N) during the second half of every period.\n"
+         "The other nodes keep serving as long as they form a quorum.\n"},
+    {"kill", "NODE", CLI_FIELD(struct dev_options, faults[DEV_KILL]),
+     .help = "kill -9 the node, then restart it"},
+    {"pause", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PAUSE]),
+     .help = "pause the process (SIGSTOP, SIGCONT)"},
+    {"partition", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PARTITION]),
+     .help = "isolate the node from its peers, but not from clients"},
+    {"slow-disk", "NODE", CLI_FIELD(struct dev_options, faults[DEV_SLOW_DISK]),
+     .help = "delay each sync of its log by 200 ms"},
+    {"every", "TIME", CLI_FIELD(struct dev_options, every),
+     .help = "the period, 1s to 1h. Default: 10s"},
+    {0},
+};
+
+int cli_run_dev(int argc, char **argv)
+{
+    static struct dev dev; // the settings of seven nodes are too large for the stack
+    struct dev_options given = {.data = "./consens-dev"};
+    struct cli_arguments arguments = {0};
+    int code = cli_parse(argc, argv, cli_dev_options, &given, NULL, &arguments);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    dev = (struct dev){.data = given.data,
+                       .log_level = given.log_level,
+                       .adopts = given.adopts};
+    code = prepare(&given, &arguments, &dev);
+    return code == CLI_OK ? dev_run(&dev) : code;
+}

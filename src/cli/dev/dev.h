@@ -1,0 +1,47 @@
+/*
+ * dev.h - `consens dev` runs a local cluster. dev.c parses the options, dev_files.c keeps the
+ * list of members in the configuration file, and dev_run.c supervises the nodes.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_DEV_DEV_H
+#define CONSENS_CLI_DEV_DEV_H
+
+#include "cli/dev/dev_nodes.h"
+
+enum {
+    DEV_PATH_BYTES = 4096,
+    DEV_PORT_STEP = 1000, // between the HTTP ports of consecutive nodes
+};
+
+enum dev_fault { DEV_KILL, DEV_PAUSE, DEV_PARTITION, DEV_SLOW_DISK, DEV_FAULTS };
+
+struct dev {
+    const char *data;
+    const char *log_level;                     // NULL: the default
+    bool adopts;                               // --adopt, for the first start
+    char config[DEV_PATH_BYTES];               // DATA/consens.cfg
+    struct dev_node nodes[SETTINGS_NODES_MAX]; // n1 to n7, members or not
+    struct dev_node *victims[DEV_FAULTS];      // NULL: this fault is not injected
+    // All faults are off for this long, then on, and so forth; 0: no faults.
+    uint64_t phase_ms;
+};
+
+/* ---- dev_files.c: each function that fails prints why ---- */
+
+uint32_t dev_count_members(const struct dev *dev);
+/* Takes the members from the file of an earlier run, if there is one. Returns an exit code. */
+int dev_read_members(struct dev *dev);
+/* True if the node's ports are free. */
+bool dev_check_ports(const struct dev_node *node);
+/* Writes the members to the file, and loads their settings from it. Returns an exit code. */
+int dev_write_members(struct dev *dev);
+/* Drops a node that has exited from the members, and moves its data aside to free its name. */
+void dev_drop_member(struct dev *dev, struct dev_node *node);
+
+/* ---- dev_run.c ---- */
+
+/* Starts the nodes and supervises them until they have stopped. Returns the exit code. */
+int dev_run(struct dev *dev);
+
+#endif

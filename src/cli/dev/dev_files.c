@@ -1,0 +1,220 @@
+/*
+ * dev_files.c - the ports, the directory and the configuration file of `consens dev`.
+ *
+ * The file lists the present members. A comment marks each one that was added later, because it
+ * needs --join again if its first start was interrupted.
+ */
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): realpath
+
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/dev/dev.h"
+#include "config/address.h"
+#include "config/members.h"
+#include "fs/files.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+enum { DIRECTORY_MODE = 0700, LINE_BYTES = 256 };
+
+static const char *const REMARKS[] = {[DEV_FOUNDER] = "",
+                                      [DEV_ADDED] = " # added",
+                                      [DEV_ADDED_REPLICA] = " # added as a replica"};
+
+uint32_t dev_count_members(const struct dev *dev)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        count += dev->nodes[i].origin != DEV_ABSENT;
+    }
+    return count;
+}
+
+bool dev_check_ports(const struct dev_node *node)
+{
+    static const char *const USES[] = {"HTTP", "between nodes", "msgpack over ZeroMQ",
+                                       "etcd's API"};
+    const uint32_t ports[] = {node->port, node->port + MEMBERS_PEER_STEP,
+                              node->port + MEMBERS_CLIENT_STEP, node->etcd_port};
+    for (size_t i = 0; i < sizeof ports / sizeof ports[0] && ports[i] != 0; i++) {
+        int error = ports[i] > ADDRESS_PORT_MAX ? ERANGE : dev_try_port(ports[i]);
+        if (error != 0) {
+            log_message("consens dev: port %u of %s (%s) cannot be used: %s. "
+                        "Stop the process that listens there, or choose other "
+                        "ports with --port BASE (n1 uses BASE, the next node "
+                        "BASE + %d)",
+                        ports[i], node->name, USES[i],
+                        error == EADDRINUSE ? "it is in use" : files_strerror(error).text,
+                        DEV_PORT_STEP);
+            return false;
+        }
+    }
+    return true;
+}
+
+/* ---- reading ------------------------------------------------------------------------ */
+
+static void format_line(uint32_t index, int origin, char out[LINE_BYTES])
+{
+    (void)snprintf(out, LINE_BYTES, "        n%u%s\n", index + 1, REMARKS[origin]);
+}
+
+static void take_line(struct dev *dev, const char *line)
+{
+    char expected[LINE_BYTES];
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        for (int origin = DEV_FOUNDER; origin <= DEV_ADDED_REPLICA; origin++) {
+            format_line(i, origin, expected);
+            if (strcmp(line, expected) == 0) {
+                dev->nodes[i].origin = (enum dev_origin)origin;
+            }
+        }
+    }
+}
+
+/* False if the file has contents, but its first line does not say that this command wrote it. */
+static bool read_config(struct dev *dev)
+{
+    char line[LINE_BYTES] = "";
+    FILE *file = fopen(dev->config, "re");
+    if (file == NULL) {
+        return errno == ENOENT || errno == ENOTDIR;
+    }
+    bool is_ours = fgets(line, sizeof line, file) == NULL ||
+                   (line[0] == '#' && strstr(line, "`consens dev`") != NULL);
+    while (is_ours && feof(file) == 0 && ferror(file) == 0 &&
+           fgets(line, sizeof line, file) != NULL) {
+        take_line(dev, line);
+    }
+    (void)fclose(file);
+    return is_ours;
+}
+
+int dev_read_members(struct dev *dev)
+{
+    int written = snprintf(dev->config, sizeof dev->config, "%s/consens.cfg", dev->data);
+    if ((size_t)written >= sizeof dev->config) {
+        log_message("consens dev: the data directory %s cannot be used: %s", dev->data,
+                    files_strerror(ENAMETOOLONG).text);
+        return CLI_UNUSABLE;
+    }
+    if (!read_config(dev)) {
+        log_message("consens dev: %s was not written by this command, which would "
+                    "overwrite it; choose another directory with --data, or start its "
+                    "nodes with \"consens server --config\"",
+                    dev->config);
+        return CLI_USAGE;
+    }
+    return CLI_OK;
+}
+
+/* ---- writing ------------------------------------------------------------------------ */
+
+/* Replaces the file atomically, as commands read it meanwhile. False: see errno. */
+static bool write_config(const struct dev *dev, const char *directory)
+{
+    char path[DEV_PATH_BYTES + 8];
+    (void)snprintf(path, sizeof path, "%s.new", dev->config);
+    FILE *file = fopen(path, "we");
+    if (file == NULL) {
+        return false;
+    }
+    (void)fputs("# Overwritten by each start of `consens dev`. To run a single node:\n"
+                "#   consens server --config FILE --node n1\n\n"
+                "cluster\n    name = \"dev\"\n    node\n",
+                file);
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        const struct dev_node *node = &dev->nodes[i];
+        char line[LINE_BYTES];
+        if (node->origin == DEV_ABSENT) {
+            continue;
+        }
+        format_line(i, (int)node->origin, line);
+        (void)fprintf(file, "%s            http = \"127.0.0.1:%u\"\n", line, node->port);
+        if (node->etcd_port != 0) {
+            (void)fprintf(file, "            etcd = \"127.0.0.1:%u\"\n", node->etcd_port);
+        }
+    }
+    (void)fprintf(file, "\nserver\n    data = \"%s\"\n", directory);
+    return fclose(file) == 0 && rename(path, dev->config) == 0;
+}
+
+/* The member at which a node joins: a running one if possible. NULL: there is no other. */
+static const struct dev_node *choose_contact(const struct dev *dev,
+                                             const struct dev_node *node)
+{
+    const struct dev_node *best = NULL;
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX; i++) {
+        const struct dev_node *other = &dev->nodes[i];
+        if (other != node && other->origin != DEV_ABSENT &&
+            (best == NULL || (best->pid == 0 && other->pid > 0))) {
+            best = other;
+        }
+    }
+    return best;
+}
+
+static bool load_settings(const struct dev *dev, struct dev_node *node)
+{
+    char url[32];
+    struct error error = {0};
+    struct settings_source source = {.file = dev->config,
+                                     .node = node->name,
+                                     .log_level = dev->log_level,
+                                     .is_adopt = dev->adopts};
+    const struct dev_node *contact = choose_contact(dev, node);
+    if (node->origin != DEV_FOUNDER && contact != NULL) {
+        (void)snprintf(url, sizeof url, "http://127.0.0.1:%u", contact->port);
+        source.join = url;
+        source.is_replica = node->origin == DEV_ADDED_REPLICA;
+    }
+    if (settings_load(&source, &node->settings, error.text, sizeof error.text) != 0) {
+        log_message("%s", error.text);
+        return false;
+    }
+    node->settings.faults = node->faults;
+    return true;
+}
+
+int dev_write_members(struct dev *dev)
+{
+    if (mkdir(dev->data, DIRECTORY_MODE) != 0 && errno != EEXIST) {
+        log_message("consens dev: the data directory %s cannot be created: %s", dev->data,
+                    files_strerror(errno).text);
+        return CLI_UNUSABLE;
+    }
+    char *directory = realpath(dev->data, NULL);
+    bool is_written = directory != NULL && write_config(dev, directory);
+    if (!is_written) {
+        log_message("consens dev: %s cannot be written: %s", dev->config,
+                    files_strerror(errno).text);
+    }
+    free(directory);
+    int code = is_written ? CLI_OK : CLI_UNUSABLE;
+    for (uint32_t i = 0; i < SETTINGS_NODES_MAX && code == CLI_OK; i++) {
+        if (dev->nodes[i].origin != DEV_ABSENT && !load_settings(dev, &dev->nodes[i])) {
+            code = CLI_USAGE;
+        }
+    }
+    dev->adopts = false;
+    return code;
+}
+
+void dev_drop_member(struct dev *dev, struct dev_node *node)
+{
+    char aside[sizeof node->settings.data_directory + 16];
+    const char *directory = node->settings.data_directory;
+    node->origin = DEV_ABSENT;
+    (void)dev_write_members(dev); // first, or the next start could find the node empty
+    (void)snprintf(aside, sizeof aside, "%s.removed-XXXXXX", directory);
+    if (mkdtemp(aside) == NULL || rename(directory, aside) != 0) {
+        log_message("consens dev: %s cannot be moved aside: %s; delete it before you add "
+                    "a node",
+                    directory, files_strerror(errno).text);
+    }
+}

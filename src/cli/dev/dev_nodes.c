@@ -1,0 +1,224 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): MAP_ANONYMOUS, pipe2
+
+#include "cli/dev/dev_nodes.h"
+
+#include "base/check.h"
+#include "base/level.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "node/fetch.h"
+#include "node/server.h"
+
+#include <arpa/inet.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <signal.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/mman.h>
+#include <sys/prctl.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum {
+    READ_BYTES = 16 * 1024,
+    LINE_BYTES_MAX = 8 * 1024, // longer lines are split
+    PROBE_MS = 500,
+};
+
+bool dev_node_init(struct dev_node *node)
+{
+    void *page = mmap(NULL, sizeof *node->faults, PROT_READ | PROT_WRITE,
+                      // cppcheck-suppress invalidFunctionArg ; -1 is right here
+                      MAP_SHARED | MAP_ANONYMOUS, -1, 0);
+    node->output = -1;
+    node->pid = 0;
+    if (page == MAP_FAILED) {
+        return false;
+    }
+    node->faults = page;
+    node->settings.faults = node->faults;
+    return true;
+}
+
+void dev_node_fini(struct dev_node *node)
+{
+    if (node->output >= 0) {
+        (void)close(node->output);
+    }
+    if (node->faults != NULL) {
+        (void)munmap(node->faults, sizeof *node->faults);
+    }
+    buffer_fini(&node->line);
+}
+
+static _Noreturn void run_child(struct dev_node *node, int output, const sigset_t *mask)
+{
+    pid_t parent = getppid();
+    int null_input = open("/dev/null", O_RDONLY | O_CLOEXEC);
+    CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+    if (getppid() != parent || parent == 1) {
+        _exit(EXIT_FAILURE); // the parent exited before the prctl()
+    }
+    (void)setpgid(0, 0);
+    CHECK(null_input >= 0);
+    CHECK(dup2(null_input, STDIN_FILENO) >= 0);
+    CHECK(dup2(output, STDOUT_FILENO) >= 0);
+    CHECK(dup2(output, STDERR_FILENO) >= 0);
+    CHECK(pthread_sigmask(SIG_SETMASK, mask, NULL) == 0);
+    int code = server_run(&node->settings, RELEASE_VERSION);
+    // The node's threads have ended. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    exit(code == 0 && server_was_removed() ? DEV_EXIT_REMOVED : code);
+}
+
+bool dev_node_start(struct dev_node *node, const sigset_t *mask)
+{
+    int ends[2];
+    if (pipe2(ends, O_CLOEXEC) != 0) {
+        return false;
+    }
+    (void)fflush(NULL); // the child would print buffered output again
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)close(ends[0]);
+        run_child(node, ends[1], mask);
+    }
+    int error = errno;
+    (void)close(ends[1]);
+    if (pid < 0) {
+        (void)close(ends[0]);
+        errno = error;
+        return false;
+    }
+    if (node->output >= 0) {
+        (void)close(node->output);
+    }
+    CHECK(fcntl(ends[0], F_SETFL, O_NONBLOCK) == 0);
+    node->output = ends[0];
+    node->pid = pid;
+    // A restarted node must not wait for the others to adopt.
+    node->settings.is_adopt = false;
+    return true;
+}
+
+pid_t dev_start_member_command(char *config, char *word, char *name)
+{
+    (void)fflush(NULL);
+    pid_t pid = fork();
+    if (pid != 0) {
+        return pid;
+    }
+    char *words[] = {(char[]){"member"}, (char[]){"--config"}, config, word, name, NULL};
+    CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
+    // These are meant for another cluster.
+    // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
+    (void)unsetenv("CONSENS_TOKEN");
+    (void)unsetenv("CONSENS_CA");
+    exit(console_flush(cli_run_member(name != NULL ? 5 : 4, words)));
+    // NOLINTEND(concurrency-mt-unsafe)
+}
+
+void dev_node_signal(const struct dev_node *node, int number)
+{
+    if (node->pid > 0) {
+        (void)kill(node->pid, number);
+    }
+}
+
+bool dev_node_reap(struct dev_node *node, int *out_status)
+{
+    if (node->pid <= 0 || waitpid(node->pid, out_status, WNOHANG) != node->pid) {
+        return false;
+    }
+    node->pid = 0;
+    return true;
+}
+
+static void print_line(const struct dev_node *node, bool is_coloured, size_t bytes)
+{
+    static const int COLOURS[] = {36, 33, 35, 32, 34, 96, 93}; // one for each node
+    enum { COLOUR_COUNT = sizeof COLOURS / sizeof COLOURS[0] };
+    if (is_coloured) {
+        (void)fprintf(stderr, "\033[%dm%s |\033[0m ",
+                      COLOURS[(node->number - 1) % COLOUR_COUNT], node->name);
+    } else {
+        (void)fprintf(stderr, "%s | ", node->name);
+    }
+    (void)fwrite(node->line.data, 1, bytes, stderr);
+    (void)fputc('\n', stderr);
+}
+
+void dev_node_print(struct dev_node *node, bool is_coloured)
+{
+    struct cs_buffer *line = &node->line;
+    while (node->output >= 0) {
+        uint8_t *to = buffer_extend(line, READ_BYTES);
+        ssize_t got = read(node->output, to, READ_BYTES);
+        line->bytes -= READ_BYTES - (got > 0 ? (size_t)got : 0);
+        if (got == 0) {
+            (void)close(node->output);
+            node->output = -1;
+        }
+        if (got <= 0) {
+            break;
+        }
+        const uint8_t *end = NULL;
+        while ((end = memchr(line->data, '\n', line->bytes)) != NULL) {
+            print_line(node, is_coloured, (size_t)(end - line->data));
+            size_t taken = (size_t)(end - line->data) + 1;
+            memmove(line->data, line->data + taken, line->bytes - taken);
+            line->bytes -= taken;
+        }
+        if (line->bytes > LINE_BYTES_MAX) {
+            print_line(node, is_coloured, line->bytes);
+            line->bytes = 0;
+        }
+    }
+    if (node->output < 0 && line->bytes > 0) {
+        print_line(node, is_coloured, line->bytes);
+        line->bytes = 0;
+    }
+}
+
+static struct sockaddr_in loopback(uint32_t port)
+{
+    return (struct sockaddr_in){
+        .sin_family = AF_INET,
+        .sin_port = htons((uint16_t)port),
+        .sin_addr = {.s_addr = htonl(INADDR_LOOPBACK)},
+    };
+}
+
+int dev_try_port(uint32_t port)
+{
+    struct sockaddr_in address = loopback(port);
+    int yes = 1;
+    int handle = socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC, 0);
+    if (handle < 0) {
+        return errno;
+    }
+    // As in the nodes: connections of an earlier run in TIME_WAIT must not block the port.
+    (void)setsockopt(handle, SOL_SOCKET, SO_REUSEADDR, &yes, sizeof yes);
+    int error =
+        bind(handle, (struct sockaddr *)&address, sizeof address) == 0 ? 0 : errno;
+    (void)close(handle);
+    return error;
+}
+
+bool dev_node_is_ready(const struct dev_node *node)
+{
+    const struct sockaddr_in address = loopback(node->port);
+    const struct fetch_request request = {
+        .address = address_of_socket((const struct sockaddr *)&address),
+        .path = "/-/ready",
+        .patience_ms = PROBE_MS};
+    struct fetch_response response;
+    struct error unused;
+    void (*before)(int) = signal(SIGPIPE, SIG_IGN); // the node may be killed meanwhile
+    (void)fetch_get(&request, &response, &unused);
+    (void)signal(SIGPIPE, before);
+    json_decref(response.body);
+    return response.status == 200;
+}

@@ -1,0 +1,425 @@
+/*
+ * import.c - `consens import FILE`: writes the keys parsed by import_file.c and import_fields.c.
+ *
+ * Keys are batched into transactions, and the next batch is read while a node applies the previous
+ * one. Only one batch is in flight, so the last line for a key wins. A batch that is definitely
+ * rejected is resent key by key to find the invalid one. Keys with an owner are written last,
+ * because the owner must exist; if it does not, they are skipped.
+ */
+#include "base/digest.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "base/plural.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/import/import_owned.h"
+#include "cli/remote/fencing.h"
+#include "fs/files.h"
+
+#include <signal.h>
+#include <stdarg.h>
+#include <string.h>
+
+enum {
+    PUTS_MAX = CONSENS_TXN_PARTS_MAX,
+    BATCH_BYTES = 256 * 1024, // approximate; a node applies it in a few ms
+    BUCKETS = 2 * PUTS_MAX,   // a power of two
+    OWNED_AT_ONCE = 64,       // concurrent puts when a batch has a missing owner
+    SKIPPED_SHOWN = 10,       // skipped keys that are reported by name
+    PUT_BYTES = 32,           // encoding overhead of a put
+};
+
+struct batch { // at most one put per key
+    consens_request_t *puts[PUTS_MAX];
+    uint32_t count;
+    size_t bytes;
+    uint16_t buckets[BUCKETS]; // hash table with linear probing: put index + 1; 0: free
+};
+
+struct import {
+    const struct remote *remote;
+    consens_client_t *client;
+    struct input input;
+    struct import_file file;
+    struct import_fields fields;
+    struct import_owned owned;
+    struct batch batches[2]; // one is filled while the other is in flight
+    uint32_t reading;
+    consens_future_t *future; // of the batch in flight
+    uint64_t keys;            // written so far
+    uint64_t skipped;         // keys that could not be attached to their owner
+    bool is_rejected;         // a request failed: nothing more is sent
+    bool is_unknown;          // a request may or may not have been applied
+    bool is_complete;         // except for the skipped keys
+    const char *error_code;   // NULL: no error
+    struct error reason;
+};
+
+static volatile sig_atomic_t interrupt; // the signal received; 0: none
+
+/* ---- writing ------------------------------------------------------------------------ */
+
+static void clear(struct batch *batch)
+{
+    for (uint32_t i = 0; i < batch->count; i++) {
+        consens_request_destroy(&batch->puts[i]);
+    }
+    batch->count = 0;
+    batch->bytes = 0;
+    memset(batch->buckets, 0, sizeof batch->buckets);
+}
+
+/* Returns the key's bucket, or a free one. */
+static uint16_t *find_bucket(struct batch *batch, struct cs_view key)
+{
+    uint64_t at = digest_64(key.data, key.bytes, 0);
+    for (;; at++) {
+        uint16_t *bucket = &batch->buckets[at % BUCKETS];
+        size_t bytes = 0;
+        const void *found =
+            *bucket != 0 ? consens_request_key(batch->puts[*bucket - 1], &bytes) : NULL;
+        if (*bucket == 0 ||
+            (bytes == key.bytes && bytes > 0 && memcmp(found, key.data, bytes) == 0)) {
+            return bucket;
+        }
+    }
+}
+
+/* Records an error. Only the first one is kept. */
+__attribute__((format(printf, 3, 4))) static void
+fail(struct import *import, const char *error_code, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    if (import->error_code == NULL) {
+        import->error_code = error_code;
+        (void)vsnprintf(import->reason.text, sizeof import->reason.text, format,
+                        arguments);
+        console_sanitize(import->reason.text);
+    }
+    va_end(arguments);
+}
+
+/* Returns the exit code. `put` is the failed request if it was sent alone, else NULL. */
+static int fail_answer(struct import *import,
+                       const struct consens_answer *answer,
+                       const consens_request_t *put)
+{
+    char shown[256] = "";
+    import->is_rejected = true;
+    import->is_unknown |= answer->applied == CONSENS_APPLIED_UNKNOWN;
+    if (put != NULL) {
+        (void)consens_request_format(put, shown, sizeof shown);
+    }
+    fail(import, consens_code_word(answer->code), "%s: %s%s%s", answer->word,
+         answer->detail, put != NULL ? ": " : "", shown);
+    return remote_exit_code(answer);
+}
+
+static void skip(struct import *import, const consens_request_t *put)
+{
+    size_t bytes = 0;
+    const char *key = consens_request_key(put, &bytes);
+    if (import->skipped++ < SKIPPED_SHOWN) {
+        console_clear_progress();
+        log_message("consens import: \"%.*s\" is skipped: it cannot be attached to its "
+                    "owner",
+                    (int)(bytes < LOG_LINE_BYTES / 4 ? bytes : LOG_LINE_BYTES / 4), key);
+    }
+}
+
+/* Sends the batch as single puts, `at_once` at a time, until one fails. Returns the exit code. */
+static int
+write_singly(struct import *import, const struct batch *batch, uint32_t at_once)
+{
+    consens_future_t *futures[OWNED_AT_ONCE];
+    int code = CLI_OK;
+    for (uint32_t from = 0; from < batch->count && code == CLI_OK; from += at_once) {
+        consens_request_t *const *puts = batch->puts + from;
+        uint32_t count = batch->count - from < at_once ? batch->count - from : at_once;
+        for (uint32_t i = 0; i < count; i++) {
+            (void)remote_set_options(import->remote, puts[i]);
+            futures[i] = fencing_send(import->remote->values[OPTION_FENCE],
+                                      import->client, puts[i]);
+        }
+        for (uint32_t i = 0; i < count; i++) {
+            const struct consens_answer *answer = consens_future_get(futures[i]);
+            if (answer->applied == CONSENS_APPLIED_YES) {
+                import->keys++;
+            } else if (answer->code == CONSENS_NO_OWNER) {
+                skip(import, puts[i]);
+            } else {
+                int put_code = fail_answer(import, answer, puts[i]);
+                code = code == CLI_OK || put_code == CLI_UNKNOWN ? put_code : code;
+            }
+            consens_future_destroy(&futures[i]);
+        }
+    }
+    return code;
+}
+
+/* Waits for the batch in flight. Returns the exit code. */
+static int finish(struct import *import)
+{
+    struct batch *batch = &import->batches[1 - import->reading];
+    int code = CLI_OK;
+    if (import->future == NULL) {
+        return CLI_OK;
+    }
+    const struct consens_answer *answer = consens_future_get(import->future);
+    bool is_rejected = answer->applied == CONSENS_APPLIED_NO && !answer->is_retryable;
+    if (answer->applied == CONSENS_APPLIED_YES) {
+        import->keys += batch->count;
+    } else if (is_rejected && answer->code != CONSENS_PRECONDITION_FAILED) {
+        code = write_singly(import, batch,
+                            answer->code == CONSENS_NO_OWNER ? OWNED_AT_ONCE : 1);
+    } else {
+        code = fail_answer(import, answer, NULL);
+    }
+    consens_future_destroy(&import->future);
+    clear(batch);
+    return code;
+}
+
+/* Waits for the batch in flight, then sends the current one. Returns the exit code. */
+static int flush(struct import *import)
+{
+    struct batch *batch = &import->batches[import->reading];
+    int code = finish(import);
+    if (import->is_rejected || batch->count == 0) {
+        return code;
+    }
+    consens_request_t *txn = consens_request_txn();
+    fencing_add_outer(import->remote->values[OPTION_FENCE], txn);
+    for (uint32_t i = 0; i < batch->count; i++) {
+        consens_txn_then(txn, batch->puts[i]);
+    }
+    if (remote_set_options(import->remote, txn)) {
+        import->future = consens_send(import->client, txn);
+        import->reading = 1 - import->reading;
+    } else {
+        code = CLI_USAGE;
+    }
+    consens_request_destroy(&txn);
+    return code;
+}
+
+/* Returns CLI_CONTINUE, or the exit code of a failure. */
+static int add(struct import *import, const struct import_key *line)
+{
+    struct batch *batch = &import->batches[import->reading];
+    size_t bytes = line->key.bytes + line->value.bytes + line->owner.bytes + PUT_BYTES;
+    if (batch->count == PUTS_MAX ||
+        (batch->count > 0 && batch->bytes + bytes > BATCH_BYTES)) {
+        int code = flush(import);
+        if (code != CLI_OK) {
+            return code;
+        }
+        batch = &import->batches[import->reading];
+    }
+    consens_request_t *put = consens_request_put(line->key.data, line->key.bytes,
+                                                 line->value.data, line->value.bytes);
+    if (line->ttl_ms > 0) {
+        consens_request_set_ttl(put, line->ttl_ms);
+    }
+    if (line->owner.bytes > 0) {
+        consens_request_set_owner(put, line->owner.data, line->owner.bytes);
+    }
+    uint16_t *bucket = find_bucket(batch, line->key);
+    if (*bucket != 0) {
+        consens_request_destroy(&batch->puts[*bucket - 1]); // the last line wins
+    } else {
+        *bucket = (uint16_t)++batch->count;
+    }
+    batch->puts[*bucket - 1] = put;
+    batch->bytes += bytes;
+    return CLI_CONTINUE;
+}
+
+/* ---- reading ------------------------------------------------------------------------ */
+
+static int fail_owned(struct import *import)
+{
+    fail(import, "failed", "cannot use the temporary file for owned keys: %s",
+         files_strerror(import->owned.error).text);
+    return CLI_IO_ERROR;
+}
+
+static void show_progress(const struct import *import)
+{
+    const struct input *input = &import->input;
+    uint64_t percent =
+        input->file_bytes > 0 ? input->taken_bytes * 100 / input->file_bytes : UINT64_MAX;
+    console_show_progress(import->keys, percent);
+}
+
+/* Returns the exit code, or CLI_CONTINUE. */
+static int read_from_file(struct import *import)
+{
+    struct import_key key;
+    struct error error = {0};
+    enum import_found found = import_file_take(&import->file, &error);
+    if (found == IMPORT_END || interrupt != 0) {
+        return CLI_OK;
+    }
+    if (found == IMPORT_UNREADABLE) {
+        fail(import, "failed", "%s cannot be read: %s", import->input.name,
+             files_strerror(import->input.error).text);
+        return CLI_USAGE;
+    }
+    if (found == IMPORT_MALFORMED ||
+        !import_fields_read(&import->fields, &import->file, &key, &error)) {
+        fail(import, "malformed", "line %llu of %s: %s",
+             (unsigned long long)import->file.line, import->input.name, error.text);
+        return CLI_USAGE;
+    }
+    if (key.owner.bytes > 0) {
+        return import_owned_add(&import->owned, &key) ? CLI_CONTINUE : fail_owned(import);
+    }
+    import_owned_drop(&import->owned, key.key);
+    return add(import, &key);
+}
+
+/* Returns the exit code, or CLI_CONTINUE. */
+static int read_from_owned(struct import *import)
+{
+    struct import_key key;
+    if (import_owned_take(&import->owned, &key)) {
+        return add(import, &key);
+    }
+    return import->owned.error == 0 ? CLI_OK : fail_owned(import);
+}
+
+static void handle_interrupt(int number)
+{
+    interrupt = number;
+}
+
+/* After the first Ctrl-C the import reports its progress; a second one kills it. */
+static void catch_interrupts(void)
+{
+    struct sigaction action = {.sa_handler = handle_interrupt,
+                               .sa_flags = (int)SA_RESETHAND};
+    (void)sigemptyset(&action.sa_mask);
+    interrupt = 0;
+    (void)sigaction(SIGINT, &action, NULL);
+    (void)sigaction(SIGTERM, &action, NULL);
+}
+
+static int write_all(struct import *import, int (*read_one)(struct import *import))
+{
+    int code = CLI_CONTINUE;
+    while (code == CLI_CONTINUE && interrupt == 0) {
+        code = read_one(import);
+        show_progress(import);
+    }
+    if (interrupt != 0) {
+        fail(import, "interrupted", "interrupted");
+        code = CLI_SIGNALED + interrupt;
+    }
+    // The keys before an invalid line are still written.
+    int last_code = flush(import);
+    int end_code = finish(import);
+    code = code == CLI_OK ? last_code : code;
+    return code == CLI_OK ? end_code : code;
+}
+
+/* Returns the exit code. */
+static int run(struct import *import)
+{
+    int code = write_all(import, read_from_file);
+    code = code == CLI_OK ? write_all(import, read_from_owned) : code;
+    console_clear_progress();
+    if (import->file.is_partial) {
+        log_message("consens import: %s is an incomplete etcd export; export again "
+                    "without --limit",
+                    import->input.name);
+    }
+    if (code == CLI_OK && import->skipped > 0) {
+        import->is_complete = true;
+        fail(import, consens_code_word(CONSENS_NO_OWNER),
+             "no_owner: %s %s skipped: the owner is missing, has expired or has an "
+             "owner itself, or the key owns keys",
+             plural_of(import->skipped, "key").text,
+             import->skipped == 1 ? "was" : "were");
+        return CLI_CONFLICT;
+    }
+    return code;
+}
+
+/* ---- the command ------------------------------------------------------------------- */
+
+static void print_json(const struct import *import)
+{
+    struct cs_buffer line = {0};
+    struct json json = json_over(&line);
+    json_open_object(&json, NULL);
+    json_put_text(&json, "code", import->error_code != NULL ? import->error_code : "ok");
+    json_put_u64(&json, "keys", import->keys);
+    if (import->skipped > 0) {
+        json_put_u64(&json, "skipped", import->skipped);
+    }
+    if (import->error_code != NULL) {
+        json_put_bytes_flat(&json, "detail", view_of_text(import->reason.text));
+    }
+    (void)json_print_line(&json);
+}
+
+static void print_summary(const struct import *import)
+{
+    uint64_t keys = import->keys;
+    if (import->remote->is_json) {
+        print_json(import);
+        return;
+    }
+    if (import->error_code == NULL) {
+        (void)printf("%llu keys\n", (unsigned long long)keys); // scripts read this
+        return;
+    }
+    log_message("consens import: %s", import->reason.text);
+    if (import->is_complete && keys == 1) {
+        log_message("consens import: the only other key was written");
+    } else if (import->is_complete && keys > 1) {
+        log_message("consens import: all other %llu keys were written",
+                    (unsigned long long)keys);
+    } else if (keys > 0 || import->is_unknown) {
+        log_message("consens import: %s %s written before the error%s; it "
+                    "is safe to repeat the import",
+                    plural_of(keys, "key").text, keys == 1 ? "was" : "were",
+                    import->is_unknown ? ", and perhaps more" : "");
+    } else {
+        log_message("consens import: nothing was written");
+    }
+}
+
+int cli_run_import(int argc, char **argv)
+{
+    static struct import import; // too large for the stack
+    struct remote remote;
+    int code = remote_parse_options(&remote, TAKES_GUARD, argc, argv);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (!cli_allow_arguments(argv[0], &remote.arguments, 1, "it takes one file")) {
+        return CLI_USAGE;
+    }
+    import = (struct import){.remote = &remote, .file.input = &import.input};
+    code = CLI_USAGE;
+    if (input_open(&import.input, &remote)) {
+        code = remote_connect(&remote, &import.client);
+    }
+    if (import.client != NULL) {
+        catch_interrupts();
+        code = run(&import);
+        print_summary(&import);
+        code = console_flush(code);
+    }
+    consens_client_destroy(&import.client);
+    input_close(&import.input);
+    import_owned_fini(&import.owned);
+    import_fields_fini(&import.fields);
+    clear(&import.batches[0]);
+    clear(&import.batches[1]);
+    buffer_fini(&import.file.packed);
+    return code;
+}

@@ -1,0 +1,206 @@
+/*
+ * import_file.c - tracks only brackets and quotes, to find the end of an object. The JSON parser of
+ * src/wire then parses the object.
+ */
+#include "cli/import/import_file.h"
+
+#include "wire/in_json.h"
+
+enum {
+    // A 1.5 MiB value escaped as \u0001, plus other fields.
+    OBJECT_BYTES_MAX = 10 * 1024 * 1024,
+    MARK_BYTES = 3, // the UTF-8 byte-order mark
+    NO_BYTE = -1,
+};
+
+struct scan { // of one object
+    size_t bytes;
+    uint32_t depth;
+    bool has_header; // these three refer to top-level fields
+    bool has_key;
+    bool has_other; // a field that an etcd export's envelope lacks
+    bool is_at_etcd_list;
+};
+
+/* Returns the unconsumed byte at this offset, or NO_BYTE. */
+static int peek(struct input *input, size_t at)
+{
+    bool is_available = input->at + at < input->bytes.bytes ||
+                        (at < OBJECT_BYTES_MAX && input_peek(input, at + 1).bytes > at);
+    return is_available ? input->bytes.data[input->at + at] : NO_BYTE;
+}
+
+static bool is_space(int byte)
+{
+    return byte == ' ' || byte == '\t' || byte == '\r' || byte == '\n';
+}
+
+/* Returns the next byte. Also skips byte-order marks, since concatenated files have one each. */
+static int skip_space(struct input *input)
+{
+    while (true) {
+        struct cs_view rest = input_peek(input, MARK_BYTES);
+        size_t bytes = in_json_mark_bytes(rest);
+        while (bytes < rest.bytes && is_space(rest.data[bytes])) {
+            bytes++;
+        }
+        if (bytes == 0) {
+            return peek(input, 0);
+        }
+        input_take(input, bytes);
+    }
+}
+
+/* Starts after the opening quote. False: the string does not end on its line. */
+static bool scan_string(struct input *input, struct scan *scan)
+{
+    int byte = 0;
+    while ((byte = peek(input, scan->bytes)) != NO_BYTE) {
+        scan->bytes += byte == '\\' && peek(input, scan->bytes + 1) != NO_BYTE ? 2 : 1;
+        if (byte == '"' || byte == '\n') {
+            break;
+        }
+    }
+    return byte == '"';
+}
+
+/* `first` is the first byte of the value of this field. */
+static void
+note_field(struct import_file *file, struct scan *scan, struct cs_view name, int first)
+{
+    bool is_header = view_is_text(name, "\"header\"");
+    bool is_more = view_is_text(name, "\"more\"");
+    scan->has_header |= is_header;
+    scan->has_key |= view_is_text(name, "\"key\"");
+    scan->has_other |= !is_header && !is_more && !view_is_text(name, "\"count\"");
+    scan->is_at_etcd_list = file->place == IMPORT_ALONE && !scan->has_key &&
+                            first == '[' && view_is_text(name, "\"kvs\"");
+    file->is_partial |= file->place == IMPORT_IN_ETCD_LIST && is_more && first == 't';
+}
+
+/* Advances to the end of the object, into etcd's "kvs" array, or to a syntax error. */
+static void scan_object(struct import_file *file, struct scan *scan)
+{
+    struct input *input = file->input;
+    size_t name_at = 0; // of the last string, with its quotes
+    size_t name_bytes = 0;
+    int before = ',';
+    int byte = 0;
+    while ((byte = peek(input, scan->bytes)) != NO_BYTE) {
+        scan->bytes++;
+        if (is_space(byte)) {
+            continue;
+        }
+        if (before == ':' && scan->depth == 1) {
+            const uint8_t *name = input_peek(input, 0).data + name_at;
+            note_field(file, scan, view_of(name, name_bytes), byte);
+        }
+        bool continues = !scan->is_at_etcd_list;
+        if (byte == '"') {
+            name_at = scan->bytes - 1;
+            continues = scan_string(input, scan);
+            name_bytes = scan->bytes - name_at;
+        } else if (byte == '{' || byte == '[') {
+            scan->depth++;
+            continues = continues && (before == ',' || before == ':' || before == '[');
+        } else if (byte == '}' || byte == ']') {
+            continues = --scan->depth > 0;
+        }
+        if (!continues) {
+            return;
+        }
+        before = byte;
+    }
+}
+
+/* Starts after the array's closing bracket. */
+static bool leave_list(struct import_file *file, struct error *out_error)
+{
+    struct scan rest = {.depth = file->place == IMPORT_IN_ETCD_LIST ? 1 : 0};
+    if (rest.depth > 0) {
+        scan_object(file, &rest);
+        input_take(file->input, rest.bytes);
+    }
+    file->place = IMPORT_ALONE;
+    file->is_after_element = false;
+    return rest.depth == 0 || error_set(out_error, "the etcd export does not end with }");
+}
+
+/* Consumes a comma or a bracket between objects. False: see out_error. */
+static bool take_separator(struct import_file *file, int byte, struct error *out_error)
+{
+    bool is_in_list = file->place != IMPORT_ALONE;
+    if (byte == NO_BYTE) {
+        return error_set(out_error, "the file ends inside an array: it is truncated");
+    }
+    input_take(file->input, 1);
+    if (byte == ',') {
+        file->is_after_element = false;
+    } else if (byte == '[' && !is_in_list) {
+        file->place = IMPORT_IN_LIST;
+    } else if (byte == ']' && is_in_list) {
+        return leave_list(file, out_error);
+    } else if (file->is_after_element) {
+        return error_set(out_error, "this is not JSON: a comma or ] is missing");
+    } else {
+        return error_set(out_error, "expected an object like {\"key\": \"k\", "
+                                    "\"value\": \"v\"}, or an array of them");
+    }
+    return true;
+}
+
+static bool parse(struct import_file *file, size_t bytes, struct error *out_error)
+{
+    char reason[IN_JSON_REASON_BYTES] = "";
+    uint32_t line_index = 0;
+    if (bytes >= OBJECT_BYTES_MAX) {
+        return error_set(out_error, "the object exceeds %d bytes", OBJECT_BYTES_MAX);
+    }
+    struct cs_view text = view_of(input_peek(file->input, 0).data, bytes);
+    file->packed.bytes = 0;
+    if (!in_json_read_part(text, &file->packed, &line_index, reason)) {
+        file->line += line_index;
+        return error_set(out_error, "%s", reason);
+    }
+    input_take(file->input, bytes);
+    file->is_after_element = file->place != IMPORT_ALONE;
+    return true;
+}
+
+static enum import_found find(struct import_file *file, struct error *out_error)
+{
+    struct input *input = file->input;
+    while (true) {
+        int byte = skip_space(input);
+        struct scan scan = {0};
+        file->line = input->line_ends + 1;
+        if (byte == NO_BYTE && file->place == IMPORT_ALONE) {
+            return IMPORT_END;
+        }
+        if (byte != '{' || file->is_after_element) {
+            if (!take_separator(file, byte, out_error)) {
+                return IMPORT_MALFORMED;
+            }
+            continue;
+        }
+        scan_object(file, &scan);
+        bool is_empty_export = scan.depth == 0 && scan.has_header && !scan.has_other;
+        if (!scan.is_at_etcd_list && !is_empty_export) {
+            return parse(file, scan.bytes, out_error) ? IMPORT_OBJECT : IMPORT_MALFORMED;
+        }
+        input_take(input, scan.bytes);
+        file->place = scan.is_at_etcd_list ? IMPORT_IN_ETCD_LIST : file->place;
+    }
+}
+
+enum import_found import_file_take(struct import_file *file, struct error *out_error)
+{
+    struct input *input = file->input;
+    if (input->taken_bytes == 0 && in_json_is_utf16(input_peek(input, 2))) {
+        file->line = 1;
+        (void)error_set(out_error, IN_JSON_UTF16);
+        return IMPORT_MALFORMED;
+    }
+    enum import_found found = find(file, out_error);
+    return found != IMPORT_OBJECT && input->error != 0 ? IMPORT_UNREADABLE : found;
+}

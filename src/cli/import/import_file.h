@@ -1,0 +1,34 @@
+/*
+ * import_file.h - reads the JSON objects of an import file one at a time, so that the file may be
+ * larger than memory. A file is any sequence of the following, with any whitespace:
+ *
+ *   {...}                               an object
+ *   [{...}, ...]                        an array of objects
+ *   {"header": ..., "kvs": [{...}]}     the output of `etcdctl get -w json`
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_IMPORT_IMPORT_FILE_H
+#define CONSENS_CLI_IMPORT_IMPORT_FILE_H
+
+#include "base/error.h"
+#include "cli/remote/input.h"
+
+enum import_place { IMPORT_ALONE, IMPORT_IN_LIST, IMPORT_IN_ETCD_LIST };
+
+struct import_file { // initially zero, except for `input`
+    struct input *input;
+    enum import_place place; // of the last object
+    bool is_after_element;   // a comma or ] must follow
+    bool is_partial;         // etcd truncated the export ("more": true)
+    struct cs_buffer packed; // the last object; the caller frees it
+    uint64_t line;           // where the object begins, or of the error
+};
+
+enum import_found { IMPORT_OBJECT, IMPORT_END, IMPORT_MALFORMED, IMPORT_UNREADABLE };
+
+/* IMPORT_OBJECT: file->packed holds the object as msgpack. IMPORT_MALFORMED: see out_error.
+ * IMPORT_UNREADABLE: see input->error. */
+enum import_found import_file_take(struct import_file *file, struct error *out_error);
+
+#endif

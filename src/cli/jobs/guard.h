@@ -1,0 +1,42 @@
+/*
+ * guard.h - the process between `lock` or `watch` (the parent) and the user's command. It adopts
+ * the command's orphans, and terminates all descendants on request, at a deadline, or when the
+ * parent dies. This works even if the parent is killed, stopped or blocked on stderr.
+ *
+ * The two communicate over a SOCK_SEQPACKET pair; job.h is the parent's side.
+ *
+ * Thread: the only one of a forked process.
+ */
+#ifndef CONSENS_CLI_JOBS_GUARD_H
+#define CONSENS_CLI_JOBS_GUARD_H
+
+#include "cli/jobs/children.h"
+
+#include <stdint.h>
+
+enum guard_action {
+    GUARD_SIGNAL,       // send `signal` to the command
+    GUARD_SIGNAL_GROUP, // the same to its process group, if not the parent's
+    GUARD_DEADLINE, // replace the deadline: SIGTERM at `term_ms`, SIGKILL at `kill_ms`
+    GUARD_END,      // SIGTERM now, SIGKILL at `kill_ms` or at the deadline
+};
+
+struct guard_request {
+    enum guard_action action;
+    int signal;
+    uint64_t term_ms; // both times are of clock_boot_ms()
+    uint64_t kill_ms;
+};
+
+struct guard_report { // sent once, when the command has exited
+    int status;       // of waitpid()
+    int is_overdue;   // the deadline had passed
+};
+
+/* Starts the command, and exits with 0 when no descendant is left. The caller must have blocked all
+ * signals. */
+void guard_run(const struct child *child,
+               int parent,
+               const struct guard_request *deadline) __attribute__((noreturn));
+
+#endif

@@ -1,0 +1,254 @@
+#include "cli/jobs/job.h"
+
+#include "base/check.h"
+#include "base/clock.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "fs/files.h"
+
+#include <errno.h>
+#include <poll.h>
+#include <pthread.h>
+#include <stdio.h>
+#include <sys/signalfd.h>
+#include <sys/socket.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+enum { KILL_INTERVAL_MS = 20 };
+
+/* ---- signals ------------------------------------------------------------------------ */
+
+/* False for signals that report a fault of this process, and for most job control signals. */
+static bool is_handled(int number)
+{
+    static const int HANDLED[] = {SIGHUP,  SIGINT,  SIGQUIT,   SIGTERM, SIGUSR1,
+                                  SIGUSR2, SIGALRM, SIGVTALRM, SIGPROF, SIGPOLL,
+                                  SIGPWR,  SIGTSTP, SIGWINCH,  SIGPIPE, SIGCHLD};
+    bool is_listed = false;
+    for (size_t i = 0; i < sizeof HANDLED / sizeof HANDLED[0]; i++) {
+        is_listed = is_listed || number == HANDLED[i];
+    }
+    return is_listed || number >= SIGRTMIN;
+}
+
+void job_open(struct job *job)
+{
+    struct sigaction action;
+    sigset_t handled;
+    *job = (struct job){.socket = -1};
+    job_set_deadline(job, UINT64_MAX, UINT64_MAX);
+    (void)signal(SIGCHLD, SIG_DFL); // an ignored SIGCHLD is never delivered
+    (void)sigemptyset(&handled);
+    for (int number = 1; number <= SIGRTMAX; number++) {
+        // An ignored signal (nohup) stays ignored.
+        if (is_handled(number) && sigaction(number, NULL, &action) == 0 &&
+            action.sa_handler != SIG_IGN) {
+            (void)sigaddset(&handled, number);
+        }
+    }
+    (void)pthread_sigmask(SIG_BLOCK, &handled, &job->old_mask);
+    job->signals = signalfd(-1, &handled, SFD_CLOEXEC | SFD_NONBLOCK);
+    CHECK(job->signals >= 0);
+}
+
+/* Raises the signal with its default action, although it is blocked. */
+static void raise_default(int number)
+{
+    sigset_t one;
+    sigset_t old_mask;
+    (void)sigemptyset(&one);
+    (void)sigaddset(&one, number);
+    (void)signal(number, SIG_DFL);
+    (void)pthread_kill(pthread_self(), number);
+    (void)pthread_sigmask(SIG_UNBLOCK, &one, &old_mask);
+    (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+}
+
+static void send_request(const struct job *job, const struct guard_request *request)
+{
+    if (job_is_running(job)) {
+        (void)send(job->socket, request, sizeof *request, MSG_NOSIGNAL | MSG_DONTWAIT);
+    }
+}
+
+static void send_signal(const struct job *job, enum guard_action action, int number)
+{
+    send_request(job, &(struct guard_request){.action = action, .signal = number});
+}
+
+/* The terminal signals our whole process group, so the command misses them only if it has created
+ * its own group, as timeout(1) does. A hangup is sent only to the session leader. */
+static void forward_signal(struct job *job, int number, bool is_from_terminal)
+{
+    if (number == SIGTSTP) {
+        // An orphaned group ignores SIGTSTP.
+        send_signal(job, GUARD_SIGNAL_GROUP, SIGSTOP);
+        raise_default(SIGTSTP);
+        send_signal(job, GUARD_SIGNAL_GROUP, SIGCONT);
+    } else if (!is_from_terminal) {
+        send_signal(job, GUARD_SIGNAL, number);
+    } else if (number == SIGHUP && getsid(0) == getpid()) {
+        send_signal(job, GUARD_SIGNAL, SIGHUP);
+        send_signal(job, GUARD_SIGNAL, SIGCONT);
+    } else {
+        send_signal(job, GUARD_SIGNAL_GROUP, number);
+    }
+    if (number != SIGTSTP && number != SIGWINCH) {
+        job->signal = number;
+    }
+    if (number == SIGHUP || number == SIGINT || number == SIGQUIT || number == SIGTERM) {
+        job->is_interrupted = true;
+    }
+}
+
+static void handle_signals(struct job *job)
+{
+    struct signalfd_siginfo info;
+    while (read(job->signals, &info, sizeof info) > 0) {
+        if (info.ssi_signo != SIGCHLD && info.ssi_signo != SIGPIPE) {
+            forward_signal(job, (int)info.ssi_signo, info.ssi_code == SI_KERNEL);
+        }
+    }
+}
+
+void job_close(struct job *job, int fatal_signal)
+{
+    CHECK(!job_is_running(job));
+    if (fatal_signal != 0) {
+        raise_default(fatal_signal);
+    }
+    handle_signals(job);
+    (void)close(job->signals);
+    (void)pthread_sigmask(SIG_SETMASK, &job->old_mask, NULL);
+}
+
+void job_wake(void)
+{
+    (void)kill(getpid(), SIGCHLD);
+}
+
+/* ---- the guard ---------------------------------------------------------------------- */
+
+void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms)
+{
+    job->deadline = (struct guard_request){.action = GUARD_DEADLINE,
+                                           .term_ms = term_ms,
+                                           .kill_ms = kill_ms};
+    send_request(job, &job->deadline);
+}
+
+/* Returns the guard's pid, or -1 with errno set. */
+static pid_t
+fork_guard(const struct job *job, const struct child *child, const int ends[2])
+{
+    sigset_t all;
+    sigset_t old_mask;
+    (void)sigfillset(&all);
+    (void)fflush(NULL); // the guard would print buffered output again
+    (void)pthread_sigmask(SIG_SETMASK, &all, &old_mask);
+    pid_t pid = fork();
+    if (pid == 0) {
+        (void)close(ends[0]);
+        guard_run(child, ends[1], &job->deadline);
+    }
+    (void)pthread_sigmask(SIG_SETMASK, &old_mask, NULL);
+    return pid;
+}
+
+bool job_start(struct job *job, struct child *child)
+{
+    int ends[2] = {-1, -1};
+    child->mask = &job->old_mask;
+    bool is_open = socketpair(AF_UNIX, SOCK_SEQPACKET | SOCK_CLOEXEC, 0, ends) == 0;
+    job->guard = is_open ? fork_guard(job, child, ends) : -1;
+    if (job->guard < 0) {
+        log_message("consens %s: \"%s\" cannot be run: %s", child->command,
+                    child->argv[0], files_strerror(errno).text);
+        (void)close(ends[0]);
+    } else {
+        children_adopt(); // in case the guard is killed
+        job->socket = ends[0];
+    }
+    (void)close(ends[1]);
+    job->code = CLI_OS_ERROR;
+    job->is_interrupted = false;
+    job->is_overdue = false;
+    return job_is_running(job);
+}
+
+bool job_is_running(const struct job *job)
+{
+    return job->socket >= 0;
+}
+
+void job_end(struct job *job, uint64_t grace_ms)
+{
+    job->is_interrupted = true;
+    send_request(job, &(struct guard_request){.action = GUARD_END,
+                                              .kill_ms = clock_boot_ms() + grace_ms});
+}
+
+static void forget_guard(struct job *job)
+{
+    children_disown();
+    (void)close(job->socket);
+    job->socket = -1;
+}
+
+/* After a normal exit, the command's daemons keep running and are not adopted. */
+static void dismiss_guard(struct job *job)
+{
+    children_disown();
+    (void)kill(job->guard, SIGKILL);
+    (void)child_wait(job->guard);
+    forget_guard(job);
+}
+
+/* If the guard was killed, the processes of the job have become our children. */
+static void reap_guard(struct job *job)
+{
+    int code = child_wait(job->guard);
+    if (code != CLI_OK && code != CLI_OS_ERROR) {
+        job->code = code;
+        while (children_signal(SIGKILL)) {
+            (void)poll(NULL, 0, KILL_INTERVAL_MS);
+            while (waitpid(-1, NULL, WNOHANG) > 0) {
+            }
+        }
+    }
+    forget_guard(job);
+}
+
+static void receive_report(struct job *job)
+{
+    struct guard_report report;
+    ssize_t bytes = recv(job->socket, &report, sizeof report, MSG_DONTWAIT);
+    if (bytes == 0) {
+        reap_guard(job);
+    }
+    if (bytes <= 0) {
+        return; // includes ECONNRESET: the guard exited with a request unread
+    }
+    handle_signals(job); // a signal to the process group may have killed the command
+    job->code = child_exit_code(report.status);
+    job->is_overdue = report.is_overdue != 0;
+    if (WIFEXITED(report.status) && !job->is_interrupted && !job->is_overdue) {
+        dismiss_guard(job);
+    } else {
+        job_end(job, JOB_GRACE_MS);
+    }
+}
+
+bool job_wait(struct job *job, int file, short events, int wait_ms)
+{
+    struct pollfd polled[] = {{.fd = file, .events = events},
+                              {.fd = job->socket, .events = POLLIN},
+                              {.fd = job->signals, .events = POLLIN}};
+    (void)poll(polled, 3, wait_ms);
+    handle_signals(job);
+    if (polled[1].revents != 0) {
+        receive_report(job);
+    }
+    return polled[0].revents != 0;
+}

@@ -1,0 +1,51 @@
+/*
+ * job.h - a job is the user's command under `lock` or `watch`, with all its descendants. It runs
+ * below a guard (guard.h), and receives the signals that it would receive if run directly.
+ *
+ * A command ends normally if it exits and no SIGTERM, SIGINT, SIGQUIT or SIGHUP has arrived. Its
+ * daemons then keep running. In every other case the job lasts until all its processes have exited:
+ * they receive SIGTERM, and SIGKILL after JOB_GRACE_MS.
+ *
+ * Thread: main only, except for job_wake().
+ */
+#ifndef CONSENS_CLI_JOBS_JOB_H
+#define CONSENS_CLI_JOBS_JOB_H
+
+#include "cli/jobs/guard.h"
+
+enum { JOB_GRACE_MS = 5000 };
+
+struct job {
+    int signal;      // the last signal received, even between commands; 0: none
+    int code;        // exit code of the last command
+    bool is_overdue; // the command was terminated at its deadline
+    // Private:
+    sigset_t old_mask; // the signal mask before job_open()
+    int signals;       // signalfd
+    int socket;        // to the guard; -1: no job runs
+    pid_t guard;
+    bool is_interrupted; // the command cannot end normally
+    struct guard_request deadline;
+};
+
+/* Until job_close(), signals are handled only in job_wait(), and SIGPIPE is ignored. All other
+ * threads must block signals. */
+void job_open(struct job *job);
+/* No job may be running. If `fatal_signal` is not 0, raises it with its default action. */
+void job_close(struct job *job, int fatal_signal);
+
+/* All processes of the job receive SIGTERM and SIGKILL at these times of clock_boot_ms(), even if
+ * this process is stopped. A later call replaces the deadline. */
+void job_set_deadline(struct job *job, uint64_t term_ms, uint64_t kill_ms);
+/* Sets child->mask and starts the command. False: an error was printed. */
+bool job_start(struct job *job, struct child *child);
+bool job_is_running(const struct job *job);
+/* Sends SIGTERM to the job now, and SIGKILL after `grace_ms` or at the deadline. */
+void job_end(struct job *job, uint64_t grace_ms);
+
+/* Waits for a signal, which it forwards, for the end of the job, for job_wake(), for `wait_ms` (-1:
+ * no limit), or for the poll() `events` on `file` (-1: none). True: `file` is ready. */
+bool job_wait(struct job *job, int file, short events, int wait_ms);
+void job_wake(void);
+
+#endif

@@ -1,0 +1,600 @@
+/*
+ * lock.c - `consens lock NAME -- COMMAND`. The lock is a key with a TTL, renewed six times per
+ * TTL. If no renewal succeeds, the job (job.h) receives SIGTERM after two thirds and SIGKILL after
+ * five sixths. It therefore exits before the key expires and another process can acquire the lock
+ * (K8). Renewals overlap, so each may take up to half of the TTL. The key is also watched, because
+ * another client may delete it.
+ *
+ * Deadlines count from the time a request was sent, since no node can have applied it earlier.
+ */
+#include "base/clock.h"
+#include "base/entropy.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/jobs/job.h"
+#include "cli/remote/fencing.h"
+#include "cli/remote/remote.h"
+
+#include <poll.h>
+#include <stdatomic.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    DEFAULT_TTL_MS = 30 * 1000,
+    TTL_MS_MIN = 1000,
+    POLL_MAX_MS = 1000,   // poll() does not count time spent in suspend
+    LOST_GRACE_MS = 2000, // until SIGKILL, if the next holder may be running
+    WATCH_MS = 1500,      // the watch abandons a hung node after this time
+    WITHDRAW_MS = 2000,   // how long an unresponsive cluster may delay the exit
+    RELEASE_MS_MIN = 5000,
+    RELEASE_MS_MAX = 15000, // a session and a delete take two slow syncs each
+    RENEWALS_PER_TTL = 6,
+    RENEWALS_MAX = 5, // in flight; each is of use for two thirds of the TTL
+    HOST_BYTES = 256, // the POSIX limit
+    SHOWN_NAME_BYTES = LOG_LINE_BYTES / 4, // leaves room for the rest of a message
+};
+
+enum state { HELD, UNRENEWED, LOST, DENIED }; // DENIED: the token is no longer accepted
+
+struct renewal {
+    consens_future_t *future; // NULL: none
+    uint64_t sent_ms;
+};
+
+struct lock {
+    const struct remote *remote;
+    consens_client_t *client;
+    const char *name;
+    char holder[HOST_BYTES + 64]; // the key's value, unique to this process
+    struct cs_buffer fences;      // tokens of the outer locks, each followed by a space
+    uint64_t ttl_ms;
+    uint64_t created;    // the key's creation revision: the fencing token
+    uint64_t renewed_ms; // send time of the last request that restarted the TTL
+    uint64_t retry_ms;   // earliest time of the next renewal
+    uint64_t sent_ms;    // of the last renewal, or of the acquisition
+    bool has_renewed;
+    struct renewal renewals[RENEWALS_MAX];
+    consens_future_t *watch;
+    atomic_bool is_deleted;    // set by the watch
+    atomic_bool needs_renewal; // a write may have changed the TTL
+    enum state state;
+    struct error denial; // the message for DENIED
+    struct job job;
+};
+
+/* ---- waiting ------------------------------------------------------------------------ */
+
+static void wake(consens_future_t *future, void *context)
+{
+    (void)future;
+    (void)context;
+    job_wake();
+}
+
+/* Sends and destroys the request, and waits for the response. Until the lock is acquired, a signal
+ * cancels the request. */
+static consens_future_t *call(struct lock *lock, consens_request_t **request)
+{
+    consens_future_t *future = consens_send(lock->client, *request);
+    consens_request_destroy(request);
+    consens_future_then(future, wake, NULL);
+    while (!consens_future_is_done(future)) {
+        if (lock->job.signal != 0 && lock->created == 0) {
+            (void)consens_future_cancel(future);
+        } else {
+            (void)job_wait(&lock->job, -1, 0, POLL_MAX_MS);
+        }
+    }
+    return future;
+}
+
+/* Drops the message if stderr is blocked, which must not delay the lock's release. */
+static void report(const struct lock *lock, const char *text)
+{
+    struct pollfd polled = {.fd = STDERR_FILENO, .events = POLLOUT};
+    if (poll(&polled, 1, LOG_FLUSH_MS) > 0) {
+        log_message("consens lock: %.*s %s", SHOWN_NAME_BYTES, lock->name, text);
+    }
+}
+
+/* ---- acquiring --------------------------------------------------------------------- */
+
+static consens_request_t *request_lock(const struct lock *lock, uint64_t wait_ms)
+{
+    consens_request_t *request = consens_request_put(lock->name, strlen(lock->name),
+                                                     lock->holder, strlen(lock->holder));
+    consens_request_set_condition(request, CONSENS_IF_ABSENT, 0);
+    consens_request_set_ttl(request, lock->ttl_ms);
+    consens_request_set_wait(
+        request, wait_ms < CONSENS_WAIT_MAX_MS ? (uint32_t)wait_ms : CONSENS_WAIT_MAX_MS);
+    return request;
+}
+
+static void report_holder(struct lock *lock)
+{
+    char holder[HOST_BYTES + 64] = "";
+    consens_request_t *request = consens_request_get(lock->name, strlen(lock->name));
+    consens_future_t *future = call(lock, &request);
+    const struct consens_answer *answer = consens_future_get(future);
+    if (answer->code == CONSENS_OK && answer->value_bytes > 0) {
+        (void)snprintf(holder, sizeof holder, " by %s", (const char *)answer->value);
+        console_sanitize(holder);
+    }
+    log_message("consens lock: %.*s is held%s", SHOWN_NAME_BYTES, lock->name, holder);
+    consens_future_destroy(&future);
+}
+
+static int report_failure(struct lock *lock, const struct consens_answer *answer)
+{
+    if (answer->code == CONSENS_PRECONDITION_FAILED && !lock->remote->is_json) {
+        report_holder(lock);
+        return CLI_CONFLICT;
+    }
+    return remote_check(lock->remote, answer);
+}
+
+/* Undoes an acquisition whose outcome is unknown: deletes the key if it has our value. */
+static void withdraw(struct lock *lock)
+{
+    size_t name_bytes = strlen(lock->name);
+    consens_request_t *delete = consens_request_delete(lock->name, name_bytes);
+    consens_request_t *txn = consens_request_txn();
+    consens_txn_if_bytes(txn, CONSENS_KEY_VALUE, lock->name, name_bytes, CONSENS_EQUAL,
+                         lock->holder, strlen(lock->holder));
+    consens_txn_then(txn, delete);
+    consens_request_set_timeout(txn, WITHDRAW_MS);
+    consens_future_t *future = consens_send(lock->client, txn);
+    (void)consens_future_get(future);
+    consens_future_destroy(&future);
+    consens_request_destroy(&txn);
+    consens_request_destroy(&delete);
+}
+
+/* Waits up to `wait_ms` for the lock. Returns the exit code. */
+static int acquire(struct lock *lock, uint64_t wait_ms)
+{
+    uint64_t now_ms = clock_boot_ms();
+    uint64_t end_ms = wait_ms < UINT64_MAX - now_ms ? now_ms + wait_ms : UINT64_MAX;
+    for (;;) {
+        now_ms = clock_boot_ms();
+        lock->renewed_ms = now_ms;
+        lock->sent_ms = now_ms;
+        consens_request_t *request =
+            request_lock(lock, now_ms < end_ms ? end_ms - now_ms : 0);
+        if (!remote_set_options(lock->remote, request)) {
+            consens_request_destroy(&request);
+            return CLI_USAGE;
+        }
+        consens_future_t *future = call(lock, &request);
+        int number = lock->job.signal;
+        const struct consens_answer *answer = consens_future_get(future);
+        bool is_held = answer->code == CONSENS_PRECONDITION_FAILED;
+        int code = number != 0 ? CLI_SIGNALED + number : CLI_OK;
+        if (answer->code == CONSENS_CREATED) {
+            lock->created = answer->created_revision;
+        } else if (number == 0 && !answer->is_gone &&
+                   (!is_held || clock_boot_ms() >= end_ms)) {
+            code = report_failure(lock, answer);
+        }
+        if (answer->applied == CONSENS_APPLIED_UNKNOWN) {
+            withdraw(lock);
+        }
+        bool is_over = code != CLI_OK || lock->created != 0;
+        consens_future_destroy(&future);
+        if (is_over) {
+            return code;
+        }
+    }
+}
+
+/* ---- outer locks -------------------------------------------------------------------- */
+
+/* Returns CLI_OK if the fencing token is valid, CLI_NOT_FOUND if it is stale, or an exit code. */
+static int check_fence(struct lock *lock, const struct fence *fence)
+{
+    consens_request_t *request = consens_request_head(fence->key, fence->key_bytes);
+    if (!remote_set_options(lock->remote, request)) {
+        consens_request_destroy(&request);
+        return CLI_USAGE;
+    }
+    consens_future_t *future = call(lock, &request);
+    const struct consens_answer *answer = consens_future_get(future);
+    int code = answer->created_revision == fence->created ? CLI_OK : CLI_NOT_FOUND;
+    if (lock->job.signal != 0) {
+        code = CLI_SIGNALED + lock->job.signal;
+    } else if (answer->code != CONSENS_OK && answer->code != CONSENS_NOT_FOUND) {
+        code = report_failure(lock, answer);
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+static bool differs_from_variable(const char *option, const char *name)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *value = environment_read(name, text);
+    return option != NULL && (value == NULL || strcmp(option, value) != 0);
+}
+
+/*
+ * Collects the fencing tokens of the enclosing locks. Stale tokens are dropped in two cases: an
+ * earlier token of this lock, inherited by a daemon, and tokens that may belong to another cluster.
+ */
+static int inherit_fences(struct lock *lock, bool may_be_foreign)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    struct cs_view list = fencing_all(environment_read("CONSENS_FENCE", text));
+    struct fence fence;
+    while (fencing_take(&list, &fence)) {
+        struct cs_view key = view_of(fence.key, fence.key_bytes);
+        bool is_same = view_is_text(key, lock->name);
+        int code = is_same || may_be_foreign ? check_fence(lock, &fence) : CLI_OK;
+        if (code == CLI_OK && is_same) {
+            report(lock, "is held by the \"consens lock\" that runs this command, which "
+                         "would deadlock; acquire the lock only once");
+            return CLI_USAGE;
+        }
+        if (code == CLI_OK) {
+            fencing_put(&lock->fences, key, fence.created);
+            buffer_append(&lock->fences, " ", 1);
+        } else if (code != CLI_NOT_FOUND) {
+            return code;
+        }
+    }
+    return CLI_OK;
+}
+
+/* ---- holding ------------------------------------------------------------------------ */
+
+static void set_fence(const struct lock *lock, consens_request_t *request)
+{
+    consens_request_set_fence(request, lock->name, strlen(lock->name), lock->created);
+}
+
+static bool indicates_loss(const struct consens_answer *answer)
+{
+    return answer->code == CONSENS_PRECONDITION_FAILED ||
+           answer->code == CONSENS_NOT_FOUND;
+}
+
+static bool is_denial(const struct consens_answer *answer)
+{
+    return remote_exit_code(answer) == CLI_DENIED;
+}
+
+/* False: the lock had already been lost. */
+static bool release(struct lock *lock)
+{
+    char text[128];
+    consens_request_t *request = consens_request_delete(lock->name, strlen(lock->name));
+    uint64_t wait_ms = lock->ttl_ms > RELEASE_MS_MIN ? lock->ttl_ms : RELEASE_MS_MIN;
+    set_fence(lock, request);
+    consens_request_set_timeout(
+        request, (uint32_t)(wait_ms < RELEASE_MS_MAX ? wait_ms : RELEASE_MS_MAX));
+    consens_future_t *future = call(lock, &request);
+    const struct consens_answer *answer = consens_future_get(future);
+    bool is_lost = indicates_loss(answer);
+    if (is_lost) {
+        report(lock, "was lost before the command finished");
+    } else if (answer->code != CONSENS_DELETED) {
+        (void)snprintf(text, sizeof text,
+                       "could not be released (%s); it expires in %llu s", answer->word,
+                       (unsigned long long)lock->ttl_ms / 1000);
+        report(lock, text);
+    }
+    consens_future_destroy(&future);
+    return !is_lost;
+}
+
+/* Runs on the client's thread. The watch starts after our put, so any delete removes our lock. */
+static void handle_event(const struct consens_event *event, void *context)
+{
+    struct lock *lock = context;
+    for (uint32_t i = 0; i < event->item_count; i++) {
+        const struct consens_item *item = event->items[i];
+        if (item->reason != CONSENS_IS_THERE || item->created_revision > lock->created) {
+            atomic_store(&lock->is_deleted, true);
+        }
+    }
+    bool is_denied = event->answer != NULL && event->answer->code == CONSENS_UNAUTHORIZED;
+    if (event->kind == CONSENS_EVENT_RESET || event->item_count > 0 || is_denied) {
+        atomic_store(&lock->needs_renewal, true);
+    }
+    job_wake();
+}
+
+/* Starts the watch, or restarts it if a node has rejected it. */
+static void watch_key(struct lock *lock)
+{
+    if (lock->watch != NULL && !consens_future_is_done(lock->watch)) {
+        return;
+    }
+    consens_request_t *request = consens_request_watch(lock->name, strlen(lock->name));
+    consens_request_set_since(request, lock->created);
+    consens_request_set_exact(request);
+    consens_request_set_keys_only(request);
+    consens_request_set_timeout(request, WATCH_MS);
+    consens_future_destroy(&lock->watch);
+    lock->watch = consens_watch(lock->client, request, handle_event, lock);
+    consens_request_destroy(&request);
+}
+
+static uint64_t term_ms_of(const struct lock *lock)
+{
+    return lock->renewed_ms + lock->ttl_ms * 2 / 3;
+}
+
+static void set_deadline(struct lock *lock)
+{
+    uint64_t kill_ms = lock->renewed_ms + lock->ttl_ms * 5 / 6;
+    job_set_deadline(&lock->job, term_ms_of(lock), kill_ms);
+}
+
+static int poll_ms_of(const struct lock *lock)
+{
+    return lock->ttl_ms / 20 < POLL_MAX_MS ? (int)(lock->ttl_ms / 20) : POLL_MAX_MS;
+}
+
+static void send_renewal(struct lock *lock, struct renewal *renewal)
+{
+    uint64_t useful_ms = lock->ttl_ms * 2 / 3;
+    consens_request_t *request = consens_request_touch(lock->name, strlen(lock->name));
+    set_fence(lock, request);
+    consens_request_set_ttl(request, lock->ttl_ms); // a put may have removed it
+    consens_request_set_timeout(request, useful_ms < CONSENS_TIMEOUT_MAX_MS
+                                             ? (uint32_t)useful_ms
+                                             : CONSENS_TIMEOUT_MAX_MS);
+    lock->sent_ms = clock_boot_ms();
+    renewal->sent_ms = lock->sent_ms;
+    renewal->future = consens_send(lock->client, request);
+    consens_future_then(renewal->future, wake, NULL);
+    consens_request_destroy(&request);
+}
+
+static void finish_renewal(struct lock *lock, struct renewal *renewal)
+{
+    const struct consens_answer *answer = consens_future_get(renewal->future);
+    if (answer->code == CONSENS_OK) {
+        if (renewal->sent_ms > lock->renewed_ms) { // responses come in any order
+            lock->renewed_ms = renewal->sent_ms;
+        }
+        lock->has_renewed = true;
+        set_deadline(lock);
+        watch_key(lock);
+    } else if (indicates_loss(answer)) {
+        lock->state = LOST;
+    } else if (is_denial(answer)) {
+        lock->state = DENIED;
+        (void)error_set(&lock->denial, "cannot be renewed (%s); it is left to expire",
+                        answer->detail);
+        console_sanitize(lock->denial.text);
+    } else {
+        atomic_store(&lock->needs_renewal, true);
+        lock->retry_ms = clock_boot_ms() + (uint64_t)poll_ms_of(lock);
+    }
+    consens_future_destroy(&renewal->future);
+}
+
+static bool is_due(const struct lock *lock, uint64_t now_ms)
+{
+    return now_ms >= lock->sent_ms + lock->ttl_ms / RENEWALS_PER_TTL;
+}
+
+/* Processes finished renewals and the watch's findings, and sends a renewal when one is due. */
+static void renew(struct lock *lock)
+{
+    uint64_t now_ms = clock_boot_ms();
+    struct renewal *unused = NULL;
+    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+        struct renewal *renewal = &lock->renewals[i];
+        if (renewal->future != NULL && consens_future_is_done(renewal->future)) {
+            finish_renewal(lock, renewal);
+        }
+        unused = renewal->future == NULL ? renewal : unused;
+    }
+    if (atomic_load(&lock->is_deleted)) {
+        lock->state = LOST;
+    }
+    if (unused != NULL && lock->state == HELD && now_ms >= lock->retry_ms &&
+        (atomic_exchange(&lock->needs_renewal, false) || is_due(lock, now_ms))) {
+        send_renewal(lock, unused);
+    }
+}
+
+/* ---- the command -------------------------------------------------------------------- */
+
+static void put_variable(const struct lock *lock,
+                         struct cs_buffer *out,
+                         const char *start,
+                         struct cs_view outer)
+{
+    buffer_append(out, start, strlen(start));
+    buffer_append(out, outer.data, outer.bytes);
+    fencing_put(out, view_of_text(lock->name), lock->created);
+    buffer_append(out, "", 1);
+}
+
+static bool start(struct lock *lock, char *const *child_argv)
+{
+    struct cs_buffer own = {0};
+    struct cs_buffer all = {0};
+    put_variable(lock, &own, "CONSENS_FENCE=", view_of_text(""));
+    put_variable(lock, &all, "CONSENS_FENCES=", view_of_buffer(&lock->fences));
+    const char *const variables[] = {(const char *)own.data, (const char *)all.data,
+                                     NULL};
+    struct child child = {.command = lock->remote->command,
+                          .argv = child_argv,
+                          .variables = variables,
+                          .input = -1};
+    set_deadline(lock);
+    bool is_started = job_start(&lock->job, &child);
+    buffer_fini(&own);
+    buffer_fini(&all);
+    return is_started;
+}
+
+/* Renews the lock until the job is over. Returns the exit code. */
+static int hold(struct lock *lock)
+{
+    struct job *job = &lock->job;
+    watch_key(lock);
+    while (job_is_running(job) && lock->state == HELD) {
+        (void)job_wait(job, -1, 0, poll_ms_of(lock));
+        renew(lock);
+        bool is_late = job_is_running(job) && clock_boot_ms() >= term_ms_of(lock);
+        if (lock->state == HELD && (is_late || job->is_overdue)) {
+            lock->state = UNRENEWED;
+        }
+    }
+    if (lock->state == HELD) {
+        return job->code;
+    }
+    if (lock->state != UNRENEWED) { // otherwise the guard's deadline has passed
+        job_end(job, LOST_GRACE_MS);
+    }
+    if (lock->state == DENIED) {
+        error_add(&lock->denial, "; terminating the command");
+    }
+    report(lock, lock->state == DENIED ? lock->denial.text
+                 : lock->state == LOST
+                     ? "was lost; terminating the command"
+                     : "could not be renewed in time; terminating the command");
+    while (job_is_running(job)) {
+        (void)job_wait(job, -1, 0, -1);
+    }
+    return lock->state == DENIED ? CLI_DENIED : CLI_CONFLICT;
+}
+
+/* True if the next renewal has time to succeed. After a slow renewal, it is already in flight. */
+static bool may_start(const struct lock *lock)
+{
+    uint64_t age_ms = clock_boot_ms() - lock->renewed_ms;
+    return age_ms < (lock->has_renewed ? lock->ttl_ms / 2 : lock->ttl_ms / 3);
+}
+
+/* After a long wait, little of the TTL may be known to remain. The lock is then renewed before the
+ * command starts. */
+static int run(struct lock *lock, char *const *child_argv)
+{
+    uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
+    // The first iteration does not block: it handles a signal that arrived with the grant.
+    for (int poll_ms = 0; lock->job.signal == 0; poll_ms = poll_ms_of(lock)) {
+        (void)job_wait(&lock->job, -1, 0, poll_ms);
+        renew(lock);
+        if (lock->state == HELD && may_start(lock)) {
+            break;
+        }
+        if (lock->state == DENIED) {
+            report(lock, lock->denial.text);
+            return CLI_DENIED;
+        }
+        if (lock->state != HELD || clock_boot_ms() >= end_ms) {
+            lock->state = LOST;
+            report(lock, "was lost before the command started");
+            return CLI_CONFLICT;
+        }
+    }
+    if (lock->job.signal != 0) {
+        return CLI_SIGNALED + lock->job.signal;
+    }
+    return start(lock, child_argv) ? hold(lock) : CLI_OS_ERROR;
+}
+
+/* ---- arguments --------------------------------------------------------------------- */
+
+static bool
+read_times(const struct remote *remote, uint64_t *out_ttl_ms, uint64_t *out_wait_ms)
+{
+    *out_ttl_ms = DEFAULT_TTL_MS;
+    *out_wait_ms = UINT64_MAX;
+    return (remote->values[OPTION_TTL] == NULL ||
+            remote_parse_duration(remote, "ttl", remote->values[OPTION_TTL], TTL_MS_MIN,
+                                  LIMIT_TTL_MS, out_ttl_ms)) &&
+           (remote->values[OPTION_WAIT] == NULL ||
+            remote_parse_duration(remote, "wait", remote->values[OPTION_WAIT], 0,
+                                  LIMIT_TTL_MS, out_wait_ms));
+}
+
+static bool check_arguments(const struct remote *remote, char *const *child_argv)
+{
+    const struct cli_arguments *arguments = &remote->arguments;
+    if (arguments->count == 0) {
+        log_message("consens lock: the name is missing: consens lock NAME -- COMMAND");
+    } else if (arguments->count > 1) {
+        log_message("consens lock: unexpected argument \"%s\"; put the command after "
+                    "--: consens lock %s -- %s",
+                    arguments->values[1], arguments->values[0], arguments->values[1]);
+    } else if (child_argv == NULL || child_argv[0] == NULL) {
+        log_message("consens lock: the command is missing: consens lock %s -- COMMAND",
+                    arguments->values[0]);
+    } else {
+        return true;
+    }
+    return false;
+}
+
+/* The random id is needed because containers can share a host name and a pid. */
+static void name_holder(struct lock *lock)
+{
+    char host[HOST_BYTES] = "";
+    (void)gethostname(host, sizeof host - 1);
+    (void)snprintf(lock->holder, sizeof lock->holder, "%s, id %016llx, process %ld", host,
+                   (unsigned long long)entropy_draw_u64(), (long)getpid());
+}
+
+const struct cli_option cli_lock_options[] = {
+    {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),
+     .help = "TTL of the lock's lease: how long others wait if this\n"
+             "machine fails. At least 1s. Default: 30s"},
+    {"wait", "TIME", CLI_FIELD(struct remote, values[OPTION_WAIT]),
+     .help = "how long to wait for the lock; 0s: do not wait.\n"
+             "Default: no limit"},
+    {0}};
+
+int cli_run_lock(int argc, char **argv)
+{
+    struct remote remote;
+    struct lock lock = {.remote = &remote};
+    uint64_t wait_ms = 0;
+    char *const *child_argv = cli_take_command(&argc, argv);
+    int code = remote_parse_more(&remote, TAKES_NOTHING, cli_lock_options, argc, argv);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (!check_arguments(&remote, child_argv) ||
+        !read_times(&remote, &lock.ttl_ms, &wait_ms)) {
+        return CLI_USAGE;
+    }
+    name_holder(&lock);
+    lock.name = remote.arguments.values[0];
+    remote.values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
+    remote.values[OPTION_WAIT] = NULL;
+    bool may_be_foreign =
+        differs_from_variable(remote.target.endpoints, "CONSENS_ENDPOINTS") ||
+        differs_from_variable(remote.target.config, "CONSENS_CONFIG");
+    target_export(&remote.target);
+    code = remote_connect(&remote, &lock.client);
+    if (code != CLI_OK) {
+        return code;
+    }
+    job_open(&lock.job);
+    code = inherit_fences(&lock, may_be_foreign);
+    code = code == CLI_OK ? acquire(&lock, wait_ms) : code;
+    code = code == CLI_OK ? run(&lock, child_argv) : code;
+    for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
+        consens_future_destroy(&lock.renewals[i].future);
+    }
+    consens_future_destroy(&lock.watch);
+    if (lock.created != 0 && lock.state == HELD && !release(&lock)) {
+        code = CLI_CONFLICT;
+    }
+    consens_client_destroy(&lock.client);
+    buffer_fini(&lock.fences);
+    // A shell script stops at Ctrl-C only if its child died of SIGINT.
+    job_close(&lock.job, code == CLI_SIGNALED + SIGINT ? SIGINT : 0);
+    return code;
+}

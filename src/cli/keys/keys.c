@@ -1,0 +1,149 @@
+/*
+ * keys.c - `consens get`, `put`, `del` and the other commands that send one operation. Its row in
+ * api/ops.h determines the arguments and the output.
+ */
+#include "base/check.h"
+#include "base/escape.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/input.h"
+#include "cli/remote/items.h"
+#include "cli/remote/remote.h"
+#include "client/outcome.h"
+#include "client/request.h"
+#include "fs/files.h"
+
+#include <errno.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+// The extra byte reveals an oversized value.
+enum { READ_BYTES = CONSENS_VALUE_BYTES_MAX + 1 };
+
+/* "-" is stdin and "@FILE" a file, except after --text. Returns false after printing an error. */
+static bool read_value(const struct remote *remote, struct cs_buffer *out)
+{
+    const char *word = remote->text != NULL ? remote->text : remote->arguments.values[1];
+    bool is_file = word[0] == '@';
+    if (remote->text != NULL || (!is_file && strcmp(word, "-") != 0)) {
+        buffer_append(out, word, strlen(word));
+        return true;
+    }
+    int error = input_read_file(is_file ? word + 1 : NULL, READ_BYTES, out);
+    if (error != 0 && is_file) {
+        log_message("consens %s: the file \"%s\" cannot be read: %s; to store the "
+                    "text \"%s\" literally, use --text",
+                    remote->command, word + 1, files_strerror(error).text, word);
+    } else if (error != 0) {
+        log_message("consens %s: stdin cannot be read: %s", remote->command,
+                    files_strerror(error).text);
+    }
+    return error == 0;
+}
+
+/* Prints a stored value unchanged (escaped on a terminal), and anything else with a newline. */
+static void print(const struct remote *remote, const struct consens_answer *answer)
+{
+    enum op_returns returns = op_row_of(remote->operation)->returns;
+    bool is_stored = returns == RETURNS_DATA || remote->flags[OPTION_PREV];
+    bool has_value = is_stored || (answer->value != NULL && returns != RETURNS_STATUS);
+    const void *bytes = has_value ? answer->value : answer->word;
+    size_t count = has_value ? answer->value_bytes : strlen(answer->word);
+    struct cs_buffer shown = {0};
+    if (remote->flags[OPTION_PREV] && outcome_lacks_previous(answer)) {
+        log_message("consens %s: warning: the write was applied, but its previous value "
+                    "is not shown: the node may drop one that is larger than 1 KiB",
+                    remote->command);
+    }
+    if (isatty(STDOUT_FILENO) != 0) {
+        escape_append_lines(&shown, view_of(bytes, count));
+        bytes = shown.data;
+        count = shown.bytes;
+    }
+    console_write(bytes, count);
+    buffer_fini(&shown);
+    if (!is_stored) {
+        (void)putchar('\n');
+    }
+}
+
+static void print_items(const struct remote *remote, const struct consens_answer *answer)
+{
+    const struct consens_result details = items_details_of(answer);
+    struct cs_buffer lines = {0};
+    (void)remote;
+    items_put_lines(&lines, &details);
+    console_write(lines.data, lines.bytes);
+    buffer_fini(&lines);
+}
+
+/* Removes a negative number, which would be parsed as an option. Returns it, or NULL. */
+static const char *take_negative(int *argc, char **argv)
+{
+    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
+        if (argv[i][0] == '-' && argv[i][1] >= '0' && argv[i][1] <= '9') {
+            return cli_take_argument(argc, argv, i);
+        }
+    }
+    return NULL;
+}
+
+static bool
+parse_amount(const struct remote *remote, const char *word, int64_t *out_amount)
+{
+    char *end = NULL;
+    errno = 0;
+    long long amount = strtoll(word, &end, 10);
+    bool is_number = end != word && *end == '\0' && errno == 0;
+    if (!is_number) {
+        log_message("consens %s: invalid amount \"%.64s\": expected an integer, such "
+                    "as 1 or -5",
+                    remote->command, word);
+    }
+    *out_amount = amount;
+    return is_number;
+}
+
+/* `negative` is the argument that take_negative() found, or NULL. */
+static bool
+read_amount(const struct remote *remote, const char *negative, int64_t *out_amount)
+{
+    bool has_argument = remote->arguments.count > 1;
+    const char *word = has_argument ? remote->arguments.values[1] : negative;
+    if (has_argument && negative != NULL) {
+        log_message("consens %s: unexpected argument \"%s\"; it takes a key and a number",
+                    remote->command, negative);
+        return false;
+    }
+    *out_amount = 1;
+    return word == NULL || parse_amount(remote, word, out_amount);
+}
+
+int cli_run_operation(uint32_t operation, int argc, char **argv)
+{
+    struct remote remote;
+    struct cs_buffer value = {0};
+    int64_t amount = 0;
+    int code = 0;
+    bool has_amount = op_takes(operation, TAKES_AMOUNT);
+    const char *negative = has_amount ? take_negative(&argc, argv) : NULL;
+    if (!remote_parse(&remote, operation, argc, argv, &code)) {
+        return code;
+    }
+    if ((has_amount && !read_amount(&remote, negative, &amount)) ||
+        (op_takes(operation, TAKES_VALUE) && !read_value(&remote, &value))) {
+        buffer_fini(&value);
+        return CLI_USAGE;
+    }
+    const char *key = remote.arguments.values[0];
+    struct consens_request *request =
+        request_of(operation, key, strlen(key), value.data, value.bytes);
+    request->base.command.op.amount = amount;
+    buffer_fini(&value);
+    return remote_run(&remote, request,
+                      remote.flags[OPTION_PREV_ITEM] ? print_items : print,
+                      remote_print_json);
+}

@@ -1,0 +1,53 @@
+#include "cli/remote/key_scan.h"
+
+#include "cli/commands.h"
+
+#include <string.h>
+
+enum { PAGE_KEYS = 1000 }; // a node serves nothing else while it builds a page
+
+/* NULL: an option is invalid, and an error was printed. */
+static consens_request_t *request_list(const struct remote *remote,
+                                       const struct key_scan *scan)
+{
+    const char *prefix = scan->prefix != NULL ? scan->prefix : "";
+    const char *after = remote->values[OPTION_AFTER];
+    consens_request_t *request = consens_request_list(prefix, strlen(prefix));
+    if (scan->is_keys_only) {
+        consens_request_set_keys_only(request);
+    }
+    if (remote->values[OPTION_DELIMITER] != NULL) {
+        consens_request_set_delimiter(request, remote->values[OPTION_DELIMITER][0]);
+    }
+    if (after != NULL && after[0] != '\0') {
+        consens_request_set_after(request, after, strlen(after));
+    }
+    if (!remote_set_options(remote, request)) {
+        consens_request_destroy(&request);
+    }
+    return request;
+}
+
+int key_scan_run(const struct remote *remote,
+                 consens_client_t *client,
+                 const struct key_scan *scan)
+{
+    consens_request_t *request = request_list(remote, scan);
+    uint64_t left = scan->limit > 0 ? scan->limit : UINT64_MAX;
+    int code = request != NULL ? CLI_CONTINUE : CLI_USAGE;
+    while (code == CLI_CONTINUE) {
+        consens_request_set_limit(request, left < PAGE_KEYS ? (uint32_t)left : PAGE_KEYS);
+        consens_future_t *future = consens_send(client, request);
+        const struct consens_answer *page = consens_future_get(future);
+        code = remote_check(remote, page);
+        code = code == CLI_OK ? scan->visit(scan->context, page) : code;
+        if (page->item_count < left && consens_request_next_page(request, page)) {
+            left -= page->item_count;
+        } else if (code == CLI_CONTINUE) {
+            code = CLI_OK;
+        }
+        consens_future_destroy(&future);
+    }
+    consens_request_destroy(&request);
+    return code;
+}

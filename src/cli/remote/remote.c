@@ -1,0 +1,216 @@
+#include "cli/remote/remote.h"
+
+#include "base/json.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/fencing.h"
+#include "cli/remote/items.h"
+
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    SHOWN_BYTES = 1024,
+    PATH_BYTES_MAX = 128, // the hint repeats the key four times
+};
+
+/* ---- the client -------------------------------------------------------------------- */
+
+int remote_connect(const struct remote *remote, consens_client_t **out_client)
+{
+    struct target target;
+    int code = target_find(remote->command, &remote->target, &target);
+    *out_client = code == CLI_OK ? target_connect(&target, TARGET_ANY_NODE) : NULL;
+    return code == CLI_OK && *out_client == NULL ? CLI_USAGE : code;
+}
+
+/* ---- responses --------------------------------------------------------------------- */
+
+int remote_exit_code(const struct consens_answer *answer)
+{
+    if (answer->applied == CONSENS_APPLIED_UNKNOWN) {
+        return CLI_UNKNOWN;
+    }
+    if (answer->code <= CONSENS_DELETED) {
+        return CLI_OK;
+    }
+    switch ((int)answer->code) {
+    case CONSENS_NOT_FOUND:
+        return CLI_NOT_FOUND;
+    case CONSENS_PRECONDITION_FAILED:
+    case CONSENS_NO_KEY:
+    case CONSENS_NO_LEASE:
+    case CONSENS_NO_OWNER:
+    case CONSENS_NO_NUMBER:
+    case CONSENS_TOO_MANY:
+    case CONSENS_CHANGE_REFUSED:
+        return CLI_CONFLICT;
+    case CONSENS_MALFORMED:
+    case CONSENS_TOO_LARGE:
+    case CONSENS_KEY_TOO_LONG:
+    case CONSENS_WRITTEN_TWICE:
+    case CONSENS_OTHER_REQUEST:
+    case CONSENS_FUTURE_REVISION:
+        return CLI_USAGE;
+    case CONSENS_UNAUTHORIZED:
+    case CONSENS_FORBIDDEN:
+        return CLI_DENIED;
+    case CONSENS_TIMED_OUT:
+        return CLI_TIMED_OUT;
+    default:
+        return CLI_NOT_APPLIED;
+    }
+}
+
+/* The key "/k" is easily confused with the HTTP path /k, which addresses the key "k". */
+static void explain_slash(const char *key, char *out, size_t bytes)
+{
+    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                "0123456789-_./";
+    size_t key_bytes = strlen(key);
+    bool is_path = key[0] == '/' && key_bytes > 1 && key_bytes <= PATH_BYTES_MAX &&
+                   key[key_bytes - 1] != '/' && strncmp(key, "/-/", 3) != 0 &&
+                   strspn(key, PLAIN) == key_bytes;
+    if (is_path) {
+        (void)snprintf(out, bytes,
+                       "; the HTTP path %s is the key \"%s\", and the key \"%s\" has "
+                       "the path /%%2F%s",
+                       key, key + 1, key, key + 1);
+    }
+}
+
+static void print_error(const struct remote *remote, const struct consens_answer *answer)
+{
+    char shown[SHOWN_BYTES];
+    char hint[SHOWN_BYTES] = "";
+    if (answer->code == CONSENS_NOT_FOUND && remote->arguments.count > 0) {
+        explain_slash(remote->arguments.values[0], hint, sizeof hint);
+    }
+    if (remote_exit_code(answer) == CLI_DENIED &&
+        target_overrides_root(&remote->target)) {
+        (void)snprintf(hint, sizeof hint,
+                       "; %s takes precedence over the secret of the configuration file",
+                       remote->target.token_file != NULL ? "--token-file"
+                                                         : "CONSENS_TOKEN");
+    }
+    (void)snprintf(shown, sizeof shown, "%s: %s%s", answer->word, answer->detail, hint);
+    console_sanitize(shown);
+    log_message("consens %s: %s", remote->command, shown);
+}
+
+static void write_revisions(struct json *json, const struct consens_answer *answer)
+{
+    json_put_u64(json, "revision", answer->revision);
+    json_put_u64(json, "item_revision", answer->item_revision);
+    json_put_u64(json, "created_revision", answer->created_revision);
+    json_put_u64(json, "version", answer->version);
+}
+
+static void write_error(struct json *json, const struct consens_answer *answer)
+{
+    json_put_text(json, "applied",
+                  answer->applied == CONSENS_APPLIED_NO ? "no" : "unknown");
+    json_put_bool(json, "retryable", answer->is_retryable);
+    json_put_bytes_flat(json, "detail", view_of_text(answer->detail));
+    if (answer->limit != 0) {
+        json_put_u64(json, "limit", answer->limit);
+        json_put_u64(json, "actual", answer->actual);
+    }
+    if (answer->oldest_revision != 0) {
+        json_put_u64(json, "oldest_revision", answer->oldest_revision);
+    }
+    if (answer->leader != NULL) {
+        json_put_text(json, "leader", answer->leader);
+    }
+}
+
+void remote_print_json(const struct remote *remote, const struct consens_answer *answer)
+{
+    struct cs_buffer line = {0};
+    struct json json = json_over(&line);
+    json_open_object(&json, NULL);
+    json_put_text(&json, "code", answer->word);
+    if (remote->arguments.count > 0) {
+        json_put_bytes_flat(&json, "key", view_of_text(remote->arguments.values[0]));
+    }
+    if (answer->value != NULL) {
+        json_put_bytes_flat(&json, "value", view_of(answer->value, answer->value_bytes));
+    }
+    if (answer->code <= CONSENS_PRECONDITION_FAILED) {
+        write_revisions(&json, answer);
+    }
+    const struct consens_result details = items_details_of(answer);
+    items_put_details(&json, &details);
+    if (answer->current_revision != 0) {
+        json_put_u64(&json, "current_revision", answer->current_revision);
+    }
+    if (answer->applied != CONSENS_APPLIED_YES && answer->code != CONSENS_NOT_FOUND) {
+        write_error(&json, answer);
+    }
+    if (answer->is_replay) {
+        json_put_bool(&json, "replay", true);
+    }
+    if (answer->is_gone) {
+        json_put_bool(&json, "gone", true);
+    }
+    if (remote->flags[OPTION_CONSISTENCY] && answer->code <= CONSENS_NOT_FOUND) {
+        json_put_u64(&json, "lag_ms", answer->lag_ms);
+    }
+    if (answer->durability != NULL) {
+        json_put_text(&json, "durability", answer->durability);
+    }
+    (void)json_print_line(&json);
+}
+
+int remote_check(const struct remote *remote, const struct consens_answer *answer)
+{
+    int code = remote_exit_code(answer);
+    if (code != CLI_OK && remote->is_json) {
+        remote_print_json(remote, answer);
+        return console_flush(code);
+    }
+    if (code != CLI_OK) {
+        print_error(remote, answer);
+    }
+    return code;
+}
+
+/* ---- requests ---------------------------------------------------------------------- */
+
+consens_future_t *remote_call(const struct remote *remote,
+                              consens_client_t *client,
+                              consens_request_t *request)
+{
+    consens_future_t *future = NULL;
+    if (remote_set_options(remote, request)) {
+        future = fencing_send(remote->values[OPTION_FENCE], client, request);
+        fencing_wait(remote->values[OPTION_FENCE], future, request);
+    }
+    consens_request_destroy(&request);
+    return future;
+}
+
+int remote_run(const struct remote *remote,
+               consens_request_t *request,
+               remote_printer *print_text,
+               remote_printer *print_json)
+{
+    consens_client_t *client = NULL;
+    int code =
+        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
+    if (code != CLI_OK) {
+        consens_request_destroy(&request);
+        return code;
+    }
+    consens_future_t *future = remote_call(remote, client, request);
+    consens_client_destroy(&client);
+    const struct consens_answer *answer = consens_future_get(future);
+    code = remote_check(remote, answer);
+    if (code == CLI_OK && !remote->is_quiet) {
+        (remote->is_json ? print_json : print_text)(remote, answer);
+        code = console_flush(code);
+    }
+    consens_future_destroy(&future);
+    return code;
+}

@@ -1,0 +1,314 @@
+/*
+ * remote_options.c - the options and arguments of commands that send requests. They follow from
+ * the tables in api/ops.h and api/options.h, and so do their help and their completion.
+ */
+#include "base/check.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "cli/remote/fencing.h"
+#include "cli/remote/remote.h"
+#include "client/request.h"
+#include "config/value.h"
+
+#include <stdio.h>
+#include <string.h>
+
+struct row {
+    const char *name;     // NULL: not offered
+    const char *argument; // NULL: a flag
+    uint32_t takes;       // a command has it if it takes all of this
+    const char *help;
+    enum option_id id; // OPTION_COUNT: only the command line has it
+    size_t at;         // then its offset in struct remote
+};
+
+#define COLUMN_CLI(name, argument, takes, help) name, argument, takes, help
+#define COLUMN_NO_CLI                           NULL, NULL, 0, NULL
+
+#define OWN(field) OPTION_COUNT, offsetof(struct remote, field)
+static const struct row ROWS[] = {
+    {"endpoints", "LIST", TAKES_NOTHING,
+     "nodes, the preferred one first: their URLs,\n"
+     "http[s]://HOST:PORT,..., or their client ports,\n"
+     "tcp://HOST:PORT,... (or CONSENS_ENDPOINTS)",
+     OWN(target.endpoints)},
+    {"config", "FILE", TAKES_NOTHING,
+     "take the endpoints from a configuration file (or\n"
+     "CONSENS_CONFIG). Default: tcp://127.0.0.1:23000.\n"
+     "Without a token, act as root with its secret",
+     OWN(target.config)},
+    {"token-file", "FILE", TAKES_NOTHING,
+     "read the token from FILE (or set CONSENS_TOKEN)", OWN(target.token_file)},
+    {"ca", "FILE", TAKES_NOTHING,
+     "trust the server keys in this ca.pem instead of the\n"
+     "one in the token (or CONSENS_CA)",
+     OWN(target.ca)},
+    {"json", NULL, TAKES_NOTHING, "print the response or the error as JSON",
+     OWN(is_json)},
+    {"quiet", NULL, TAKES_CONDITION, "print nothing on success", OWN(is_quiet)},
+    {"text", "WORD", TAKES_VALUE, "the value, taken literally: -, @home, -1", OWN(text)},
+    {"at-most-once", NULL, TAKES_SESSION,
+     "use no session: saves a round trip, but a lost\n"
+     "response leaves the outcome unknown",
+     OWN(at_most_once)},
+#define X(NAME, word, takes, form, min, max, storage, http, cli)                         \
+    {COLUMN_##cli, OPTION_##NAME, 0},
+    REQUEST_OPTIONS(X)
+#undef X
+};
+
+enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
+
+static uint32_t takes_of(const struct row *row)
+{
+    return row->takes | (row->id < OPTION_COUNT ? option_row_of(row->id)->takes : 0);
+}
+
+static bool is_offered(const struct row *row, uint32_t takes)
+{
+    return row->name != NULL && (takes & takes_of(row)) == takes_of(row);
+}
+
+static size_t offset_of(const struct row *row)
+{
+    return row->id == OPTION_COUNT ? row->at
+           : row->argument == NULL
+               ? offsetof(struct remote, flags) + row->id * sizeof(bool)
+               : offsetof(struct remote, values) + row->id * sizeof(const char *);
+}
+
+size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1])
+{
+    size_t count = 0;
+    for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
+        if (is_offered(row, takes)) {
+            CHECK(count < OPTIONS_MAX);
+            out[count++] = (struct cli_option){
+                row->name, row->argument, offset_of(row),
+                row->argument != NULL ? CLI_VALUE : CLI_FLAG, .help = row->help};
+        }
+    }
+    out[count] = (struct cli_option){0};
+    return count;
+}
+
+/* ---- parsing ------------------------------------------------------------------------ */
+
+static const char *dash_advice_of(uint32_t takes)
+{
+    if ((takes & TAKES_SINCE) != 0) {
+        return NULL; // a command follows --
+    }
+    if ((takes & TAKES_VALUE) != 0) {
+        return "pass a value that begins with \"-\" with --text or after --";
+    }
+    return (takes & TAKES_KEY) != 0 ? "pass a key that begins with \"-\" after --" : NULL;
+}
+
+int remote_parse_more(struct remote *remote,
+                      uint32_t takes,
+                      const struct cli_option *own,
+                      int argc,
+                      char **argv)
+{
+    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    size_t count = remote_list_options(takes, options);
+    *remote = (struct remote){.command = argv[0]};
+    for (; cli_is_row(own); own++) {
+        CHECK(count < OPTIONS_MAX);
+        options[count++] = *own;
+    }
+    int code =
+        cli_parse(argc, argv, options, remote, dash_advice_of(takes), &remote->arguments);
+    if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
+        remote->values[OPTION_FENCE] =
+            environment_read("CONSENS_FENCE", remote->fence_variable);
+    }
+    if (code == CLI_CONTINUE && target_read_token(argv[0], &remote->target) != CLI_OK) {
+        return CLI_DENIED;
+    }
+    return code;
+}
+
+int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv)
+{
+    return remote_parse_more(remote, takes, NULL, argc, argv);
+}
+
+static const char *surplus_advice(const struct remote *remote, uint32_t operation)
+{
+    if (remote->text != NULL) {
+        return "; --text already sets the value";
+    }
+    if (op_takes(operation, TAKES_VALUE)) {
+        return "; put a value with spaces in quotes";
+    }
+    if (op_row_of(operation)->kind == OP_IS_ORDER) {
+        return "; it takes one name";
+    }
+    if (op_row_of(operation)->kind == OP_IS_WATCH) {
+        return "; put the command after --";
+    }
+    if (op_takes(operation, TAKES_AMOUNT)) {
+        return "; it takes a key and a number";
+    }
+    if (op_takes(operation, TAKES_BRANCHES)) {
+        return "; it takes one file";
+    }
+    if (op_takes(operation, TAKES_PREFIX)) {
+        return "; it takes one prefix";
+    }
+    return op_takes(operation, TAKES_KEY) ? "; it takes one key"
+                                          : "; it takes only options";
+}
+
+static void report_missing(const struct remote *remote, uint32_t operation)
+{
+    if (op_row_of(operation)->kind == OP_IS_ORDER) {
+        log_message("consens %s: the name of a node is missing: consens %s NAME",
+                    remote->command, remote->command);
+    } else if (remote->arguments.count == 0) {
+        bool has_prefix = op_takes(operation, TAKES_PREFIX);
+        log_message("consens %s: the %s is missing: consens %s %s%s", remote->command,
+                    has_prefix ? "prefix" : "key", remote->command,
+                    has_prefix ? "PREFIX" : "KEY",
+                    op_takes(operation, TAKES_VALUE) ? " VALUE" : "");
+    } else {
+        log_message("consens %s: the value is missing; pass a text, - for stdin or "
+                    "@FILE for a file",
+                    remote->command);
+    }
+}
+
+/* Checks the number of positional arguments against the operation's row. */
+static bool check_arguments(const struct remote *remote, uint32_t operation)
+{
+    bool has_key = op_takes(operation, TAKES_KEY);
+    int value = op_takes(operation, TAKES_VALUE) && remote->text == NULL;
+    bool may_miss_key = op_takes(operation, TAKES_PREFIX) && !op_is_write(operation);
+    int least = (has_key && !may_miss_key) + value;
+    int most = has_key + value + op_takes(operation, TAKES_AMOUNT) +
+               op_takes(operation, TAKES_BRANCHES);
+    int count = remote->arguments.count;
+    if (count > most) {
+        log_message("consens %s: unexpected argument \"%s\"%s", remote->command,
+                    remote->arguments.values[most], surplus_advice(remote, operation));
+    } else if (count < least) {
+        report_missing(remote, operation);
+    }
+    return count >= least && count <= most;
+}
+
+bool remote_parse(struct remote *remote,
+                  uint32_t operation,
+                  int argc,
+                  char **argv,
+                  int *out_code)
+{
+    *out_code = remote_parse_options(remote, op_row_of(operation)->takes, argc, argv);
+    if (*out_code != CLI_CONTINUE) {
+        return false;
+    }
+    *out_code = CLI_USAGE;
+    remote->operation = operation;
+    if (!check_arguments(remote, operation)) {
+        return false;
+    }
+    int conditions = (remote->values[OPTION_IF_REVISION] != NULL) +
+                     remote->flags[OPTION_IF_EXISTS] + remote->flags[OPTION_IF_ABSENT];
+    if (conditions > 1) {
+        log_message("consens %s: use at most one of --if-absent, --if-exists and "
+                    "--if-revision",
+                    argv[0]);
+        return false;
+    }
+    if (remote->flags[OPTION_PREV] && remote->flags[OPTION_PREV_ITEM]) {
+        log_message("consens %s: use either --prev or --prev-item", argv[0]);
+        return false;
+    }
+    return true;
+}
+
+/* ---- setting ------------------------------------------------------------------------ */
+
+static bool parse_number(const struct remote *remote,
+                         const char *option,
+                         const char *text,
+                         const struct value_rule *rule,
+                         uint64_t *out_number)
+{
+    struct value value = {0};
+    struct error error = {0};
+    if (!value_parse(rule, text, &value, &error)) {
+        log_message("consens %s: --%s: %s", remote->command, option, error.text);
+        return false;
+    }
+    *out_number = value.number;
+    return true;
+}
+
+bool remote_parse_duration(const struct remote *remote,
+                           const char *option,
+                           const char *text,
+                           uint64_t min_ms,
+                           uint64_t max_ms,
+                           uint64_t *out_ms)
+{
+    const struct value_rule rule = {.type = VALUE_DURATION, .min = min_ms, .max = max_ms};
+    return parse_number(remote, option, text, &rule, out_ms);
+}
+
+/* Returns false after printing an error. The request itself rejects an invalid text. */
+static bool
+set_option(const struct remote *remote, const struct row *row, consens_request_t *request)
+{
+    const struct option_row *option = option_row_of(row->id);
+    const char *text = row->argument != NULL ? remote->values[row->id] : row->name;
+    const struct value_rule count = {.type = VALUE_COUNT, .max = INT64_MAX};
+    struct option_value value = {.text = view_of_text(text)};
+    struct fence fence;
+    bool is_valid = true;
+    if (option->form == FORM_NUMBER) {
+        is_valid = parse_number(remote, row->name, text, &count, &value.number);
+    } else if (option->form == FORM_DURATION) {
+        is_valid =
+            remote_parse_duration(remote, row->name, text, 1, option->max, &value.number);
+    } else if (option->form == FORM_FENCE) {
+        if (!fencing_parse(value.text, &fence)) {
+            log_message("consens %s: invalid fencing token \"%.64s\": expected "
+                        "KEY=TOKEN, such as locks/deploy=41",
+                        remote->command, text);
+            return false;
+        }
+        value.text = view_of(fence.key, fence.key_bytes);
+        value.number = fence.created;
+    }
+    if (is_valid) {
+        request_set_option(request, row->id, value);
+    }
+    return is_valid;
+}
+
+/* The commands set these themselves, because they send a request for each page or run. */
+static bool is_set_by_command(const struct row *row)
+{
+    return (takes_of(row) & (TAKES_PAGE | TAKES_KEYS | TAKES_SINCE)) != 0 &&
+           row->id != OPTION_OWNED_BY && row->id != OPTION_COUNT_KEYS;
+}
+
+bool remote_set_options(const struct remote *remote, consens_request_t *request)
+{
+    uint32_t takes = op_row_of(request_op(request))->takes;
+    if (remote->at_most_once) {
+        consens_request_set_delivery(request, CONSENS_AT_MOST_ONCE);
+    }
+    for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
+        bool is_given = row->id < OPTION_COUNT &&
+                        (remote->flags[row->id] || remote->values[row->id] != NULL);
+        if (is_given && is_offered(row, takes) && !is_set_by_command(row) &&
+            !set_option(remote, row, request)) {
+            return false;
+        }
+    }
+    return true;
+}

@@ -1,0 +1,402 @@
+#include "cli/remote/target.h"
+
+#include "base/check.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/remote/input.h"
+#include "cli/remote/url.h"
+#include "client/client.h"
+#include "config/environment.h"
+#include "config/members.h"
+#include "config/settings.h"
+#include "fs/files.h"
+
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <unistd.h>
+
+enum {
+    ENDPOINTS_BYTES = CONSENS_ENDPOINTS_MAX * ENDPOINT_BYTES + 1,
+    TOKEN_FILE_BYTES_MAX = 4096,
+};
+
+_Static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path fits");
+
+/* ---- options and variables --------------------------------------------------------- */
+
+struct sources { // NULL: not given
+    const char *endpoints;
+    const char *config;
+    const char *token;
+    const char *ca;
+    bool is_token_blank; // CONSENS_TOKEN is set, but empty
+    char variables[4][ENVIRONMENT_TEXT_BYTES];
+};
+
+static void read_sources(const struct target_options *options, struct sources *out)
+{
+    bool is_given = options->endpoints != NULL || options->config != NULL;
+    out->endpoints = is_given ? options->endpoints
+                              : environment_read("CONSENS_ENDPOINTS", out->variables[0]);
+    out->config = is_given ? options->config
+                           : environment_read("CONSENS_CONFIG", out->variables[1]);
+    out->token = options->token_file != NULL
+                     ? options->token
+                     : environment_read("CONSENS_TOKEN", out->variables[2]);
+    // No other thread changes the environment. NOLINTNEXTLINE(concurrency-mt-unsafe)
+    out->is_token_blank = out->token == NULL && getenv("CONSENS_TOKEN") != NULL;
+    out->ca = options->ca != NULL ? options->ca
+                                  : environment_read("CONSENS_CA", out->variables[3]);
+}
+
+static int fail(const char *command, int code, const struct error *error)
+{
+    log_message("consens %s: %s", command, error->text);
+    return code;
+}
+
+static bool parse_token_file(const char *path, struct token *out, struct error *out_error)
+{
+    struct cs_buffer text = {0};
+    struct error reason = {0};
+    int error = input_read_file(path, TOKEN_FILE_BYTES_MAX, &text);
+    bool is_token = error == 0 && token_parse(view_of_buffer(&text), out, &reason);
+    buffer_fini(&text);
+    if (error != 0 && strncmp(path, TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0) {
+        return error_set(out_error,
+                         "--token-file takes the name of a file; pass the token "
+                         "itself in CONSENS_TOKEN");
+    }
+    if (error != 0) {
+        return error_set(out_error, "cannot read the token file %s: %s", path,
+                         files_strerror(error).text);
+    }
+    return is_token || error_set(out_error, "%s: %s", path, reason.text);
+}
+
+int target_read_token(const char *command, struct target_options *options)
+{
+    struct token token;
+    struct error error = {0};
+    if (options->token_file == NULL) {
+        return CLI_OK;
+    }
+    if (!parse_token_file(options->token_file, &token, &error)) {
+        return fail(command, CLI_DENIED, &error);
+    }
+    token_format(&token, options->token);
+    return CLI_OK;
+}
+
+/* NULL unsets the variable. No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe) */
+static void set_variable(const char *name, const char *value)
+{
+    bool is_set = (value != NULL ? setenv(name, value, 1) : unsetenv(name)) == 0;
+    CHECK(is_set);
+}
+// NOLINTEND(concurrency-mt-unsafe)
+
+void target_export(const struct target_options *options)
+{
+    if (options->endpoints != NULL || options->config != NULL) {
+        set_variable("CONSENS_ENDPOINTS", options->endpoints);
+        set_variable("CONSENS_CONFIG", options->config);
+    }
+    if (options->token_file != NULL) {
+        set_variable("CONSENS_TOKEN", options->token);
+    }
+    if (options->ca != NULL) {
+        set_variable("CONSENS_CA", options->ca);
+    }
+}
+
+bool target_overrides_root(const struct target_options *options)
+{
+    struct sources sources = {0};
+    read_sources(options, &sources);
+    return sources.token != NULL && sources.config != NULL;
+}
+
+/* ---- the configuration file -------------------------------------------------------- */
+
+static bool load_settings(const char *file, struct settings *out, struct error *out_error)
+{
+    const struct settings_source source = {.file = file, .is_any_node = true};
+    return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
+}
+
+static bool has_secure_port(const struct settings_node *node)
+{
+    return node->client_secure[0] != '\0';
+}
+
+/* While a cluster is being secured, only `client-secure` speaks CURVE. True if some node has it,
+ * with the port of `given` unless that is NULL or a URL. */
+static bool offers_secure_port(const struct settings *settings,
+                               const struct endpoint *given)
+{
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        struct address address;
+        struct error ignored = {0};
+        if (address_read("tcp://", settings->nodes[i].client_secure, &address,
+                         &ignored) &&
+            (given == NULL || given->locate != NULL ||
+             given->address.port == address.port)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+/* Lists the client endpoints of the file's nodes, in the file's order. */
+static void
+list_endpoints(const struct settings *settings, bool is_secure, char out[ENDPOINTS_BYTES])
+{
+    bool needs_secure_port = is_secure && settings_security(settings) == SETTINGS_MIXED;
+    out[0] = '\0';
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        const struct settings_node *node = &settings->nodes[i];
+        char endpoint[SETTINGS_TEXT_BYTES] = "";
+        size_t used = strlen(out);
+        if (needs_secure_port && !has_secure_port(node)) {
+            continue;
+        }
+        (needs_secure_port ? members_secure_endpoint : members_client_endpoint)(node,
+                                                                                endpoint);
+        (void)snprintf(out + used, ENDPOINTS_BYTES - used, "%s,", endpoint);
+    }
+}
+
+int target_load_secrets(const char *command,
+                        const struct target_options *options,
+                        struct secrets *out_secrets)
+{
+    struct sources sources = {0};
+    struct settings settings = {0};
+    struct error error = {
+        "the configuration file is missing; pass it with --config FILE"};
+    read_sources(options, &sources);
+    if (sources.config == NULL || !load_settings(sources.config, &settings, &error)) {
+        return fail(command, CLI_USAGE, &error);
+    }
+    if (settings_security(&settings) == SETTINGS_OPEN) {
+        (void)error_set(&error,
+                        "%s does not set cluster/secret, so the cluster has no tokens",
+                        sources.config);
+        return fail(command, CLI_USAGE, &error);
+    }
+    return secrets_load(settings.secret, out_secrets, &error)
+               ? CLI_OK
+               : fail(command, CLI_DENIED, &error);
+}
+
+/* ---- the credential ---------------------------------------------------------------- */
+
+static const char SECRET_MISMATCH[] =
+    "the node's key does not follow from the secret file; the file is outdated or "
+    "belongs to another cluster";
+
+/* Each line of the secret file yields a root token and the server key that belongs to it. */
+static bool load_root(struct credential *credential, struct error *out_error)
+{
+    struct secrets secrets;
+    if (!secrets_load(credential->file, &secrets, out_error)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < secrets.count; i++) {
+        struct token token = secret_root_token(&secrets.lines[i]);
+        credential->keys[i].own = curve_pair_of(token.secret);
+        memcpy(credential->keys[i].server_key, token.server_key, CURVE_KEY_BYTES);
+    }
+    credential->key_count = secrets.count;
+    return true;
+}
+
+/* Runs on the client's I/O thread. */
+static void reload_root(struct credential *credential)
+{
+    struct error ignored = {0};
+    (void)load_root(credential, &ignored);
+}
+
+static bool act_as_root(const struct settings *settings,
+                        struct credential *out_credential,
+                        struct error *out_error)
+{
+    *out_credential =
+        (struct credential){.mismatch = SECRET_MISMATCH, .reload = reload_root};
+    (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
+                   settings->secret);
+    if (!load_root(out_credential, out_error)) {
+        error_add(out_error,
+                  ". Without the secret, pass a token in CONSENS_TOKEN or with "
+                  "--token-file");
+        return false;
+    }
+    return true;
+}
+
+/* Keeps the server keys if the secret file cannot be read. Also runs on the client's I/O thread. */
+static void reload_server_keys(struct credential *credential)
+{
+    struct secrets secrets;
+    struct error ignored = {0};
+    if (!secrets_load(credential->file, &secrets, &ignored)) {
+        return;
+    }
+    struct server_keys trusted = {.count = secrets.count};
+    for (uint32_t i = 0; i < secrets.count; i++) {
+        struct curve_pair pair = secret_port_pair(&secrets.lines[i]);
+        memcpy(trusted.keys[i], pair.public_key, CURVE_KEY_BYTES);
+    }
+    credential_trust(credential, &trusted);
+    credential->mismatch = SECRET_MISMATCH;
+}
+
+static bool use_token(const struct sources *sources,
+                      const struct settings *settings,
+                      struct credential *out_credential,
+                      struct error *out_error)
+{
+    if (!credential_from_token(sources->token, sources->ca, out_credential, out_error)) {
+        return false;
+    }
+    if (!out_credential->has_ca_keys && settings_security(settings) != SETTINGS_OPEN &&
+        access(settings->secret, R_OK) == 0) {
+        (void)snprintf(out_credential->file, sizeof out_credential->file, "%s",
+                       settings->secret);
+        out_credential->reload = reload_server_keys;
+        credential_reload(out_credential);
+    }
+    return true;
+}
+
+/* `given` is the first of the endpoints that the user named, or NULL. */
+static bool may_act_as_root(const struct settings *settings, const struct endpoint *given)
+{
+    enum settings_security security = settings_security(settings);
+    return security == SETTINGS_SECURE ||
+           (security == SETTINGS_MIXED && offers_secure_port(settings, given));
+}
+
+static bool find_credential(const struct sources *sources,
+                            const struct settings *settings,
+                            struct target *target,
+                            struct error *out_error)
+{
+    if (sources->token != NULL) {
+        return use_token(sources, settings, &target->credential, out_error);
+    }
+    if (may_act_as_root(settings, sources->endpoints != NULL ? &target->endpoints.items[0]
+                                                             : NULL)) {
+        return sources->is_token_blank // probably by a command that failed
+                   ? error_set(out_error, "CONSENS_TOKEN is set but empty; set it to a "
+                                          "token, or unset it to act as root")
+                   : act_as_root(settings, &target->credential, out_error);
+    }
+    // Whoever writes https:// or names a CA expects encryption.
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        if (url_is_https(&target->endpoints.items[i])) {
+            return error_set(out_error,
+                             "%s needs a token, but none was given; set CONSENS_TOKEN, "
+                             "or use --token-file or --config",
+                             target->endpoints.items[i].name);
+        }
+    }
+    return sources->ca == NULL ||
+           error_set(out_error,
+                     "a CA file is given, but no token; set CONSENS_TOKEN or use "
+                     "--token-file, or omit --ca and CONSENS_CA to connect "
+                     "without encryption");
+}
+
+/* ---- the endpoints ----------------------------------------------------------------- */
+
+/* Named endpoints need no file, so one that cannot be loaded then only yields no secret. */
+static bool read_named_endpoints(const struct sources *sources,
+                                 struct settings *out_settings,
+                                 struct endpoints *out_endpoints,
+                                 struct error *out_error)
+{
+    if (sources->config != NULL &&
+        !load_settings(sources->config, out_settings, out_error)) {
+        *out_settings = (struct settings){0};
+    }
+    const char *text =
+        sources->endpoints != NULL ? sources->endpoints : CONSENS_DEFAULT_ENDPOINT;
+    return endpoints_parse_with(url_read_endpoint, text, out_endpoints, out_error);
+}
+
+static bool read_file_endpoints(const struct sources *sources,
+                                bool needs_credential,
+                                struct settings *out_settings,
+                                struct endpoints *out_endpoints,
+                                struct error *out_error)
+{
+    char list[ENDPOINTS_BYTES];
+    if (!load_settings(sources->config, out_settings, out_error)) {
+        return false;
+    }
+    if (!out_settings->is_file_cluster) {
+        return error_set(out_error,
+                         "%s lists no nodes; pass their URLs with "
+                         "--endpoints http://HOST:PORT,...",
+                         sources->config);
+    }
+    list_endpoints(out_settings,
+                   needs_credential || sources->token != NULL ||
+                       may_act_as_root(out_settings, NULL),
+                   list);
+    if (list[0] == '\0') {
+        return error_set(out_error,
+                         "%s has \"insecure = 1\", so the client ports are plain and "
+                         "accept no token. Give the nodes a client-secure address and "
+                         "restart them, or use HTTPS (/-/tokens) with the token that "
+                         "\"consens token root\" prints",
+                         sources->config);
+    }
+    return endpoints_parse(list, out_endpoints, out_error);
+}
+
+int target_find(const char *command,
+                const struct target_options *options,
+                struct target *out_target)
+{
+    struct sources sources = {0};
+    struct settings settings = {0};
+    struct error error = {0};
+    *out_target = (struct target){.command = command};
+    read_sources(options, &sources);
+    bool is_found =
+        sources.endpoints == NULL && sources.config != NULL
+            ? read_file_endpoints(&sources, options->needs_credential, &settings,
+                                  &out_target->endpoints, &error)
+            : read_named_endpoints(&sources, &settings, &out_target->endpoints, &error);
+    if (!is_found) {
+        return fail(command, CLI_USAGE, &error);
+    }
+    return find_credential(&sources, &settings, out_target, &error)
+               ? CLI_OK
+               : fail(command, CLI_DENIED, &error);
+}
+
+consens_client_t *target_connect(const struct target *target, uint32_t mask)
+{
+    struct endpoints chosen = {0};
+    struct error error = {0};
+    for (uint32_t i = 0; i < target->endpoints.count; i++) {
+        if ((mask >> i & 1u) != 0) {
+            struct endpoint *endpoint = &chosen.items[chosen.count++];
+            *endpoint = target->endpoints.items[i];
+            endpoint->has_credential = target->credential.key_count > 0;
+        }
+    }
+    consens_client_t *client = client_new(&chosen, &target->credential, &error);
+    if (client == NULL) {
+        (void)fail(target->command, CLI_USAGE, &error);
+    } else if (mask != TARGET_ANY_NODE) {
+        consens_client_set_discovery(client, false);
+    }
+    return client;
+}

@@ -1,0 +1,59 @@
+/*
+ * target.h - finds the cluster that a command talks to, and the credential that it uses.
+ *
+ *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the default
+ *   credential   --token-file, CONSENS_TOKEN, root by the secret of the configuration file, none
+ *
+ * The first that is given wins. A token thus wins over the secret, even if only the latter is named
+ * by an option: a command must never have more rights than its user believes.
+ * A token trusts the server keys of the CA file, or else of a readable secret, or else its own.
+ *
+ * Functions that return an int return CLI_OK, or an exit code after printing an error.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_REMOTE_TARGET_H
+#define CONSENS_CLI_REMOTE_TARGET_H
+
+#include "client/credential.h"
+#include "client/endpoints.h"
+#include "crypto/secret.h"
+
+struct target_options {
+    const char *endpoints;        // --endpoints
+    const char *config;           // --config
+    const char *ca;               // --ca
+    const char *token_file;       // --token-file
+    char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_token()
+    bool needs_credential;        // the command is useless without one
+};
+
+struct target {
+    const char *command; // for errors
+    struct endpoints endpoints;
+    struct credential credential;
+};
+
+/* Reads --token-file, if it is given. Call it once, after parsing: the file may be a pipe. */
+int target_read_token(const char *command, struct target_options *options);
+/* Exports the options to the environment, so that child processes use the same cluster with the
+ * same rights. Call it before any thread is started. */
+void target_export(const struct target_options *options);
+/* True if a configuration file is given, but a token is used instead of its secret. */
+bool target_overrides_root(const struct target_options *options);
+
+int target_find(const char *command,
+                const struct target_options *options,
+                struct target *out_target);
+#define TARGET_ANY_NODE                                                                  \
+    UINT32_MAX // a mask: all endpoints, and the members that they report
+
+/* `mask` has a bit for each endpoint that the client may use. NULL: an error was printed. */
+consens_client_t *target_connect(const struct target *target, uint32_t mask);
+
+/* Reads the secret file of --config or CONSENS_CONFIG. */
+int target_load_secrets(const char *command,
+                        const struct target_options *options,
+                        struct secrets *out_secrets);
+
+#endif

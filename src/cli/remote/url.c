@@ -1,0 +1,248 @@
+#include "cli/remote/url.h"
+
+#include "config/members.h"
+#include "wire/in_json.h"
+
+#include <openssl/crypto.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <string.h>
+#include <strings.h>
+
+enum {
+    ADVICE_BYTES = ADDRESS_TEXT_BYTES + 16,
+    GRPC_INVALID_ARGUMENT = 3, // the etcd port's errors have gRPC's codes
+    GRPC_NOT_FOUND = 5,
+};
+
+#define HTTP  "http://"
+#define HTTPS "https://"
+
+static bool has_scheme(const struct endpoint *endpoint, const char *scheme)
+{
+    return strncasecmp(endpoint->name, scheme, strlen(scheme)) == 0;
+}
+
+bool url_is_https(const struct endpoint *endpoint)
+{
+    return has_scheme(endpoint, HTTPS);
+}
+
+/* ---- errors ------------------------------------------------------------------------ */
+
+/* Reports that the URL is of no use, however often it is tried. */
+__attribute__((format(printf, 2, 3))) static void
+refuse(struct host *host, const char *format, ...)
+{
+    va_list arguments;
+    va_start(arguments, format);
+    (void)vsnprintf(host->error, sizeof host->error, format, arguments);
+    va_end(arguments);
+}
+
+/* The client port that the node would have by default, for advice only. */
+static void format_default(const struct address *http, char out[ADVICE_BYTES])
+{
+    struct address client = *http;
+    client.port += MEMBERS_CLIENT_STEP;
+    (void)snprintf(out, ADVICE_BYTES, "tcp://HOST:PORT");
+    if (client.port <= ADDRESS_PORT_MAX) {
+        address_format("by default tcp://", &client, out, ADVICE_BYTES);
+    }
+}
+
+static void report_down(struct host *host, const struct address *http, const char *reason)
+{
+    char advice[ADVICE_BYTES];
+    format_default(http, advice);
+    refuse(host, "%s (check that the node runs, or pass its client port, %s)", reason,
+           advice);
+    host->is_down = true;
+}
+
+/* ---- the response ------------------------------------------------------------------ */
+
+struct listeners { // a port of 0: not reported
+    struct address http;
+    struct address client;
+    struct address client_secure;
+};
+
+static bool read_address(const json_t *value, const char *prefix, struct address *out)
+{
+    struct error ignored;
+    if (json_is_string(value)) {
+        (void)address_read(prefix, json_string_value(value), out, &ignored);
+    }
+    return in_json_is_text(value);
+}
+
+/* False: the body is not that of /-/live. */
+static bool read_listeners(const json_t *body, struct listeners *out)
+{
+    return json_is_true(json_object_get(body, "live")) &&
+           read_address(json_object_get(body, "http"), "", &out->http) &&
+           read_address(json_object_get(body, "client"), "tcp://", &out->client) &&
+           read_address(json_object_get(body, "client_secure"), "tcp://",
+                        &out->client_secure);
+}
+
+/* [::] includes IPv4, whereas 0.0.0.0 excludes IPv6. */
+static bool listens_on(const struct address *listener, const struct address *reached)
+{
+    return address_is_any(listener)
+               ? address_is_ipv6(listener) || !address_is_ipv6(reached)
+               : address_has_same_ip(listener, reached);
+}
+
+static void choose_port(const struct endpoint *endpoint,
+                        const struct address *reached,
+                        const struct listeners *node,
+                        struct host *host)
+{
+    char text[ADDRESS_NAMED_TEXT_BYTES];
+    const struct address *port = endpoint->has_credential && node->client_secure.port != 0
+                                     ? &node->client_secure
+                                     : &node->client;
+    if (port->port == 0) {
+        format_default(reached, text);
+        refuse(host,
+               "the node's release does not report its client port; upgrade it, or pass "
+               "that port, %s",
+               text);
+        return;
+    }
+    address_format("tcp://", port, text, sizeof text);
+    if (node->http.port != reached->port) {
+        refuse(host,
+               "the node's own HTTP port is %u, so a proxy or a port mapping is in "
+               "between; pass a tcp:// address that reaches its client port, %s",
+               node->http.port, text);
+        return;
+    }
+    if (!listens_on(port, reached)) {
+        refuse(host,
+               "the node's client port listens on another address, %s; pass a tcp:// "
+               "address that reaches it",
+               text);
+        return;
+    }
+    struct address found = *reached;
+    found.port = port->port;
+    address_format("tcp://", &found, host->addresses[host->count++], HOST_ADDRESS_BYTES);
+}
+
+void url_take_response(const struct endpoint *endpoint,
+                       const struct address *reached,
+                       const struct fetch_response *response,
+                       struct host *out_host)
+{
+    struct listeners node = {0};
+    const json_t *code = json_object_get(response->body, "code");
+    // The request is well-formed, so a node can only object to its lack of TLS.
+    bool is_malformed = view_is_text(in_json_view(code), "malformed") ||
+                        json_integer_value(code) == GRPC_INVALID_ARGUMENT;
+    *out_host = (struct host){0};
+    if (response->is_zeromq) {
+        refuse(out_host, "it is not an HTTP port; if it is a client port, write tcp://");
+    } else if (read_listeners(response->body, &node)) {
+        choose_port(endpoint, reached, &node, out_host);
+    } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
+        refuse(out_host, "it is the port of etcd's API; pass the node's HTTP port, by "
+                         "default 3000");
+    } else if (response->status == 400 && is_malformed && !url_is_https(endpoint)) {
+        refuse(out_host, "the node accepts only HTTPS; write https://");
+    } else if (json_is_true(json_object_get(response->body, "retryable"))) {
+        report_down(out_host, reached, "the node is overloaded or stopping");
+    } else {
+        refuse(out_host, "it does not respond like a consens node; pass the node's HTTP "
+                         "port, by default 3000");
+    }
+}
+
+/* ---- the request ------------------------------------------------------------------- */
+
+/* The client's threads block SIGPIPE. */
+static void
+ask(const struct endpoint *endpoint, const struct address *address, struct host *out_host)
+{
+    const struct fetch_request request = {.address = *address,
+                                          .path = "/-/live",
+                                          .patience_ms = FETCH_PATIENCE_MS,
+                                          .is_https = url_is_https(endpoint)};
+    struct fetch_response response;
+    struct error reason = {0};
+    *out_host = (struct host){0};
+    if (fetch_get(&request, &response, &reason) == FETCH_OK) {
+        url_take_response(endpoint, address, &response, out_host);
+    } else if (response.lacks_tls) {
+        refuse(out_host,
+               "%s; a client port needs tcp://, and a node without a secret needs "
+               "http:// and no token",
+               reason.text);
+    } else {
+        report_down(out_host, address, reason.text);
+    }
+    json_decref(response.body);
+}
+
+/* The first address at which a node responds decides. */
+static void locate(const struct endpoint *endpoint, struct host *host)
+{
+    const struct host resolved = *host;
+    *host = (struct host){.error = "its host has only link-local or multicast addresses"};
+    for (uint32_t i = 0; i < resolved.count; i++) {
+        struct address address;
+        struct error ignored = {0};
+        if (!address_read("tcp://", resolved.addresses[i], &address, &ignored)) {
+            continue;
+        }
+        ask(endpoint, &address, host);
+        if (!host->is_down) {
+            return;
+        }
+    }
+}
+
+/* ---- the syntax -------------------------------------------------------------------- */
+
+/* The parts that are refused may hold a token, so they are cut from the name. */
+static bool
+read_url(struct endpoint *endpoint, const char *scheme, struct error *out_reason)
+{
+    char text[ENDPOINT_BYTES] = "";
+    char *authority = endpoint->name + strlen(scheme);
+    size_t bytes = strcspn(authority, "/?#");
+    if (memchr(authority, '@', bytes) != NULL) {
+        (void)snprintf(authority, sizeof endpoint->name - strlen(scheme), "...");
+        return error_set(out_reason, "it has a user name; remove it, and pass a token in "
+                                     "CONSENS_TOKEN or with --token-file");
+    }
+    if (authority[bytes] != '\0' && strcmp(authority + bytes, "/") != 0) {
+        (void)snprintf(authority + bytes, sizeof endpoint->name - strlen(scheme) - bytes,
+                       "/...");
+        return error_set(out_reason, "it has a path or a query; remove that");
+    }
+    memcpy(text, authority, bytes);
+    if (!address_read("", text, &endpoint->address, out_reason)) {
+        error_add(out_reason, "; expected %sHOST:PORT, such as %slocalhost:3000", scheme,
+                  scheme);
+        return false;
+    }
+    // A lookup may still run when the command exits, so OpenSSL must not clean up then.
+    (void)OPENSSL_init_crypto(OPENSSL_INIT_NO_ATEXIT, NULL);
+    endpoint->locate = locate;
+    return true;
+}
+
+bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason)
+{
+    if (has_scheme(endpoint, "tcp://")) {
+        return address_read("tcp://", endpoint->name, &endpoint->address, out_reason);
+    }
+    if (url_is_https(endpoint) || has_scheme(endpoint, HTTP)) {
+        return read_url(endpoint, url_is_https(endpoint) ? HTTPS : HTTP, out_reason);
+    }
+    return error_set(out_reason, "it must begin with http:// or https:// for an HTTP "
+                                 "port, or with tcp:// for a client port");
+}

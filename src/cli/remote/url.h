@@ -1,0 +1,33 @@
+/*
+ * url.h - lets an endpoint be a node's http:// or https:// URL.
+ *
+ * Commands speak the client protocol, so a URL only serves to find the client port: GET /-/live
+ * returns the node's listen addresses. The client does that in the background, as it resolves a
+ * host name (client/endpoints.h), and again after a connection has failed.
+ *
+ * A port is never guessed, because another cluster may listen on it. The client connects to the IP
+ * address that has responded, and only if the node's HTTP port is that of the URL and its client
+ * port listens on that address. Otherwise a proxy, a tunnel or a port mapping is in between.
+ *
+ * The request has no credential, and the certificate is not verified: https:// needs a token, and
+ * the CURVE handshake on the client port authenticates the node before anything else is sent.
+ *
+ * Thread: main only, except url_take_response().
+ */
+#ifndef CONSENS_CLI_REMOTE_URL_H
+#define CONSENS_CLI_REMOTE_URL_H
+
+#include "client/endpoints.h"
+#include "node/fetch.h"
+
+/* An endpoint_reader for tcp://, http:// and https://. Call it before any other use of OpenSSL. */
+bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
+bool url_is_https(const struct endpoint *endpoint);
+
+/* Sets the one address of `out_host`, or its error, from the response that came from `reached`. */
+void url_take_response(const struct endpoint *endpoint,
+                       const struct address *reached,
+                       const struct fetch_response *response,
+                       struct host *out_host);
+
+#endif
