@@ -171,8 +171,9 @@ in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c
     $(if $(wildcard src/$(1)),$(error HOT names $(name).c, which is not in src/$(1)))))
 HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer barrier callers cluster dispatch long_polls read_path reads) \
-    $(call in,service,obstacles responder service waiters write_path) \
+    $(call in,service,authorizer dispatch service access/callers members/obstacles) \
+    $(call in,service/pending,barrier cluster long_polls responder waiters) \
+    $(call in,service,keys/read_path keys/write_path results/reads) \
     $(call in,base,bytes digest memory) \
     $(call in,replica,apply growth inspect liveness proposals renewals reports) \
     $(call in,replica,settle slot write_queue) \

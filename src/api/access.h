@@ -23,7 +23,7 @@ enum credential_kind {
     CREDENTIAL_KINDS,
 };
 
-enum undo_step { // service/undo.h
+enum undo_step { // service/keys/undo.h
     UNDO_NONE = 0,
     UNDO_NOTE, // on a write: it may have to be undone
     // These two replace the request's operation, which is `ready`, or `cancel` for no response.
@@ -37,7 +37,7 @@ enum scan_flags {
     SCAN_WANTS_LAST = 4,   // a list that counts may skip all but its last `limit` keys
 };
 
-// Of a large range of etcd's API, which takes many requests (service/holds.h).
+// Of a large range of etcd's API, which takes many requests (service/keys/holds.h).
 struct scan_step {
     uint64_t id;         // of the range; 0: none
     uint64_t revision;   // that it needs until its end

@@ -154,7 +154,7 @@ enum op_target { // of an HTTP request
           "Prints the exact bytes, without a newline. --wait blocks until the key\n"     \
           "exists.\n"))                                                                  \
     KEY_OPS(X)
-#define LOCAL_OPS(X) /* a function of the row's name in service/status.c */              \
+#define LOCAL_OPS(X) /* a function of the row's name in service/reports/status.c */      \
     X(STATUS, status, 10, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_MONITOR, TAKES_NOTHING,        \
       RETURNS_DATA, NO_STATE, HTTP("GET", ON_PAGE, NULL), LIBRARY(VOID), NO_CLI)         \
     X(READY, ready, 11, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,          \
@@ -194,7 +194,7 @@ enum op_target { // of an HTTP request
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
     X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
-#define MEMBER_OPS(X) /* the key is a member's name; service/member_changes.c */         \
+#define MEMBER_OPS(X) /* the key is a member's name; service/admin/member_changes.c */   \
     X(MEMBER_REMOVE, member_remove, 33, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
       TAKES_KEY,                                                                         \
       RETURNS_DATA, NO_STATE, HTTP("DELETE", ON_PAGE, NULL), NO_LIBRARY, NO_CLI)         \

@@ -12,7 +12,7 @@
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "paxos/disks.h"
-#include "service/health.h"
+#include "service/reports/health.h"
 #include "wal/halted.h"
 #include "wal/shown.h"
 

@@ -10,7 +10,7 @@
 
 #include "node/engine.h"
 #include "node/neighbors.h"
-#include "service/figures.h"
+#include "service/reports/figures.h"
 
 #include <stdatomic.h>
 

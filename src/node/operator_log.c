@@ -3,9 +3,9 @@
 #include "base/digest.h"
 #include "base/error.h"
 #include "base/log.h"
-#include "service/advice.h"
-#include "service/clones.h"
-#include "service/health.h"
+#include "service/members/advice.h"
+#include "service/members/clones.h"
+#include "service/reports/health.h"
 
 #include <stdio.h>
 #include <string.h>

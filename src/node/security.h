@@ -8,7 +8,7 @@
 #define CONSENS_NODE_SECURITY_H
 
 #include "crypto/secret.h"
-#include "service/figures.h"
+#include "service/reports/figures.h"
 
 struct engine;
 

@@ -2,8 +2,8 @@
 
 #include "kv/etcd.h"
 #include "paxos/member.h"
-#include "service/obstacles.h"
-#include "service/seats.h"
+#include "service/members/obstacles.h"
+#include "service/members/seats.h"
 
 static const char OLD_RELEASE[] =
     "etcd's API needs cluster level 4, which begins once all nodes have run release "

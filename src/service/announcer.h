@@ -8,8 +8,8 @@
 #ifndef CONSENS_SERVICE_ANNOUNCER_H
 #define CONSENS_SERVICE_ANNOUNCER_H
 
+#include "service/keys/write_path.h"
 #include "service/postponed.h"
-#include "service/write_path.h"
 
 enum {
     ANNOUNCER_RETRY_MS = 1000,

@@ -2,8 +2,8 @@
 
 #include "api/range.h"
 #include "base/error.h"
-#include "service/obstacles.h"
-#include "service/rights.h"
+#include "service/access/rights.h"
+#include "service/members/obstacles.h"
 #include "wire/branches.h"
 
 static const char NO_SECRET[] =

@@ -15,7 +15,7 @@
 #ifndef CONSENS_SERVICE_AUTHORIZER_H
 #define CONSENS_SERVICE_AUTHORIZER_H
 
-#include "service/barrier.h"
+#include "service/pending/barrier.h"
 #include "service/postponed.h"
 
 struct authorizer {

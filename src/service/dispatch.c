@@ -1,8 +1,8 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
-#include "service/cluster.h"
-#include "service/obstacles.h"
+#include "service/members/obstacles.h"
+#include "service/pending/cluster.h"
+#include "service/reports/status.h"
 #include "service/state.h"
-#include "service/status.h"
 
 static void serve_local(struct service *service,
                         const struct requester *from,

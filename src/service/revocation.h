@@ -9,7 +9,7 @@
 #ifndef CONSENS_SERVICE_REVOCATION_H
 #define CONSENS_SERVICE_REVOCATION_H
 
-#include "service/watches.h"
+#include "service/watch/watches.h"
 
 enum { REVOCATION_TURN_STEPS = 256 }; // about 1 ms if each step ends a request
 

@@ -6,18 +6,18 @@
 #ifndef CONSENS_SERVICE_STATE_H
 #define CONSENS_SERVICE_STATE_H
 
-#include "service/admission.h"
+#include "service/admin/backups.h"
+#include "service/admin/handover.h"
+#include "service/admin/member_changes.h"
 #include "service/announcer.h"
 #include "service/authorizer.h"
-#include "service/backups.h"
-#include "service/handover.h"
-#include "service/holds.h"
-#include "service/member_changes.h"
-#include "service/read_path.h"
+#include "service/keys/holds.h"
+#include "service/keys/read_path.h"
+#include "service/keys/undo.h"
+#include "service/keys/write_path.h"
 #include "service/revocation.h"
-#include "service/undo.h"
-#include "service/watches.h"
-#include "service/write_path.h"
+#include "service/watch/admission.h"
+#include "service/watch/watches.h"
 
 struct service {
     struct replica *replica;

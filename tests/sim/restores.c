@@ -11,7 +11,7 @@
 #include "node/state_file.h"
 #include "node/survivor.h"
 #include "replica/origin.h"
-#include "service/advice.h"
+#include "service/members/advice.h"
 #include "sim/machines.h"
 
 #include <stdio.h>

@@ -35,7 +35,7 @@
 #include "base/bytes.h"
 #include "lincheck/lincheck.h"
 #include "monitor/monitor.h"
-#include "service/health.h"
+#include "service/reports/health.h"
 #include "sim/atlas.h"
 #include "sim/etcd.h"
 #include "sim/events.h"

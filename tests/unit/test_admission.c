@@ -1,11 +1,11 @@
 // When a watch begins and ends, and the changes that `every` gets (K9).
-#include "service/admission.h"
+#include "service/watch/admission.h"
 
 #include "kv/pace.h"
 #include "kv/state.h"
 #include "replica/internal.h"
-#include "service/chains.h"
-#include "service/obstacles.h"
+#include "service/members/obstacles.h"
+#include "service/watch/chains.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 

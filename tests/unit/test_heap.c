@@ -1,7 +1,7 @@
 /*
  * The heap against a dumb twin: the smallest by looking at all.
  */
-#include "service/heap.h"
+#include "service/pending/heap.h"
 
 #include <setjmp.h>
 #include <stdarg.h>

@@ -1,5 +1,5 @@
 // Places in the queue that are kept between two waits of a client.
-#include "service/places.h"
+#include "service/keys/places.h"
 
 #include "api/ops.h"
 

@@ -1,5 +1,5 @@
 // A queue finds the oldest write whose condition holds, and looks at few others.
-#include "service/queues.h"
+#include "service/pending/queues.h"
 
 #include "kv/conditions.h"
 

@@ -4,7 +4,7 @@
 #include "kv/state.h"
 #include "paxos/core.h"
 #include "replica/internal.h"
-#include "service/cluster.h"
+#include "service/pending/cluster.h"
 #include "service/state.h"
 #include "unit/support/secure_rig.h"
 #include "wire/client_response.h"

@@ -1,6 +1,6 @@
 /* The audit log has administration, some refusals and, on request, writes; never a secret. */
 #include "base/log.h"
-#include "service/audit.h"
+#include "service/access/audit.h"
 #include "service/state.h"
 #include "unit/support/secure_rig.h"
 

@@ -1,5 +1,5 @@
 /* Credentials in the three modes, and credentials that a node does not know yet (U2). */
-#include "service/figures.h"
+#include "service/reports/figures.h"
 #include "service/state.h"
 #include "unit/support/secure_rig.h"
 

@@ -1,7 +1,7 @@
 /* Requests that remove, promote and demote members, and the reports that follow the members. */
 #include "kv/state.h"
 #include "replica/internal.h"
-#include "service/seats.h"
+#include "service/members/seats.h"
 #include "service/state.h"
 #include "unit/support/nodes.h"
 

@@ -1,10 +1,10 @@
 /* Reads as a node serves them: past revisions, scans over turns, waiting lists, reading txns. */
-#include "service/reads.h"
+#include "service/results/reads.h"
 
 #include "base/work.h"
 #include "kv/pace.h"
 #include "replica/internal.h"
-#include "service/read_path.h"
+#include "service/keys/read_path.h"
 #include "unit/support/cases_rig.h"
 #include "unit/support/nodes.h"
 #include "wire/client_response.h"

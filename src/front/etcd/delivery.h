@@ -21,7 +21,7 @@ struct delivery { // starts zeroed
     struct parts_gap *next_gap;
     size_t next_index;  // of the scan's selections
     uint64_t row_bytes; // of the selections and the frame
-    bool has_asked;     // for the engine's warning (service/holds.h)
+    bool has_asked;     // for the engine's warning (service/keys/holds.h)
     bool is_warned;
     bool is_paused;
     uint64_t refused_ms; // since when the engine has had no memory for a page; 0: it has

@@ -8,7 +8,7 @@
 #ifndef CONSENS_TESTS_NODES_H
 #define CONSENS_TESTS_NODES_H
 
-#include "service/health.h"
+#include "service/reports/health.h"
 #include "support/disk.h"
 #include "wire/peer_message.h"
 

@@ -1,0 +1,312 @@
+#include "service/keys/read_path.h"
+
+#include "base/marks.h"
+#include "base/work.h"
+#include "kv/pace.h"
+#include "wire/branches.h"
+
+enum { SLICES_PER_TURN = 4 }; // of the budget; a full page usually fits into one
+
+static uint64_t slice_work(const struct read_path *reads)
+{
+    return (uint64_t)replica_turn_work(reads->replica) / SLICES_PER_TURN + 1;
+}
+
+static struct read read_of(const struct request *request)
+{
+    // A preferred revision below the minimum would hide the caller's own writes.
+    const struct past past = {.revision = request->past.revision,
+                              .preferred =
+                                  request->past.preferred > 0 &&
+                                          request->past.preferred < request->min_revision
+                                      ? UINT64_MAX
+                                      : request->past.preferred};
+    return (struct read){.op = request->command.op,
+                         .branches = request->command.branches,
+                         .past = past,
+                         .user = request->command.user,
+                         .is_etcd = request->is_etcd,
+                         .page_bytes = request->caller.scan.page_bytes,
+                         .scan_flags = request->caller.scan.flags};
+}
+
+/* Stored responses and waits are the log's business, so these transactions go there. */
+bool read_path_takes_txn(struct read_path *reads, const struct request *request)
+{
+    const struct command *command = &request->command;
+    struct branches branches;
+    const char *reason = NULL;
+    return command->op.number == OP_TXN && command->once.bytes == 0 &&
+           command->session == 0 && command->fence.bytes == 0 && request->wait_ms == 0 &&
+           branches_unpack(command->branches, reads->storage, &branches, &reason) &&
+           txn_only_reads(&branches);
+}
+
+/* ---- responses ---- */
+
+/* Reads wait while a large write has paused (Q4). */
+static bool is_readable(const struct read_path *reads)
+{
+    return kv_is_readable(replica_state(reads->replica));
+}
+
+static bool
+try_read(struct read_path *reads, const struct read *read, struct response *out_response)
+{
+    uint64_t work = 0;
+    bool is_done = read_try(reads->replica, read, &reads->memory, &work, out_response);
+    reads->work -= (int64_t)work;
+    uint64_t wanted =
+        read->past.revision != 0 ? read->past.revision : read->past.preferred;
+    if (wanted != 0 && wanted != out_response->revision) {
+        misses_note(&reads->responder->misses, reads->replica, MISS_READ, wanted);
+    }
+    return is_done;
+}
+
+static void
+complete(struct read_path *reads, const struct read *read, struct response *response)
+{
+    if (read->op.number == OP_TXN) {
+        write_path_explain_txn(reads->writes, read->branches, response);
+    }
+    reads->answered_count++;
+    reads->work -= (int64_t)(response->result.value.bytes / WORK_COPIED_BYTES);
+}
+
+/* Puts the read into a list that read_path_resume() serves. */
+static void
+defer(struct read_path *reads, struct waiter *waiter, struct waiter_list *list)
+{
+    if (waiter->state == WAITER_HELD) { // its wait may be nearly over
+        long_polls_resume(reads->polls, waiter, WAITER_READY);
+        waiters_set_deadline(&reads->responder->waiters, waiter,
+                             replica_now_ms(reads->replica) + waiter->timeout_ms);
+    }
+    waiter->state = WAITER_READY;
+    waiter_list_remove(waiter);
+    waiter_list_push(list, waiter);
+}
+
+static void defer_to_lane(struct read_path *reads, struct waiter *waiter)
+{
+    defer(reads, waiter, &reads->ready[waiter->connection % READ_LANES]);
+    reads->has_ready = true;
+}
+
+/* True if the read waits for another result than this one. */
+static bool is_waiting(const struct read_path *reads,
+                       const struct waiter *waiter,
+                       const struct response *response)
+{
+    const struct key_result *result = &response->result;
+    bool is_past = waiter->read.past.revision != 0 || waiter->read.past.preferred != 0;
+    if (replica_now_ms(reads->replica) >= waiter->wait_until_ms ||
+        replica_is_stopping(reads->replica) || is_past ||
+        response_is_error(result->status)) {
+        return false;
+    }
+    if (waiter->operation == OP_LIST) {
+        return response->list_count == 0;
+    }
+    return waiter->has_unless_revision
+               ? result->status == CS_OK &&
+                     result->item_revision == waiter->unless_revision
+               : result->status == CS_NOT_FOUND;
+}
+
+static void
+respond_or_hold(struct read_path *reads, struct waiter *waiter, struct response *response)
+{
+    const struct operation *op = &waiter->read.op;
+    if (!is_waiting(reads, waiter, response)) {
+        complete(reads, &waiter->read, response);
+        responder_finish(reads->responder, waiter, response);
+    } else if (response->revision != kv_revision(replica_state(reads->replica))) {
+        defer_to_lane(reads, waiter); // the awaited change may have come during its scan
+    } else if (op->number == OP_LIST) {
+        const struct key_range range = {op->key, op->end};
+        long_polls_hold_read(reads->polls, waiter, range_common_prefix(range), true);
+    } else {
+        long_polls_hold_read(reads->polls, waiter, op->key, false);
+    }
+}
+
+/* ---- scans ---- */
+
+static bool has_scan_place(const struct read_path *reads)
+{
+    uint32_t count = 0;
+    for (const struct waiter *at = reads->scanning.first; at != NULL;
+         at = at->list_next) {
+        count++;
+    }
+    return count < READ_SCANS_MAX;
+}
+
+/* Frees the scan. Its items become the current page. */
+static void end_scan(struct read_path *reads, struct waiter *waiter)
+{
+    page_scan_destroy(&waiter->scan);
+    buffer_fini(&reads->memory.page);
+    reads->memory.page = waiter->page;
+    waiter->page = (struct cs_buffer){0};
+}
+
+/* Runs one slice. True: the scan needs another, and the waiter is unchanged. */
+static bool run_slice(struct read_path *reads, struct waiter *waiter)
+{
+    struct page page;
+    enum scan_state state = page_scan_continue(waiter->scan, slice_work(reads), &page);
+    reads->work -= (int64_t)page.work;
+    if (state == SCAN_RUNNING) {
+        return true;
+    }
+    end_scan(reads, waiter);
+    if (state == SCAN_LOST) {
+        // The next attempt fails, or scans the current revision, which cannot be lost (V2).
+        defer_to_lane(reads, waiter);
+        return false;
+    }
+    struct response response = read_conclude(
+        reads->replica, &waiter->read, waiter->scan_revision, &page, &reads->memory);
+    respond_or_hold(reads, waiter, &response);
+    return false;
+}
+
+/* Every scan gets a first slice, so a short one never waits for the place of a long one. */
+static void begin_read(struct read_path *reads, struct waiter *waiter, bool has_place)
+{
+    struct response response;
+    if (try_read(reads, &waiter->read, &response)) {
+        respond_or_hold(reads, waiter, &response);
+        return;
+    }
+    const struct page_query query = read_query(&waiter->read);
+    waiter->page = reads->memory.page;
+    reads->memory.page = (struct cs_buffer){0};
+    waiter->scan_revision = response.revision;
+    waiter->scan = page_scan_new(replica_state(reads->replica), &query, response.revision,
+                                 &waiter->page);
+    if (!run_slice(reads, waiter)) {
+        return;
+    }
+    if (!has_place) {
+        end_scan(reads, waiter);
+    }
+    defer(reads, waiter, has_place ? &reads->scanning : &reads->unplaced);
+}
+
+/* Gives the scans half of a turn's budget, round-robin. Other reads keep the other half. */
+static void continue_scans(struct read_path *reads)
+{
+    const int64_t spared_work = reads->work / 2;
+    while (reads->work > spared_work) {
+        struct waiter *waiter = reads->scanning.first;
+        if (reads->unplaced.first != NULL && has_scan_place(reads)) {
+            begin_read(reads, reads->unplaced.first, true);
+        } else if (waiter == NULL) {
+            return;
+        } else if (run_slice(reads, waiter)) {
+            defer(reads, waiter, &reads->scanning);
+        }
+    }
+    reads->work = spared_work + 1; // even after an overrun
+}
+
+/* ---- the way of a read ---- */
+
+void read_path_finish(struct read_path *reads, struct waiter *waiter)
+{
+    if (!is_readable(reads)) {
+        defer_to_lane(reads, waiter);
+        return;
+    }
+    begin_read(reads, waiter, reads->unplaced.first == NULL && has_scan_place(reads));
+}
+
+void read_path_serve(struct read_path *reads, struct waiter *waiter)
+{
+    if (reads->work > 0) {
+        read_path_finish(reads, waiter);
+    } else {
+        defer_to_lane(reads, waiter);
+    }
+}
+
+void read_path_add(struct read_path *reads,
+                   const struct requester *from,
+                   const struct request *request)
+{
+    const struct read read = read_of(request);
+    struct response response;
+    bool is_local = request->consistency == REQUEST_LOCAL;
+    bool is_ready =
+        is_local && kv_revision(replica_state(reads->replica)) >= request->min_revision;
+    if (is_ready && reads->work > 0 && is_readable(reads) &&
+        try_read(reads, &read, &response)) {
+        complete(reads, &read, &response);
+        responder_send(reads->responder, from, &response);
+        return;
+    }
+    struct waiter *waiter = responder_await(reads->responder, from, request);
+    if (waiter == NULL) {
+        return;
+    }
+    waiter->read = read;
+    read_keep(&waiter->read, &waiter->key);
+    if (is_local) {
+        waiter->wait_until_ms = 0; // a local read does not wait for its key
+    }
+    if (is_ready) {
+        read_path_serve(reads, waiter);
+    } else if (is_local) {
+        waiters_await_revision(&reads->responder->waiters, waiter);
+    } else {
+        barrier_add(reads->barrier, waiter);
+    }
+}
+
+void read_path_confirm(struct read_path *reads, struct waiter *waiter)
+{
+    if (kv_revision(replica_state(reads->replica)) >= waiter->min_revision) {
+        read_path_serve(reads, waiter);
+        return;
+    }
+    MARK(R4);
+    waiters_await_revision(&reads->responder->waiters, waiter);
+}
+
+void read_path_serve_reached(struct read_path *reads)
+{
+    struct waiter *waiter = NULL;
+    uint64_t revision = kv_revision(replica_state(reads->replica));
+    while ((waiter = waiters_take_reached(&reads->responder->waiters, revision)) !=
+           NULL) {
+        read_path_serve(reads, waiter);
+    }
+}
+
+bool read_path_has_work(const struct read_path *reads)
+{
+    return reads->has_ready || reads->scanning.first != NULL ||
+           reads->unplaced.first != NULL;
+}
+
+void read_path_resume(struct read_path *reads)
+{
+    reads->work = replica_turn_work(reads->replica);
+    if (!is_readable(reads)) {
+        return;
+    }
+    continue_scans(reads);
+    uint32_t empty_count = 0; // consecutive empty lanes
+    while (reads->has_ready && reads->work > 0) {
+        struct waiter *waiter = reads->ready[reads->next_lane++ % READ_LANES].first;
+        empty_count = waiter == NULL ? empty_count + 1 : 0;
+        reads->has_ready = empty_count < READ_LANES;
+        if (waiter != NULL) {
+            read_path_serve(reads, waiter);
+        }
+    }
+}

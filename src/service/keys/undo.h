@@ -1,0 +1,61 @@
+/*
+ * undo.h - removes the key of a Lock or Campaign call that ends without the lock (K12).
+ *
+ * The front marks the call's writes with one id (api/access.h), and later keeps or undoes them. The
+ * engine does the undoing, because it outlives the call, and learns the revision of a write even
+ * after the request has timed out. It deletes the key only at that revision, and repeats the delete
+ * until one is applied: while there is no leader, and while the node stops.
+ *
+ * A write of this node whose request has ended is never applied after a later one (forward.c,
+ * settle.c). So once a delete is applied, no marked write can follow it.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_UNDO_H
+#define CONSENS_SERVICE_UNDO_H
+
+#include "service/keys/write_path.h"
+
+enum { UNDO_RETRY_MS = 100 };
+
+struct undo_entry;
+struct undo_write;
+
+RB_HEAD(undo_entries, undo_entry);
+RB_HEAD(undo_writes, undo_write);
+TAILQ_HEAD(undo_queue, undo_entry);
+
+struct undo {
+    const struct replica *replica;
+    struct responder *responder;
+    struct write_path *write_path;
+    struct undo_entries entries; // by the id of their mark
+    struct undo_writes writes;   // those that may yet be applied, by request id
+    struct undo_queue queue;     // the entries to undo, by the time of their next step
+    uint32_t count;
+    uint64_t counted_bytes; // in MEMORY_CONNECTIONS
+};
+
+void undo_init(struct undo *undo, struct write_path *writes);
+void undo_fini(struct undo *undo);
+
+/* Submits a put or a lease_grant with UNDO_NOTE, like write_path_add(). */
+void undo_add_write(struct undo *undo,
+                    const struct requester *from,
+                    const struct request *request);
+/*
+ * Takes a request with UNDO_KEEP or UNDO_NOW. Unless it is a cancel, it gets CS_OK once nothing is
+ * left of the writes, or CS_UNKNOWN after a failed attempt.
+ */
+void undo_decide(struct undo *undo, uint64_t client, const struct request *request);
+/* Call for each write of this node that is applied, even if its request has ended. */
+void undo_note_applied(struct undo *undo,
+                       uint64_t request_id,
+                       const struct key_result *result);
+
+/* End of a turn: submits the deletes that are due. */
+void undo_flush(struct undo *undo);
+/* The time of the next scheduled work; UINT64_MAX: none. */
+uint64_t undo_next_ms(const struct undo *undo);
+
+#endif

@@ -1,0 +1,279 @@
+#include "service/members/advice.h"
+
+#include "paxos/member.h"
+#include "replica/origin.h"
+#include "service/members/seats.h"
+#include "wal/fields.h"
+
+enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
+
+enum kind { // of the data directory at a member's address
+    UNREACHABLE,
+    MEMBER, // votes in this node's cluster, or is forming one with it
+    COPY,   // has data of this cluster, but may be outdated and cannot vote (M1)
+    EMPTY,
+    RESTORED,     // has no Config, and cannot form a cluster with this node
+    OTHER_BACKUP, // likewise, and both were restored
+    OTHER_WORD,
+    OTHER_CLUSTER,
+    KINDS,
+};
+
+struct survey {
+    uint32_t seats[KINDS]; // masks of voters; with this node only if it is a learner
+    uint32_t count;        // of voters
+    uint32_t own;          // mask; 0: this node's seat has no vote
+    bool is_learner;
+    bool has_config;
+    bool is_restored;
+    bool is_begun; // a Config lacks START: here, or on all voters if this node is empty
+};
+
+uint32_t
+advice_add_names(const struct replica *replica, uint32_t seats, struct error *out)
+{
+    uint32_t count = 0;
+    SEATS_FOREACH(seat, seats & seats_of_members(replica))
+    {
+        error_add(out, "%s%s", count > 0 ? ", " : "", replica_name(replica, seat));
+        count++;
+    }
+    return count;
+}
+
+static enum kind find_kind_of_restored(const struct replica *replica,
+                                       const struct survey *survey,
+                                       struct paxos_id origin)
+{
+    struct paxos_id own = replica_settings_of(replica)->core.origin;
+    if (survey->has_config || !origin_is_one(own)) {
+        return RESTORED;
+    }
+    if (origin.high != own.high) {
+        return OTHER_BACKUP;
+    }
+    return origin.low == own.low ? MEMBER : OTHER_WORD;
+}
+
+static enum kind
+find_kind(const struct replica *replica, const struct survey *survey, uint32_t seat)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
+    if (!sight.is_seen || replica_now_ms(replica) > sight.seen_ms + SEEN_MS) {
+        return UNREACHABLE;
+    }
+    bool is_empty = field_same_id(sight.cluster_id, (struct paxos_id){0});
+    bool is_restored = origin_is_one(sight.cluster_id);
+    // An empty learner does not know the id of its cluster yet.
+    bool is_ours = survey->has_config
+                       ? field_same_id(sight.cluster_id, config->cluster_id)
+                       : survey->is_learner;
+    if (!is_empty && !is_restored && is_ours) {
+        return sight.is_guest ? COPY : MEMBER;
+    }
+    if (sight.names_us || field_same_id(sight.incarnation, config->incarnation[seat])) {
+        return MEMBER; // the Config is in transit
+    }
+    if (is_empty) {
+        bool is_new = !survey->has_config && !survey->is_learner && !survey->is_restored;
+        return is_new ? MEMBER : EMPTY;
+    }
+    return is_restored ? find_kind_of_restored(replica, survey, sight.cluster_id)
+                       : OTHER_CLUSTER;
+}
+
+static struct survey take_survey(const struct replica *replica)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
+    struct survey survey = {
+        .count = mask_count(voters),
+        .own = voters & 1u << replica_settings_of(replica)->core.seat,
+        .is_learner = config->is_guest != 0,
+        .has_config = config->member_count > 0,
+        .is_restored =
+            replica_storage_of(replica).snapshot_slot > 0 && config->started == 0,
+    };
+    uint32_t forming = 0;
+    survey.is_begun = survey.has_config && config->started == 0;
+    SEATS_FOREACH(seat, voters & ~survey.own)
+    {
+        survey.seats[find_kind(replica, &survey, seat)] |= 1u << seat;
+        forming |= (uint32_t)paxos_sight_of(replica_core(replica), seat).is_forming
+                   << seat;
+    }
+    if (survey.is_learner) {
+        survey.seats[survey.has_config ? COPY : EMPTY] |= survey.own;
+    }
+    if (survey.is_learner && !survey.has_config && survey.seats[MEMBER] != 0) {
+        survey.is_begun = (survey.seats[MEMBER] & ~forming) == 0;
+    }
+    return survey;
+}
+
+void advice_add_seats(const struct replica *replica,
+                      const char *before,
+                      uint32_t seats,
+                      const char *after,
+                      struct error *out)
+{
+    if (seats != 0) {
+        error_add(out, "%s", before);
+        (void)advice_add_names(replica, seats, out);
+        error_add(out, "%s", after);
+    }
+}
+
+/* Lists missing and mismatched directories: " (n1: empty directory; n2: ...)". */
+static void add_findings(const struct replica *replica,
+                         const struct survey *survey,
+                         struct error *out)
+{
+    static const char *const FINDINGS[KINDS] = {
+        [COPY] = ": copied or outdated directory",
+        [EMPTY] = ": empty directory",
+        [RESTORED] = ": restored from a backup",
+        [OTHER_BACKUP] = ": different backup",
+        [OTHER_WORD] = ": different --word",
+        [OTHER_CLUSTER] = ": data of another cluster",
+    };
+    bool has_some = false;
+    for (enum kind kind = COPY; kind < KINDS; kind++) {
+        advice_add_seats(replica, has_some ? "; " : " (", survey->seats[kind],
+                         FINDINGS[kind], out);
+        has_some = has_some || survey->seats[kind] != 0;
+    }
+    advice_add_seats(replica, has_some ? "; no response from " : " (no response from ",
+                     survey->seats[UNREACHABLE], "", out);
+    error_add(out, "%s", has_some || survey->seats[UNREACHABLE] != 0 ? ")" : "");
+}
+
+static uint32_t find_foreign(const struct survey *survey)
+{
+    const uint32_t *seats = survey->seats;
+    return seats[RESTORED] | seats[OTHER_BACKUP] | seats[OTHER_WORD] |
+           seats[OTHER_CLUSTER];
+}
+
+/* ---- a cluster that has not formed ---- */
+
+static void add_forming_steps(const struct replica *replica,
+                              const struct survey *survey,
+                              uint32_t mismatched,
+                              struct error *out)
+{
+    if (survey->is_begun && survey->seats[UNREACHABLE] != 0) {
+        // The cluster may have started on those nodes and accepted writes.
+        advice_add_seats(replica, ". Start ", survey->seats[UNREACHABLE], " first", out);
+        return;
+    }
+    if (survey->is_begun) {
+        error_add(out,
+                  ". It started to form with other directories. To start over, stop all "
+                  "nodes, move their data aside, and restore or start them");
+        return;
+    }
+    if (survey->is_restored || survey->seats[RESTORED] != 0) {
+        advice_add_seats(replica, ". To continue, stop ",
+                         survey->is_restored ? mismatched : survey->own,
+                         ", move the data aside and restore there", out);
+    }
+    if (survey->is_restored && survey->seats[OTHER_CLUSTER] != 0) {
+        advice_add_seats(replica, ". To rejoin that cluster, start ", survey->own,
+                         " with --join on an empty directory", out);
+    }
+}
+
+static bool
+add_forming(const struct replica *replica, const struct survey *survey, struct error *out)
+{
+    uint32_t mismatched = find_foreign(survey) | survey->seats[EMPTY];
+    if (!survey->is_restored && mismatched == 0) {
+        return false;
+    }
+    error_add(out,
+              "%s is waiting for the cluster to form: all %u nodes must be running and "
+              "%s",
+              replica_own_name(replica), survey->count,
+              survey->is_restored ? "restored from the same backup"
+                                  : "either empty or restored from the same backup");
+    add_findings(replica, survey, out);
+    if (mismatched != 0) {
+        add_forming_steps(replica, survey, mismatched, out);
+    }
+    return true;
+}
+
+/* ---- a cluster that exists ---- */
+
+static void add_recovery_steps(const struct replica *replica,
+                               const struct survey *survey,
+                               struct error *out)
+{
+    uint32_t own = survey->is_learner ? 0 : survey->own;
+    uint32_t survivors = survey->seats[MEMBER] | survey->seats[COPY] | own;
+    uint32_t count = survey->count;
+    bool have_data = mask_count(survivors | survey->seats[UNREACHABLE]) == count;
+    bool are_most_copies =
+        count - mask_count(survey->seats[COPY]) < paxos_quorum_promise(count);
+    if (have_data && are_most_copies) {
+        error_add(out,
+                  ". If the originals are lost, start all nodes with --adopt: the "
+                  "newest copy is used and later writes are lost. If a node has no "
+                  "data, use consens recover instead. If a node already has --adopt, "
+                  "first start it once without it");
+        return;
+    }
+    if (survey->seats[RESTORED] != 0) {
+        error_add(out, ". To finish a restore, restore the other nodes too");
+    }
+    error_add(out, ". If the missing data is permanently lost, stop all nodes and run "
+                   "`consens recover FILE --config CONFIG --node NAME`");
+    advice_add_seats(replica, " on ", survivors, "", out);
+    error_add(out, ": it writes a backup to restore");
+}
+
+static bool
+add_formed(const struct replica *replica, const struct survey *survey, struct error *out)
+{
+    uint32_t count = survey->count;
+    uint32_t voters =
+        mask_count(survey->seats[MEMBER] | (survey->is_learner ? 0 : survey->own));
+    uint32_t foreign = find_foreign(survey);
+    // Unreachable nodes alone have their own error message. A happy node knows of a quorum.
+    bool has_learners = voters + mask_count(survey->seats[UNREACHABLE]) < count;
+    if (has_learners && voters < paxos_quorum_promise(count) &&
+        !replica_view(replica)->happy) {
+        error_add(out, "too few voters remain: %u of %u", voters, count);
+        add_findings(replica, survey, out);
+        add_recovery_steps(replica, survey, out);
+        return true;
+    }
+    if (foreign == 0) {
+        return false;
+    }
+    error_add(out, "not all nodes belong to the cluster of %s",
+              replica_own_name(replica));
+    add_findings(replica, survey, out);
+    advice_add_seats(replica, ". To keep this cluster, start ", foreign,
+                     " with --join on an empty directory", out);
+    if (survey->seats[RESTORED] != 0) {
+        error_add(out, ". To form a new cluster, restore the other nodes too");
+    }
+    return true;
+}
+
+bool advice_add(const struct replica *replica, struct error *out)
+{
+    // Members with a leader have replied to this learner, so the cluster needs no recovery.
+    uint32_t obstacle = paxos_standing_of(replica_core(replica)).obstacle;
+    if (obstacle != PAXOS_OBSTACLE_NONE && obstacle != PAXOS_OBSTACLE_NO_LEADER) {
+        return false;
+    }
+    const struct survey survey = take_survey(replica);
+    bool is_forming = survey.is_begun || (replica_view(replica)->role == PAXOS_FORMING &&
+                                          !survey.is_learner);
+    return is_forming ? add_forming(replica, &survey, out)
+                      : add_formed(replica, &survey, out);
+}

@@ -1,0 +1,31 @@
+/*
+ * cluster.h - the cluster as etcd's API shows it: its id, the term, and the result of `cluster`.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_CLUSTER_H
+#define CONSENS_SERVICE_CLUSTER_H
+
+#include "service/access/callers.h"
+
+/* Sets cluster_id and term, if the request came from etcd's API. */
+void cluster_stamp(const struct replica *replica,
+                   const struct identity *identity,
+                   struct response *response);
+
+/* At least 1 and below 2^53. A higher ballot has a higher term; cluster.c has the exception. */
+uint64_t cluster_term_of(struct paxos_ballot ballot);
+
+/* Whether this node rejects new values, at the quota or for lack of disk space. */
+bool cluster_is_full(const struct replica *replica);
+
+/*
+ * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
+ * the leader, the members without a vote and is_full; the right monitor adds peer addresses,
+ * slots and bytes.
+ */
+void cluster_write_report(const struct replica *replica,
+                          enum sight sight,
+                          struct cs_buffer *out);
+
+#endif

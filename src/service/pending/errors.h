@@ -1,0 +1,29 @@
+/*
+ * errors.h - error messages: what happened, why, and what to do.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_ERRORS_H
+#define CONSENS_SERVICE_ERRORS_H
+
+#include "base/error.h"
+#include "replica/inspect.h"
+#include "service/pending/waiters.h"
+
+/* `waiter` is the request, or NULL. CS_OVERLOADED means that the leader refused the write. */
+void errors_set_status(const struct replica *replica,
+                       enum cs_status status,
+                       const struct waiter *waiter,
+                       struct error *out);
+/* "2 of 3 nodes cannot be reached from n1 (no response from n2, n3); ..." */
+void errors_add_no_quorum(const struct replica *replica, struct error *out);
+/* Appends the names of the unreachable peers. Returns their number. */
+uint32_t errors_add_unreachable(const struct replica *replica, struct error *out);
+/* "nodes" if all members have a vote, otherwise "voters". */
+const char *errors_voters_word(const struct replica *replica);
+/* Names the voters that are reachable but do not vote now. Returns false if there are none. */
+bool errors_add_learners(const struct replica *replica, struct error *out);
+/* Explains why this node does not vote or serve yet. Returns false if it does. */
+bool errors_add_repair(const struct replica *replica, struct error *out);
+
+#endif

@@ -1,0 +1,266 @@
+#include "service/pending/responder.h"
+
+#include "service/members/obstacles.h"
+#include "service/pending/cluster.h"
+#include "service/pending/errors.h"
+
+#include <stdlib.h>
+
+static void deliver(struct responder *responder,
+                    uint64_t client,
+                    const struct identity *identity,
+                    struct response *response)
+{
+    if (identity->is_node) {
+        return;
+    }
+    // A replay repeats the revision of the first response, even if that is 0.
+    uint64_t own_revision = kv_revision(replica_state(responder->replica));
+    if (response->revision == 0 && !response->is_replay) {
+        response->revision = own_revision;
+    }
+    // A renewal may have the leader's revision (T6), which a later local read would go back from.
+    if (identity->is_etcd && response->revision > own_revision) {
+        response->revision = own_revision;
+    }
+    response->leader = view_of_text(replica_leader_name(responder->replica));
+    response->lag_ms = replica_lag_ms(responder->replica);
+    response->knows_long_keys = kv_has_had_long_key(replica_state(responder->replica));
+    identity_redact(identity, response);
+    cluster_stamp(responder->replica, identity, response);
+    responder->callbacks.respond(responder->callbacks.context, client, response);
+}
+
+void responder_send(struct responder *responder,
+                    const struct requester *from,
+                    struct response *response)
+{
+    response->id = from->ticket;
+    audit_finish(responder->audit, from->audit_entry, response->result.status);
+    free(from->audit_entry);
+    deliver(responder, from->client, &from->identity, response);
+}
+
+void responder_send_public(struct responder *responder,
+                           const struct requester *from,
+                           struct cs_view value)
+{
+    struct response response = {.id = from->ticket, .result.value = value};
+    if (from->identity.sight == SEES_NOTHING) {
+        responder->callbacks.respond(responder->callbacks.context, from->client,
+                                     &response);
+    } else {
+        responder_send(responder, from, &response);
+    }
+}
+
+static bool is_anonymous(const struct waiter *waiter)
+{
+    return identity_is_anonymous(&waiter->identity) &&
+           op_row_of(waiter->operation)->right != NEEDS_NOTHING;
+}
+
+void responder_forget(struct responder *responder, struct waiter *waiter)
+{
+    if (waiter->item != NULL) {
+        replica_end_write(responder->replica, &waiter->item);
+    }
+    waiter_list_remove(waiter);
+    if (waiter->is_cancellable) {
+        long_polls_end(responder->polls, waiter);
+    }
+    responder->waiters.anonymous_count -= is_anonymous(waiter);
+    waiters_remove(&responder->waiters, waiter);
+}
+
+static void
+finish(struct responder *responder, struct waiter *waiter, struct response *response)
+{
+    response->id = waiter->ticket;
+    // Only the state knows whose a lease is (N2).
+    responder->callers->denials[DENIAL_FORBIDDEN] +=
+        response->result.status == CS_FORBIDDEN;
+    if (waiter->audit_entry != NULL) {
+        audit_finish(responder->audit, waiter->audit_entry, response->result.status);
+    }
+    deliver(responder, waiter->client, &waiter->identity, response);
+    responder_forget(responder, waiter);
+}
+
+bool responder_maybe_end_revoked(struct responder *responder, struct waiter *waiter)
+{
+    static const char OF_WRITE[] =
+        CALLER_REVOKED ". This attempt was not applied; an earlier one may have been";
+    if (!callers_is_revoked(responder->callers, &waiter->identity)) {
+        return false;
+    }
+    struct response response = response_of(
+        CS_UNAUTHORIZED, view_of_text(waiter->item != NULL ? OF_WRITE : CALLER_REVOKED));
+    responder->callers->denials[DENIAL_REVOKED]++;
+    finish(responder, waiter, &response);
+    return true;
+}
+
+void responder_finish(struct responder *responder,
+                      struct waiter *waiter,
+                      struct response *response)
+{
+    bool is_change = waiter->item != NULL || waiter_has_ordered(waiter);
+    bool is_outcome =
+        is_change && status_applied(response->result.status) != CS_APPLIED_NO;
+    if (is_outcome || !responder_maybe_end_revoked(responder, waiter)) {
+        finish(responder, waiter, response);
+    }
+}
+
+/* ---- errors ---- */
+
+/* Nodes refuse growth with MEMORY_FULL. Clients get DISK_FULL if a disk sets the limit. */
+static enum cs_status for_client(const struct replica *replica, enum cs_status status)
+{
+    bool is_disk = status == CS_MEMORY_FULL && replica_state_limit(replica).is_for_disk;
+    return is_disk ? CS_DISK_FULL : status;
+}
+
+static void set_overloaded(const struct responder *responder,
+                           const struct requester *from,
+                           struct error *out)
+{
+    const struct waiters *waiters = &responder->waiters;
+    if (from->identity.sight != SEES_ALL) {
+        (void)error_set(out, "this node has too many pending requests. Nothing was "
+                             "applied; retry later");
+        return;
+    }
+    (void)error_set(
+        out,
+        "%s has too many pending requests: %u with %llu bytes (the limits are %u and "
+        "%llu bytes, or what its memory allows). Nothing was applied; retry later",
+        replica_own_name(responder->replica), waiters->count,
+        (unsigned long long)waiters->held_bytes, waiters->capacity,
+        (unsigned long long)waiters->held_bytes_max);
+}
+
+void responder_refuse_text(struct responder *responder,
+                           const struct requester *from,
+                           enum cs_status status,
+                           const char *text)
+{
+    struct response response = response_of(status, view_of_text(text));
+    responder->refused_count++;
+    responder_send(responder, from, &response);
+}
+
+void responder_refuse(struct responder *responder,
+                      const struct requester *from,
+                      enum cs_status status)
+{
+    struct error why;
+    if (status == CS_OVERLOADED) {
+        set_overloaded(responder, from, &why);
+    } else {
+        errors_set_status(responder->replica, status, NULL, &why);
+    }
+    responder_refuse_text(responder, from, for_client(responder->replica, status),
+                          why.text);
+}
+
+bool responder_is_closed(const struct responder *responder, const struct requester *from)
+{
+    return replica_is_stopping(responder->replica) && !from->identity.is_node;
+}
+
+struct waiter *responder_await(struct responder *responder,
+                               const struct requester *from,
+                               const struct request *request)
+{
+    struct replica *replica = responder->replica;
+    if (responder_is_closed(responder, from)) {
+        responder_refuse(responder, from, CS_STOPPING);
+        return NULL;
+    }
+    struct waiter *waiter =
+        waiters_add(&responder->waiters, from->client, request, replica_now_ms(replica));
+    if (waiter == NULL) {
+        responder_refuse(responder, from, CS_OVERLOADED);
+        return NULL;
+    }
+    waiter->identity = from->identity;
+    waiter->audit_entry = from->audit_entry;
+    if (waiter->audit_entry != NULL) {
+        waiter->held_bytes += (uint32_t)waiter->audit_entry->bytes;
+        responder->waiters.held_bytes += waiter->audit_entry->bytes;
+    }
+    responder->waiters.anonymous_count += is_anonymous(waiter);
+    if (waiter->is_cancellable) {
+        long_polls_begin(responder->polls, waiter);
+    }
+    return waiter;
+}
+
+void responder_finish_text(struct responder *responder,
+                           struct waiter *waiter,
+                           enum cs_status status,
+                           const char *text)
+{
+    struct response response = response_of(status, view_of_text(text));
+    responder->refused_count += status != CS_OK;
+    responder_finish(responder, waiter, &response);
+}
+
+void responder_finish_error(struct responder *responder,
+                            struct waiter *waiter,
+                            enum cs_status status)
+{
+    struct error why;
+    errors_set_status(responder->replica, status, waiter, &why);
+    responder_finish_text(responder, waiter, for_client(responder->replica, status),
+                          why.text);
+}
+
+bool responder_awaits_leader(const struct responder *responder,
+                             const struct identity *identity)
+{
+    return identity->awaits_leader && !replica_is_stopping(responder->replica);
+}
+
+static enum cs_status status_at_deadline(const struct replica *replica,
+                                         const struct waiter *waiter)
+{
+    if (waiter->item != NULL && write_item_is_in_flight(waiter->item)) {
+        return CS_UNKNOWN;
+    }
+    if (waiter->state == WAITER_CHANGING) {
+        return CS_UNKNOWN;
+    }
+    if (waiter->identity.is_etcd && replica_is_stopping(replica) &&
+        !waiter_has_ordered(waiter)) {
+        return CS_STOPPING; // gRPC clients then repeat it on another node
+    }
+    uint32_t obstacles = obstacles_find(replica, OBSTACLES_LATE);
+    if (waiter->state == WAITER_REVISION || waiter->state == WAITER_READY ||
+        (waiter->state == WAITER_BACKUP &&
+         (obstacles & (OBSTACLE_FORMING | OBSTACLE_RECEIVING)) == 0)) {
+        return CS_TIMED_OUT;
+    }
+    if (obstacles != 0) {
+        return obstacles_status(obstacles);
+    }
+    return waiter->state == WAITER_HANDOVER ? CS_UNKNOWN : CS_TIMED_OUT;
+}
+
+void responder_finish_late(struct responder *responder, struct waiter *waiter)
+{
+    responder_finish_error(responder, waiter,
+                           status_at_deadline(responder->replica, waiter));
+}
+
+void responder_finish_all(struct responder *responder)
+{
+    struct waiter *waiter = NULL;
+    while ((waiter = waiters_first_due(&responder->waiters, UINT64_MAX)) != NULL) {
+        bool is_open = waiter_has_ordered(waiter) ||
+                       (waiter->item != NULL && write_item_is_in_flight(waiter->item));
+        responder_finish_error(responder, waiter, is_open ? CS_UNKNOWN : CS_STOPPING);
+    }
+}

@@ -1,0 +1,31 @@
+#include "service/reports/endpoints.h"
+
+#include "service/members/seats.h"
+#include "service/reports/health.h"
+#include "wire/endpoints.h"
+
+/* A node that lacks the log would only refuse requests, so it does not claim to be a member. */
+static uint64_t cluster_of(const struct replica *replica)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    bool can_serve = config->is_guest == 0 && replica_has_state(replica) &&
+                     !replica_is_receiving(replica);
+    return can_serve ? config->cluster_id.high : 0;
+}
+
+void endpoints_write_report(const struct replica *replica, struct cs_buffer *out)
+{
+    struct endpoints_report report = {
+        .cluster = cluster_of(replica),
+        .generation = paxos_latest_of(replica_core(replica))->generation,
+        .is_ready = health_is_ready(replica),
+    };
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        const struct card *card = replica_card(replica, seat);
+        report.members[report.member_count++] =
+            (struct member_ports){.client = view_of_text(card->client),
+                                  .secure = view_of_text(card->secure)};
+    }
+    endpoints_report_pack(out, &report);
+}

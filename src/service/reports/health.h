@@ -1,0 +1,58 @@
+/*
+ * health.h - readiness: whether this node can serve requests now (H1); and warnings for operators.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_HEALTH_H
+#define CONSENS_SERVICE_HEALTH_H
+
+#include "base/error.h"
+#include "service/reports/figures.h"
+
+/* ---- health.c ---- */
+
+/* CS_OK if a write and a linearizable read would be served now. `out` gets the message. */
+enum cs_status health_find_readiness(const struct replica *replica, struct error *out);
+bool health_is_ready(const struct replica *replica);
+/* Explains why a node with a leader is not ready. Returns false if it is ready or has no leader. */
+bool health_add_delay(const struct replica *replica, struct error *out);
+/* The number of additional voters that can fail. */
+uint32_t health_count_tolerated(const struct replica *replica);
+
+/* ---- summary.c ---- */
+
+/* Sets `out` to one sentence about the cluster. Returns "ok", "degraded" or "down" (not ready). */
+const char *
+summary_write(const struct replica *replica, uint32_t warning_count, struct error *out);
+
+/* ---- warnings.c ---- */
+
+/* Appends each warning as a NUL-terminated string. Returns their number. */
+uint32_t warnings_collect(const struct replica *replica,
+                          const struct service_settings *settings,
+                          const struct security_figures *figures,
+                          struct cs_buffer *out);
+
+/* The node also logs these warnings. */
+#define WARNING_TOKENS_IGNORED                                                           \
+    "the data holds tokens, but this node has no secret, so everybody can read and "     \
+    "write all keys. Set cluster/secret and restart it. To run without a secret and "    \
+    "without this warning, remove all tokens first"
+bool warnings_add_volume(const struct replica *replica, struct error *out); // false: none
+/* %s: the reason. */
+#define WARNING_OTHER_RELEASE                                                            \
+    "messages from another node are rejected: %s. Run the same release on all nodes"
+/* %s: this node's name; %s: the names of the nodes that differ. */
+#define WARNING_DIFFERS                                                                  \
+    "the state of %s differs from that of %s after the same writes: one of them "        \
+    "returns wrong data. That node halts once a majority contradicts it, so start any "  \
+    "nodes that are down. If none are down, keep the data directories and test the "     \
+    "machines' memory"
+/* %s: the name of the file. */
+#define WARNING_VANISHED                                                                 \
+    "%s has vanished from this node's data directory. The node keeps running, but "      \
+    "cannot start without the file: put it back if it was moved. A new snapshot "        \
+    "replaces most files. Do not restart this node until this warning disappears from "  \
+    "/-/status or all other nodes are healthy. Never remove files from a data directory"
+
+#endif

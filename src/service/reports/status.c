@@ -1,0 +1,512 @@
+#include "service/reports/status.h"
+
+#include "base/check.h"
+#include "base/json.h"
+#include "paxos/member.h"
+#include "service/members/seats.h"
+#include "service/reports/endpoints.h"
+#include "service/reports/health.h"
+#include "service/reports/memory_report.h"
+#include "wire/traffic.h"
+#include "wire/user.h"
+
+#include <stdio.h>
+
+static const char *const DURABILITY_WORDS[] = {"sync", "interval", "none"};
+
+/* ---- /-/status ---- */
+
+static const char *role_word(const struct replica *replica)
+{
+    bool is_guest = paxos_config_of(replica_core(replica))->is_guest != 0;
+    return is_guest ? "guest" : paxos_role_name(replica_view(replica)->role);
+}
+
+static void write_cluster_id(const struct replica *replica, struct json *json)
+{
+    struct paxos_id id = paxos_config_of(replica_core(replica))->cluster_id;
+    char hex[33];
+    (void)snprintf(hex, sizeof hex, "%016llx%016llx", (unsigned long long)id.high,
+                   (unsigned long long)id.low);
+    json_put_text(json, "cluster_id", hex);
+}
+
+static uint32_t generation_of(const struct replica *replica)
+{
+    return paxos_latest_of(replica_core(replica))->generation;
+}
+
+static void write_identity(const struct status_facts *facts, struct json *json)
+{
+    const struct replica *replica = facts->replica;
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    const struct service_settings *settings = facts->settings;
+    json_put_text(json, "name",
+                  settings->cluster_name != NULL ? settings->cluster_name : "");
+    json_put_text(json, "node", replica_own_name(replica));
+    json_put_u64(json, "seat", replica_settings_of(replica)->core.seat);
+    json_put_text(json, "role", role_word(replica));
+    json_put_text(json, "leader", replica_leader_name(replica));
+    write_cluster_id(replica, json);
+    json_put_u64(json, "epoch", config->epoch);
+    json_put_text(json, "version", settings->version);
+    json_put_u64(json, "level", LEVEL_OWN);
+    json_put_u64(json, "cluster_level", kv_level(replica_state(replica)));
+}
+
+static void write_progress(const struct replica *replica, struct json *json)
+{
+    const struct paxos_view *view = replica_view(replica);
+    struct cs_digest digest = replica_digest(replica);
+    char text[64];
+    (void)snprintf(text, sizeof text, "%u.%u.%u", view->promised.epoch,
+                   view->promised.round, view->promised.node);
+    json_put_text(json, "ballot", text);
+    json_put_u64(json, "revision", kv_revision(replica_state(replica)));
+    json_put_u64(json, "length", view->length);
+    json_put_u64(json, "durable", view->durable);
+    json_put_u64(json, "decided", view->decided);
+    json_put_u64(json, "applied", replica_applied(replica));
+    uint64_t lag_ms = replica_lag_ms(replica);
+    json_put_u64_or_null(json, "lag_ms", lag_ms != RESPONSE_LAG_UNKNOWN, lag_ms);
+    json_put_u64(json, "keys", kv_item_count(replica_state(replica)));
+    json_put_u64(json, "bytes", kv_bytes(replica_state(replica)));
+    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    json_put_u64_or_null(json, "bytes_max", bytes_max != UINT64_MAX, bytes_max);
+    (void)snprintf(text, sizeof text, "%016llx%016llx", (unsigned long long)digest.high,
+                   (unsigned long long)digest.low);
+    json_put_text(json, "state_digest", text);
+}
+
+static void write_log(const struct status_facts *facts, struct json *json)
+{
+    const struct replica *replica = facts->replica;
+    const struct service_settings *settings = facts->settings;
+    const struct replica_stats *stats = replica_stats_of(replica);
+    CHECK(settings->durability < sizeof DURABILITY_WORDS / sizeof DURABILITY_WORDS[0]);
+    json_put_text(json, "durability", DURABILITY_WORDS[settings->durability]);
+    if (settings->log_io != SERVICE_IO_UNKNOWN) {
+        json_put_bool(json, "direct_io", settings->log_io == SERVICE_IO_DIRECT);
+    }
+    json_put_bool(json, "disk_has_room", replica_storage_of(replica).space_error == NULL);
+    json_put_u64(json, "requests_waiting", facts->requests_waiting);
+    json_put_u64(json, "watches", facts->watches);
+    json_put_u64(json, "writes_applied", stats->writes_applied);
+    json_put_u64(json, "batches_applied", stats->batches_applied);
+    json_put_u64(json, "reads_answered", facts->reads_answered);
+    json_put_u64(json, "requests_refused", facts->requests_refused);
+    json_put_u64(json, "frames_dropped", stats->frames_dropped);
+    json_put_u64(json, "slots_repaired", stats->slots_repaired);
+    json_put_u64(json, "entries_replaced", stats->entries_replaced);
+}
+
+/* A nested object, so that `consens status` prints it on one line. */
+static void write_disk(const struct status_facts *facts, struct json *json)
+{
+    const struct replica *replica = facts->replica;
+    const struct progress *progress = facts->settings->progress;
+    const struct replica_storage storage = replica_storage_of(replica);
+    bool exists = storage.snapshot_slot != 0;
+    json_open_object(json, "disk");
+    json_put_u64_or_null(json, "log_bytes", progress != NULL,
+                         progress != NULL ? atomic_load(&progress->log_bytes) : 0);
+    json_put_u64(json, "log_first_slot", storage.log_first_slot);
+    json_put_u64(json, "log_bytes_since_snapshot", storage.log_bytes);
+    json_put_u64_or_null(json, "snapshot_slot", exists, storage.snapshot_slot);
+    json_put_u64_or_null(json, "snapshot_bytes", storage.snapshot_bytes != 0,
+                         storage.snapshot_bytes);
+    json_put_u64_or_null(json, "snapshot_age_ms", storage.snapshot_ms != 0,
+                         replica_now_ms(replica) - storage.snapshot_ms);
+    json_put_bool(json, "saving", storage.is_saving);
+    json_close_object(json);
+}
+
+static bool is_heard(const struct replica *replica, uint32_t seat)
+{
+    return seat == replica_settings_of(replica)->core.seat ||
+           (replica_view(replica)->heard_mask & (1u << seat)) != 0;
+}
+
+static void write_members(const struct replica *replica, struct json *json)
+{
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    json_put_text(json, "membership", seats_membership_word(replica, own));
+    json_put_u64(json, "generation", generation_of(replica));
+    json_open_array(json, "members");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        json_open_object(json, NULL);
+        json_put_text(json, "name", replica_name(replica, seat));
+        json_put_bool(json, "heard", is_heard(replica, seat));
+        json_close_object(json);
+    }
+    json_close_array(json);
+    json_put_u64(json, "quorum",
+                 paxos_quorum_accept(mask_count(replica_view(replica)->voters)));
+    json_put_u64(json, "failures_tolerated", health_count_tolerated(replica));
+}
+
+static void write_warnings(const struct status_facts *facts, struct json *json)
+{
+    struct cs_buffer texts = {0};
+    uint32_t count =
+        warnings_collect(facts->replica, facts->settings, facts->figures, &texts);
+    const char *text = (const char *)texts.data;
+    json_open_array(json, "warnings");
+    for (uint32_t i = 0; i < count; i++, text += strlen(text) + 1) {
+        json_put_text(json, NULL, text);
+    }
+    json_close_array(json);
+    buffer_fini(&texts);
+    struct error summary = {0};
+    json_put_text(json, "health", summary_write(facts->replica, count, &summary));
+    json_put_text(json, "summary", summary.text);
+}
+
+static enum cs_status respond_status(const struct status_facts *facts,
+                                     struct cs_buffer *text)
+{
+    struct json json = json_over(text);
+    json_open_object(&json, NULL);
+    write_identity(facts, &json);
+    figures_write_status(facts->figures, facts->settings->security, &json);
+    write_progress(facts->replica, &json);
+    write_log(facts, &json);
+    write_disk(facts, &json);
+    misses_write_status(facts->misses, facts->replica, &json);
+    memory_report_write_status(&json);
+    write_members(facts->replica, &json);
+    write_warnings(facts, &json);
+    json_close_object(&json);
+    return CS_OK;
+}
+
+/* ---- /-/members ---- */
+
+/* NULL if the member is reachable but has not reported its state yet. */
+static const char *member_role(const struct replica *replica,
+                               uint32_t seat,
+                               const struct paxos_member *member)
+{
+    if (seat == replica_settings_of(replica)->core.seat) {
+        return replica_view(replica)->lost_first != 0 ? "abstaining" : role_word(replica);
+    }
+    if (!is_heard(replica, seat)) {
+        return "unheard";
+    }
+    if (member->is_guest) {
+        return "guest";
+    }
+    if (seat == replica_view(replica)->leader_seat) {
+        return "leader";
+    }
+    if (!member->is_known) {
+        return NULL;
+    }
+    return member->abstains ? "abstaining" : member->is_gated ? "gated" : "follower";
+}
+
+/* A peer reports only its level, so its version is that of the first release with this level. */
+static void write_version(const struct status_facts *facts,
+                          uint32_t seat,
+                          uint32_t level,
+                          struct json *json)
+{
+    bool is_own = seat == replica_settings_of(facts->replica)->core.seat;
+    json_put_text(json, "version",
+                  is_own ? facts->settings->version : level_first_release(level));
+}
+
+static void write_address(struct json *json, const char *field, const char *address)
+{
+    json_put_text(json, field, address[0] != '\0' ? address : NULL);
+}
+
+static void
+write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
+{
+    const struct replica *replica = facts->replica;
+    const struct card *card = replica_card(replica, seat);
+    const char *dialed = replica_book(replica)->dialed[seat];
+    const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+    bool is_silent = !is_heard(replica, seat);
+    bool is_known = member.is_known && !member.is_guest;
+    uint64_t now_ms = replica_now_ms(replica);
+    json_open_object(json, NULL);
+    json_put_text(json, "name", replica_name(replica, seat));
+    json_put_u64(json, "seat", seat);
+    json_put_text(json, "role", member_role(replica, seat, &member));
+    write_address(json, "address", dialed[0] != '\0' ? dialed : card->peer);
+    json_put_u64_or_null(json, "durable", is_known, member.durable);
+    json_put_u64_or_null(json, "decided", is_known, member.decided);
+    json_put_u64_or_null(json, "behind", is_known && !is_silent && member.has_behind,
+                         member.behind);
+    json_put_u64_or_null(json, "unheard_ms", is_silent,
+                         now_ms > member.heard_ms ? now_ms - member.heard_ms : 0);
+    json_put_u64_or_null(json, "round_trip_ms", member.is_answering,
+                         member.round_trip_ms);
+    json_put_u64_or_null(json, "level", is_known, member.level);
+    write_version(facts, seat, is_known ? member.level : 0, json);
+    write_address(json, "url", card->http);
+    write_address(json, "client", card->client);
+    write_address(json, "client_secure", card->secure);
+    write_address(json, "peer", card->peer);
+    json_put_text(json, "membership", seats_membership_word(replica, seat));
+    json_close_object(json);
+}
+
+static enum cs_status respond_members(const struct status_facts *facts,
+                                      struct cs_buffer *text)
+{
+    const struct replica *replica = facts->replica;
+    struct json json = json_over(text);
+    json_open_object(&json, NULL);
+    json_put_text(&json, "node", replica_own_name(replica));
+    json_put_text(&json, "leader", replica_leader_name(replica));
+    json_open_array(&json, "members");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        write_member(facts, seat, &json);
+    }
+    json_close_array(&json);
+    write_cluster_id(replica, &json);
+    json_put_u64(&json, "level", kv_level(replica_state(replica)));
+    json_put_u64(&json, "generation", generation_of(replica));
+    json_put_bool(&json, "restored", replica_settings_of(replica)->core.is_restored);
+    json_close_object(&json);
+    return CS_OK;
+}
+
+/* ---- /-/metrics; the HTTP thread adds the process metrics ---- */
+
+static void write_health(const struct status_facts *facts, struct cs_buffer *out)
+{
+    struct cs_buffer texts = {0};
+    metric_write_gauge(out, "consens_ready",
+                       "1 if this node can serve writes and linearizable reads.",
+                       health_is_ready(facts->replica));
+    metric_write_gauge(
+        out, "consens_warnings", "Number of warnings in /-/status.",
+        warnings_collect(facts->replica, facts->settings, facts->figures, &texts));
+    metric_write_gauge(out, "consens_failures_tolerated",
+                       "Number of additional voters that can fail before writes stop.",
+                       health_count_tolerated(facts->replica));
+    buffer_fini(&texts);
+}
+
+static void write_state(const struct status_facts *facts, struct cs_buffer *out)
+{
+    const struct replica *replica = facts->replica;
+    metric_write_gauge(out, "consens_is_leader", "1 if this node is the leader.",
+                       replica_view(replica)->role == PAXOS_LEADER);
+    metric_write_gauge(out, "consens_keys", "Number of keys in the store.",
+                       kv_item_count(replica_state(replica)));
+    metric_write_gauge(out, "consens_state_bytes",
+                       "Memory used by all keys and values, including overhead.",
+                       kv_bytes(replica_state(replica)));
+    uint64_t bytes_max = replica_state_limit(replica).bytes_max;
+    if (bytes_max != UINT64_MAX) {
+        metric_write_gauge(
+            out, "consens_state_bytes_max",
+            "Quota for consens_state_bytes: the smallest memory or disk limit among "
+            "the reachable voters.",
+            bytes_max);
+    }
+    metric_write_gauge(out, "consens_disk_has_room",
+                       "0 while this node rejects new values for lack of disk space.",
+                       replica_storage_of(replica).space_error == NULL);
+    metric_write_gauge(out, "consens_log_slots",
+                       "Length of the log in slots. Each holds a batch of writes.",
+                       replica_view(replica)->length);
+    metric_write_gauge(out, "consens_requests_waiting", "Number of pending requests.",
+                       facts->requests_waiting);
+    metric_write_gauge(out, "consens_watches", "Number of open watches.", facts->watches);
+}
+
+static void write_snapshots(const struct replica *replica, struct cs_buffer *out)
+{
+    const struct replica_storage storage = replica_storage_of(replica);
+    struct metric count = metric_of(out, "counter", "consens_snapshots_total",
+                                    "Number of snapshots that this node has taken.");
+    struct metric age = metric_of(out, "gauge", "consens_snapshot_age_seconds",
+                                  "Time since the latest snapshot was completed.");
+    metric_write_gauge(out, "consens_log_first_slot", "First slot in the log on disk.",
+                       storage.log_first_slot);
+    metric_write_gauge(out, "consens_log_bytes_since_snapshot",
+                       "Bytes written to the log since the latest snapshot was started.",
+                       storage.log_bytes);
+    metric_write_gauge(out, "consens_snapshot_slot",
+                       "Last slot of the latest snapshot, or 0 if there is none.",
+                       storage.snapshot_slot);
+    if (storage.snapshot_bytes != 0) {
+        metric_write_gauge(out, "consens_snapshot_bytes", "Size of the latest snapshot.",
+                           storage.snapshot_bytes);
+    }
+    metric_write_gauge(out, "consens_saving", "1 while a snapshot is being written.",
+                       storage.is_saving);
+    metric_add(&count, NULL, replica_stats_of(replica)->snapshots);
+    if (storage.snapshot_ms != 0) {
+        metric_add_us(&age, NULL, (replica_now_ms(replica) - storage.snapshot_ms) * 1000);
+    }
+}
+
+static void write_lag(const struct replica *replica, struct cs_buffer *out)
+{
+    struct metric lag =
+        metric_of(out, "gauge", "consens_lag_seconds",
+                  "Time since this node was last up to date with the leader.");
+    uint64_t lag_ms = replica_lag_ms(replica);
+    if (lag_ms != RESPONSE_LAG_UNKNOWN) {
+        metric_add_us(&lag, NULL, lag_ms * 1000);
+    }
+}
+
+static void write_memberships(const struct replica *replica, struct cs_buffer *out)
+{
+    struct metric info = metric_of(out, "gauge", "consens_member_info",
+                                   "1 for each member: a voter, a learner or a replica.");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        const struct metric_label labels[] = {
+            {"member", replica_name(replica, seat)},
+            {"membership", seats_membership_word(replica, seat)},
+            {0},
+        };
+        metric_add(&info, labels, 1);
+    }
+    metric_write_gauge(out, "consens_members_generation",
+                       "Rises with each change of members.", generation_of(replica));
+}
+
+static void write_peers(const struct replica *replica, struct cs_buffer *out)
+{
+    const struct replica_settings *settings = replica_settings_of(replica);
+    struct metric heard = metric_of(out, "gauge", "consens_peer_heard",
+                                    "1 if this node is in contact with the peer.");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
+        if (seat != settings->core.seat) {
+            metric_add(&heard, peer, is_heard(replica, seat));
+        }
+    }
+}
+
+static void write_peers_lag(const struct replica *replica, struct cs_buffer *out)
+{
+    const struct replica_settings *settings = replica_settings_of(replica);
+    struct metric lag =
+        metric_of(out, "gauge", "consens_peer_lag_slots",
+                  "Number of committed slots that the peer lacks, as last reported.");
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        const struct metric_label peer[] = {{"peer", replica_name(replica, seat)}, {0}};
+        const struct paxos_member member = paxos_member_of(replica_core(replica), seat);
+        bool is_known = member.is_known && !member.is_guest && member.has_behind;
+        if (seat != settings->core.seat && is_known) {
+            metric_add(&lag, peer, member.behind);
+        }
+    }
+}
+
+static void write_requests(const struct traffic *traffic, struct cs_buffer *out)
+{
+    struct metric requests =
+        metric_of(out, "counter", "consens_requests_total",
+                  "Requests processed, from both HTTP and the client port, by code.");
+    for (uint32_t operation = 0; operation < OP_NUMBERS; operation++) {
+        const struct op_row *row = op_row_of(operation);
+        for (uint32_t status = 0; status < CS_STATUS_COUNT; status++) {
+            const struct metric_label labels[] = {
+                {"operation", op_exists(operation) ? row->word : "unreadable"},
+                {"code", status_word((enum cs_status)status)},
+                {0},
+            };
+            if (traffic->answers[operation][status] > 0) {
+                metric_add(&requests, labels, traffic->answers[operation][status]);
+            }
+        }
+    }
+}
+
+static void write_durations(const struct traffic *traffic, struct cs_buffer *out)
+{
+    static const struct metric_label get[] = {{"operation", "get"}, {0}};
+    static const struct metric_label put[] = {{"operation", "put"}, {0}};
+    struct metric requests =
+        metric_of(out, "histogram", "consens_request_duration_seconds",
+                  "Time from a request's arrival at the store to its response.");
+    metric_add_timings(&requests, get, &traffic->timings[OP_GET]);
+    metric_add_timings(&requests, put, &traffic->timings[OP_PUT]);
+}
+
+static enum cs_status respond_metrics(const struct status_facts *facts,
+                                      struct cs_buffer *out)
+{
+    const struct replica *replica = facts->replica;
+    const struct traffic *traffic = facts->settings->traffic;
+    struct metric syncs = metric_of(out, "histogram", "consens_log_sync_duration_seconds",
+                                    "Time to write a block of the log and sync it.");
+    write_health(facts, out);
+    write_state(facts, out);
+    memory_report_write_metrics(out);
+    write_snapshots(replica, out);
+    misses_write_metrics(facts->misses, replica, out);
+    write_lag(replica, out);
+    write_memberships(replica, out);
+    write_peers(replica, out);
+    write_peers_lag(replica, out);
+    metric_add_timings(&syncs, NULL, &replica_stats_of(replica)->syncs);
+    if (facts->settings->security != SERVICE_OPEN) {
+        figures_write_metrics(facts->figures, facts->callers, out);
+        metric_write_gauge(out, "consens_requests_without_credential_open",
+                           "Watches and waiting requests that have no credential.",
+                           facts->anonymous_open);
+    }
+    if (traffic != NULL) {
+        write_requests(traffic, out);
+        write_durations(traffic, out);
+    }
+    return CS_OK;
+}
+
+/* ---- /-/whoami, /-/ready, and the dispatch ---- */
+
+static enum cs_status respond_whoami(const struct status_facts *facts,
+                                     struct cs_buffer *text)
+{
+    struct json json = json_over(text);
+    user_put_json(&json, facts->user);
+    buffer_append(text, "\n", 1);
+    return CS_OK;
+}
+
+static enum cs_status respond_ready(const struct status_facts *facts,
+                                    struct cs_buffer *text)
+{
+    struct error why = {0};
+    enum cs_status status = health_find_readiness(facts->replica, &why);
+    buffer_append(text, why.text, strlen(why.text));
+    return status;
+}
+
+static enum cs_status respond_endpoints(const struct status_facts *facts,
+                                        struct cs_buffer *out)
+{
+    endpoints_write_report(facts->replica, out);
+    return CS_OK;
+}
+
+enum cs_status
+status_write(const struct status_facts *facts, uint32_t operation, struct cs_buffer *out)
+{
+    static enum cs_status (*const HANDLERS[OP_NUMBERS])(const struct status_facts *,
+                                                        struct cs_buffer *) = {
+#define X(NAME, name, ...) [OP_##NAME] = respond_##name,
+        LOCAL_OPS(X)
+#undef X
+            [OP_WHOAMI] = respond_whoami,
+        [OP_ENDPOINTS] = respond_endpoints,
+    };
+    return HANDLERS[operation](facts, out);
+}

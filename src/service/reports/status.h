@@ -1,0 +1,31 @@
+/*
+ * status.h - responses from the node's own view: /-/status, /-/members, /-/ready, /-/metrics
+ * and /-/whoami.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_SERVICE_STATUS_H
+#define CONSENS_SERVICE_STATUS_H
+
+#include "service/reports/figures.h"
+#include "service/results/misses.h"
+
+struct status_facts {
+    const struct replica *replica;
+    const struct service_settings *settings;
+    const struct security_figures *figures;
+    const struct callers *callers;
+    const struct misses *misses;
+    const struct user *user; // that asks; NULL: none
+    uint32_t requests_waiting;
+    uint32_t watches;
+    uint32_t anonymous_open; // the waiting requests and watches without a credential
+    uint64_t reads_answered;
+    uint64_t requests_refused;
+};
+
+/* `operation` is of the kind OP_IS_LOCAL. Returns the status of the response. */
+enum cs_status
+status_write(const struct status_facts *facts, uint32_t operation, struct cs_buffer *out);
+
+#endif

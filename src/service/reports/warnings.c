@@ -1,0 +1,251 @@
+/* warnings.c - the warnings of /-/status. */
+#include "base/check.h"
+#include "base/plural.h"
+#include "paxos/disks.h"
+#include "paxos/fitness.h"
+#include "paxos/member.h"
+#include "service/members/advice.h"
+#include "service/members/clones.h"
+#include "service/members/seats.h"
+#include "service/pending/errors.h"
+#include "service/reports/health.h"
+#include "service/reports/memory_report.h"
+
+enum {
+    ROUND_TRIP_WARNING_MS = 500, // the election timers adapt up to this round trip
+    GROWTH_WARNING_PART = 10,    // warn when a tenth of the quota is left
+    MEBIBYTE = 1048576,
+};
+
+/* ---- each of these appends its warning and returns true, or appends nothing ---- */
+
+static bool add_unreachable(const struct replica *replica, struct error *out)
+{
+    if (replica_lacks_quorum(replica)) {
+        errors_add_no_quorum(replica, out);
+        return true;
+    }
+    if (errors_add_unreachable(replica, out) == 0) {
+        return false;
+    }
+    error_add(out,
+              " cannot be reached from %s. Start any node that is down; otherwise "
+              "check its log and the network%s",
+              replica_own_name(replica),
+              replica_view(replica)->is_switched
+                  ? ". `consens member rm` removes a node that will not return"
+                  : "");
+    return true;
+}
+
+static bool add_learners(const struct replica *replica, struct error *out)
+{
+    // A node that does not vote may not learn whether the others do.
+    bool votes =
+        (replica_view(replica)->voter_mask >> replica_settings_of(replica)->core.seat &
+         1u) != 0;
+    return votes && !replica_lacks_quorum(replica) && errors_add_learners(replica, out);
+}
+
+static bool add_stuck(const struct replica *replica, struct error *out)
+{
+    if (paxos_stuck_voters(replica_core(replica)) == 0) {
+        return false;
+    }
+    error_add(out, "the log of ");
+    (void)advice_add_names(replica, paxos_stuck_voters(replica_core(replica)), out);
+    error_add(out,
+              " lacks committed writes and has not grown for several seconds: the disk "
+              "is stalled or full, the leader is unreachable, or a snapshot is being "
+              "transferred");
+    return true;
+}
+
+static bool add_slow_disk(const struct replica *replica, struct error *out)
+{
+    uint64_t sync_ms = paxos_slow_sync_ms(replica_core(replica));
+    if (sync_ms > 0) {
+        error_add(
+            out,
+            "the disk of %s is slow: a sync takes %llu ms, which can delay writes and "
+            "elections. Check what else uses that disk, or move the data "
+            "directory to a faster one",
+            replica_own_name(replica), (unsigned long long)sync_ms);
+    }
+    return sync_ms > 0;
+}
+
+static bool add_slow_link(const struct replica *replica, struct error *out)
+{
+    SEATS_FOREACH(seat, seats_of_members(replica))
+    {
+        uint32_t trip_ms = paxos_member_of(replica_core(replica), seat).round_trip_ms;
+        if ((replica_view(replica)->heard_mask >> seat & 1u) != 0 &&
+            trip_ms > ROUND_TRIP_WARNING_MS &&
+            trip_ms > replica_settings_of(replica)->core.stall_ms / 2) {
+            error_add(out,
+                      "the round trip from %s to %s takes %u ms, which can cause leader "
+                      "changes and timeouts. Check that link, or set server/heartbeat to "
+                      "%ums on all nodes",
+                      replica_own_name(replica), replica_name(replica, seat), trip_ms,
+                      trip_ms / 4);
+            return true;
+        }
+    }
+    return false;
+}
+
+bool warnings_add_volume(const struct replica *replica, struct error *out)
+{
+    const struct replica_storage storage = replica_storage_of(replica);
+    if (storage.capacity_bytes == 0 || storage.capacity_bytes >= storage.needed_bytes) {
+        return false;
+    }
+    (void)error_set(
+        out,
+        "the disk has %llu MiB for this node, but two snapshots and three log segments "
+        "(server/log/segment) need %llu MiB, so writes may be rejected. Enlarge the "
+        "volume, or remove files outside the data directory",
+        (unsigned long long)storage.capacity_bytes / MEBIBYTE,
+        (unsigned long long)storage.needed_bytes / MEBIBYTE + 1);
+    return true;
+}
+
+/* ---- the list ---- */
+
+struct list {
+    struct cs_buffer *texts;
+    uint32_t count;
+    struct error next; // scratch
+};
+
+/* Ignores NULL and "". */
+static void warn(struct list *list, const char *text)
+{
+    CHECK(list != NULL);
+    if (text != NULL && text[0] != '\0') {
+        buffer_append(list->texts, text, strlen(text) + 1);
+        list->count++;
+    }
+    list->next.text[0] = '\0';
+}
+
+#define WARN(list, ...)                                                                  \
+    ((void)error_set(&(list)->next, __VA_ARGS__), warn(list, (list)->next.text))
+
+static void warn_of_cluster(const struct replica *replica, struct list *list)
+{
+    static bool (*const ADD[])(const struct replica *, struct error *) = {
+        add_unreachable,    add_learners,       add_stuck,         health_add_delay,
+        add_slow_disk,      add_slow_link,      errors_add_repair, advice_add,
+        clones_add_running, clones_add_refused,
+    };
+    for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
+        warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);
+    }
+    const char *vanished = replica_storage_of(replica).vanished;
+    if (vanished != NULL) {
+        WARN(list, WARNING_VANISHED, vanished);
+    }
+    if (replica_other_release(replica) != NULL) {
+        WARN(list, WARNING_OTHER_RELEASE, replica_other_release(replica));
+    }
+    struct error names = {0};
+    if (advice_add_names(replica, replica_differing(replica), &names) > 0) {
+        WARN(list, WARNING_DIFFERS, replica_own_name(replica), names.text);
+    }
+    uint32_t count = mask_count(replica_view(replica)->voters);
+    if (count % 2 == 0 && paxos_config_of(replica_core(replica))->is_guest == 0) {
+        WARN(list,
+             "a cluster of %u %s tolerates %s, the same as a cluster of %u: "
+             "use an odd number of %s",
+             count, errors_voters_word(replica),
+             plural_of(count - paxos_quorum_accept(count), "failure").text, count - 1,
+             errors_voters_word(replica));
+    }
+}
+
+static void warn_of_settings(const struct service_settings *settings, struct list *list)
+{
+    warn(list, settings->port_warning);
+    if (settings->security == SERVICE_MIXED) {
+        warn(list, "insecure is set, so clients without a token can read and write all "
+                   "keys. Remove it and restart each node once "
+                   "consens_requests_without_credential_total has stopped rising and "
+                   "consens_requests_without_credential_open is 0");
+    }
+    if (settings->durability != WAL_SYNC) {
+        warn(list,
+             "durability is not sync: a power failure can lose acknowledged writes");
+    }
+    warn(list, settings->disk_warning);
+    if (settings->log_io == SERVICE_IO_BUFFERED) {
+        warn(list, "the log is written through the page cache: this file system has no "
+                   "direct I/O, so a failed write may go unnoticed");
+    }
+}
+
+static void warn_of_space(const struct replica *replica, struct list *list)
+{
+    const struct replica_storage storage = replica_storage_of(replica);
+    const struct state_limit limit = replica_state_limit(replica);
+    uint64_t bytes = kv_bytes(replica_state(replica));
+    if (storage.space_error != NULL) {
+        WARN(list,
+             "this node rejects new values: %s. Writes resume automatically once this "
+             "is resolved. Do not delete files from the data directory",
+             storage.space_error);
+    }
+    warn(list, warnings_add_volume(replica, &list->next) ? list->next.text : NULL);
+    if (storage.snapshot_error != NULL) {
+        WARN(list,
+             "a snapshot could not be written, so the log keeps growing: %s. This node "
+             "retries automatically",
+             storage.snapshot_error);
+    }
+    if (bytes >= limit.bytes_max - limit.bytes_max / GROWTH_WARNING_PART) {
+        WARN(list,
+             "the data takes %llu of the %llu bytes for which %s has %s. At that quota, "
+             "writes that add data fail with 507. Delete keys, or add capacity to that "
+             "node",
+             (unsigned long long)bytes, (unsigned long long)limit.bytes_max,
+             replica_name(replica, limit.seat),
+             limit.is_for_disk ? "disk space" : "memory");
+    }
+    const struct replica_settings *own = replica_settings_of(replica);
+    if (!mask_has(replica_view(replica)->voters, own->core.seat) &&
+        own->state_bytes_max != 0 && bytes > own->state_bytes_max) {
+        WARN(
+            list,
+            "the data takes %llu bytes, more than the %llu of this node's "
+            "server/limits/memory. Only voters limit writes, so this node may run out of "
+            "memory, and cannot be promoted. Give it more memory",
+            (unsigned long long)bytes, (unsigned long long)own->state_bytes_max);
+    }
+    if (kv_is_idempotency_nearly_full(replica_state(replica))) {
+        warn(list,
+             "the table of idempotency keys is more than 90% full. Once it is full, "
+             "writes with a new key fail with 429. Each response is stored for 5 "
+             "minutes: use idempotency keys for fewer writes");
+    }
+}
+
+uint32_t warnings_collect(const struct replica *replica,
+                          const struct service_settings *settings,
+                          const struct security_figures *figures,
+                          struct cs_buffer *out)
+{
+    struct list list = {.texts = out};
+    warn_of_cluster(replica, &list);
+    warn_of_settings(settings, &list);
+    if (settings->security == SERVICE_OPEN && kv_user_count(replica_state(replica)) > 0) {
+        warn(&list, WARNING_TOKENS_IGNORED);
+    }
+    for (uint32_t i = 0; i < FIGURES_WARNINGS; i++) {
+        warn(&list, figures->warnings[i].text);
+    }
+    warn_of_space(replica, &list);
+    warn(&list, memory_report_add_warning(&list.next) ? list.next.text : NULL);
+    warn(&list, replica_is_stopping(replica) ? "this node is shutting down" : NULL);
+    return list.count;
+}

@@ -1,0 +1,252 @@
+#include "service/results/reads.h"
+
+#include "base/check.h"
+#include "base/work.h"
+#include "kv/history.h"
+#include "kv/pace.h"
+#include "service/results/lease_reads.h"
+#include "wire/client_response.h"
+#include "wire/user.h"
+
+#include <inttypes.h>
+
+enum { JSON_VISIT_BYTES = 8 }; // writing them costs as much as visiting a key
+
+void read_keep(struct read *read, struct cs_buffer *storage)
+{
+    struct operation *op = &read->op;
+    struct cs_view *views[] = {&op->end, &op->listing.after, &op->listing.owner,
+                               &read->branches, &op->key};
+    const size_t count = sizeof views / sizeof(struct cs_view *);
+    size_t bytes = 0;
+    for (size_t i = 0; i < count; i++) {
+        bytes += views[i]->bytes;
+    }
+    uint8_t *to = buffer_extend(storage, bytes + 1);
+    for (size_t i = 0; i < count; i++) {
+        if (views[i]->bytes > 0) {
+            memcpy(to, views[i]->data, views[i]->bytes);
+        }
+        views[i]->data = to;
+        to += views[i]->bytes;
+    }
+    *to = 0; // with this byte the key is the end of a range that holds only the key
+}
+
+/* ---- the revision ---- */
+
+static uint64_t find_oldest(const struct kv *kv, const struct read *read)
+{
+    uint64_t oldest = history_oldest_readable(kv_history(kv));
+    bool has_begun = (read->scan_flags & SCAN_HAS_BEGUN) != 0;
+    uint64_t mark = read->is_etcd && !has_begun ? kv_compaction_mark(kv) : 0;
+    return mark > oldest ? mark : oldest;
+}
+
+/* Sets the revision to show, or the refusal. */
+static void choose_revision(const struct kv *kv,
+                            const struct read *read,
+                            struct error *message,
+                            struct response *response)
+{
+    const uint64_t current = kv_revision(kv);
+    const uint64_t wanted =
+        read->past.revision != 0 ? read->past.revision : read->past.preferred;
+    response->revision = current;
+    if (wanted == 0) {
+        return;
+    }
+    const uint64_t oldest = find_oldest(kv, read);
+    response->current_revision = current;
+    if (wanted >= oldest && wanted <= current) {
+        response->revision = wanted;
+    } else if (read->past.revision > current) {
+        response->result.status = CS_FUTURE_REVISION;
+        (void)error_set(message,
+                        "revision %" PRIu64 " is in the future: this node is at %" PRIu64
+                        ". To wait for it, also give it as the minimum revision",
+                        wanted, current);
+    } else if (read->past.revision != 0) {
+        response->result.status = CS_CHANGES_LOST;
+        response->oldest_revision = oldest;
+        (void)error_set(message,
+                        "revision %" PRIu64 " is no longer in this node's history, which "
+                        "begins at %" PRIu64 ". Read a later revision. The history is "
+                        "bounded by server/limits/history, and shrinks at a restart",
+                        wanted, oldest);
+    }
+    if (response->result.status != CS_OK) {
+        response->detail = view_of_text(message->text);
+    }
+}
+
+/* ---- keys and pages ---- */
+
+static struct key_result result_of(const struct read *read,
+                                   const struct response_item *item)
+{
+    return (struct key_result){
+        .item_revision = item->modified_revision,
+        .created_revision = item->created_revision,
+        .version = item->version,
+        .value = op_row_of(read->op.number)->has_value ? item->value : view_of(NULL, 0),
+        .ttl_ms = item->ttl_ms,
+        .owner = item->owner,
+        .lease = item->lease,
+    };
+}
+
+/* False: only the history knows the key at the response's revision. */
+static bool
+try_key(const struct replica *replica, const struct read *read, struct response *response)
+{
+    const struct kv *kv = replica_state(replica);
+    const bool is_current = response->revision == kv_revision(kv);
+    struct kv_item item;
+    if (kv_get(kv, read->op.key, &item) != CS_OK ||
+        item.modified_revision > response->revision) {
+        response->result.status = CS_NOT_FOUND;
+        return is_current;
+    }
+    struct response_item found = response_item_of(&item, true);
+    found.lease = item.lease;
+    response->result = result_of(read, &found);
+    if (is_current) {
+        response->result.ttl_left_ms =
+            kv_ttl_left_ms(kv, &item, replica_log_time_ms(replica));
+    }
+    return true;
+}
+
+struct page_query read_query(const struct read *read)
+{
+    const struct operation *op = &read->op;
+    if (op->number == OP_LIST) {
+        return (struct page_query){
+            .range = {op->key, op->end},
+            .listing = op->listing,
+            .bytes_max = read->page_bytes != 0 ? read->page_bytes : LIMIT_LIST_BYTES,
+            .has_leases = read->is_etcd,
+            .wants_last = (read->scan_flags & SCAN_WANTS_LAST) != 0,
+            .omits_values = (read->scan_flags & SCAN_OMITS_VALUES) != 0};
+    }
+    return (struct page_query){
+        .range = {op->key, view_of(op->key.data, op->key.bytes + 1)},
+        .listing = {.limit = 1, .keys_only = op->number == OP_HEAD},
+        .bytes_max = LIMIT_LIST_BYTES,
+        .has_leases = true};
+}
+
+struct response read_conclude(const struct replica *replica,
+                              const struct read *read,
+                              uint64_t revision,
+                              const struct page *page,
+                              const struct read_memory *memory)
+{
+    struct response response = {.revision = revision};
+    struct cs_view items = view_of_buffer(&memory->page);
+    struct response_item item;
+    if (read->past.revision != 0 || read->past.preferred != 0) {
+        response.current_revision = kv_revision(replica_state(replica));
+    }
+    if (read->op.number == OP_LIST) {
+        response.is_list = true;
+        response.list_count = page->item_count;
+        response.has_more = page->has_more;
+        response.result.value = items;
+        response.result.lease = page->lease;
+        response.result.has_count = read->op.listing.counts;
+        response.result.count = read->op.listing.counts ? page->count : 0;
+    } else if (page->item_count == 0) {
+        response.result.status = CS_NOT_FOUND;
+    } else {
+        bool is_item = response_item_take(&items, &item);
+        CHECK(is_item);
+        response.result = result_of(read, &item);
+    }
+    return response;
+}
+
+/* A page of the current state takes one step: its limits bound the work, also of its count. */
+static bool try_page(const struct replica *replica,
+                     const struct read *read,
+                     struct read_memory *memory,
+                     uint64_t *work,
+                     struct response *response)
+{
+    const struct kv *kv = replica_state(replica);
+    const struct page_query query = read_query(read);
+    struct page page;
+    if (response->revision != kv_revision(kv) || query.listing.owner.bytes > 0) {
+        return false;
+    }
+    (void)page_read(kv, &query, UINT64_MAX, &memory->page, &page);
+    *work += page.work;
+    *response = read_conclude(replica, read, response->revision, &page, memory);
+    return true;
+}
+
+/* ---- other reads ---- */
+
+/* The limits of the users' number and size bound it. */
+static void list_users(const struct kv *kv, struct cs_buffer *text)
+{
+    struct json json = json_over(text);
+    json_open_object(&json, NULL);
+    json_open_array(&json, "tokens");
+    for (const struct user *user = kv_user_after(kv, view_of(NULL, 0)); user != NULL;
+         user = kv_user_after(kv, user->name)) {
+        user_put_json(&json, user);
+    }
+    json_close_array(&json);
+    json_close_line(&json);
+}
+
+static uint64_t read_txn(const struct replica *replica,
+                         const struct read *read,
+                         struct response *out_response)
+{
+    const struct kv *kv = replica_state(replica);
+    const struct command command = {.op.number = OP_TXN,
+                                    .branches = read->branches,
+                                    .user = read->user};
+    const uint64_t before = kv_work(kv);
+    kv_read_txn(kv, &command, replica_log_time_ms(replica), out_response);
+    out_response->is_read_only = true;
+    return kv_work(kv) - before +
+           (read->branches.bytes + out_response->results.bytes) / WORK_COPIED_BYTES;
+}
+
+bool read_try(const struct replica *replica,
+              const struct read *read,
+              struct read_memory *memory,
+              uint64_t *work,
+              struct response *out_response)
+{
+    *out_response = (struct response){0};
+    memory->page.bytes = 0;
+    *work += WORK_OF_STEP;
+    choose_revision(replica_state(replica), read, &memory->message, out_response);
+    if (out_response->result.status != CS_OK) {
+        return true;
+    }
+    switch (read->op.number) {
+    case OP_LIST:
+        return try_page(replica, read, memory, work, out_response);
+    case OP_TXN:
+        *work += read_txn(replica, read, out_response);
+        return true;
+    case OP_TOKENS:
+        list_users(replica_state(replica), &memory->page);
+        out_response->result.value = view_of_buffer(&memory->page);
+        *work += memory->page.bytes * WORK_OF_VISIT / JSON_VISIT_BYTES;
+        return true;
+    case OP_LEASE:
+    case OP_LEASES:
+        *work += lease_reads_serve(replica, read->user, &read->op, &memory->page,
+                                   out_response);
+        return true;
+    default:
+        return try_key(replica, read, out_response);
+    }
+}

@@ -1,0 +1,243 @@
+/*
+ * admission.c - admits or refuses watches, and ends them when the node is stale.
+ *
+ * A client may name a revision that this node lacks. Either the node lags, or the store has never
+ * reached that revision. A read barrier distinguishes the two, as for a linearizable read (R1).
+ */
+#include "service/watch/admission.h"
+
+#include "base/memory.h"
+#include "kv/pace.h"
+#include "service/members/obstacles.h"
+#include "service/pending/errors.h"
+#include "service/reports/health.h"
+#include "service/watch/watches.h"
+
+enum {
+    CHECK_MS = 10,     // between checks of the pending watches
+    TURN_ENDS = 256,   // watches ended per turn: about 1 ms
+    TURN_STOPS = 4096, // the same on a node that stops
+};
+
+static bool is_up_to_date(const struct admission *admission)
+{
+    return obstacles_find(admission->replica, OBSTACLES_OLD_STATE | OBSTACLE_GATED |
+                                                  OBSTACLE_QUORUM_SILENT |
+                                                  OBSTACLE_STALE) == 0;
+}
+
+/* A watch of etcd's API may start in the future. */
+static bool is_ahead(const struct admission *admission, const struct watcher *watcher)
+{
+    return !watcher->is_etcd &&
+           watcher->sent_revision > kv_revision(replica_state(admission->replica));
+}
+
+/* ---- ending watches ---- */
+
+/* All these statuses are retryable: the client can resume on another node. */
+static void end_unserved(struct admission *admission, struct watcher *watcher)
+{
+    struct error why = {0};
+    enum cs_status status = health_find_readiness(admission->replica, &why);
+    if (status == CS_OK) {
+        status = CS_TIMED_OUT;
+        why = (struct error){0};
+        error_add(&why,
+                  "%s is at revision %llu and could not confirm in time that it is up to "
+                  "date. Retry, or use another node",
+                  replica_own_name(admission->replica),
+                  (unsigned long long)kv_revision(replica_state(admission->replica)));
+    }
+    watches_end(admission->watches, watcher, status, why.text);
+}
+
+static void end_unreached(struct admission *admission, struct watcher *watcher)
+{
+    struct error why = {0};
+    error_add(&why,
+              "the store is at revision %llu and has not reached %llu: that revision "
+              "belongs to another cluster or to lost data. Restart the watch "
+              "from revision 0",
+              (unsigned long long)kv_revision(replica_state(admission->replica)),
+              (unsigned long long)watcher->sent_revision);
+    watches_end(admission->watches, watcher, CS_CHANGES_LOST, why.text);
+}
+
+static bool awaits_deletion(const struct admission *admission)
+{
+    const struct replica *replica = admission->replica;
+    return replica_now_ms(replica) < admission->stale_ms + ADMISSION_DELETION_MS &&
+           watches_can_serve(admission->watches) && replica_hears_quorum(replica) &&
+           (kv_needs_sweep(replica_state(replica)) ||
+            kv_is_applying(replica_state(replica)));
+}
+
+static void maybe_end_served(struct admission *admission)
+{
+    if (watches_find_served(admission->watches) == NULL || is_up_to_date(admission)) {
+        admission->end_ms = 0;
+        return;
+    }
+    if (admission->end_ms == 0) {
+        admission->stale_ms = replica_now_ms(admission->replica);
+    }
+    if (admission->end_ms == 0 || awaits_deletion(admission)) {
+        admission->end_ms = replica_now_ms(admission->replica) + ADMISSION_GRACE_MS;
+    }
+    struct watcher *watcher = NULL;
+    for (int i = 0;
+         i < TURN_ENDS && replica_now_ms(admission->replica) >= admission->end_ms &&
+         (watcher = watches_find_served(admission->watches)) != NULL;
+         i++) {
+        end_unserved(admission, watcher);
+    }
+}
+
+static bool must_shed(const struct admission *admission)
+{
+    return admission->watches->count > 0 &&
+           memory_must_shed(admission->watches->counted_bytes);
+}
+
+static void explain_memory(const struct admission *admission, struct error *out_why)
+{
+    error_add(out_why,
+              "%s has no memory for more than its %u watches. Use another node, or give "
+              "this one more memory (server/limits/memory)",
+              replica_own_name(admission->replica), admission->watches->count);
+}
+
+/* The newest watches go first. The status is retryable, so their clients resume elsewhere. */
+static void maybe_shed(struct admission *admission)
+{
+    for (int i = 0; i < TURN_ENDS && must_shed(admission); i++) {
+        struct error why = {0};
+        explain_memory(admission, &why);
+        watches_end(admission->watches,
+                    TAILQ_LAST(&admission->watches->all, watcher_list), CS_OVERLOADED,
+                    why.text);
+    }
+}
+
+static bool must_stop(const struct admission *admission)
+{
+    return admission->watches->count > 0 && replica_is_stopping(admission->replica);
+}
+
+void admission_stop(struct admission *admission)
+{
+    watches_stop(admission->watches, TURN_STOPS);
+}
+
+/* ---- new watches ---- */
+
+static enum cs_status find_refusal(const struct admission *admission,
+                                   const struct request *request,
+                                   struct error *out_why)
+{
+    if (replica_is_stopping(admission->replica)) {
+        errors_set_status(admission->replica, CS_STOPPING, NULL, out_why);
+        return CS_STOPPING;
+    }
+    if (request->watching.is_exact && request->command.op.key.bytes == 0) {
+        error_add(out_why, "exact requires a key, because an empty key matches all keys");
+        return CS_MALFORMED;
+    }
+    if (request->watching.is_exact && request->command.op.end.bytes > 0) {
+        error_add(out_why, "exact watches one key, so it cannot be combined with end");
+        return CS_MALFORMED;
+    }
+    // A stream waits for its `progress`, so these are few, and its watches depend on them.
+    bool is_own_progress = request->command.op.number == OP_PROGRESS &&
+                           request->is_etcd &&
+                           admission->watches->asking.count < LIMIT_WATCHES_PENDING;
+    if (memory_room_for_watches() == 0 && !is_own_progress) {
+        explain_memory(admission, out_why);
+        return CS_OVERLOADED;
+    }
+    return CS_OK;
+}
+
+void admission_add(struct admission *admission,
+                   const struct requester *from,
+                   const struct request *request)
+{
+    struct error why = {0};
+    enum cs_status refusal = find_refusal(admission, request, &why);
+    struct watcher *watcher = watches_add(admission->watches, from, request);
+    if (refusal != CS_OK) {
+        admission->responder->refused_count++;
+        watches_end(admission->watches, watcher, refusal, why.text);
+    } else if (!is_ahead(admission, watcher) && is_up_to_date(admission)) {
+        watches_admit(admission->watches, watcher);
+    } else if (admission->watches->pending.count > LIMIT_WATCHES_PENDING) {
+        admission->responder->refused_count++;
+        end_unserved(admission, watcher);
+    } else if (is_ahead(admission, watcher)) {
+        watcher->barrier_id = barrier_want(admission->barrier);
+    }
+}
+
+/* Returns true if the watch has ended. */
+static bool check_pending(struct admission *admission, struct watcher *watcher)
+{
+    bool has_barrier = barrier_has_passed(admission->barrier, watcher->barrier_id);
+    if (!is_up_to_date(admission) || (is_ahead(admission, watcher) && !has_barrier)) {
+        bool is_over =
+            replica_now_ms(admission->replica) >= watcher->deadline_ms ||
+            (replica_lacks_quorum(admission->replica) &&
+             !responder_awaits_leader(admission->responder, &watcher->identity));
+        if (is_over) {
+            admission->responder->refused_count++;
+            end_unserved(admission, watcher);
+        }
+        return is_over;
+    }
+    if (is_ahead(admission, watcher) && watcher->watching.is_every) {
+        end_unreached(admission, watcher);
+        return true;
+    }
+    if (is_ahead(admission, watcher)) { // the client's copy is invalid: reset it
+        watcher->watching.since = 0;
+        watcher->sent_revision = 0;
+    }
+    watches_admit(admission->watches, watcher);
+    return false;
+}
+
+static void maybe_check_pending(struct admission *admission)
+{
+    struct watcher *watcher = watcher_queue_first(&admission->watches->pending);
+    if (watcher == NULL || replica_now_ms(admission->replica) < admission->check_ms) {
+        return;
+    }
+    for (int ends = 0; watcher != NULL && ends < TURN_ENDS;) {
+        struct watcher *next = TAILQ_NEXT(watcher, links);
+        ends += check_pending(admission, watcher) ? 1 : 0;
+        watcher = next;
+    }
+    admission->check_ms =
+        replica_now_ms(admission->replica) + (watcher == NULL ? CHECK_MS : 0);
+}
+
+void admission_flush(struct admission *admission)
+{
+    if (must_stop(admission)) {
+        admission_stop(admission);
+    }
+    maybe_shed(admission);
+    maybe_check_pending(admission);
+    maybe_end_served(admission);
+}
+
+uint64_t admission_next_ms(const struct admission *admission)
+{
+    if (must_stop(admission) || must_shed(admission)) {
+        return replica_now_ms(admission->replica);
+    }
+    uint64_t end_ms = admission->end_ms == 0 ? UINT64_MAX : admission->end_ms;
+    uint64_t check_ms =
+        admission->watches->pending.count == 0 ? UINT64_MAX : admission->check_ms;
+    return check_ms < end_ms ? check_ms : end_ms;
+}
