@@ -276,7 +276,7 @@ robust: program ## etcd's guarantees and locks under faults: ROBUST_SECONDS=60 S
 chaos-liars: program $(CHAOS) $(LINCHECK) ## disks that lie, and a power loss: chaos must find what is lost
 	@tests/chaos/chaos.py --liars
 
-bench: deps-bench all $(LOADTEST) $(RAW) $(B)/loadtest-library-shared $(B)/checked-load ## measure beside d24b885, etcd and Redis; ROWS=GROUP,...
+bench: deps-bench all $(LOADTEST) $(RAW) $(B)/loadtest-library-shared $(B)/checked-load ## measure beside etcd, Redis and the last release; ROWS=GROUP,...
 	@loadtest/bench/main.py measure
 
 asan: ## unit tests, scenarios and 200 seeds under ASan and UBSan

@@ -2,9 +2,9 @@
 import base64
 import contextlib
 import itertools
-import mmap
 import json
 import math
+import mmap
 import re
 import sys
 import threading
@@ -19,7 +19,7 @@ from load import BUILD, Outcome, Workload, find_engine, generate, preload
 from members import Changing, CheckedLoad, probe_disk
 from scale import measure_objects, measure_pages
 
-OURS, BASE, EARLIER = "consens", "d24b885", "earlier"
+OURS, BASE = "consens", "earlier"
 SLICES = 4  # of a run
 WALKS = 3  # through all changes of members, per run
 
@@ -38,7 +38,7 @@ class Bench:
     runs: int
     stall_seconds: float
     scale_mb: int
-    builds: dict[str, Path]  # of OURS, BASE and EARLIER
+    builds: dict[str, Path]  # of OURS and BASE
     samples: dict[str, dict[str, list[float]]] = field(default_factory=dict)  # by figure, then by system
     problems: list[str] = field(default_factory=list)
 
@@ -77,7 +77,7 @@ class Bench:
         # In a stall run, an election is a result. Elsewhere, the load would no longer meet the leader.
         self.require(row == "stall" or not outcome.has_election, f"{row}, {system}: there was an election")
         self.add(row, system, rate=report["throughput"], p99_ms=report["latency"]["all"]["p99_us"] / 1e3,
-                 cpu_us=outcome.cpu_us)
+                 cpu_us=outcome.cpu_us, threads=len(outcome.threads_us))
         if engine:
             self.add(row, system, engine_us=outcome.threads_us[engine], leader_us=outcome.leader_us,
                      other_us=max(us for name, us in outcome.threads_us.items() if name != engine),
@@ -116,7 +116,8 @@ def puts(bench: Bench) -> None:
 
 def requests(bench: Bench) -> None:
     workloads = {"single_put": Workload("zeromq", "put", 1024), "single_get": Workload("zeromq", "get", 1024),
-                 "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET}
+                 "http_put_1": replace(HTTP_PUT, clients=1), "http_put": HTTP_PUT, "http_get": HTTP_GET,
+                 "http_put_1024": replace(HTTP_PUT, clients=1024)}
     with bench.both_releases() as clusters:
         engines = {system: find_engine(cluster) for system, cluster in clusters.items()}
         for row, workload in workloads.items():
@@ -223,8 +224,9 @@ def with_etcd_api(bench: Bench, system: str) -> Cluster:
 
 
 def etcd(bench: Bench) -> None:
-    workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put": GRPC_PUT,
-                 "grpc_get": replace(GRPC_PUT, mix="get"), "json_put": Workload("etcd", "put", 64)}
+    workloads = {"grpc_put_1": replace(GRPC_PUT, clients=1), "grpc_put_64": replace(GRPC_PUT, clients=64),
+                 "grpc_put": GRPC_PUT, "grpc_get": replace(GRPC_PUT, mix="get"),
+                 "json_put": Workload("etcd", "put", 64)}
     for system in bench.alternate(OURS, "etcd"):
         with with_etcd_api(bench, system) as cluster:
             preload(cluster, replace(GRPC_PUT, clients=64))
@@ -264,9 +266,9 @@ def cost(bench: Bench) -> None:
         workloads = {"etcd": BATCHED_PUT, "grpc": GRPC_PUT} if has_port else {"plain": BATCHED_PUT}
         for name, workload in workloads.items():
             with Consens(bench.builds[OURS], 1, has_port) as ours, \
-                    Consens(bench.builds[EARLIER], 1, has_port) as earlier:
-                seeds = {OURS: itertools.count(1), EARLIER: itertools.count(1)}
-                for system in bench.interleave(OURS, EARLIER):
+                    Consens(bench.builds[BASE], 1, has_port) as earlier:
+                seeds = {OURS: itertools.count(1), BASE: itertools.count(1)}
+                for system in bench.interleave(OURS, BASE):
                     warm_free_memory()
                     outcome = generate(ours if system == OURS else earlier, replace(workload, keys=keys),
                                        bench.slice_seconds, seed=next(seeds[system]))

@@ -2,8 +2,8 @@
 """usage: main.py measure|report|publish
 
 measure  runs the groups, saves the samples of each as build/bench/GROUP.json, and reports
-report   makes build/bench/results.md and results.svg from the saved samples
-publish  reports, and copies the results into loadtest/README.md
+report   makes build/bench/results.md and the plots from the saved samples
+publish  reports, and replaces the measured sections of loadtest/README.md, without releases and targets
 
 The settings of `measure` are environment variables: ROWS, RUNS and others.
 Exits with 1 if a measurement is invalid. loadtest/README.md describes them and the method."""
@@ -23,10 +23,12 @@ from typing import Any
 import plot
 import tables
 from clusters import ETCD, OUT, ROOT, Failure, run
-from groups import BASE, EARLIER, GROUPS, OURS, Bench
+from groups import GROUPS, OURS, Bench
 from load import BUILD
 
 LAST_RELEASE = "4ccf815"  # 0.5.0
+PROJECTION = "Calculated limits"
+PEERS = {"puts": ("Redis", "redis-server")} | dict.fromkeys(("etcd", "scale", "stalls"), ("etcd", ETCD))
 
 Record = dict[str, Any]  # of one group: machine, method, samples, problems
 
@@ -39,12 +41,11 @@ def read_setting(name: str, default: float, least: float) -> float:
 
 
 class Builds(dict[str, Path]):
-    """Builds an earlier release when a group first needs it."""
+    """Builds the last release when a group first needs it."""
 
     def __missing__(self, system: str) -> Path:
-        variable, release = {BASE: ("BASE_BUILD", BASE), EARLIER: ("EARLIER_BUILD", LAST_RELEASE)}[system]
-        self[system] = Path(os.environ.get(variable) or Path(subprocess.check_output(
-            [ROOT / "tests/released/build.sh", release, "release"], text=True).strip()).parent).resolve()
+        self[system] = Path(os.environ.get("EARLIER_BUILD") or Path(subprocess.check_output(
+            [ROOT / "tests/released/build.sh", LAST_RELEASE, "release"], text=True).strip()).parent).resolve()
         return self[system]
 
 
@@ -55,6 +56,15 @@ def describe_machine() -> str:
             f"{model[1] if model else platform.machine()}, Linux {platform.release().split('-')[0]}")
 
 
+def describe_method(group: str, bench: Bench) -> str:
+    method = {"stalls": f"{bench.stall_seconds:g} s", "scale": f"{bench.runs} runs"}.get(
+        group, f"{bench.runs} x {bench.seconds:g} s")
+    if group not in PEERS:
+        return method
+    name, program = PEERS[group]
+    return f"{method}, {name} " + re.findall(r"\d+\.\d+\.\d+", run(program, "--version"))[0]
+
+
 def measure() -> None:
     names = (os.environ.get("ROWS") or ",".join(GROUPS)).split(",")
     if not set(names) <= set(GROUPS):
@@ -63,10 +73,7 @@ def measure() -> None:
     stall_seconds = read_setting("STALL_SECONDS", 600, 1)
     scale_mb = int(read_setting("SCALE_MB", 1000, 10))
     builds = Builds({OURS: BUILD})
-    peers = {"etcd": ETCD} | ({"Redis": "redis-server"} if "puts" in names else {})
-    versions = [name + " " + re.findall(r"\d+\.\d+\.\d+", run(path, "--version"))[0] for name, path in peers.items()]
-    about = {"machine": describe_machine(),
-             "method": ", ".join([f"{runs} x {seconds:g} s, stall runs of {stall_seconds:g} s", *versions])}
+    machine = describe_machine()
     _, files_max = resource.getrlimit(resource.RLIMIT_NOFILE)
     resource.setrlimit(resource.RLIMIT_NOFILE, (files_max, files_max))
     OUT.mkdir(parents=True, exist_ok=True)
@@ -75,6 +82,7 @@ def measure() -> None:
     for name in names:
         print(f"bench: {name}", file=sys.stderr)
         bench = Bench(seconds, runs, stall_seconds, scale_mb, builds)
+        about = {"machine": machine, "method": describe_method(name, bench)}
         begun = time.monotonic()
         try:
             GROUPS[name](bench)
@@ -86,41 +94,51 @@ def measure() -> None:
         (OUT / f"{name}.json").write_text(json.dumps(about | {"samples": bench.samples, "problems": bench.problems}))
 
 
-def describe_conditions(records: dict[str, Record]) -> str:
-    """Names the groups if they were not all measured alike."""
-    groups: dict[str, list[str]] = {}
-    for name, record in records.items():
-        groups.setdefault(f"{record['machine']}; {record['method']}", []).append(name)
-    if len(groups) == 1:
-        return f"{next(iter(groups))}.\n"
-    return "".join(f"- {', '.join(names)}: {conditions}.\n" for conditions, names in groups.items())
+def describe_conditions(records: list[Record]) -> str:
+    return " ".join(dict.fromkeys(f"{record['machine']}; {record['method']}." for record in records))
 
 
 def report() -> tuple[dict[str, str], list[str]]:
-    """Returns the generated sections of README.md, and the problems."""
+    """Returns the sections of README.md whose groups all have samples, by their titles, and the problems."""
     records = {name: json.loads(path.read_text()) for name in GROUPS if (path := OUT / f"{name}.json").exists()}
     if not records:
         sys.exit(f"bench: {OUT} has no samples. Run `make bench` first")
     samples = {figure: values for record in records.values() for figure, values in record["samples"].items()}
     problems = [problem for record in records.values() for problem in record["problems"]]
-    machines = {record["machine"] for record in records.values()}
-    (OUT / "results.svg").write_text(plot.draw(samples, machines.pop() if len(machines) == 1 else "Several runs"))
-    results = "".join([*(f"**Invalid:** {problem}\n\n" for problem in problems), describe_conditions(records),
-                       "\nThe servers and the load generator share the machine. Cells show the median and range.\n\n",
-                       "![Throughput and stalls](results.svg)\n\n", tables.format_results(samples)])
-    projection = tables.format_projection(samples)
-    (OUT / "results.md").write_text(results + (f"### Larger machines\n\n{projection}" if projection else ""))
-    return {"results": results, "projection": projection}, problems
+    results = [f"**Invalid:** {problem}\n\n" for problem in problems]
+    sections = {}
+    for table in tables.TABLES:
+        used = [records[name] for name in table.groups.split() if name in records and records[name]["samples"]]
+        if not used:
+            continue
+        ending = f"\n{describe_conditions(used)}\n\n"
+        if table.plot:
+            (OUT / table.plot).write_text(plot.draw(table.plot, samples))
+            ending += f"![{table.title}]({table.plot})\n\n"
+        results.append(f"### {table.title}\n\n{tables.format_table(samples, table)}{ending}")
+        if table.is_published and len(used) == len(table.groups.split()):
+            sections[table.title] = tables.format_table(samples, tables.for_users(table)) + ending
+    if {"puts", "requests", "large"} <= set(records):
+        sections[PROJECTION] = tables.format_projection(samples) + "\n"
+        results.append(f"### {PROJECTION}\n\n{sections[PROJECTION]}")
+    (OUT / "results.md").write_text("".join(results))
+    return sections, problems
 
 
 def publish(sections: dict[str, str]) -> None:
+    """A section ends at the next heading or comment."""
     readme = ROOT / "loadtest/README.md"
     text = readme.read_text()
-    for name, section in sections.items():
-        head, begin, rest = text.partition(f"<!-- {name} -->\n")
-        text = f"{head}{begin}\n{section.strip()}\n\n{rest[rest.index('<!-- end -->'):]}"
+    for title, section in sections.items():
+        head, heading, rest = text.partition(f"### {title}\n\n")
+        end = re.search(r"^(#|<!--)", rest, re.M)
+        if end is None:
+            sys.exit(f"bench: {readme} has no section `{title}`. Add its heading")
+        text = head + heading + section + rest[end.start():]
     readme.write_text(text)
-    shutil.copy(OUT / "results.svg", readme.parent)
+    for table in tables.TABLES:
+        if table.plot and table.title in sections:
+            shutil.copy(OUT / table.plot, readme.parent)
 
 
 def main() -> None:
@@ -132,10 +150,10 @@ def main() -> None:
         measure()
     sections, problems = report()
     print((OUT / "results.md").read_text())
-    if sys.argv[1] == "publish":
-        publish(sections)
     if problems:
         sys.exit("bench: these results are invalid:\n" + "\n".join(problems))
+    if sys.argv[1] == "publish":
+        publish(sections)
 
 
 if __name__ == "__main__":

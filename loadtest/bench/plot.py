@@ -1,18 +1,17 @@
-"""The plot: bars of throughput, and below them the slowest request of each interval of the stall runs."""
+"""The plots: bars of throughput, and the slowest request of each interval of the stall runs."""
 import math
 from html import escape
 from statistics import median
 
-from groups import BASE, OURS
+from groups import OURS
 from tables import Samples, short
 
 WIDTH, MARGIN, LEFT, RIGHT = 820, 20, 270, 730
 BAR, GAP, TIMELINE = 13, 12, 180  # heights
-COLORS = {OURS: "#0072b2", BASE: "#a0a7b0", "Redis": "#cc79a7", "etcd": "#e69f00"}  # safe for color blindness
-BARS = {"put_3": "put, 16 x 64, three nodes", "put_1": "put, 16 x 64, one node", "put_5": "put, 16 x 64, five nodes",
-        "library_put": "put through libconsens", "library_get": "get through libconsens", "large": "put of 64 kB",
-        "http_put": "HTTP PUT, 64 connections", "http_get": "HTTP GET, 64 connections",
-        "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "range over gRPC, 1,024 in flight"}
+COLORS = {OURS: "#0072b2", "etcd": "#e69f00"}  # safe for color blindness
+BARS = {"grpc_put_1": "put over gRPC, 1 in flight", "grpc_put_64": "put over gRPC, 64 in flight",
+        "grpc_put": "put over gRPC, 1,024 in flight", "grpc_get": "range over gRPC, 1,024 in flight",
+        "json_put": "put over JSON, 64 connections"}
 
 
 class Drawing:
@@ -41,12 +40,12 @@ class Drawing:
 
 def draw_legend(drawing: Drawing) -> None:
     for index, (system, color) in enumerate(COLORS.items()):
-        drawing.bar(LEFT + 120 * index, 16, 20, color)
-        drawing.text(LEFT + 120 * index + 26, 26, system)
+        drawing.bar(RIGHT - 140 + 110 * index, 16, 20, color)
+        drawing.text(RIGHT - 114 + 110 * index, 26, system)
 
 
 def draw_bars(drawing: Drawing, samples: Samples) -> None:
-    drawing.heading("Operations per second", "Medians and ranges. Each row has its own scale. Redis is one server.")
+    drawing.heading("Operations per second", "Medians and ranges. Each row has its own scale.")
     for row, label in BARS.items():
         rates = samples.get(f"{row}.rate")
         if not rates:
@@ -83,15 +82,12 @@ def draw_timeline(drawing: Drawing, samples: Samples) -> None:
     drawing.y = bottom + 30
 
 
-def draw(samples: Samples, caption: str) -> str:
+def draw(name: str, samples: Samples) -> str:
     """The plot has its own background, so that it is readable on light and dark pages."""
     drawing = Drawing()
     draw_legend(drawing)
-    draw_bars(drawing, samples)
-    if "timeline.second" in samples:
-        draw_timeline(drawing, samples)
-    drawing.text(MARGIN, drawing.y + 14, caption, size=11)
-    height = round(drawing.y + 28)
+    {"etcd.svg": draw_bars, "stalls.svg": draw_timeline}[name](drawing, samples)
+    height = round(drawing.y + 8)
     return "\n".join([f'<svg xmlns="http://www.w3.org/2000/svg" width="{WIDTH}" height="{height}" '
                       f'viewBox="0 0 {WIDTH} {height}" font-family="sans-serif" fill="#222">',
                       '<rect width="100%" height="100%" rx="8" fill="#fff"/>', *drawing.parts, "</svg>\n"])

@@ -1,9 +1,9 @@
-"""Markdown tables of the samples. A row without samples is left out, and so is a table without rows."""
-from dataclasses import dataclass
+"""Markdown tables of the samples. A row without samples is left out."""
+from dataclasses import dataclass, replace
 from statistics import median
 from typing import Optional
 
-from groups import BASE, EARLIER, LARGE_PUT, OURS
+from groups import BASE, LARGE_PUT, OURS
 
 Samples = dict[str, dict[str, list[float]]]  # by figure, then by system
 
@@ -25,9 +25,12 @@ class Row:
 @dataclass(frozen=True)
 class Table:
     title: str
+    groups: str  # that measure its rows, separated by spaces
     systems: tuple[str, ...]
     rows: tuple[Row, ...]
     has_ratios: bool = True
+    is_published: bool = True
+    plot: str = ""  # the name of its file
 
 
 def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
@@ -36,56 +39,63 @@ def at_both_sizes(label: str, figure: str) -> tuple[Row, ...]:
 
 
 TABLES = (
-    Table("Batched puts beside Redis", (OURS, BASE, "Redis"), (
-        Row("put, 16 x 64, three nodes, /s", "put_3.rate", at_least=1.4),
-        Row("put, 16 x 64, one node, /s", "put_1.rate", at_least=1.4),
+    Table("etcd's API", "etcd", (OURS, "etcd"), plot="etcd.svg", rows=(
+        Row("put over gRPC, 1 in flight, /s", "grpc_put_1.rate"),
+        Row("put over gRPC, 64 in flight, /s", "grpc_put_64.rate", at_least=5),
+        Row("put over gRPC, 1,024 in flight, /s", "grpc_put.rate", at_least=10),
+        Row("its p99, ms", "grpc_put.p99_ms"),
+        Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate", at_least=5),
+        Row("put over JSON, 64 connections, /s", "json_put.rate"))),
+    Table("Batched puts beside Redis", "puts", (OURS, "Redis", BASE), (
+        Row("put, 16 x 64, three nodes, /s", "put_3.rate", at_least=1),
+        Row("put, 16 x 64, one node, /s", "put_1.rate"),
         Row("put, 16 x 64, five nodes, /s", "put_5.rate"))),
-    Table("Other workloads", (OURS, BASE), (
-        Row("get, 16 x 64, /s", "thousand_get.rate"),
-        Row("put through libconsens, 1,024 calls, /s", "library_put.rate", at_least=1.5),
+    Table("Single requests", "requests", (OURS, BASE), (
+        Row("HTTP PUT, 1 connection, /s", "http_put_1.rate", at_least=0.95),
+        Row("HTTP PUT, 64 connections, /s", "http_put.rate"),
+        Row("HTTP PUT, 1,024 connections, /s", "http_put_1024.rate"),
+        Row("HTTP GET, 64 connections, /s", "http_get.rate"),
+        Row("ZeroMQ put, 1,024 in flight, /s", "single_put.rate"),
+        Row("ZeroMQ get, 1,024 in flight, /s", "single_get.rate"))),
+    Table("The cost of single requests", "requests", (OURS, BASE), is_published=False, rows=(
+        Row("HTTP PUT, 1 connection, CPU of all nodes, µs", "http_put_1.cpu_us"),
+        Row("HTTP PUT, 64 connections, µs", "http_put.cpu_us", at_most=0.75),
+        Row("HTTP GET, 64 connections, µs", "http_get.cpu_us", at_most=0.75),
+        Row("HTTP PUT, 1,024 connections, µs", "http_put_1024.cpu_us", at_most=0.55),
+        Row("threads of the leader meanwhile", "http_put_1024.threads", at_most=24, is_absolute=True),
+        Row("ZeroMQ put, 1,024 in flight, µs", "single_put.cpu_us"),
+        Row("ZeroMQ get, 1,024 in flight, µs", "single_get.cpu_us"))),
+    Table("Other workloads", "library large watches failover", (OURS, BASE), (
+        Row("put through libconsens, 1,024 calls, /s", "library_put.rate"),
         Row("the same with at-most-once delivery, /s", "library_put_once.rate"),
-        Row("get through libconsens, 1,024 calls, /s", "library_get.rate", at_least=2),
-        Row("HTTP PUT, 1 connection, /s", "http_put_1.rate", at_least=1.3),
-        Row("HTTP PUT, 64 connections, /s", "http_put.rate", at_least=1.3),
-        Row("HTTP GET, 64 connections, /s", "http_get.rate", at_least=1.25),
-        Row("put of 64 kB, 16 x 1, /s", "large.rate", at_least=2.2),
+        Row("get through libconsens, 1,024 calls, /s", "library_get.rate"),
+        Row("put of 64 kB, 16 x 1, /s", "large.rate"),
         Row("bytes that a node writes per byte of these", "large.amplification", at_most=1.7, is_absolute=True),
         Row("snapshots meanwhile", "large.snapshots"),
-        Row("put to event, 10,500 watches, 10,000 puts/s, p50, ms", "watch.event_ms", at_most=0.35),
+        Row("put to event, 10,500 watches, 10,000 puts/s, p50, ms", "watch.event_ms"),
         Row("put to its response meanwhile, p50, ms", "watch.put_ms"),
         Row("kill -9 of the leader to the next acknowledged write, ms", "failover.ms"))),
-    Table("A million keys", (OURS, BASE), (
+    Table("A million keys", "million", (OURS, BASE), (
         Row("put, 16 x 64, /s", "million_put.rate"),
         Row("get, 16 x 64, /s", "million_get.rate"),
+        Row("get among 1,000 keys, 16 x 64, /s", "thousand_get.rate"),
         Row("CPU of a put, relative to 1,000 keys", "million_put.cpu_us", at_most=1.3, is_absolute=True,
             over="thousand_put.cpu_us"),
         Row("CPU of a get, relative to 1,000 keys", "million_get.cpu_us", at_most=1.3, is_absolute=True,
             over="thousand_get.cpu_us"),
         Row("memory of the largest node, MB", "million.memory_mb"),
         Row("start of a killed follower to its first read, ms", "million.start_ms"))),
-    Table("CPU time of the leader's engine thread per request", (OURS, BASE), (
-        Row("put, 16 x 64, µs", "put_3.engine_us", at_most=0.6),
-        Row("put, 1,024 x 1, µs", "single_put.engine_us", at_most=0.6),
-        Row("get, 1,024 x 1, µs", "single_get.engine_us", at_most=0.6),
-        Row("HTTP PUT, 64 connections, µs", "http_put.engine_us", at_most=0.6),
-        Row("HTTP GET, 64 connections, µs", "http_get.engine_us", at_most=0.6))),
-    Table("The longest write while members change", (OURS,), has_ratios=False, rows=(
+    Table("The longest write while members change", "members", (OURS,), has_ratios=False, rows=(
         Row("two nodes join, ms", "members.grow"),
         Row("a follower is removed, ms", "members.remove"),
         Row("a node is replaced, ms", "members.replace"),
         Row("the leader is removed, ms", "members.remove_leader"),
         Row("the longest of all, ms", "members.longest_ms", at_most=200),
         Row("the disk's longest sync in each cluster's life, ms", "members.sync_ms"))),
-    Table("A secure cluster", ("secure", "plain"), (
+    Table("A secure cluster", "secure", ("secure", "plain"), (
         Row("put, 16 x 64, /s", "secure_put.rate"),
         Row("HTTP GET, 64 connections, /s", "secure_http_get.rate"))),
-    Table("etcd's API", (OURS, "etcd"), (
-        Row("put over gRPC, 1 in flight, /s", "grpc_put_1.rate"),
-        Row("put over gRPC, 1,024 in flight, /s", "grpc_put.rate"),
-        Row("its p99, ms", "grpc_put.p99_ms"),
-        Row("range over gRPC, 1,024 in flight, /s", "grpc_get.rate"),
-        Row("put over JSON, 64 connections, /s", "json_put.rate"))),
-    Table("Kubernetes objects on one node", (OURS, "etcd"), (
+    Table("Kubernetes objects on one node", "scale", (OURS, "etcd"), (
         Row("data, MB", "full.size_mb"),
         *at_both_sizes("**writing them**, CPU, s", "load_s"),
         *at_both_sizes("**a list of the pods in pages of 500**, CPU, s", "paged_s"),
@@ -97,17 +107,17 @@ TABLES = (
         *at_both_sizes("**start to the first read**, CPU, s", "restart_s"),
         Row("**SIGTERM to that read**, s", "full.outage_s"),
         Row("with a tenth of the data", "tenth.outage_s"))),
-    Table("CPU time of a page of 500 small keys with its count", (OURS, "etcd"), (
+    Table("CPU time of a page of 500 small keys with its count", "scale", (OURS, "etcd"), (
         Row("among 10,000 keys per MB of that data, ms", "full.page_ms", at_most=2, is_absolute=True),
         Row("at a past revision, ms", "full.past_page_ms", at_most=2, is_absolute=True),
         Row("among a tenth of them, ms", "tenth.page_ms"),
         Row("at a past revision, ms", "tenth.past_page_ms"))),
-    Table("CPU time of a small put on one node, beside an earlier release", (OURS, EARLIER), tuple(
+    Table("CPU time of a small put on one node", "cost", (OURS, BASE), is_published=False, rows=tuple(
         Row(f"{action}, {way}, µs", f"cost_{name}_{kind}.cpu_us", at_most=1.1)
         for name, way in (("plain", "16 x 64"), ("etcd", "16 x 64, with an etcd port"),
                           ("grpc", "gRPC, 1,024 in flight"))
         for kind, action in (("old", "overwrite"), ("new", "new key")))),
-    Table("Stalls at half load", (OURS, "etcd"), (
+    Table("Stalls at half load", "stalls", (OURS, "etcd"), plot="stalls.svg", rows=(
         Row("peak of puts over gRPC, /s", "stall_peak.rate"),
         Row("served at a fixed rate of half the peak, /s", "stall.rate"),
         Row("p50, ms", "stall.p50_ms"),
@@ -117,7 +127,7 @@ TABLES = (
         Row("files that it deleted or recycled", "stall.deleted"),
         Row("keys that expired", "stall.expired"),
         Row("the ballot changed (1) or not (0)", "stall.election"))),
-    Table("Overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
+    Table("Overload", "overload", ("ZeroMQ", "HTTP"), has_ratios=False, rows=(
         Row("peak of puts, /s", "peak.rate"),
         Row("due, /s", "overload.due"),
         Row("not sent by the load generator, /s", "overload.unsent"),
@@ -168,7 +178,7 @@ def format_row(samples: Samples, table: Table, row: Row) -> list[str]:
         return [*cells, judge(row, [median(each) for each in values if each], "")]
     ours = median(values[0])
     ratios = [[ours / median(each)] if each and median(each) else [] for each in values[1:]]
-    verdict = judge(row, [ours], "") if row.is_absolute else judge(row, ratios[0], " x")
+    verdict = judge(row, [ours], "") if row.is_absolute or not ratios else judge(row, ratios[0], " x")
     return [*cells, *(f"{ratio[0]:.2f}" if ratio else "" for ratio in ratios), verdict]
 
 
@@ -178,11 +188,13 @@ def format_table(samples: Samples, table: Table) -> str:
     lines = [format_row(samples, table, row) for row in table.rows if row.figure in samples]
     if not any(cells[-1] for cells in lines):
         head, lines = head[:-1], [cells[:-1] for cells in lines]
-    return f"### {table.title}\n\n{markdown(head, lines)}\n" if lines else ""
+    return markdown(head, lines)
 
 
-def format_results(samples: Samples) -> str:
-    return "".join(format_table(samples, table) for table in TABLES)
+def for_users(table: Table) -> Table:
+    """Without the earlier release and the targets."""
+    return replace(table, systems=tuple(system for system in table.systems if system != BASE),
+                   rows=tuple(replace(row, at_least=None, at_most=None) for row in table.rows))
 
 
 def format_projection(samples: Samples) -> str:
