@@ -19,11 +19,6 @@ enum {
     HELP_COLUMN = 22,
 };
 
-bool cli_is_row(const struct cli_option *option)
-{
-    return option != NULL && (option->name != NULL || option->help != NULL);
-}
-
 void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options)
 {
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
@@ -162,8 +157,8 @@ int cli_parse(int argc,
     const struct cli_option *named[OPTIONS_MAX] = {0};
     int count = 0;
     for (const struct cli_option *row = options; cli_is_row(row); row++) {
+        CHECK(count < OPTIONS_MAX);
         if (row->name != NULL) {
-            CHECK(count < OPTIONS_MAX);
             longs[count + 1] = (struct option){
                 .name = row->name,
                 .has_arg = needs_value(row)        ? required_argument

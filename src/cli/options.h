@@ -64,7 +64,11 @@ int cli_parse(int argc,
               struct cli_arguments *out_arguments);
 
 /* False at the end of a table, and for NULL. */
-bool cli_is_row(const struct cli_option *option);
+static inline bool cli_is_row(const struct cli_option *option)
+{
+    return option != NULL && (option->name != NULL || option->help != NULL);
+}
+
 /* Append the help lines of the options, and their completion words. */
 void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options);
 void cli_append_option_words(struct cs_buffer *out, const struct cli_option *options);

@@ -81,8 +81,8 @@ size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1
 {
     size_t count = 0;
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
+        CHECK(count < OPTIONS_MAX || !is_offered(row, takes));
         if (is_offered(row, takes)) {
-            CHECK(count < OPTIONS_MAX);
             out[count++] = (struct cli_option){
                 row->name, row->argument, offset_of(row),
                 row->argument != NULL ? CLI_VALUE : CLI_FLAG, .help = row->help};
