@@ -11,7 +11,6 @@ enum {
 
 // Kept free for each use.
 static const uint32_t FLOORS[DESCRIPTOR_USES] = {[DESCRIPTORS_HTTP] = 256,
-                                                 [DESCRIPTORS_WORKERS] = 256,
                                                  [DESCRIPTORS_STREAMS] = 32,
                                                  [DESCRIPTORS_GRPC] = 32,
                                                  [DESCRIPTORS_ZMQ] = 32};

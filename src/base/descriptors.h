@@ -17,8 +17,7 @@
 #include <stdint.h>
 
 enum descriptor_use {
-    DESCRIPTORS_HTTP,    // connections that are neither streams nor gRPC
-    DESCRIPTORS_WORKERS, // the ZeroMQ sockets of HTTP workers and long polls
+    DESCRIPTORS_HTTP, // connections that are neither streams nor gRPC
     DESCRIPTORS_STREAMS,
     DESCRIPTORS_GRPC,
     DESCRIPTORS_ZMQ,

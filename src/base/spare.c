@@ -101,8 +101,7 @@ void thread_error_format(const char *what, int error, char *out_text, size_t tex
     (void)snprintf(
         out_text, text_bytes,
         "this node cannot start %s (%s): raise the limit of processes and threads "
-        "(ulimit -u, TasksMax= of systemd, pids.max of the control group), or "
-        "lower server/http/threads%s",
+        "(ulimit -u, TasksMax= of systemd, pids.max of the control group)%s",
         what, zmq_strerror(error),
         is_limited(RLIMIT_AS) || is_limited(RLIMIT_DATA)
             ? ". It may also be out of memory: raise ulimit -v or ulimit -d"

@@ -17,7 +17,6 @@
 enum {
     EXIT_CONFIGURATION = 2,
     EXIT_UNAVAILABLE = 69,
-    HTTP_RESERVE_PART = 10, // one extra HTTP thread for /-/ per this many
     // With an etcd port, the default history has at least this size and at most this part of the
     // memory budget.
     ETCD_HISTORY_BYTES = 64 * 1024 * 1024,
@@ -362,20 +361,6 @@ enum settings_security settings_security(const struct settings *settings)
         return SETTINGS_OPEN;
     }
     return settings->is_insecure ? SETTINGS_MIXED : SETTINGS_SECURE;
-}
-
-uint32_t settings_http_workers(const struct settings *settings)
-{
-    uint32_t reserve = settings->http_threads / HTTP_RESERVE_PART;
-    return 2 * settings->http_threads + (reserve > 0 ? reserve : 1);
-}
-
-uint64_t settings_count_files(const struct settings *settings)
-{
-    // With the etcd port, a worker has a second ZeroMQ socket.
-    bool has_etcd = settings->nodes[settings->node_index].etcd[0] != '\0';
-    uint64_t per_worker = SETTINGS_FILES_PER_THREAD + (has_etcd ? 1 : 0);
-    return per_worker * settings_http_workers(settings) + LIMIT_OWN_FILES;
 }
 
 const char *settings_durability_word(uint32_t durability)

@@ -140,18 +140,6 @@ int settings_load(const struct settings_source *source,
 
 enum settings_security settings_security(const struct settings *settings);
 
-// The connection, the eventfd of its ZeroMQ socket, and the connection accepted next.
-enum { SETTINGS_FILES_PER_THREAD = 3 };
-
-/*
- * The most HTTP workers that run at once: http_threads, as many again for long polls whose body is
- * arriving, and a few that serve only paths under /-/.
- */
-uint32_t settings_http_workers(const struct settings *settings);
-
-/* How many files a node may have open, excluding the connections of ZeroMQ clients. */
-uint64_t settings_count_files(const struct settings *settings);
-
 /* "interval" or "none"; NULL: sync. */
 const char *settings_durability_word(uint32_t durability);
 

@@ -1,5 +1,5 @@
 /*
- * body.h - reads or discards a request body, within limits of size and time.
+ * body.h - collects a request body without blocking, within limits of size, time and memory.
  *
  * An unread body would be parsed as the next request.
  *
@@ -8,7 +8,7 @@
 #ifndef CONSENS_NET_BODY_H
 #define CONSENS_NET_BODY_H
 
-#include "net/feed.h"
+#include "net/chunks.h"
 #include "net/parse.h"
 
 enum {
@@ -16,28 +16,31 @@ enum {
     BODY_DEADLINE_MS = 30 * 1000,       // for the whole body
 };
 
-struct body {
-    struct mg_connection *conn;
-    struct feed *feed;
+struct body { // starts zeroed, except `framing`
     struct framing framing;
-    uint64_t counted_bytes; // in the memory budget
-    bool is_pending;        // bytes may remain that are worth discarding
+    struct cs_buffer data;
+    struct chunks chunks;
+    const char *name; // for error messages; NULL: it has not begun
+    uint64_t bytes_max;
+    uint64_t deadline_ms; // after `began_ms`; 0: only what has arrived is read
+    uint64_t began_ms;
+    uint64_t active_ms;
+    uint64_t reserved_bytes; // in the memory budget
+    bool is_whole;
 };
 
-/* Replaces the contents of `out`. False: 400, 413 or 429, and the connection must close. */
-bool body_read(struct body *body,
-               const struct http_plan *plan,
-               uint64_t deadline_ms,
-               struct cs_buffer *out,
-               struct refusal *refusal);
-
-/* Returns the body's part of the memory budget. */
-void body_release(struct body *body);
-
-/* Discards a small body that arrives in time, or leaves it pending. True: the body was empty. */
-bool body_discard(struct body *body, uint32_t deadline_ms);
-
-/* Makes civetweb count a small body as read, but leaves it unread. False: civetweb expects it. */
-bool body_skip(struct body *body);
+/* False: 413, and the connection must close. */
+bool body_begin(struct body *body,
+                const struct http_plan *plan,
+                uint64_t deadline_ms,
+                struct refusal *refusal);
+/*
+ * Reads a bounded part. Repeat it when the socket is readable, and several times a second. If it
+ * fails, with 400, 413 or 429, the connection must close.
+ */
+enum http_step
+body_receive(struct body *body, struct connection *connection, struct refusal *refusal);
+/* Frees the data, and returns its part of the memory budget. */
+void body_fini(struct body *body);
 
 #endif

@@ -1,13 +1,9 @@
 #include "net/connection.h"
 
-#include "base/clock.h"
-#include "base/socket.h"
-
 #include <errno.h>
 #include <linux/sockios.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
-#include <poll.h>
 #include <stdlib.h>
 #include <sys/ioctl.h>
 #include <unistd.h>
@@ -15,15 +11,11 @@
 enum {
     PIECE_BYTES = 4096,
     SMALL_REPLY_BYTES = 4096, // fits the smallest send buffer
-    SLICE_MS = 250,           // how often a blocked call checks *is_ending
-    RESET_MS = 100,           // a round trip to the client
+    BODY_PIECE_BYTES = 64 * 1024,
 };
 
 void connection_destroy(struct connection *connection)
 {
-    if (connection->wait != NULL) {
-        connection->wait->destroy(connection->wait);
-    }
     tls_destroy(connection->tls);
     if (connection_is_sending(connection)) {
         const struct linger reset = {.l_onoff = 1};
@@ -34,7 +26,6 @@ void connection_destroy(struct connection *connection)
         (void)close(connection->descriptor);
     }
     buffer_fini(&connection->input);
-    buffer_fini(&connection->body);
     free(connection);
 }
 
@@ -151,66 +142,26 @@ void connection_end_request(struct connection *connection)
 
 /* ---- the body and the reply -------------------------------------------------------- */
 
-// Waits for one slice at most. False: it is too late to wait.
-static bool
-await(int descriptor, short event, uint64_t until_ms, const atomic_bool *is_ending)
+struct cs_view connection_unread(const struct connection *connection)
 {
-    struct pollfd polled = {.fd = descriptor, .events = event};
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms >= until_ms || atomic_load(is_ending)) {
-        return false;
-    }
-    uint64_t left_ms = until_ms - now_ms;
-    (void)poll(&polled, 1, left_ms < SLICE_MS ? (int)left_ms : SLICE_MS);
-    return true;
+    size_t used_bytes = connection->head_bytes + connection->taken_bytes;
+    return view_of(connection->input.data + used_bytes,
+                   connection->input.bytes - used_bytes);
 }
 
-static size_t take_buffered(struct connection *connection, void *out, size_t bytes)
+ssize_t connection_receive_body(struct connection *connection, size_t bytes)
 {
-    size_t start = connection->head_bytes + connection->taken_bytes;
-    size_t left_bytes = connection->input.bytes - start;
-    size_t taken = bytes < left_bytes ? bytes : left_bytes;
-    memcpy(out, connection->input.data + start, taken);
-    connection->taken_bytes += taken;
-    return taken;
-}
-
-// Small reads go through the input, because civetweb reads the size of a chunk byte by byte.
-static ssize_t receive_body(struct connection *connection, void *out, size_t bytes)
-{
-    if (bytes >= PIECE_BYTES && connection->tls == NULL) {
-        return read(connection->descriptor, out, bytes);
-    }
-    connection->input.bytes = connection->head_bytes;
+    struct cs_buffer *input = &connection->input;
+    input->bytes = connection->head_bytes;
     connection->taken_bytes = 0;
-    connection->awaited_bytes = 0;
-    ssize_t got = receive_piece(connection);
-    return got > 0 ? (ssize_t)take_buffered(connection, out, bytes) : got;
-}
-
-size_t connection_read(struct connection *connection,
-                       void *out,
-                       size_t bytes,
-                       uint64_t until_ms,
-                       const atomic_bool *is_ending)
-{
-    size_t taken = take_buffered(connection, out, bytes);
-    if (taken > 0) {
-        return taken;
+    if (connection->tls != NULL || bytes <= PIECE_BYTES) {
+        return receive_piece(connection);
     }
-    uint64_t now_ms = clock_now_ms();
-    if (now_ms >= until_ms) {
-        return 0;
-    }
-    if (until_ms - now_ms > CONNECTION_READ_PAUSE_MS) {
-        until_ms = now_ms + CONNECTION_READ_PAUSE_MS;
-    }
-    ssize_t got = 0;
-    do {
-        got = receive_body(connection, out, bytes);
-    } while (got < 0 && errno == EAGAIN &&
-             await(connection->descriptor, POLLIN, until_ms, is_ending));
-    return got > 0 ? (size_t)got : 0;
+    uint8_t piece[BODY_PIECE_BYTES];
+    ssize_t got =
+        read(connection->descriptor, piece, bytes < sizeof piece ? bytes : sizeof piece);
+    buffer_append(input, piece, got > 0 ? (size_t)got : 0);
+    return got;
 }
 
 ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes)
@@ -220,7 +171,7 @@ ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes)
                : send(descriptor, bytes.data, bytes.bytes, MSG_NOSIGNAL | MSG_DONTWAIT);
 }
 
-void connection_reserve_output(struct connection *connection, size_t bytes)
+static void reserve_output(struct connection *connection, size_t bytes)
 {
     // The kernel counts its own overhead, and allocates only what is written.
     const int room = 2 * HTTP_STRANGER_BODY_BYTES_MAX;
@@ -240,25 +191,15 @@ bool connection_is_sending(const struct connection *connection)
            ioctl(connection->descriptor, SIOCOUTQ, &queued) == 0 && queued > 1;
 }
 
-bool connection_write(const struct connection *connection,
-                      struct cs_view bytes,
-                      const atomic_bool *is_ending)
+bool connection_send_at_once(struct connection *connection, struct cs_view bytes)
 {
-    uint64_t until_ms = 0;
+    reserve_output(connection, bytes.bytes);
     while (bytes.bytes > 0) {
         ssize_t sent = connection_send(connection->descriptor, connection->tls, bytes);
-        if (sent > 0) {
-            bytes = view_of(bytes.data + sent, bytes.bytes - (size_t)sent);
-            until_ms = 0;
-            continue;
-        }
-        if (errno != EAGAIN) {
+        if (sent <= 0) {
             return false;
         }
-        until_ms = until_ms != 0 ? until_ms : clock_now_ms() + CONNECTION_WRITE_PAUSE_MS;
-        if (!await(connection->descriptor, POLLOUT, until_ms, is_ending)) {
-            return false;
-        }
+        bytes = view_of(bytes.data + sent, bytes.bytes - (size_t)sent);
     }
     return true;
 }
@@ -277,44 +218,12 @@ void connection_keep_alive(int descriptor, int interval_s, int limit_option, int
     }
 }
 
-void connection_notice_end(struct connection *connection)
+bool connection_notice_end(struct connection *connection)
 {
-    size_t used_bytes = connection->head_bytes + connection->taken_bytes;
-    if (connection->tls != NULL &&
-        connection->input.bytes - used_bytes < CONNECTION_HEAD_BYTES_MAX) {
+    bool may_read = connection->tls != NULL &&
+                    connection_unread(connection).bytes < CONNECTION_HEAD_BYTES_MAX;
+    if (may_read) {
         (void)receive_piece(connection);
     }
-}
-
-int http_client_watch(struct http_client *client, bool is_long_poll)
-{
-    client->may_half_close = !is_long_poll;
-    if (is_long_poll) { // detects a dead machine within 25 s, as base/socket.h does
-        connection_keep_alive(client->descriptor, 5, TCP_KEEPCNT, 3);
-    }
-    if (is_long_poll && client->secure != NULL) {
-        connection_notice_end(client->secure);
-    }
-    return client->descriptor;
-}
-
-bool http_client_has_gone(struct http_client *client)
-{
-    struct pollfd reset = {.fd = client->descriptor}; // poll() always reports errors
-    if (client->descriptor >= 0 && !has_hung_up(client->descriptor)) {
-        return false;
-    }
-    if (client->descriptor < 0 || !client->may_half_close) {
-        return true;
-    }
-    if (client->sent_bytes > 0) {
-        return poll(&reset, 1, 0) > 0;
-    }
-    // A closed socket responds to data with a reset, a half-closed one does not. Every reply
-    // begins with "HTTP/", so its first byte serves as the probe.
-    struct tls *tls = client->secure != NULL ? client->secure->tls : NULL;
-    if (connection_send(client->descriptor, tls, view_of_text("H")) == 1) {
-        client->sent_bytes = 1;
-    }
-    return poll(&reset, 1, RESET_MS) > 0;
+    return may_read;
 }

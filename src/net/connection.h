@@ -2,7 +2,7 @@
  * connection.h - a client's connection: its socket, and the bytes received but not yet served.
  * With TLS, `input` holds decrypted bytes, and the functions here behave as they do without it.
  *
- * Thread: its one owner: the listener, a worker, or whoever holds its request while it waits.
+ * Thread: its one owner: the listener or a worker.
  */
 #ifndef CONSENS_NET_CONNECTION_H
 #define CONSENS_NET_CONNECTION_H
@@ -35,16 +35,15 @@ struct connection {           // starts zeroed, except `descriptor`
     size_t scanned_bytes;   // of `input`, for the end of the head
     size_t taken_bytes;     // of `input` after the head, by the body
     size_t awaited_bytes;   // see connection_await_body(); or 0
-    size_t reserved_bytes;  // see connection_reserve_output(); or 0
-    uint64_t replied_ms;    // 0: never
+    size_t reserved_bytes;  // see connection_send_at_once(); or 0
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
     char address[INET6_ADDRSTRLEN];
-    // Of a request that waits without a worker, and is then parsed again:
-    struct pool *pool; // has admitted it; or NULL
-    bool is_overdue;   // was not admitted in time
-    struct http_wait *wait;
-    struct cs_buffer body; // with `wait`
-    struct {               // for handshakes.c
+    // For its worker:
+    struct job *job;  // or NULL
+    uint32_t polled;  // the events
+    bool has_hung_up; // the client has stopped sending
+    bool is_reset;    // and reading
+    struct {          // for handshakes.c
         TAILQ_ENTRY(connection) links;
         uint32_t phase;
         uint64_t since_ms;
@@ -53,13 +52,6 @@ struct connection {           // starts zeroed, except `descriptor`
     uint32_t state;
     uint64_t since_ms;
     size_t counted_bytes;
-};
-
-struct http_client {
-    int descriptor;
-    struct connection *secure; // NULL without TLS
-    bool may_half_close; // otherwise a client that stops sending counts as disconnected
-    size_t sent_bytes;   // of the reply, as a probe
 };
 
 /*
@@ -77,37 +69,27 @@ size_t connection_count_bytes(const struct connection *connection);
 
 /*
  * A client can end TLS and leave the socket open. This reads far enough to notice that; the socket
- * then reports POLLRDHUP. Does nothing without TLS.
+ * then reports POLLRDHUP. False: it has read nothing, for lack of TLS or of room.
  */
-void connection_notice_end(struct connection *connection);
+bool connection_notice_end(struct connection *connection);
 
 /* Sends once, without blocking, and returns as send() does. `tls` may be NULL. */
 ssize_t connection_send(int descriptor, struct tls *tls, struct cs_view bytes);
 
-/*
- * Reads up to `bytes` that follow the head. Returns 0 at end-of-file, after a pause, or once
- * `until_ms` has passed or *is_ending is true. Bytes that are already in `input` are always read.
- */
-size_t connection_read(struct connection *connection,
-                       void *out,
-                       size_t bytes,
-                       uint64_t until_ms,
-                       const atomic_bool *is_ending);
+/* The input after the head and `taken_bytes`. */
+struct cs_view connection_unread(const struct connection *connection);
+/* Once that is empty: reads the socket once for about `bytes` more. Returns as read() does. */
+ssize_t connection_receive_body(struct connection *connection, size_t bytes);
 
 /*
- * Enlarges the socket's buffer, if necessary, so that it takes a last reply of this size at once.
+ * Sends a last reply without waiting, and enlarges the socket's buffer for that if necessary.
  * connection_destroy() then discards what the client has not taken, which the kernel would keep.
  */
-void connection_reserve_output(struct connection *connection, size_t bytes);
+bool connection_send_at_once(struct connection *connection, struct cs_view bytes);
 /* Ends the output. Any further input is then discarded, without TLS. */
 void connection_begin_closing(struct connection *connection);
 /* Whether the client has yet to acknowledge a part of the reserved output. */
 bool connection_is_sending(const struct connection *connection);
-
-/* False: the client has gone or does not read, or *is_ending became true while it waited. */
-bool connection_write(const struct connection *connection,
-                      struct cs_view bytes,
-                      const atomic_bool *is_ending);
 
 /* Drops the current request from `input`. A pipelined one may then be complete already. */
 void connection_end_request(struct connection *connection);

@@ -1,145 +1,199 @@
 #include "net/feed.h"
 
-#include "base/clock.h"
+#define TEST_HEAD "PUT /a%2Fb?c HTTP/1.1\r\nHost: d\te\r\nContent-Length: 0\r\n\r\n"
 
-#include <poll.h>
-#include <sched.h>
+enum { SKIPPED_BYTES_MAX = 16 * 1024 }; // for a larger body, a new connection costs less
 
-// A busy client's next request arrives within this time. Waiting for it on the same worker saves
-// two thread switches.
-enum { LINGER_MS = 100 };
-// A worker first yields its processor, but only while several other requests are in progress.
-enum { YIELDS = 2, YIELD_SERVING_MIN = 4 };
+// civetweb 1.15 reports any other method as a bad request.
+static const char *const known_methods[] = {
+    "GET",   "POST",     "PUT",   "DELETE", "HEAD",   "OPTIONS",   "CONNECT",
+    "PATCH", "PROPFIND", "MKCOL", "LOCK",   "UNLOCK", "PROPPATCH", "REPORT",
+};
 
-// If processors are scarce, the request often arrives while other threads run. That is cheaper than
-// sleeping: nobody has to wake this worker, and it does not preempt the engine.
-static void linger(const struct feed *feed, struct connection *kept)
+static size_t put_head(struct feed *feed, struct cs_view head, void *out, size_t bytes)
 {
-    struct pollfd polled = {.fd = kept->descriptor, .events = POLLIN};
-    for (int i = 0; i < YIELDS && atomic_load(feed->serving_count) >= YIELD_SERVING_MIN;
-         i++) {
-        (void)sched_yield();
-        if (!connection_receive_head(kept) || kept->head_bytes > 0) {
-            return;
-        }
+    // parse.c looks beyond a head that ends in LF LF, and must not find an earlier request there.
+    size_t left_bytes = head.bytes - feed->fed_bytes;
+    size_t cleared_bytes = left_bytes + strlen("\r\n");
+    if (left_bytes > 0) {
+        memset(out, 0, bytes < cleared_bytes ? bytes : cleared_bytes);
     }
-    if (poll(&polled, 1, LINGER_MS) > 0) {
-        (void)connection_receive_head(kept);
-    }
-}
-
-static bool has_next_request(const struct feed *feed, struct connection *kept)
-{
-    if (atomic_load(&feed->queue->count) > 0 || atomic_load(feed->is_ending)) {
-        return false; // others were first
-    }
-    if (kept->head_bytes == 0 && feed->is_client_busy) {
-        linger(feed, kept);
-    }
-    return kept->head_bytes > 0;
-}
-
-static struct connection *await_request(struct feed *feed)
-{
-    struct connection *kept = feed->kept;
-    struct connection *taken = feed->admitted;
-    feed->kept = NULL;
-    feed->admitted = NULL;
-    if (taken == NULL && kept != NULL && has_next_request(feed, kept)) {
-        return kept;
-    }
-    if (kept != NULL) {
-        listener_keep(feed->listener, kept);
-    }
-    if (taken == NULL) {
-        taken = queue_take(feed->queue, feed->idle_list);
-    }
-    feed->is_client_busy =
-        taken != NULL && clock_now_ms() < taken->replied_ms + LINGER_MS;
-    return taken;
+    bytes = bytes < left_bytes ? bytes : left_bytes;
+    memcpy(out, head.data + feed->fed_bytes, bytes);
+    feed->fed_bytes += bytes;
+    return bytes;
 }
 
 size_t feed_read(void *feed_pointer, void *out, size_t bytes)
 {
     struct feed *feed = feed_pointer;
-    if (feed->serving == NULL && !feed->is_at_end) {
-        feed->serving = await_request(feed);
-        feed->is_dismissed = feed->serving == NULL;
-        feed->buffer = out;
-        feed->fed_bytes = 0;
-        feed->body_until_ms = 0;
-    }
-    struct connection *serving = feed->serving;
-    if (serving == NULL) {
-        return 0;
-    }
-    size_t left_bytes = serving->head_bytes - feed->fed_bytes;
-    if (left_bytes > 0) {
-        // parse.c looks beyond a head that ends in LF LF. With the bytes of an earlier request
-        // there, a long poll could pass once, and be refused after its write was applied.
-        size_t cleared_bytes = left_bytes + strlen("\r\n");
-        memset(out, 0, bytes < cleared_bytes ? bytes : cleared_bytes);
-        bytes = bytes < left_bytes ? bytes : left_bytes;
-        memcpy(out, serving->input.data + feed->fed_bytes, bytes);
-        feed->fed_bytes += bytes;
-        return bytes;
-    }
     if (feed->is_skipping) {
         memset(out, 0, bytes);
         return bytes;
     }
-    // Until the worker reads the body, civetweb wants more only if the head is incomplete.
-    return feed->body_until_ms == 0
+    if (feed->test == FEED_UNTESTED) {
+        feed->test = FEED_TESTING;
+        feed->parser.base = out;
+        return put_head(feed, view_of_text(TEST_HEAD), out, bytes);
+    }
+    if (feed->serving == NULL && !feed->is_at_end && feed->test == FEED_PASSED) {
+        feed->serving = worker_await_head(feed->worker);
+        feed->is_dismissed = feed->serving == NULL;
+        feed->parser.base = out;
+        feed->fed_bytes = 0;
+    }
+    const struct connection *serving = feed->serving;
+    return serving == NULL
                ? 0
-               : connection_read(serving, out, bytes, feed->body_until_ms,
-                                 feed->is_ending);
+               : put_head(feed, view_of(serving->input.data, serving->head_bytes), out,
+                          bytes);
 }
 
-bool feed_write(const struct feed *feed, struct cs_view bytes)
+// A civetweb with other structures or rules than we expect would misread every request.
+static void judge_test(struct feed *feed, const struct mg_request_info *info)
 {
-    return connection_write(feed->serving, bytes, feed->is_ending);
+    struct job_head head = {0};
+    const struct http_request *request = &head.request;
+    bool is_right =
+        info->request_method == feed->parser.base && info->num_headers == 2 &&
+        info->http_version == feed->parser.base + strlen("PUT /a%2Fb?c HTTP/") &&
+        parse_head(&feed->parser, info, &head.request, &head.framing, &head.refusal) &&
+        head.framing.head_bytes == strlen(TEST_HEAD) &&
+        view_is_text(request->path, "/a%2Fb") && view_is_text(request->query, "c") &&
+        view_is_text(request->fields[0].value, "d\te");
+    feed->test = is_right ? FEED_PASSED : FEED_MISREAD;
 }
 
-bool feed_write_at_once(const struct feed *feed, struct cs_view bytes)
+// Ends civetweb's connection, since it may expect the rest of this request.
+static void restart(struct feed *feed, struct mg_connection *conn)
 {
-    static const atomic_bool is_too_late = true;
-    connection_reserve_output(feed->serving, bytes.bytes);
-    return connection_write(feed->serving, bytes, &is_too_late);
-}
-
-void feed_keep(struct feed *feed)
-{
-    connection_end_request(feed->serving);
-    feed->kept = feed->serving;
-    feed->kept->replied_ms = clock_now_ms();
-    feed->serving = NULL;
-}
-
-struct connection *feed_postpone(struct feed *feed)
-{
-    struct connection *postponed = feed->serving;
-    feed->serving = NULL;
-    return postponed;
-}
-
-struct connection *feed_release(struct feed *feed)
-{
+    mg_disable_connection_keep_alive(conn);
     feed->is_at_end = true;
-    return feed_postpone(feed);
 }
 
-void feed_restart(struct feed *feed)
+// Makes civetweb count the body as read. False: it would still expect something.
+static bool
+skip_body(struct feed *feed, struct mg_connection *conn, const struct framing *framing)
+{
+    char ignored[SKIPPED_BYTES_MAX];
+    size_t bytes = (size_t)framing->content_bytes;
+    if (framing->is_chunked || framing->offers_upgrade || bytes > sizeof ignored) {
+        return false;
+    }
+    feed->is_skipping = true;
+    bool is_skipped = bytes == 0 || mg_read(conn, ignored, bytes) == (int)bytes;
+    feed->is_skipping = false;
+    return is_skipped;
+}
+
+static void begin_job(struct feed *feed, const struct job_head *head)
+{
+    struct connection *connection = feed->serving;
+    feed->serving = NULL;
+    worker_serve(feed->worker, connection, head);
+}
+
+static void
+serve(struct feed *feed, struct mg_connection *conn, const struct mg_request_info *info)
+{
+    struct job_head head = {0};
+    struct framing *framing = &head.framing;
+    if (!parse_head(&feed->parser, info, &head.request, framing, &head.refusal)) {
+        head.request.refusal = &head.refusal;
+    }
+    // civetweb may have taken a malformed head for a longer or a shorter one.
+    framing->is_keep_alive =
+        framing->is_keep_alive && framing->head_bytes == feed->serving->head_bytes;
+    if (feed->is_at_end || !framing->is_keep_alive || !skip_body(feed, conn, framing)) {
+        restart(feed, conn);
+    }
+    begin_job(feed, &head);
+}
+
+void feed_serve(struct feed *feed, struct mg_connection *conn)
 {
     if (feed->serving != NULL) {
-        listener_drain(feed->listener, feed_release(feed));
+        serve(feed, conn, mg_get_request_info(conn));
+    } else if (feed->test == FEED_TESTING) {
+        judge_test(feed, mg_get_request_info(conn));
     }
-    if (feed->kept != NULL) {
-        listener_keep(feed->listener, feed->kept);
-        feed->kept = NULL;
+}
+
+/* ---- requests that civetweb rejects or drops ----------------------------------------- */
+
+// civetweb sets the target before it has found the end of it, and the version only afterwards.
+static bool has_request_line(const struct mg_request_info *info)
+{
+    return info->http_version != NULL;
+}
+
+// Serves a request whose target civetweb does not understand.
+static void serve_unrouted(struct feed *feed, struct mg_connection *conn)
+{
+    struct mg_request_info info = *mg_get_request_info(conn);
+    info.local_uri_raw = NULL; // these two may belong to an earlier request
+    info.query_string = NULL;
+    feed->is_at_end = true;
+    serve(feed, conn, &info);
+}
+
+void feed_end_connection(struct feed *feed, struct mg_connection *conn)
+{
+    const struct mg_request_info *info = mg_get_request_info(conn);
+    if (feed->serving != NULL && has_request_line(info) && info->local_uri_raw == NULL) {
+        serve_unrouted(feed, conn);
     }
-    if (feed->admitted != NULL) { // this worker may never read again
-        queue_put(feed->queue, feed->admitted);
-        feed->admitted = NULL;
+    if (feed->serving != NULL) {
+        worker_close(feed->worker, feed->serving);
+        feed->serving = NULL;
     }
+    if (feed->test < FEED_PASSED) {
+        feed->test = feed->test == FEED_TESTING ? FEED_MISREAD : FEED_BYPASSED;
+    }
+    feed->is_dismissed = feed->is_dismissed || feed->test != FEED_PASSED;
     feed->is_at_end = false;
+}
+
+static bool has_unknown_method(const struct mg_request_info *info)
+{
+    if (!has_request_line(info)) {
+        return false; // civetweb failed before it checked the method
+    }
+    for (size_t i = 0; i < sizeof known_methods / sizeof *known_methods; i++) {
+        if (strcmp(info->request_method, known_methods[i]) == 0) {
+            return false;
+        }
+    }
+    return true;
+}
+
+void feed_serve_error(struct feed *feed, struct mg_connection *conn, int status)
+{
+    const struct mg_request_info *info = mg_get_request_info(conn);
+    struct job_head head = {.request.refusal = &head.refusal};
+    if (feed->serving == NULL) {
+        return; // civetweb is stopping, or has failed its test
+    }
+    if (status == 400 && has_unknown_method(info)) {
+        head.request.method = view_of_text(info->request_method);
+        head.refusal.status = CS_METHOD; // the front knows which methods it allows
+    } else if (status == 400 && has_request_line(info) &&
+               parse_is_absolute(info->request_uri)) {
+        // civetweb rejects those without a path, with an IPv6 address or with a colon in the path.
+        serve_unrouted(feed, conn);
+        return;
+    } else if (status == 411) {
+        (void)refuse(&head.refusal, CS_MALFORMED, "Content-Length is not a number");
+    } else if (status == 505) {
+        (void)refuse(&head.refusal, CS_MALFORMED,
+                     "only HTTP/1.0 and HTTP/1.1 are supported");
+    } else {
+        (void)refuse(
+            &head.refusal, CS_MALFORMED,
+            "the request head is malformed, incomplete, too slow or larger than %d bytes "
+            "(in a path, write spaces and bytes outside ASCII as %%XX)",
+            HTTP_HEAD_BYTES_MAX);
+    }
+    restart(feed, conn);
+    begin_job(feed, &head);
 }

@@ -1,7 +1,7 @@
 /*
  * group.c - a civetweb worker runs only while it has a connection, which its master thread must
- * accept. So the master polls an eventfd that counts the workers without one, in place of a
- * listening socket, and accepts a connection without a socket for each (seam.h).
+ * accept. So the master polls an eventfd that counts the missing connections, in place of
+ * a listening socket, and accepts one without a socket for each (seam.h).
  */
 #define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): dup3
 #include "net/group.h"
@@ -9,8 +9,11 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/log.h"
+#include "base/spare.h"
+#include "net/feed.h"
 #include "overrides/seam.h"
 
+#include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
@@ -23,19 +26,23 @@ enum {
     // group_start() waits this many pauses for each thread. It counts pauses rather than time,
     // because the clock keeps running while the process is stopped (SIGSTOP).
     START_PAUSES = 2000,
+    TEST_PAUSES = 10000, // likewise, for a worker to parse its first head
+    CONNECTIONS =
+        4, // for each worker, so that it need not wait for the master when one closes
     MASTER_THREAD = 0, // civetweb's thread types
     WORKER_THREAD = 1,
 };
 
 struct group {
     struct http *http;
-    struct idle_list *idle_list;
     struct mg_context *civetweb;
     int civetweb_socket;       // bound, but not listening
     int unconnected;           // eventfd
     atomic_uint started_count; // workers and the master
     atomic_bool has_master;
     atomic_bool is_ending;
+    atomic_uint feed_count;
+    struct feed feeds[];
 };
 
 static _Thread_local bool is_master;
@@ -62,12 +69,15 @@ static bool admit(void *context)
 static void *begin_thread(const struct mg_context *context, int thread_type)
 {
     struct group *group = mg_get_user_data(context);
-    struct http_worker *worker = NULL;
+    struct feed *feed = NULL;
     if (thread_type == WORKER_THREAD) {
-        worker = worker_new(group->http, group->idle_list);
-        seam_replace_recv(feed_read, &worker->feed);
+        feed = &group->feeds[atomic_fetch_add(&group->feed_count, 1)];
+        parse_allow_tabs();
+        worker_begin(feed->worker);
+        seam_replace_recv(feed_read, feed);
     } else if (thread_type == MASTER_THREAD) {
-        CHECK(dup3(group->unconnected, group->civetweb_socket, O_CLOEXEC) >= 0);
+        CHECK(group->civetweb_socket < 0 ||
+              dup3(group->unconnected, group->civetweb_socket, O_CLOEXEC) >= 0);
         seam_replace_accept(admit, group);
         is_master = true;
         atomic_store(&group->has_master, true);
@@ -75,31 +85,31 @@ static void *begin_thread(const struct mg_context *context, int thread_type)
         return NULL;
     }
     (void)atomic_fetch_add(&group->started_count, 1);
-    return worker;
+    return feed;
 }
 
-static void end_thread(const struct mg_context *context, int thread_type, void *worker)
+static void end_thread(const struct mg_context *context, int thread_type, void *feed)
 {
     (void)context;
     if (thread_type == WORKER_THREAD) {
         seam_replace_recv(NULL, NULL);
-        worker_destroy(worker);
+        worker_end(((struct feed *)feed)->worker);
     }
 }
 
-static struct http_worker *worker_of(const struct mg_connection *conn)
+static struct feed *feed_of(const struct mg_connection *conn)
 {
-    struct http_worker *worker = mg_get_thread_pointer(conn);
-    CHECK(worker != NULL);
-    return worker;
+    struct feed *feed = mg_get_thread_pointer(conn);
+    CHECK(feed != NULL);
+    return feed;
 }
 
 static void end_connection(const struct mg_connection *conn)
 {
     const struct group *group = mg_get_user_data(mg_get_context(conn));
-    // NOLINTNEXTLINE(performance-no-int-to-ptr): a body can still be read
-    worker_end_connection(worker_of(conn), (struct mg_connection *)(uintptr_t)conn);
-    if (!worker_of(conn)->feed.is_dismissed) {
+    // NOLINTNEXTLINE(performance-no-int-to-ptr): civetweb only declares it const
+    feed_end_connection(feed_of(conn), (struct mg_connection *)(uintptr_t)conn);
+    if (!feed_of(conn)->is_dismissed) {
         CHECK(eventfd_write(group->unconnected, 1) == 0);
     }
 }
@@ -107,14 +117,14 @@ static void end_connection(const struct mg_connection *conn)
 // Serving everything here keeps paths raw, and keeps civetweb from serving files or CORS replies.
 static int begin_request(struct mg_connection *conn)
 {
-    worker_serve(worker_of(conn), conn);
+    feed_serve(feed_of(conn), conn);
     return 200; // any status tells civetweb that the reply has been sent
 }
 
 static int report_error(struct mg_connection *conn, int status, const char *message)
 {
     (void)message; // meant for developers
-    worker_serve_error(worker_of(conn), conn, status);
+    feed_serve_error(feed_of(conn), conn, status);
     return 0; // the reply has been sent
 }
 
@@ -132,14 +142,16 @@ static int log_civetweb(const struct mg_connection *conn, const char *message)
 static void start_civetweb(struct group *group, uint32_t size)
 {
     char threads[OPTION_BYTES];
+    char connections[OPTION_BYTES];
     char buffer_bytes[OPTION_BYTES];
+    (void)snprintf(connections, sizeof(connections), "%u", CONNECTIONS * size);
     (void)snprintf(threads, sizeof(threads), "%u", size);
     (void)snprintf(buffer_bytes, sizeof(buffer_bytes), "%d", PARSE_BUFFER_BYTES);
     // clang-format off
     const char *options[] = {
         "listening_ports", "0.0.0.0:0",     // never listens
         "num_threads", threads,
-        "connection_queue", threads,
+        "connection_queue", connections,
         "max_request_size", buffer_bytes,
         "enable_keep_alive", "yes",
         "decode_url", "no",                 // paths stay raw: %2F is data
@@ -182,27 +194,79 @@ static void destroy(struct group *group)
     free(group);
 }
 
-bool group_start(struct http *http,
-                 struct idle_list *idle_list,
-                 uint32_t size,
-                 struct group **out_group)
+// These two releases have the same structures, so a node survives the upgrade of its system.
+static bool is_like_1_15(const char *version)
 {
-    struct group *group = alloc_bytes(sizeof *group);
-    *group = (struct group){
-        .http = http,
-        .idle_list = idle_list,
-        .civetweb_socket = -1,
-        .unconnected = eventfd(size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE)};
+    return strcmp(version, "1.15") == 0 || strcmp(version, "1.16") == 0;
+}
+
+static bool check_version(struct error *out_error)
+{
+    return strcmp(mg_version(), CIVETWEB_VERSION) == 0 ||
+           (is_like_1_15(mg_version()) && is_like_1_15(CIVETWEB_VERSION)) ||
+           error_set(
+               out_error,
+               "this program was built for civetweb %s, but has loaded civetweb %s, "
+               "which may misread requests: install that version, or build consens again",
+               CIVETWEB_VERSION, mg_version());
+}
+
+// NULL: civetweb has passed its test on every worker.
+static const char *find_flaw(const struct group *group)
+{
+    if (group->civetweb_socket < 0) {
+        return "does not call this program's listen()";
+    }
+    for (uint32_t i = 0; i < group->http->worker_count; i++) {
+        const struct feed *feed = &group->feeds[i];
+        for (uint32_t pauses = 0; feed->test < FEED_PASSED && pauses < TEST_PAUSES;
+             pauses++) {
+            pause_briefly();
+        }
+        if (feed->test != FEED_PASSED) {
+            return feed->test == FEED_BYPASSED ? "does not call this program's recv()"
+                   : feed->test == FEED_UNTESTED
+                       ? "does not call this program's accept() or recv()"
+                       : "misreads a test request";
+        }
+    }
+    return NULL;
+}
+
+bool group_start(struct http *http, struct error *out_error)
+{
+    uint32_t size = http->worker_count;
+    if (!check_version(out_error)) {
+        return false;
+    }
+    struct group *group = alloc_zeroed(1, sizeof *group + size * sizeof(struct feed));
+    group->http = http;
+    group->civetweb_socket = -1;
+    group->unconnected =
+        eventfd(CONNECTIONS * size, EFD_CLOEXEC | EFD_NONBLOCK | EFD_SEMAPHORE);
+    for (uint32_t i = 0; i < size; i++) {
+        group->feeds[i].worker = http->workers[i];
+    }
     if (group->unconnected >= 0) {
         start_civetweb(group, size);
     }
     if (group->civetweb == NULL) {
         destroy(group);
-        *out_group = NULL;
+    } else {
+        http->group = group;
+    }
+    if (http->group == NULL || !has_all_threads(group, size + 1)) {
+        thread_error_format("its HTTP threads", EAGAIN, out_error->text,
+                            sizeof out_error->text);
         return false;
     }
-    *out_group = group;
-    return has_all_threads(group, size + 1);
+    const char *flaw = find_flaw(group);
+    return flaw == NULL ||
+           error_set(out_error,
+                     "cannot serve HTTP: the loaded civetweb %s %s. Install the "
+                     "civetweb 1.15 or 1.16 of your distribution, and check "
+                     "LD_LIBRARY_PATH",
+                     mg_version(), flaw);
 }
 
 bool group_stop(struct group **group)

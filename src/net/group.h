@@ -1,27 +1,22 @@
 /*
- * group.h - one instance of civetweb, whose threads are workers (worker.h).
+ * group.h - the one instance of civetweb, whose threads run the workers (worker.h).
  *
- * Thread: one thread starts and stops a group.
+ * Thread: one thread starts and stops it.
  */
 #ifndef CONSENS_NET_GROUP_H
 #define CONSENS_NET_GROUP_H
 
-#include "net/worker.h"
-
-struct group;
+#include "net/server.h"
 
 /*
- * Starts `size` workers and civetweb's master thread. False: not all of them run. The caller must
- * stop *out_group unless it is NULL.
+ * Starts a thread for each worker and civetweb's master thread, and tests that civetweb is fed and
+ * parses as we expect. Even after a failure, the caller must stop http->group unless it is NULL.
  */
-bool group_start(struct http *http,
-                 struct idle_list *idle_list,
-                 uint32_t size,
-                 struct group **out_group);
+bool group_start(struct http *http, struct error *out_error);
 
 /*
- * Joins the threads; their idle list must have ended. False: civetweb has no master thread, without
- * which it cannot stop. The workers then stay idle until exit, and `http` must stay, too.
+ * Joins the threads; the server must be ending. False: civetweb has no master thread, without which
+ * it cannot stop. The workers then stay idle until exit, and `http` must stay, too.
  */
 bool group_stop(struct group **group);
 

@@ -1,4 +1,5 @@
 // http.c - starts and stops the server's threads.
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): sched_getaffinity
 #include "net/http.h"
 
 #include "base/alloc.h"
@@ -7,20 +8,20 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/spare.h"
-#include "net/body.h"
+#include "base/text.h"
+#include "net/group.h"
 #include "net/listen.h"
-#include "net/scaler.h"
 #include "net/streams.h"
-#include "net/waits.h"
+#include "net/worker.h"
 
 #include <errno.h>
-#include <stdio.h>
+#include <sched.h>
 #include <stdlib.h>
 #include <time.h>
 #include <unistd.h>
 
 enum {
-    TEXT_BYTES = 32,
+    CORES_PER_WORKER = 4,
     PAUSE_MS = 5,
     STOP_MS = 1000, // for running requests to reply
 };
@@ -63,6 +64,14 @@ static bool open_ports(const struct settings *settings,
     return out->etcd >= 0;
 }
 
+static void close_ports(struct sockets sockets)
+{
+    (void)close(sockets.http);
+    if (sockets.etcd >= 0) {
+        (void)close(sockets.etcd);
+    }
+}
+
 // *out stays NULL if the node has no secret.
 static bool open_certificates(const struct settings *settings,
                               struct certificates **out,
@@ -77,8 +86,46 @@ static bool open_certificates(const struct settings *settings,
     return *out != NULL;
 }
 
-static bool start_threads(struct http *http, struct sockets sockets)
+uint32_t http_count_workers(void)
 {
+    cpu_set_t cores;
+    uint64_t count = 0;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): a node does not change its environment
+    if (!text_parse_u64(view_of_text(getenv("CONSENS_TEST_HTTP_WORKERS")), &count) &&
+        sched_getaffinity(0, sizeof cores, &cores) == 0) {
+        count = (uint64_t)CPU_COUNT(&cores) / CORES_PER_WORKER;
+    }
+    count = count < ADMISSION_LINES_MAX ? count : ADMISSION_LINES_MAX;
+    return count > 0 ? (uint32_t)count : 1;
+}
+
+static void give_connection(void *context, struct connection *connection)
+{
+    struct http *http = context;
+    uint32_t index = atomic_fetch_add(&http->next_worker, 1) % http->worker_count;
+    worker_give(http->workers[index], connection);
+}
+
+static bool make_workers(struct http *http)
+{
+    for (size_t i = 0; i < SERVER_POOLS; i++) {
+        http->pools[i].size = http->settings->http_threads;
+        http->pools[i].line_count = http->worker_count;
+    }
+    for (uint32_t i = 0; i < http->worker_count; i++) {
+        http->workers[i] = worker_new(http, i);
+        if (http->workers[i] == NULL) {
+            return false;
+        }
+    }
+    return true;
+}
+
+// Takes the sockets.
+static bool
+start_threads(struct http *http, struct sockets sockets, struct error *out_error)
+{
+    const struct listener_workers workers = {.take = give_connection, .context = http};
     const struct listener_etcd etcd = {.socket = sockets.etcd,
                                        .requires_tls = http->requires_tls,
                                        .take_channel = http->fronts.take_channel,
@@ -86,33 +133,50 @@ static bool start_threads(struct http *http, struct sockets sockets)
     struct listener_limits limits = LIMITS;
     limits.handshakes = (uint32_t)memory_scale(limits.handshakes);
     limits.partial_bytes = memory_scale(limits.partial_bytes);
-    http->listener =
-        listener_start(sockets.http, &etcd, &limits, http->certificates, &http->queue);
+    if (make_workers(http)) {
+        http->listener =
+            listener_start(sockets.http, &etcd, &limits, http->certificates, &workers);
+    } else {
+        close_ports(sockets);
+    }
     http->streams = http->listener == NULL ? NULL : streams_start();
-    http->waits = http->streams == NULL ? NULL : waits_start(http);
-    return http->waits != NULL &&
-           scaler_start(http, settings_http_workers(http->settings));
+    if (http->streams == NULL) {
+        thread_error_format("its HTTP threads", EAGAIN, out_error->text,
+                            sizeof out_error->text);
+        return false;
+    }
+    return group_start(http, out_error);
+}
+
+static void alert_workers(const struct http *http)
+{
+    for (uint32_t i = 0; i < http->worker_count && http->workers[i] != NULL; i++) {
+        worker_alert(http->workers[i]);
+    }
 }
 
 static void destroy(struct http *http)
 {
     atomic_store(&http->is_stopping, true);
-    atomic_store(&http->is_ending, true);
     if (http->listener != NULL) {
         listener_stop(http->listener);
     }
-    queue_close(&http->queue);
-    bool has_no_threads = http->scaler == NULL || scaler_stop(&http->scaler);
-    waits_stop(&http->waits);
+    atomic_store(&http->is_ending, true);
+    alert_workers(http);
+    bool has_no_threads = http->group == NULL || group_stop(&http->group);
     streams_stop(&http->streams);
+    if (!has_no_threads) {
+        return;
+    }
+    for (uint32_t i = 0; i < http->worker_count; i++) {
+        worker_destroy(&http->workers[i]);
+    }
     if (http->listener != NULL) {
         listener_destroy(&http->listener);
     }
-    if (has_no_threads) {
-        (void)mg_exit_library();
-        certificates_close(&http->certificates);
-        free(http);
-    }
+    (void)mg_exit_library();
+    certificates_close(&http->certificates);
+    free(http);
 }
 
 bool http_try_certificates(const struct settings *settings,
@@ -136,10 +200,7 @@ bool http_try_port(const struct settings *settings,
     if (!open_ports(settings, &sockets, out_exit_code, out_error)) {
         return false;
     }
-    (void)close(sockets.http);
-    if (sockets.etcd >= 0) {
-        (void)close(sockets.etcd);
-    }
+    close_ports(sockets);
     return true;
 }
 
@@ -173,17 +234,10 @@ struct http *http_start_fronts(const struct settings *settings,
                           .certificates = certificates,
                           .requires_tls = settings_security(settings) == SETTINGS_SECURE,
                           .body_deadline_ms = BODY_DEADLINE_MS,
+                          .worker_count = http_count_workers(),
                           .port = listen_port(sockets.http)};
-    queue_init(&http->queue);
-    pool_init(&http->regular, settings->http_threads, &http->queue);
-    pool_init(&http->long_polls, settings->http_threads, &http->queue);
-    http->queue.is_congested = &http->regular.is_congested;
     (void)mg_init_library(0);
-    if (!start_threads(http, sockets)) {
-        char what[TEXT_BYTES];
-        (void)snprintf(what, sizeof(what), "its %u HTTP threads",
-                       settings_http_workers(settings));
-        thread_error_format(what, EAGAIN, out_error->text, sizeof out_error->text);
+    if (!start_threads(http, sockets, out_error)) {
         *out_exit_code = HTTP_EXIT_OS_ERROR;
         destroy(http);
         return NULL;
@@ -205,9 +259,11 @@ uint32_t http_count_strangers(const struct http *http)
 
 static bool is_serving(const struct http *http)
 {
-    return atomic_load(&http->queue.count) > 0 || atomic_load(&http->serving_count) > 0 ||
-           atomic_load(&http->regular.count) > 0 ||
-           atomic_load(&http->long_polls.count) > 0;
+    bool is_busy = false;
+    for (uint32_t i = 0; i < http->worker_count; i++) {
+        is_busy = is_busy || worker_is_busy(http->workers[i]);
+    }
+    return is_busy;
 }
 
 void http_stop(struct http **http)
@@ -219,6 +275,7 @@ void http_stop(struct http **http)
         return;
     }
     atomic_store(&stopping->is_stopping, true);
+    alert_workers(stopping);
     uint64_t started_ms = clock_now_ms();
     while (is_serving(stopping) && clock_now_ms() - started_ms < STOP_MS) {
         (void)nanosleep(&pause, NULL);

@@ -4,11 +4,13 @@
  * The server owns connections, threads and message framing. It parses each request and passes it
  * to the front's handler, which returns a reply:
  *
- *     head -> plan() -> admission, body -> respond() -> write [-> read_more()] -> finish()
+ *     begin() -> plan() -> admission, body -> respond() -> write [-> read_more()] -> finish()
  *
- * Thread: main starts and stops the server. One worker thread makes all calls from plan() to
- * finish(), and the handler may block it. Streams and waits are called on shared threads and must
- * not block. A request that has waited, for admission or as a long poll, begins again at plan().
+ * The handler needs no socket and no particular version of HTTP, so any event loop can drive it.
+ * It never blocks. A step that needs the engine returns "later", and the loop repeats that step
+ * after http_client.wake(), after a change of the connection, and at least four times a second.
+ *
+ * Thread: main starts and stops the server. A session and its exchanges belong to one event loop.
  */
 #ifndef CONSENS_NET_HTTP_H
 #define CONSENS_NET_HTTP_H
@@ -26,21 +28,34 @@ enum {
     HTTP_FIELDS_BYTES_MAX = 16384,
     // Those fields, and four of the longest keys in percent-encoding.
     HTTP_HEAD_BYTES_MAX = HTTP_FIELDS_BYTES_MAX + 4 * 3 * LIMIT_KEY_BYTES,
-    HTTP_KEPT_BYTES_MAX = 64 * 1024, // a worker frees larger buffers after each request
+    HTTP_TURN_US = 2000, // an event loop does one kind of work for this long at most
     HTTP_STRANGER_BODY_BYTES_MAX =
         128 * 1024,              // fits a socket at the default net.core.wmem_max
     HTTP_EXIT_CONFIGURATION = 2, // a certificate or key cannot be used
     HTTP_EXIT_UNAVAILABLE = 69,  // EX_UNAVAILABLE: cannot listen on the address
-    HTTP_EXIT_OS_ERROR = 71,     // EX_OSERR: too few threads, files or sockets
+    HTTP_EXIT_OS_ERROR = 71, // EX_OSERR: too few threads or files, or an unfit civetweb
 };
 
 struct http;
-struct http_client;
 struct refusal; // refusal.h
 
 struct http_field {
     struct cs_view name;
     struct cs_view value; // trimmed
+};
+
+enum http_presence {
+    HTTP_PRESENT,
+    HTTP_UNSURE, // it has stopped sending; a round trip will show whether it still reads
+    HTTP_GONE,
+};
+
+struct http_client { // the event loop's side of a request
+    /* Schedules the step that has returned "later". It must not call the handler itself. */
+    void (*wake)(struct http_client *client);
+    /* The client of a long poll gets TCP keepalive, and is gone once it stops sending. */
+    enum http_presence (*check)(struct http_client *client, bool is_long_poll);
+    int descriptor; // of a connection that carries only this request; otherwise -1
 };
 
 struct http_request { // valid until finish()
@@ -56,29 +71,27 @@ struct http_request { // valid until finish()
     // The CN of a verified client certificate, or empty unless it has exactly one. Without a
     // certificate, data is NULL.
     struct cs_view client_name;
-    bool has_whole_body; // or none; so reading it cannot block
+    bool has_whole_body; // or none; so nobody must wait for it
     bool is_stranger;    // the connection has had no reply yet
     bool is_head;        // the server omits the reply's body
     // If set, the server has refused the request, and respond() only formats the error.
     const struct refusal *refusal;
     struct http_client *client;
-    struct http_wait *wait; // that the last respond() returned, and is now over; or NULL
-    // With `wait`: the client's certificate is no longer valid, so the front must reply with this
-    // refusal unless the request may have been applied. Otherwise NULL.
+    // The client of a long poll has lost its certificate, so the front must reply with this refusal
+    // unless the request may have been applied. Otherwise NULL.
     const struct refusal *distrust;
-    const atomic_bool
-        *is_stopping; // once true, stop blocking; lives as long as the server
+    const atomic_bool *is_stopping; // once true, stop waiting; outlives all streams
 };
 
-// Each pool admits server/http/threads requests. Some workers stay free for health checks.
+// Each pool admits server/http/threads requests. Health checks are in none.
 enum http_pool { HTTP_POOL_NONE, HTTP_POOL_REGULAR, HTTP_POOL_LONG_POLL };
 
 struct http_plan {
     enum http_pool pool;
     const char *body_name; // for error messages; NULL: a body is refused
     uint64_t body_bytes_max;
-    // As in the reply. Requires HTTP_POOL_NONE. No worker then waits for the body: it must be small
-    // and have a length, and the request begins again at plan() once it has arrived.
+    // As in the reply. Requires HTTP_POOL_NONE. The body must then be small and have a length, and
+    // the request begins again once it has arrived.
     bool is_stranger;
 };
 
@@ -90,7 +103,6 @@ struct http_reply {
     struct cs_view body;
     uint64_t more_bytes;        // of the body, to be fetched with read_more()
     struct http_stream *stream; // the server takes ownership, and replies through it
-    struct http_wait *wait;     // the server takes ownership, and there is no reply yet
     bool must_close;
     bool is_cacheable; // a cache may keep it, but must revalidate it before each use
     // The caller is not authenticated on a node that demands it. The server hands the reply to the
@@ -99,18 +111,10 @@ struct http_reply {
     bool is_stranger;
 };
 
-/* Suspends a request of HTTP_POOL_LONG_POLL, which then occupies no worker. */
-struct http_wait {
-    /* Called when `descriptor` becomes readable or the client goes, and four times a second. */
-    bool (*is_over)(struct http_wait *wait, bool has_client_gone);
-    void (*destroy)(struct http_wait *wait); // after finish(), or when the server stops
-    int descriptor;                          // polled edge-triggered
-};
-
 enum http_flow { HTTP_FLOW_IDLE, HTTP_FLOW_MORE, HTTP_FLOW_END };
 
 /*
- * A reply of unbounded length, which occupies no worker. It is called when its lane gets a
+ * A reply of unbounded length, which outlives its exchange. It is called when its lane gets a
  * message, and four times a second while it has sent nothing on that lane or has no head.
  */
 struct http_stream {
@@ -130,17 +134,28 @@ struct http_stream {
     void (*refuse)(struct http_stream *stream, const struct refusal *refusal);
 };
 
+enum http_step { HTTP_STEP_LATER, HTTP_STEP_DONE, HTTP_STEP_FAILED };
+
 struct http_handler {
-    /* The state of one worker thread, which the other functions receive. Not NULL for etcd. */
-    void *(*open)(void *context);
-    void (*close)(void *worker);
-    /* Examines the head. False: skip admission and body; respond() will return an error. */
-    bool (*plan)(void *worker, const struct http_request *request, struct http_plan *out);
-    /* Valid until finish(). Called again, with a refusal, if the reply's stream cannot start. */
-    const struct http_reply *(*respond)(void *worker);
-    /* The next part, valid until the next call. False closes the connection. */
-    bool (*read_more)(void *worker, struct cs_view *out_part);
-    void (*finish)(void *worker);
+    /* A session adds its descriptors to the epoll instance `poll` (-1: none), with `event_data`. */
+    void *(*open)(void *context, int poll, void *event_data);
+    /*
+     * Sends the session's requests to the engine, and takes some responses. Call it after such an
+     * event, and between any other call and the next wait. True: call it again without waiting.
+     */
+    bool (*advance)(void *session, bool has_event);
+    void (*close)(void *session); // its exchanges must have finished
+
+    /* Returns the exchange, which the following functions receive. */
+    void *(*begin)(void *session, const struct http_request *request);
+    /* Examines the head. If it fails, skip admission and body; respond() will return an error. */
+    enum http_step (*plan)(void *exchange, struct http_plan *out);
+    /* Valid until finish(); NULL: later. Called again, with a refusal, if a stream cannot start. */
+    const struct http_reply *(*respond)(void *exchange);
+    /* The next part, valid until the next call. If it fails, the reply is cut off. */
+    enum http_step (*read_more)(void *exchange, struct cs_view *out_part);
+    /* At any step. Cancels what is pending. */
+    void (*finish)(void *exchange);
 };
 
 struct channel; // channel.h
@@ -186,13 +201,8 @@ uint32_t http_port(const struct http *http);
 /* Changes the time allowed for a request body, initially 30 s. Any thread. */
 void http_set_body_deadline(struct http *http, uint64_t deadline_ms);
 
-/*
- * Prepares http_client_has_gone(), and returns the descriptor to poll for POLLRDHUP, or -1. The
- * client of a long poll gets TCP keepalive, and counts as disconnected once it stops sending.
- */
-int http_client_watch(struct http_client *client, bool is_long_poll);
-/* May block for 100 ms to distinguish a closed connection from a half-closed one. */
-bool http_client_has_gone(struct http_client *client);
+/* One for every four cores, unless a test sets CONSENS_TEST_HTTP_WORKERS. */
+uint32_t http_count_workers(void);
 
 /* The reason phrase of a status code. */
 const char *http_reason(int status);

@@ -16,9 +16,9 @@
 #include "overrides/seam.h"
 
 #include <errno.h>
+#include <pthread.h>
 #include <stdlib.h>
 #include <sys/epoll.h>
-#include <time.h>
 #include <unistd.h>
 
 enum {
@@ -27,7 +27,6 @@ enum {
     BUSY_TURNS_MAX = 16, // in a row without a step of a handshake
     TICK_MS = 100,       // the precision of the deadlines
     RETRY_MS = 10,       // while no connection can be accepted
-    PACE_MS = 2, // between turns while the queue is paced, so that requests gather
     DISCARD_BYTES = 64 * 1024,
 };
 
@@ -55,7 +54,7 @@ struct port {
 
 struct listener {
     struct listener_limits limits;
-    struct queue *queue;
+    struct listener_workers workers;
     struct port ports[PORTS];
     struct listener_etcd etcd;
     int poll;
@@ -152,7 +151,7 @@ static void hand_over(struct listener *listener, struct connection *connection)
     if (connection->head_bytes == 0) {
         connection->head_bytes = connection->input.bytes;
     }
-    queue_put(listener->queue, connection);
+    listener->workers.take(listener->workers.context, connection);
 }
 
 /* ---- events ------------------------------------------------------------------------ */
@@ -440,12 +439,11 @@ static void *run(void *context)
     struct epoll_event events[EVENTS_MAX];
     bool must_accept = false;
     bool has_handshake = false;
-    bool is_paced = false;
     uint32_t busy_turns = 0;
     for (uint32_t turn = 0; !atomic_load(&listener->is_ending); turn++) {
         int wait_ms = atomic_load(&listener->count) > 0 ? TICK_MS : -1;
         wait_ms = must_accept ? RETRY_MS : wait_ms;
-        wait_ms = has_handshake || is_paced ? 0 : wait_ms;
+        wait_ms = has_handshake ? 0 : wait_ms;
         int count = epoll_wait(listener->poll, events, EVENTS_MAX, wait_ms);
         CHECK(pthread_mutex_lock(&listener->lock) == 0);
         for (int i = 0; i < count; i++) {
@@ -459,10 +457,6 @@ static void *run(void *context)
         // Requests may be among the events that are still pending, so those come first.
         busy_turns = count == EVENTS_MAX ? (busy_turns + 1) % BUSY_TURNS_MAX : 0;
         has_handshake = busy_turns > 0 || step_handshakes(listener);
-        is_paced = queue_pace(listener->queue);
-        if (is_paced && !has_handshake) {
-            (void)nanosleep(&(struct timespec){.tv_nsec = PACE_MS * 1000000L}, NULL);
-        }
     }
     return NULL;
 }
@@ -501,11 +495,11 @@ struct listener *listener_start(int socket,
                                 const struct listener_etcd *etcd,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
-                                struct queue *queue)
+                                const struct listener_workers *workers)
 {
     struct listener *listener = alloc_bytes(sizeof *listener);
     *listener = (struct listener){.limits = *limits,
-                                  .queue = queue,
+                                  .workers = *workers,
                                   .ports = {{.socket = socket}, {.socket = -1}},
                                   .poll = epoll_create1(EPOLL_CLOEXEC),
                                   .handshakes = {.certificates = certificates,
@@ -545,10 +539,6 @@ void listener_destroy(struct listener **listener)
     struct connection *connection = NULL;
     struct connection *next = NULL;
     *listener = NULL;
-    TAILQ_FOREACH_SAFE(connection, &ending->queue->ready, links, next)
-    {
-        listener_drop(ending, connection);
-    }
     for (int state = 0; state < STATES; state++) {
         TAILQ_FOREACH_SAFE(connection, &ending->held[state], links, next)
         {
@@ -582,7 +572,7 @@ take_back(struct listener *listener, struct connection *connection, enum state s
 void listener_keep(struct listener *listener, struct connection *connection)
 {
     if (connection->head_bytes > 0) {
-        queue_put(listener->queue, connection);
+        listener->workers.take(listener->workers.context, connection);
     } else if (connection_has_input(connection)) {
         take_back(listener, connection,
                   connection->is_stranger ? FIRST_HEAD : LATER_HEAD);

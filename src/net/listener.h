@@ -1,6 +1,6 @@
 /*
  * listener.h - one thread accepts all connections, and holds each while none of its requests is
- * being served. Once a whole head has arrived, it puts the connection into the workers' queue. A
+ * being served. Once a whole head has arrived, it gives the connection to a worker. A
  * connection of the etcd port that begins HTTP/2 becomes a channel instead, and no longer counts.
  *
  * At the limit of connections, each new one replaces one that the listener holds:
@@ -14,7 +14,7 @@
 #ifndef CONSENS_NET_LISTENER_H
 #define CONSENS_NET_LISTENER_H
 
-#include "net/queue.h"
+#include "net/connection.h"
 
 struct listener_limits {
     uint32_t
@@ -33,6 +33,12 @@ struct listener_limits {
     size_t partial_bytes;
 };
 
+struct listener_workers {
+    /* Takes a connection whose head has arrived. Any thread; it must not block. */
+    void (*take)(void *context, struct connection *connection);
+    void *context;
+};
+
 struct listener_etcd { // the second port
     int socket;
     bool requires_tls; // a plain connection goes to a worker, which refuses it
@@ -48,10 +54,10 @@ struct listener *listener_start(int socket,
                                 const struct listener_etcd *etcd,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
-                                struct queue *queue);
+                                const struct listener_workers *workers);
 /* Ends the thread and closes the ports. Workers may still return their connections. */
 void listener_stop(struct listener *listener);
-/* After listener_stop(), once no worker is left. Also closes the connections in the queue. */
+/* After listener_stop(), once no worker has a connection. */
 void listener_destroy(struct listener **listener);
 uint32_t listener_count_strangers(struct listener *listener);
 

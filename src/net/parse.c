@@ -153,16 +153,10 @@ static bool list_has(struct cs_view list, const char *word)
     return false;
 }
 
-// Follows civetweb's rules, because the reply's Connection field must match civetweb's behaviour.
-static bool wants_keep_alive(const struct cs_view known[KNOWN], bool is_http_1_0)
+static bool wants_keep_alive(struct cs_view options, bool is_http_1_0)
 {
-    // civetweb may switch to WebSocket, and silently closes the connection after trailers.
-    if (known[UPGRADE].data != NULL || known[TRANSFER_ENCODING].data != NULL) {
-        return false;
-    }
-    return known[CONNECTION].data == NULL ? !is_http_1_0
-                                          : list_has(known[CONNECTION], "keep-alive") &&
-                                                !list_has(known[CONNECTION], "close");
+    return !list_has(options, "close") &&
+           (!is_http_1_0 || list_has(options, "keep-alive"));
 }
 
 static bool read_framing(const struct cs_view known[KNOWN],
@@ -277,6 +271,8 @@ bool parse_head(struct parser *parser,
         return refuse_large(info, bytes, refusal);
     }
     out_framing->head_bytes = bytes;
-    out_framing->is_keep_alive = wants_keep_alive(known, out_framing->is_http_1_0);
+    out_framing->is_keep_alive =
+        wants_keep_alive(known[CONNECTION], out_framing->is_http_1_0);
+    out_framing->offers_upgrade = known[UPGRADE].data != NULL;
     return true;
 }

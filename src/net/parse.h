@@ -22,6 +22,7 @@ struct framing {
     bool is_keep_alive; // as far as the client is concerned
     bool expects_continue;
     bool is_chunked;
+    bool offers_upgrade; // which we ignore, but civetweb does not
     size_t head_bytes;
     uint64_t content_bytes; // 0 if chunked
 };

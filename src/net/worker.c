@@ -1,484 +1,471 @@
+/*
+ * worker.c - sockets are polled level-triggered, and stay armed for input from one request to the
+ * next. So an ordinary request costs no epoll_ctl(). Input that nobody wants disarms its socket.
+ */
 #include "net/worker.h"
 
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/plural.h"
-#include "net/body.h"
-#include "net/render.h"
-#include "net/streams.h"
-#include "net/waits.h"
 
+#include <pthread.h>
+#include <stddef.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
+#include <unistd.h>
 
-// civetweb 1.15 reports any other method as a bad request.
-static const char *const known_methods[] = {
-    "GET",   "POST",     "PUT",   "DELETE", "HEAD",   "OPTIONS",   "CONNECT",
-    "PATCH", "PROPFIND", "MKCOL", "LOCK",   "UNLOCK", "PROPPATCH", "REPORT",
+enum {
+    EVENTS_MAX = 256,
+    TICK_MS = 100,
+    // A busy client's next request arrives within this time. Later, the listener holds its
+    // connection, under the limits for idle ones.
+    LINGER_MS = 100,
+    KEPT_INPUT_BYTES_MAX = 8 * 1024,
+    // Jobs in no pool, beyond the two times server/http/threads that may wait for the cluster.
+    // Further heads wait unparsed.
+    UNPOOLED_RESERVE = 256,
+    FRONTS = 2,
 };
 
-struct call { // one request in progress
-    struct http_worker *worker;
-    struct mg_connection *conn;
-    struct connection *connection;
-    const struct http_handler *handler; // of the connection's port
-    void *state;                        // the handler's
-    struct http_request request;
-    struct http_client client;
-    struct body body;
-    struct refusal refusal;  // the server's own
-    struct refusal distrust; // see struct http_request
-    struct pool *pool;       // has admitted the request; or NULL
-    struct pool *full_pool;  // the request must wait for it
-    bool is_overdue;         // it has waited for a pool in vain
-    bool awaits_body;        // of a stranger, at the listener
+enum state { READY, BUSY, KEPT }; // of a connection
+
+struct front {
+    const struct http_handler *handler; // NULL: the node does not have its port
+    void *context;
+    bool has_event;
 };
 
-struct http_worker *worker_new(struct http *http, struct idle_list *idle_list)
+struct worker {
+    struct job_host host; // must come first
+    struct front fronts[FRONTS];
+    int poll;
+    int waker; // eventfd
+    pthread_mutex_t lock;
+    struct connection_list given; // under the lock
+    atomic_bool is_busy;          // apart from those
+    struct connection_list ready; // have a head
+    struct connection_list kept;  // after a reply; oldest first
+    struct job_list jobs;
+    uint32_t job_count;
+    // The jobs that can run. Those in no pool, such as health checks, do not wait for the others.
+    struct job_list urgent;
+    struct job_list runnable;
+    uint64_t now_ms; // of the turn
+    uint64_t tick_ms;
+    uint64_t parse_until_us;
+};
+
+/* ---- connections ------------------------------------------------------------------- */
+
+// 0: not at all. If the kernel has no memory for it, the ticks still drive the connection.
+static void
+poll_for(const struct worker *worker, struct connection *connection, uint32_t events)
 {
-    struct http_worker *worker = alloc_zeroed(1, sizeof(*worker));
-    worker->http = http;
-    worker->state = http->fronts.handler->open(http->fronts.context);
-    worker->feed = (struct feed){.listener = http->listener,
-                                 .queue = &http->queue,
-                                 .idle_list = idle_list,
-                                 .serving_count = &http->serving_count,
-                                 .is_ending = &http->is_ending};
-    parse_allow_tabs();
-    return worker;
+    if (events != connection->polled) {
+        int operation = events == 0               ? EPOLL_CTL_DEL
+                        : connection->polled == 0 ? EPOLL_CTL_ADD
+                                                  : EPOLL_CTL_MOD;
+        struct epoll_event event = {.events = events, .data.ptr = connection};
+        if (epoll_ctl(worker->poll, operation, connection->descriptor, &event) == 0) {
+            connection->polled = events;
+        }
+    }
 }
 
-void worker_destroy(struct http_worker *worker)
+static void release(const struct worker *worker,
+                    struct connection *connection,
+                    void (*give_back)(struct listener *listener,
+                                      struct connection *connection))
 {
-    const struct http_fronts *fronts = &worker->http->fronts;
-    fronts->handler->close(worker->state);
-    if (worker->etcd_state != NULL) {
-        fronts->etcd_handler->close(worker->etcd_state);
+    poll_for(worker, connection, 0);
+    give_back(worker->host.http->listener, connection);
+}
+
+void worker_close(struct worker *worker, struct connection *connection)
+{
+    release(worker, connection, listener_drain);
+}
+
+static void make_ready(struct worker *worker, struct connection *connection)
+{
+    connection->state = READY;
+    TAILQ_INSERT_TAIL(&worker->ready, connection, links);
+}
+
+// The listener limits the time and memory of incomplete heads, so it gets those.
+static void keep(struct worker *worker, struct connection *connection)
+{
+    connection_end_request(connection);
+    if (connection->head_bytes > 0) {
+        make_ready(worker, connection);
+    } else if (connection_has_input(connection)) {
+        release(worker, connection, listener_keep);
+    } else {
+        if (connection->input.capacity_bytes > KEPT_INPUT_BYTES_MAX) {
+            buffer_fini(&connection->input);
+        }
+        connection->state = KEPT;
+        connection->since_ms = worker->now_ms;
+        TAILQ_INSERT_TAIL(&worker->kept, connection, links);
+        poll_for(worker, connection, EPOLLERR | EPOLLIN | EPOLLRDHUP);
     }
-    buffer_fini(&worker->body);
-    buffer_fini(&worker->out);
-    free(worker);
+}
+
+static void receive_head(struct worker *worker, struct connection *connection)
+{
+    bool is_open = connection_receive_head(connection);
+    TAILQ_REMOVE(&worker->kept, connection, links);
+    if (connection->head_bytes > 0) {
+        make_ready(worker, connection);
+    } else {
+        bool is_over = !is_open && !connection_has_input(connection);
+        release(worker, connection, is_over ? listener_drop : listener_keep);
+    }
+}
+
+/* ---- jobs -------------------------------------------------------------------------- */
+
+static void wake(struct http_client *client)
+{
+    struct job *job = (struct job *)client;
+    struct worker *worker = (struct worker *)job->host;
+    if (job->run_list == NULL) {
+        job->run_list = job->place.line == NULL ? &worker->urgent : &worker->runnable;
+        TAILQ_INSERT_TAIL(job->run_list, job, run_links);
+    }
+}
+
+static void unschedule(struct job *job)
+{
+    if (job->run_list != NULL) {
+        TAILQ_REMOVE(job->run_list, job, run_links);
+        job->run_list = NULL;
+    }
 }
 
 static void
-call_init(struct call *call, struct http_worker *worker, struct mg_connection *conn)
+suspend(const struct worker *worker, const struct job *job, enum job_outcome outcome)
 {
-    struct connection *connection = worker->feed.serving;
-    const struct http_fronts *fronts = &worker->http->fronts;
-    if (connection->is_etcd && worker->etcd_state == NULL) {
-        worker->etcd_state = fronts->etcd_handler->open(fronts->etcd_context);
-    }
-    *call = (struct call){
-        .worker = worker,
-        .conn = conn,
-        .connection = connection,
-        .handler = connection->is_etcd ? fronts->etcd_handler : fronts->handler,
-        .state = connection->is_etcd ? worker->etcd_state : worker->state,
-        .request = {.client = &call->client,
-                    .address = connection->address,
-                    .is_stranger = connection->is_stranger,
-                    .wait = connection->wait,
-                    .is_stopping = &worker->http->is_stopping},
-        .client = {.descriptor = connection->descriptor},
-        .body = {.conn = conn, .feed = &worker->feed},
-        .pool = connection->pool,
-        .is_overdue = connection->is_overdue,
-    };
-    if (connection->tls != NULL) {
-        call->client.secure = connection;
-        call->request.is_tls = true;
-        call->request.client_name =
-            tls_copy_client_name(connection->tls, worker->client_name);
-    }
-    connection->wait = NULL;
-    connection->pool = NULL;
-    connection->is_overdue = false;
+    struct connection *connection = job->connection;
+    uint32_t events = EPOLLERR;
+    events |= outcome == JOB_WANTS_INPUT || !job->is_muted ? EPOLLIN : 0;
+    events |= outcome == JOB_WANTS_OUTPUT ? EPOLLOUT : 0;
+    events |= connection->has_hung_up ? 0 : EPOLLRDHUP;
+    poll_for(worker, connection,
+             connection->is_reset && outcome == JOB_WAITS ? 0 : events);
 }
 
-static void call_fini(struct call *call)
+static void end_job(struct worker *worker, struct job *job, enum job_outcome outcome)
 {
-    struct http_worker *worker = call->worker;
-    call->handler->finish(call->state);
-    body_release(&call->body);
-    if (worker->body.capacity_bytes > HTTP_KEPT_BYTES_MAX) {
-        buffer_fini(&worker->body);
-    }
-    if (worker->out.capacity_bytes > HTTP_KEPT_BYTES_MAX) {
-        buffer_fini(&worker->out);
-    }
-    if (call->request.wait != NULL) {
-        call->request.wait->destroy(call->request.wait);
-    }
-    if (call->connection->wait == NULL) {
-        buffer_fini(&call->connection->body);
-    }
-    if (call->pool != NULL) {
-        CHECK(worker->feed.admitted == NULL);
-        worker->feed.admitted = pool_leave(call->pool);
+    struct connection *connection = job->connection;
+    size_t body_bytes = (size_t)job->body.framing.content_bytes;
+    unschedule(job);
+    TAILQ_REMOVE(&worker->jobs, job, links);
+    worker->job_count--;
+    connection->job = NULL;
+    job_destroy(job);
+    if (outcome == JOB_KEEPS) {
+        keep(worker, connection);
+    } else if (outcome == JOB_AWAITS_BODY) {
+        connection_await_body(connection, body_bytes);
+        release(worker, connection, listener_keep);
+    } else {
+        release(worker, connection,
+                outcome == JOB_STREAMS ? listener_drop : listener_drain);
     }
 }
 
-// Only an admitted request may hold its worker while a body arrives. True: the body was empty.
-static bool discard_body(struct call *call)
+static void run(struct worker *worker, struct job *job)
 {
-    const struct framing *framing = &call->body.framing;
-    struct pool *regular = &call->worker->http->regular;
-    bool has_body = framing->is_chunked || framing->content_bytes > 0;
-    if (has_body && call->pool == NULL && pool_enter(regular)) {
-        call->pool = regular;
+    unschedule(job);
+    enum job_outcome outcome = job_advance(job);
+    if (outcome < JOB_KEEPS) {
+        job->is_muted = job->is_muted && outcome != JOB_WANTS_INPUT;
+        suspend(worker, job, outcome);
+    } else {
+        end_job(worker, job, outcome);
     }
-    return body_discard(&call->body, call->pool != NULL ? BODY_DEADLINE_MS : 0);
 }
 
-/* ---- the request ------------------------------------------------------------------- */
-
-// A long poll that is over may have been applied, so the front decides on its reply.
-static bool check_transport(struct call *call)
+void worker_serve(struct worker *worker,
+                  struct connection *connection,
+                  const struct job_head *head)
 {
-    struct tls *tls = call->connection->tls;
-    if (tls == NULL && call->worker->http->requires_tls) {
-        return refuse_and_close(&call->refusal, CS_MALFORMED,
-                                "this node accepts only HTTPS: use https://");
-    }
-    if (call->request.wait != NULL) {
-        call->request.distrust =
-            tls_check_client(tls, &call->distrust) ? NULL : &call->distrust;
-    } else if (!tls_check_client(tls, &call->refusal)) {
-        call->request.client_name = (struct cs_view){0};
-        return false;
-    }
-    return true;
+    struct job *job = job_new(&worker->host, connection, head);
+    job->client.wake = wake;
+    connection->job = job;
+    connection->state = BUSY;
+    TAILQ_INSERT_TAIL(&worker->jobs, job, links);
+    worker->job_count++;
+    run(worker, job);
 }
 
-// False if civetweb has taken a malformed head for a longer or a shorter one.
-static bool is_head_exact(const struct call *call)
+// Returns whether requests still wait.
+static bool admit_waiting(struct worker *worker)
 {
-    return call->body.framing.head_bytes == call->connection->head_bytes;
+    bool has_waiting = false;
+    for (size_t i = 0; i < SERVER_POOLS; i++) {
+        struct line *line = &worker->host.lines[i];
+        struct place *place = NULL;
+        while ((place = admission_next(line)) != NULL) {
+            wake((void *)((char *)place - offsetof(struct job, place)));
+        }
+        has_waiting = has_waiting || !TAILQ_EMPTY(&line->waiting);
+    }
+    return has_waiting;
 }
 
-static bool has_whole_body(const struct call *call)
+static void run_some(struct worker *worker, struct job_list *list)
 {
-    const struct connection *connection = call->connection;
-    const struct framing *framing = &call->body.framing;
-    return call->request.wait != NULL ||
-           (!framing->is_chunked &&
-            framing->content_bytes <= connection->input.bytes - connection->head_bytes);
-}
-
-// Precedes the body: a refused request must not hold the worker while its body trickles in.
-static bool admit(struct call *call, enum http_pool wanted)
-{
-    struct http *http = call->worker->http;
-    bool is_long_poll = wanted == HTTP_POOL_LONG_POLL;
-    struct pool *pool = is_long_poll ? &http->long_polls : &http->regular;
-    if (wanted == HTTP_POOL_NONE || call->pool != NULL) {
-        return true;
-    }
-    if (pool_enter(pool)) {
-        call->pool = pool;
-        return true;
-    }
-    if (!call->is_overdue) {
-        call->full_pool = pool;
-        return false;
-    }
-    if (atomic_load(&http->is_stopping)) {
-        return refuse_and_close(&call->refusal, CS_STOPPING,
-                                "this node is shutting down; use another node");
-    }
-    (void)refuse(&call->refusal, CS_OVERLOADED,
-                 "this node is already serving %s: try again, use "
-                 "another node, or raise server/http/threads",
-                 plural_of(pool->size, is_long_poll ? "long poll" : "request").text);
-    call->refusal.must_close = !call->request.has_whole_body;
-    return false;
-}
-
-// The listener holds the connection under its limits for incomplete heads.
-static bool check_strangers_body(struct call *call, const struct http_plan *plan)
-{
-    const struct framing *framing = &call->body.framing;
-    if (call->request.has_whole_body || framing->content_bytes > plan->body_bytes_max) {
-        return true;
-    }
-    call->awaits_body = !framing->is_chunked && call->connection->awaited_bytes == 0;
-    return refuse_and_close(&call->refusal, CS_MALFORMED,
-                            "a %s without a token must have a Content-Length, and "
-                            "follow its head at once",
-                            plan->body_name);
-}
-
-static bool receive_body(struct call *call, const struct http_plan *plan)
-{
-    struct http_worker *worker = call->worker;
-    if (call->request.wait != NULL) { // the body was read before the wait
-        call->request.body = view_of_buffer(&call->connection->body);
-        return true;
-    }
-    if (plan->body_name != NULL) {
-        bool is_read =
-            (!plan->is_stranger || check_strangers_body(call, plan)) &&
-            body_read(&call->body, plan, atomic_load(&worker->http->body_deadline_ms),
-                      &worker->body, &call->refusal);
-        call->request.body = view_of_buffer(&worker->body);
-        return is_read;
-    }
-    bool is_empty = plan->is_stranger ? body_discard(&call->body, 0) : discard_body(call);
-    call->refusal.must_close = call->body.is_pending;
-    return is_empty || refuse(&call->refusal, CS_MALFORMED,
-                              "this request takes no body: send it without one");
-}
-
-// Returns NULL if the connection has become a stream, or the request must wait.
-static const struct http_reply *run_handler(struct call *call)
-{
-    struct http *http = call->worker->http;
-    void *state = call->state;
-    struct http_plan plan = {0};
-    if (call->handler->plan(state, &call->request, &plan) &&
-        call->request.refusal == NULL &&
-        !(admit(call, plan.pool) && receive_body(call, &plan))) {
-        call->request.refusal = &call->refusal;
-    }
-    if (call->full_pool != NULL || call->awaits_body) {
-        return NULL;
-    }
-    const struct http_reply *reply = call->handler->respond(state);
-    call->connection->is_stranger = reply->is_stranger;
-    if (reply->stream == NULL) {
-        return reply;
-    }
-    call->body.framing.is_keep_alive = false;
-    if (streams_add(http->streams, call->connection, reply->stream,
-                    !call->body.framing.is_http_1_0, &call->refusal)) {
-        return NULL;
-    }
-    reply->stream->destroy(reply->stream);
-    call->request.refusal = &call->refusal;
-    return call->handler->respond(state);
-}
-
-/* ---- the reply --------------------------------------------------------------------- */
-
-static bool write_more(const struct call *call, uint64_t left_bytes)
-{
-    struct http_worker *worker = call->worker;
-    struct cs_view part = {0};
-    struct refusal ignored;
-    for (; left_bytes > 0; left_bytes -= part.bytes) {
-        if (!tls_check_client(call->connection->tls, &ignored) ||
-            !call->handler->read_more(call->state, &part) || part.bytes == 0 ||
-            part.bytes > left_bytes || !feed_write(&worker->feed, part)) {
-            return false;
+    uint64_t until_us = TAILQ_EMPTY(list) ? 0 : clock_now_us() + HTTP_TURN_US;
+    while (!TAILQ_EMPTY(list)) {
+        run(worker, TAILQ_FIRST(list));
+        (void)admit_waiting(worker);
+        if (clock_now_us() >= until_us) {
+            break;
         }
     }
-    return true;
 }
 
-static bool
-send_reply(const struct call *call, const struct http_reply *reply, bool is_keep_alive)
+/* ---- the loop ---------------------------------------------------------------------- */
+
+static void take_given(struct worker *worker)
 {
-    struct cs_buffer *out = &call->worker->out;
-    // A large body is not copied behind the head.
-    bool is_apart = reply->body.bytes > HTTP_KEPT_BYTES_MAX &&
-                    reply->content_fields != NULL && !reply->is_stranger &&
-                    !call->request.is_head;
-    const struct render_options options = {.now_s = clock_wall_s(),
-                                           .is_head = call->request.is_head || is_apart,
-                                           .is_keep_alive = is_keep_alive};
-    render_reply(out, reply, &options);
-    size_t sent = call->client.sent_bytes;
-    struct cs_view unsent = view_of(out->data + sent, out->bytes - sent);
-    if (reply->is_stranger) {
-        return feed_write_at_once(&call->worker->feed, unsent);
+    eventfd_t ignored = 0;
+    struct connection *connection = NULL;
+    (void)eventfd_read(worker->waker, &ignored);
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    while ((connection = TAILQ_FIRST(&worker->given)) != NULL) {
+        TAILQ_REMOVE(&worker->given, connection, links);
+        make_ready(worker, connection);
+        atomic_store(&worker->is_busy, true);
     }
-    return feed_write(&call->worker->feed, unsent) &&
-           (!is_apart || feed_write(&call->worker->feed, reply->body)) &&
-           (call->request.is_head || write_more(call, reply->more_bytes));
-}
-
-// Ends civetweb's connection, since its buffer may hold the rest of this request.
-static struct connection *release(const struct call *call)
-{
-    mg_disable_connection_keep_alive(call->conn);
-    return feed_release(&call->worker->feed);
-}
-
-// Discards the small body of a refused request, so that the connection can be reused.
-static bool keeps_connection(struct call *call, const struct http_reply *reply)
-{
-    struct http_worker *worker = call->worker;
-    if (call->refusal.must_close || reply->must_close || reply->is_stranger) {
-        return false;
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    if (atomic_load(&worker->host.http->is_stopping)) {
+        worker->tick_ms = 0;
     }
-    if (call->body.is_pending) {
-        (void)discard_body(call);
-    }
-    // If civetweb has seen a shorter head, the rest would precede another client's request.
-    return !call->body.is_pending && call->body.framing.is_keep_alive &&
-           is_head_exact(call) && !atomic_load(&worker->http->is_stopping);
 }
 
-static void reply_and_finish(struct call *call, const struct http_reply *reply)
+static void
+take_event(struct worker *worker, struct connection *connection, uint32_t events)
 {
-    struct listener *listener = call->worker->http->listener;
-    bool is_keep_alive = keeps_connection(call, reply);
-    bool is_sent = send_reply(call, reply, is_keep_alive);
-    // After a wait, civetweb still expects the body.
-    bool expects_body =
-        call->request.wait != NULL && call->body.framing.content_bytes > 0;
-    call_fini(call);
-    if (!is_sent || !is_keep_alive) {
-        listener_drain(listener, release(call));
-    } else if (expects_body) {
-        connection_end_request(call->connection);
-        listener_keep(listener, release(call));
+    struct job *job = connection->job;
+    connection->is_reset = connection->is_reset || (events & (EPOLLERR | EPOLLHUP)) != 0;
+    connection->has_hung_up =
+        connection->has_hung_up || connection->is_reset || (events & EPOLLRDHUP) != 0;
+    if (connection->state == KEPT) {
+        receive_head(worker, connection);
+    } else if (connection->state == READY) {
+        poll_for(worker, connection, 0);
     } else {
-        feed_keep(&call->worker->feed);
+        // If the client has ended TLS, reading causes another event, now with EPOLLRDHUP.
+        if ((events & EPOLLIN) != 0) {
+            job->is_muted = !job->is_watched || connection->has_hung_up ||
+                            !connection_notice_end(connection);
+        }
+        wake(&job->client);
     }
 }
 
-// The connection keeps what the next worker cannot get from the head.
-static void suspend(struct call *call, struct http_wait *wait)
+// Returns whether a front has more to do.
+static bool advance_fronts(struct worker *worker)
 {
-    struct http_worker *worker = call->worker;
-    struct connection *connection = call->connection;
-    CHECK(call->pool == &worker->http->long_polls);
-    connection->wait = wait;
-    connection->pool = call->pool;
-    call->pool = NULL;
-    if (call->request.wait == NULL && call->request.body.bytes > 0) {
-        connection->body = worker->body;
-        worker->body = (struct cs_buffer){0};
+    bool has_more = false;
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        struct front *front = &worker->fronts[i];
+        has_more = front->handler->advance(worker->host.sessions[i], front->has_event) ||
+                   has_more;
+        front->has_event = false;
     }
-    call_fini(call);
-    waits_add(worker->http->waits, release(call));
+    return has_more;
 }
 
-// Keeps civetweb's connection if possible, because a new one costs two thread switches.
-static void await_admission(struct call *call)
+static void tick(struct worker *worker)
 {
-    bool can_go_on =
-        call->body.framing.is_keep_alive && is_head_exact(call) && body_skip(&call->body);
-    call_fini(call);
-    pool_await(call->full_pool,
-               can_go_on ? feed_postpone(&call->worker->feed) : release(call));
-}
-
-static void serve(struct http_worker *worker,
-                  struct mg_connection *conn,
-                  const struct mg_request_info *info)
-{
-    struct http *http = worker->http;
-    struct call call;
-    call_init(&call, worker, conn);
-    (void)atomic_fetch_add(&http->serving_count, 1);
-    worker->parser.base = worker->feed.buffer;
-    if (!parse_head(&worker->parser, info, &call.request, &call.body.framing,
-                    &call.refusal) ||
-        !check_transport(&call)) {
-        call.request.refusal = &call.refusal;
+    struct job *job = NULL;
+    struct connection *oldest = NULL;
+    worker->tick_ms = worker->now_ms + TICK_MS;
+    TAILQ_FOREACH(job, &worker->jobs, links)
+    {
+        wake(&job->client);
     }
-    // Otherwise its length is unknown, or it was read before the wait.
-    call.body.is_pending = !call.refusal.must_close && call.request.wait == NULL;
-    call.request.has_whole_body = has_whole_body(&call);
-    const struct http_reply *reply = run_handler(&call);
-    if (call.full_pool != NULL) {
-        await_admission(&call);
-    } else if (call.awaits_body) {
-        call_fini(&call);
-        connection_await_body(call.connection, (size_t)call.body.framing.content_bytes);
-        listener_keep(http->listener, release(&call));
-    } else if (reply == NULL) {
-        call_fini(&call);
-        listener_drop(http->listener, release(&call));
-    } else if (reply->wait != NULL) {
-        suspend(&call, reply->wait);
-    } else {
-        reply_and_finish(&call, reply);
+    while ((oldest = TAILQ_FIRST(&worker->kept)) != NULL &&
+           worker->now_ms - oldest->since_ms >= LINGER_MS) {
+        TAILQ_REMOVE(&worker->kept, oldest, links);
+        release(worker, oldest, listener_keep);
     }
-    (void)atomic_fetch_sub(&http->serving_count, 1);
 }
 
-void worker_serve(struct http_worker *worker, struct mg_connection *conn)
+static bool can_parse(const struct worker *worker)
 {
-    serve(worker, conn, mg_get_request_info(conn));
+    const struct line *lines = worker->host.lines;
+    uint32_t unpooled_count =
+        worker->job_count - lines[SERVER_REGULAR].count - lines[SERVER_LONG_POLLS].count;
+    return !TAILQ_EMPTY(&worker->ready) &&
+           unpooled_count <
+               2 * worker->host.http->settings->http_threads + UNPOOLED_RESERVE;
 }
 
-/* ---- requests that civetweb rejects or drops ----------------------------------------- */
-
-// civetweb sets the target before it has found the end of it, and the version only afterwards.
-static bool has_request_line(const struct mg_request_info *info)
+// Sends the requests of the last turn. Returns the timeout for epoll_wait().
+static int prepare_wait(struct worker *worker)
 {
-    return info->http_version != NULL;
-}
-
-// Serves a request whose target civetweb does not understand.
-static void serve_unrouted(struct http_worker *worker, struct mg_connection *conn)
-{
-    struct mg_request_info info = *mg_get_request_info(conn);
-    info.local_uri_raw = NULL; // these two may belong to an earlier request
-    info.query_string = NULL;
-    serve(worker, conn, &info);
-}
-
-void worker_end_connection(struct http_worker *worker, struct mg_connection *conn)
-{
-    const struct mg_request_info *info = mg_get_request_info(conn);
-    bool is_unrouted = has_request_line(info) && info->local_uri_raw == NULL;
-    if (is_unrouted && worker->feed.serving != NULL) {
-        serve_unrouted(worker, conn);
+    bool has_more = advance_fronts(worker);
+    bool has_waiting = admit_waiting(worker);
+    bool is_busy = worker->job_count > 0 || !TAILQ_EMPTY(&worker->ready);
+    atomic_store(&worker->is_busy, is_busy);
+    if (has_more || !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
+        can_parse(worker)) {
+        return 0;
     }
-    feed_restart(&worker->feed);
+    if (has_waiting && worker->host.http->worker_count > 1) {
+        return ADMISSION_RETRY_MS;
+    }
+    if (!is_busy && TAILQ_EMPTY(&worker->kept)) {
+        return -1;
+    }
+    return worker->tick_ms > worker->now_ms ? (int)(worker->tick_ms - worker->now_ms) : 0;
 }
 
-static bool has_unknown_method(const struct mg_request_info *info)
+void worker_turn(struct worker *worker)
 {
-    if (!has_request_line(info)) {
-        return false; // civetweb failed before it checked the method
-    }
-    for (size_t i = 0; i < sizeof known_methods / sizeof *known_methods; i++) {
-        if (strcmp(info->request_method, known_methods[i]) == 0) {
-            return false;
+    struct epoll_event events[EVENTS_MAX];
+    int count = epoll_wait(worker->poll, events, EVENTS_MAX, prepare_wait(worker));
+    worker->now_ms = clock_now_ms();
+    for (int i = 0; i < count; i++) {
+        void *source = events[i].data.ptr;
+        if (source == NULL) {
+            take_given(worker);
+        } else if (source == &worker->fronts[0] || source == &worker->fronts[1]) {
+            ((struct front *)source)->has_event = true;
+        } else {
+            take_event(worker, source, events[i].events);
         }
     }
-    return true;
+    (void)advance_fronts(worker);
+    if (worker->now_ms >= worker->tick_ms) {
+        tick(worker);
+    }
+    run_some(worker, &worker->urgent);
+    run_some(worker, &worker->runnable);
+    worker->parse_until_us = 0;
 }
 
-void worker_serve_error(struct http_worker *worker,
-                        struct mg_connection *conn,
-                        int status)
+struct connection *worker_await_head(struct worker *worker)
 {
-    const struct mg_request_info *info = mg_get_request_info(conn);
-    struct call call;
-    if (worker->feed.serving == NULL) {
-        return; // civetweb is stopping
+    while (!atomic_load(&worker->host.http->is_ending)) {
+        if (can_parse(worker)) {
+            uint64_t now_us = clock_now_us();
+            if (worker->parse_until_us == 0) {
+                worker->parse_until_us = now_us + HTTP_TURN_US;
+            }
+            if (now_us < worker->parse_until_us) {
+                struct connection *connection = TAILQ_FIRST(&worker->ready);
+                TAILQ_REMOVE(&worker->ready, connection, links);
+                return connection;
+            }
+        }
+        worker_turn(worker);
     }
-    call_init(&call, worker, conn);
-    if (status == 400 && has_unknown_method(info)) {
-        call.request.method = view_of_text(info->request_method);
-        call.refusal.status = CS_METHOD; // the front knows which methods it allows
-    } else if (status == 400 && has_request_line(info) &&
-               parse_is_absolute(info->request_uri)) {
-        // civetweb rejects those without a path, with an IPv6 address or with a colon in the path.
-        serve_unrouted(worker, conn);
-        return;
-    } else if (status == 411) {
-        (void)refuse(&call.refusal, CS_MALFORMED, "Content-Length is not a number");
-    } else if (status == 505) {
-        (void)refuse(&call.refusal, CS_MALFORMED,
-                     "only HTTP/1.0 and HTTP/1.1 are supported");
-    } else {
-        (void)refuse(
-            &call.refusal, CS_MALFORMED,
-            "the request head is malformed, incomplete, too slow or larger than %d bytes "
-            "(in a path, write spaces and bytes outside ASCII as %%XX)",
-            HTTP_HEAD_BYTES_MAX);
+    return NULL;
+}
+
+/* ---- starting and stopping --------------------------------------------------------- */
+
+struct worker *worker_new(struct http *http, uint32_t index)
+{
+    struct worker *worker = alloc_bytes(sizeof *worker);
+    *worker = (struct worker){
+        .host.http = http,
+        .fronts = {{.handler = http->fronts.handler, .context = http->fronts.context},
+                   {.handler = http->fronts.etcd_handler,
+                    .context = http->fronts.etcd_context}},
+        .poll = epoll_create1(EPOLL_CLOEXEC),
+        .waker = eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK),
+        .lock = PTHREAD_MUTEX_INITIALIZER};
+    for (size_t i = 0; i < SERVER_POOLS; i++) {
+        admission_init_line(&worker->host.lines[i], &http->pools[i], index);
     }
-    call.request.refusal = &call.refusal;
-    const struct http_reply *reply = run_handler(&call);
-    CHECK(reply != NULL);
-    (void)send_reply(&call, reply, false);
-    call_fini(&call);
-    listener_drain(worker->http->listener, release(&call));
+    TAILQ_INIT(&worker->given);
+    TAILQ_INIT(&worker->ready);
+    TAILQ_INIT(&worker->kept);
+    TAILQ_INIT(&worker->jobs);
+    TAILQ_INIT(&worker->urgent);
+    TAILQ_INIT(&worker->runnable);
+    struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL
+    if (epoll_ctl(worker->poll, EPOLL_CTL_ADD, worker->waker, &woken) != 0) {
+        worker_destroy(&worker);
+    }
+    return worker;
+}
+
+void worker_begin(struct worker *worker)
+{
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        struct front *front = &worker->fronts[i];
+        worker->host.sessions[i] =
+            front->handler->open(front->context, worker->poll, front);
+    }
+}
+
+static void drop_all(const struct worker *worker, struct connection_list *list)
+{
+    struct connection *connection = NULL;
+    while ((connection = TAILQ_FIRST(list)) != NULL) {
+        TAILQ_REMOVE(list, connection, links);
+        release(worker, connection, listener_drop);
+    }
+}
+
+void worker_end(struct worker *worker)
+{
+    struct job *job = NULL;
+    while ((job = TAILQ_FIRST(&worker->jobs)) != NULL) {
+        (void)job_advance(job);
+        end_job(worker, job, JOB_CLOSES);
+    }
+    drop_all(worker, &worker->ready);
+    drop_all(worker, &worker->kept);
+    for (size_t i = 0; i < FRONTS && worker->fronts[i].handler != NULL; i++) {
+        worker->fronts[i].handler->close(worker->host.sessions[i]);
+    }
+    buffer_fini(&worker->host.out);
+}
+
+void worker_destroy(struct worker **worker)
+{
+    struct worker *ending = *worker;
+    *worker = NULL;
+    if (ending != NULL) {
+        drop_all(ending, &ending->given);
+        (void)close(ending->poll);
+        (void)close(ending->waker);
+        free(ending);
+    }
+}
+
+/* ---- other threads ----------------------------------------------------------------- */
+
+void worker_alert(struct worker *worker)
+{
+    CHECK(eventfd_write(worker->waker, 1) == 0);
+}
+
+void worker_give(struct worker *worker, struct connection *connection)
+{
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    bool was_empty = TAILQ_EMPTY(&worker->given);
+    TAILQ_INSERT_TAIL(&worker->given, connection, links);
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    if (was_empty) {
+        worker_alert(worker);
+    }
+}
+
+bool worker_is_busy(struct worker *worker)
+{
+    CHECK(pthread_mutex_lock(&worker->lock) == 0);
+    bool is_busy = !TAILQ_EMPTY(&worker->given) || atomic_load(&worker->is_busy);
+    CHECK(pthread_mutex_unlock(&worker->lock) == 0);
+    return is_busy;
 }

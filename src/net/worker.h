@@ -1,62 +1,39 @@
 /*
- * worker.h - one of civetweb's worker threads. It takes a request through parsing, admission and
- * the front's handler, and sends the reply.
+ * worker.h - the event loop of one of civetweb's worker threads. It owns the connections that have
+ * a request (job.h) or have just had one, and a session of each front. It blocks only in epoll.
  *
- * Thread: the worker's own.
+ * Thread: the worker's own, unless a function says otherwise.
  */
 #ifndef CONSENS_NET_WORKER_H
 #define CONSENS_NET_WORKER_H
 
-#include "net/feed.h"
-#include "net/parse.h"
-#include "net/pool.h"
+#include "net/job.h"
 
-struct http { // shared by all workers; mutable members are atomic or have a lock
-    const struct settings *settings;
-    struct http_fronts fronts;
-    struct certificates *certificates; // NULL: the node has no secret
-    bool requires_tls;
-    atomic_bool is_stopping; // each reply closes its connection
-    atomic_bool is_ending;   // the time for replies is over
-    atomic_uint serving_count;
-    _Atomic uint64_t body_deadline_ms;
-    struct pool regular;
-    struct pool long_polls;
-    struct queue queue;
-    struct listener *listener;
-    struct streams *streams;
-    struct waits *waits;
-    struct scaler *scaler;
-    uint32_t port;
-};
+/* Main. NULL: no descriptor is available. */
+struct worker *worker_new(struct http *http, uint32_t index);
+/* Main, once its thread has ended or if it never had one. Accepts NULL. */
+void worker_destroy(struct worker **worker);
 
-struct http_worker {
-    struct http *http;
-    void *state;      // the handler's
-    void *etcd_state; // likewise; NULL until the worker first serves that port
-    struct feed feed;
-    struct parser parser;
-    struct cs_buffer body;
-    struct cs_buffer out;
-    uint8_t
-        client_name[TLS_NAME_BYTES]; // a copy, since a stream takes the connection's TLS
-};
+/* Any thread. Takes a connection whose head has arrived. */
+void worker_give(struct worker *worker, struct connection *connection);
+/* Any thread. Makes it notice at once that the server is stopping or ending. */
+void worker_alert(struct worker *worker);
+/* Any thread. Whether it has a request. */
+bool worker_is_busy(struct worker *worker);
 
-struct http_worker *worker_new(struct http *http, struct idle_list *idle_list);
-void worker_destroy(struct http_worker *worker);
-
-/* Serves the request that civetweb has parsed. */
-void worker_serve(struct http_worker *worker, struct mg_connection *conn);
-
-/* Replies to a request that civetweb has rejected with `status`. */
-void worker_serve_error(struct http_worker *worker,
-                        struct mg_connection *conn,
-                        int status);
-
-/*
- * Call when civetweb closes its connection. Serves the last request if civetweb has dropped it,
- * which happens if the target is * or absolute.
- */
-void worker_end_connection(struct http_worker *worker, struct mg_connection *conn);
+/* Opens the sessions of the fronts. */
+void worker_begin(struct worker *worker);
+/* Runs the loop until a head needs parsing, and returns its connection. NULL: the server ends. */
+struct connection *worker_await_head(struct worker *worker);
+/* One turn of that loop. */
+void worker_turn(struct worker *worker);
+/* Takes that connection back, and begins its request. */
+void worker_serve(struct worker *worker,
+                  struct connection *connection,
+                  const struct job_head *head);
+/* Takes it back, and closes it without a reply. */
+void worker_close(struct worker *worker, struct connection *connection);
+/* Gives each job a last chance to reply, and closes all connections and the sessions. */
+void worker_end(struct worker *worker);
 
 #endif

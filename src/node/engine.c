@@ -402,7 +402,6 @@ static void count_memory(const struct engine *engine)
 static void turn(struct engine *engine)
 {
     struct service *service = engine->service;
-    routers_wake_workers(engine);
     uint64_t now_ms = clock_now_ms();
     uint64_t tick_ms = service_next_tick_ms(service);
     uint64_t routers_ms = routers_next_turn_ms(engine);
@@ -465,7 +464,6 @@ static void finish_responses(struct engine *engine)
         service_on_tick(engine->service, now_ms);
         service_flush(engine->service, now_ms);
         routers_tick(engine, now_ms);
-        routers_wake_workers(engine);
         (void)poll(NULL, 0, 1); // unread frames would end a wait on the poll set at once
         poll_set_wait(&engine->input.set, 0);
     } while (!advance_end(engine, &until_ms));

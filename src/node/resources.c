@@ -5,24 +5,20 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "base/spare.h"
-#include "config/cgroup.h"
 #include "handshake/inbox.h"
+#include "net/http.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <malloc.h>
 #include <stdio.h>
 #include <sys/resource.h>
 #include <zmq.h>
 
 enum {
-    CLIENT_FILES_MIN = 64,  // for connections of ZeroMQ clients
-    SOCKETS_PER_NODE = 4,   // two dealers and both ends of a monitor
-    OTHER_SOCKETS = 64,     // routers and internal threads
-    DEFAULT_SOCKETS = 1023, // libzmq's default limit
-    // Engine, log (2), snapshots, logging, HTTP (4), civetweb, ZeroMQ (2).
-    OTHER_THREADS = 12,
-    AMPLE_THREADS_FACTOR = 8,
+    CLIENT_FILES_MIN = 64, // for connections of ZeroMQ clients
+    REQUEST_FILES = 3, // for each of server/http/threads: a request, a long poll, a spare
+    // Engine, log (2), snapshots, logging, listener, streams, civetweb's master, ZeroMQ (2).
+    OTHER_THREADS = 10,
     PROBE_STACK_BYTES = 128 * 1024,
     THREADS_TEXT_BYTES = 64,
     // Smaller blocks come from a heap, and so much may remain free at its end. It is above the
@@ -35,40 +31,17 @@ enum {
     HEAPS_MAX = 3,
 };
 
-/* True if all thread limits visible to this process are far above `threads`. */
-static bool has_ample_threads(uint32_t threads)
-{
-    static const struct cgroup_limit PIDS = {"pids", "pids.max", "pids.max"};
-    struct rlimit limit = {0};
-    uint64_t limit_min = UINT64_MAX;
-    if (getrlimit(RLIMIT_NPROC, &limit) == 0) {
-        limit_min = limit.rlim_cur;
-    }
-    cgroup_apply_limit(&limit_min, "", &PIDS);
-    return limit_min / AMPLE_THREADS_FACTOR >= threads;
-}
-
 struct resource_needs resources_count_needs(const struct settings *settings)
 {
-    uint32_t workers = settings_http_workers(settings);
     // CURVE runs on the I/O thread. With their own, the peers do not wait for clients' traffic.
     uint32_t peer_threads = settings->secret[0] != '\0' ? 1 : 0;
-    struct resource_needs needs = {
+    uint32_t grpc_threads = settings->nodes[settings->node_index].etcd[0] != '\0' ? 1 : 0;
+    return (struct resource_needs){
         .io_threads = 1 + peer_threads,
-        .open_files = settings_count_files(settings) + CLIENT_FILES_MIN,
-        .sockets = (uint64_t)workers + (uint64_t)SOCKETS_PER_NODE * SETTINGS_NODES_MAX +
-                   settings->http_threads + OTHER_SOCKETS,
-        .threads =
-            OTHER_THREADS + peer_threads + (has_ample_threads(workers) ? 0 : workers),
+        .open_files = (uint64_t)REQUEST_FILES * settings->http_threads + LIMIT_OWN_FILES +
+                      CLIENT_FILES_MIN,
+        .threads = OTHER_THREADS + peer_threads + grpc_threads + http_count_workers(),
     };
-    if (settings->nodes[settings->node_index].etcd[0] != '\0') {
-        needs.sockets += workers;
-        needs.threads++; // gRPC
-    }
-    if (needs.sockets < DEFAULT_SOCKETS) {
-        needs.sockets = DEFAULT_SOCKETS;
-    }
-    return needs;
 }
 
 bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
@@ -84,11 +57,10 @@ bool resources_raise_open_files(uint64_t open_files, struct error *out_error)
     if (hard < open_files || setrlimit(RLIMIT_NOFILE, &limit) != 0) {
         return error_set(
             out_error,
-            "this node needs %llu open files (%d for each HTTP thread), but the hard "
+            "this node needs %llu open files (%d for each HTTP request), but the hard "
             "limit is %llu; raise it (ulimit -Hn, or LimitNOFILE= in systemd) or lower "
             "server/http/threads",
-            (unsigned long long)open_files, SETTINGS_FILES_PER_THREAD,
-            (unsigned long long)hard);
+            (unsigned long long)open_files, REQUEST_FILES, (unsigned long long)hard);
     }
     descriptors_set_pool(count > LIMIT_OWN_FILES ? count - LIMIT_OWN_FILES : 0);
     return true;
@@ -122,22 +94,11 @@ void resources_tune_allocator(void)
     }
 }
 
-void *
-resources_open_context(uint64_t sockets, uint32_t io_threads, struct error *out_error)
+void *resources_open_context(uint32_t io_threads, struct error *out_error)
 {
     void *context = zmq_ctx_new();
     if (context == NULL) {
         (void)error_set(out_error, "cannot start ZeroMQ: %s", zmq_strerror(errno));
-        return NULL;
-    }
-    int sockets_max = zmq_ctx_get(context, ZMQ_SOCKET_LIMIT);
-    bool is_possible = sockets <= INT_MAX && (int)sockets <= sockets_max;
-    if (!is_possible || zmq_ctx_set(context, ZMQ_MAX_SOCKETS, (int)sockets) != 0) {
-        (void)error_set(out_error,
-                        "this node needs %llu ZeroMQ sockets (one for each HTTP thread), "
-                        "but libzmq allows %d; lower server/http/threads",
-                        (unsigned long long)sockets, sockets_max);
-        (void)zmq_ctx_term(context);
         return NULL;
     }
     CHECK(zmq_ctx_set(context, ZMQ_IO_THREADS, (int)io_threads) == 0);

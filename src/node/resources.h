@@ -1,5 +1,5 @@
 /*
- * resources.h - reserves files, threads and ZeroMQ sockets at startup, so that a low limit fails
+ * resources.h - reserves files and threads at startup, so that a low limit fails
  * the start with a clear message instead of failing connections later.
  *
  * Thread: main only; except for resources_tune_allocator(), before any other is started.
@@ -12,11 +12,8 @@
 
 struct resource_needs {
     uint64_t open_files; // RLIMIT_NOFILE
-    uint64_t sockets;    // ZMQ_MAX_SOCKETS
     uint32_t io_threads; // ZMQ_IO_THREADS
-    // Threads to probe. If the limits are ample, this omits the HTTP workers: probing them takes a
-    // fifth of the startup time, and http_start() also detects a shortage.
-    uint32_t threads;
+    uint32_t threads;    // to probe
 };
 
 struct resource_needs resources_count_needs(const struct settings *settings);
@@ -39,11 +36,7 @@ bool resources_try_threads(uint32_t threads, struct error *out_error);
  */
 void resources_tune_allocator(void);
 
-/*
- * Returns a ZeroMQ context that allows `sockets` sockets, or NULL with out_error set. Starts its
- * threads at once, before the HTTP workers can exhaust a limit.
- */
-void *
-resources_open_context(uint64_t sockets, uint32_t io_threads, struct error *out_error);
+/* Returns a ZeroMQ context whose threads have started, or NULL with out_error set. */
+void *resources_open_context(uint32_t io_threads, struct error *out_error);
 
 #endif

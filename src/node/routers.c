@@ -89,7 +89,6 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
 
 void routers_leave(struct engine *engine)
 {
-    routers_wake_workers(engine);
     router_close(&engine->routers[ENGINE_ROUTER_CLIENTS]);
     router_close(&engine->routers[ENGINE_ROUTER_SECURE]);
 }
@@ -129,11 +128,6 @@ bool routers_have_remainders(const struct engine *engine)
         }
     }
     return false;
-}
-
-void routers_wake_workers(struct engine *engine)
-{
-    router_wake_workers(engine->routers[ENGINE_ROUTER_HTTP]);
 }
 
 uint64_t routers_next_turn_ms(const struct engine *engine)

@@ -21,8 +21,6 @@ void routers_add_to_poll_set(struct engine *engine);
 
 /* In the order of a turn. */
 
-/* For the responses since the last call. */
-void routers_wake_workers(struct engine *engine);
 /* The time by which the next turn must begin; 0: at once. */
 uint64_t routers_next_turn_ms(const struct engine *engine);
 /* Call this before anything sends a response (router_read_monitor()). */

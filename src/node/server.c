@@ -285,10 +285,7 @@ static int serve_once(void *context,
         return fail(&error, code);
     }
     // Start HTTP during log replay, which can take minutes, so that probes get a response.
-    struct rest *rest = rest_new(context, settings, version, &run.progress, &error);
-    if (rest == NULL) {
-        exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
-    }
+    struct rest *rest = rest_new(context, settings, version, &run.progress);
     start_http(&run, rest);
     CHECK(sem_post(&run.http_started) == 0);
     code = wait_for_engine(&run);
@@ -323,7 +320,7 @@ static int serve(struct settings *settings, const char *version)
     }
     memory_set_budget(settings->budget_bytes);
     resources_tune_allocator();
-    void *context = resources_open_context(needs.sockets, needs.io_threads, &error);
+    void *context = resources_open_context(needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL && self_test_libzmq(context, &error)) {
         struct restart restart = {0};

@@ -135,8 +135,7 @@ def flood_and_use(processes):
     print("strangers:", dict(counts), "most threads of a node:", threads_max)
     check("is", "all five kinds of strangers have connected", 5, len(counts))
     check("below", "thousands of them", counts.total(), 2000)
-    # Strangers that held workers would fill a pool of 256.
-    check("below", "they have held no workers", 256, threads_max)
+    check("below", "they have started no threads", 25, threads_max)
 
 
 def main():

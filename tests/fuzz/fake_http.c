@@ -7,7 +7,7 @@
 #include <stdlib.h>
 #include <strings.h>
 
-enum { BUFFER_BYTES = PARSE_BUFFER_BYTES, CHUNK_LINE_BYTES_MAX = 64 };
+enum { BUFFER_BYTES = PARSE_BUFFER_BYTES };
 
 /* ---- civetweb's head --------------------------------------------------------------- */
 
@@ -265,79 +265,13 @@ void mg_disable_connection_keep_alive(struct mg_connection *conn)
     conn->is_closing = true;
 }
 
-static size_t take_raw(struct mg_connection *conn, void *to, size_t wanted)
-{
-    size_t left = conn->body.bytes - conn->body_read_bytes;
-    size_t taken = wanted < left ? wanted : left;
-    if (taken > 0) {
-        memcpy(to, conn->body.data + conn->body_read_bytes, taken);
-    }
-    conn->body_read_bytes += taken;
-    return taken;
-}
-
-static bool take_line_end(struct mg_connection *conn)
-{
-    char end[2] = "";
-    return take_raw(conn, end, 2) == 2 && end[0] == '\r' && end[1] == '\n';
-}
-
-/* The line before a chunk; false: it is none. */
-static bool begin_chunk(struct mg_connection *conn)
-{
-    char line[CHUNK_LINE_BYTES_MAX + 1] = "";
-    size_t bytes = 0;
-    while (bytes < CHUNK_LINE_BYTES_MAX && take_raw(conn, line + bytes, 1) == 1) {
-        bytes++;
-        if (bytes >= 2 && line[bytes - 2] == '\r' && line[bytes - 1] == '\n') {
-            break;
-        }
-        bool is_return = bytes >= 2 && line[bytes - 1] == '\r' && line[bytes - 2] != '\r';
-        if (!is_return && isxdigit((unsigned char)line[bytes - 1]) == 0) {
-            return false;
-        }
-    }
-    if (bytes < 3 || line[bytes - 1] != '\n') {
-        return false;
-    }
-    char *end = NULL;
-    conn->chunk_left = strtoull(line, &end, 16);
-    bool is_number = *end == '\r' && conn->chunk_left < UINT32_MAX;
-    conn->has_ended = is_number && conn->chunk_left == 0;
-    conn->has_trailer = conn->has_ended && !take_line_end(conn);
-    return is_number;
-}
-
-static int read_chunked(struct mg_connection *conn, uint8_t *to, size_t wanted)
-{
-    size_t got = 0;
-    while (got < wanted && !conn->has_ended) {
-        if (conn->chunk_left == 0 && !begin_chunk(conn)) {
-            return -1;
-        }
-        size_t part = wanted - got;
-        part = part < conn->chunk_left ? part : (size_t)conn->chunk_left;
-        if (take_raw(conn, to + got, part) < part) {
-            return -1;
-        }
-        got += part;
-        conn->chunk_left -= part;
-        if (conn->chunk_left == 0 && !conn->has_ended && !take_line_end(conn)) {
-            return -1;
-        }
-    }
-    return (int)got;
-}
-
+/* The feed gives filler. */
 int mg_read(struct mg_connection *conn, void *to, size_t wanted)
 {
-    if (conn->is_chunked) {
-        return read_chunked(conn, to, wanted);
-    }
-    size_t most = wanted < conn->content_left ? wanted : (size_t)conn->content_left;
-    size_t got = take_raw(conn, to, most);
-    conn->content_left -= got;
-    return (int)got;
+    CHECK(!conn->is_chunked && wanted <= conn->content_left);
+    memset(to, 0, wanted);
+    conn->content_left -= wanted;
+    return (int)wanted;
 }
 
 /* ---- a second opinion -------------------------------------------------------------- */
@@ -456,17 +390,49 @@ static bool skip_bytes(struct cs_view *rest, uint64_t bytes)
     return true;
 }
 
-static bool skip_chunks(struct cs_view *rest)
+static bool take_text_line(struct cs_view *rest, struct cs_view *out_line)
 {
-    uint64_t bytes = 0;
-    do {
-        struct cs_view line = {0};
-        if (!take_line(rest, &line) || !take_number(line, 16, &bytes) ||
-            !skip_bytes(rest, bytes) || !take_line(rest, &line) || line.bytes != 0) {
+    bool is_text = take_line(rest, out_line);
+    for (size_t i = 0; is_text && i < out_line->bytes; i++) {
+        is_text = out_line->data[i] == '\t' || iscntrl(out_line->data[i]) == 0;
+    }
+    return is_text;
+}
+
+static bool take_chunk_size(struct cs_view *rest, uint64_t *out_bytes)
+{
+    struct cs_view line = {0};
+    if (!take_text_line(rest, &line)) {
+        return false;
+    }
+    const uint8_t *extension = memchr(line.data, ';', line.bytes);
+    line.bytes = extension != NULL ? (size_t)(extension - line.data) : line.bytes;
+    return trim(line).data == line.data && take_number(trim(line), 16, out_bytes);
+}
+
+bool fake_take_chunks(struct cs_view *rest, struct cs_buffer *out)
+{
+    struct cs_view line = {0};
+    uint64_t bytes = 1;
+    while (bytes > 0) {
+        if (!take_chunk_size(rest, &bytes)) {
             return false;
         }
-    } while (bytes > 0);
-    return true;
+        const uint8_t *data = rest->data;
+        if (bytes > 0 &&
+            (!skip_bytes(rest, bytes) || !take_line(rest, &line) || line.bytes > 0)) {
+            return false;
+        }
+        if (out != NULL) {
+            buffer_append(out, data, (size_t)bytes);
+        }
+    }
+    while (take_text_line(rest, &line) && trim(line).data == line.data) {
+        if (line.bytes == 0) {
+            return true;
+        }
+    }
+    return false;
 }
 
 bool fake_find_end(struct cs_view bytes, size_t *out_bytes)
@@ -484,9 +450,9 @@ bool fake_find_end(struct cs_view bytes, size_t *out_bytes)
         }
     }
     bool is_twofold = framing.has_coding && (framing.has_length || is_http_1_0);
-    bool is_whole =
-        line.bytes == 0 && !is_twofold &&
-        (framing.has_coding ? skip_chunks(&rest) : skip_bytes(&rest, framing.length));
+    bool is_whole = line.bytes == 0 && !is_twofold &&
+                    (framing.has_coding ? fake_take_chunks(&rest, NULL)
+                                        : skip_bytes(&rest, framing.length));
     *out_bytes = bytes.bytes - rest.bytes;
     return is_whole;
 }

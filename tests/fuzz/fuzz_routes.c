@@ -19,26 +19,27 @@
 #include "base/text.h"
 #include "front/rest/rest.h"
 #include "front/rest/serve.h"
-#include "net/body.h"
+#include "net/feed.h"
 #include "net/streams.h"
-#include "net/worker.h"
+#include "unit/support/scripted_inproc.h"
+#include "wire/client_request.h"
+#include "wire/client_response.h"
 
 #include <consens/paxos.h>
 
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/socket.h>
+#include <unistd.h>
 
 enum { LIMIT_VALUE = 900 };
-
-struct engine_client {
-    int unused;
-};
 
 static struct engine { // what it is to do, and what it saw
     struct response reply;
     uint32_t leader_seat;
     bool is_silent;
     bool has_no_socket;
+    struct response pending;
     uint32_t call_count;
     uint32_t operation;
     struct cs_buffer key;
@@ -46,45 +47,13 @@ static struct engine { // what it is to do, and what it saw
 } engine;
 
 static struct settings settings;
+static struct http http;
 
 /* ---- the engine -------------------------------------------------------------------- */
 
-struct engine_client *engine_client_open(void *zmq_context)
+static bool script_open(void)
 {
-    (void)zmq_context;
-    return engine.has_no_socket ? NULL : calloc(1, sizeof(struct engine_client));
-}
-
-struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
-{
-    (void)lane;
-    return engine_client_open(zmq_context);
-}
-
-void engine_client_close(struct engine_client **client)
-{
-    free(*client);
-    *client = NULL;
-}
-
-void engine_client_stop_with(struct engine_client *client, const atomic_bool *is_stopping)
-{
-    CHECK(client != NULL);
-    CHECK(is_stopping != NULL);
-}
-
-void engine_client_release(struct engine_client *client)
-{
-    CHECK(client != NULL);
-}
-
-void engine_client_watch(struct engine_client *client,
-                         struct http_client *caller,
-                         int descriptor)
-{
-    (void)caller;
-    CHECK(client != NULL);
-    CHECK(descriptor == -1); // this connection has no socket
+    return !engine.has_no_socket;
 }
 
 static void see(const struct command *command)
@@ -97,11 +66,11 @@ static void see(const struct command *command)
 }
 
 /* As a node reads it, and what it answers as the worker reads that. */
-bool engine_client_call(struct engine_client *client,
-                        struct request *request,
-                        uint64_t wait_ms,
-                        struct response *out_reply)
+static void script_ask(const struct request *request)
 {
+    if (request->command.op.number == OP_WATCH) {
+        return;
+    }
     static struct cs_buffer packed;
     struct client_message message;
     struct request taken;
@@ -122,8 +91,6 @@ bool engine_client_call(struct engine_client *client,
     if (engine.leader_seat < settings.node_count) {
         reply.leader = view_of_text(settings.nodes[engine.leader_seat].name);
     }
-    CHECK(client != NULL);
-    CHECK(wait_ms > request->timeout_ms);
     packed.bytes = 0;
     client_request_pack(&packed, request);
     CHECK(client_message_open(view_of_buffer(&packed), NULL, &message, &reason));
@@ -133,37 +100,18 @@ bool engine_client_call(struct engine_client *client,
     see(&taken.command);
     packed.bytes = 0;
     response_pack(&packed, &reply);
-    CHECK(response_unpack(view_of_buffer(&packed), out_reply));
-    return !engine.is_silent;
+    CHECK(response_unpack(view_of_buffer(&packed), &engine.pending));
 }
 
-/* ---- streams: this connection has no socket that could become one --------------------- */
-
-bool engine_client_send(struct engine_client *client, struct request *request)
+/* A server that stops does not wait for the deadline of a silent engine. */
+static bool script_respond(struct response *out_response)
 {
-    static struct cs_buffer packed;
-    packed.bytes = 0;
-    client_request_pack(&packed, request);
-    return client != NULL;
+    http.is_stopping = http.is_stopping || engine.is_silent;
+    *out_response = engine.pending;
+    return engine.call_count > 0 && !engine.is_silent;
 }
 
-bool engine_client_take(struct engine_client *client, struct response *out_response)
-{
-    (void)client;
-    (void)out_response;
-    return false;
-}
-
-int engine_client_descriptor(const struct engine_client *client)
-{
-    CHECK(client != NULL);
-    return -1;
-}
-
-void engine_client_cancel(struct engine_client *client)
-{
-    CHECK(client != NULL);
-}
+/* ---- the rest of the server -------------------------------------------------------- */
 
 bool streams_add(struct streams *streams,
                  struct connection *connection,
@@ -178,59 +126,22 @@ bool streams_add(struct streams *streams,
     return refuse(refusal, CS_OVERLOADED, "no streams");
 }
 
-/* ---- the feed: one request, whose body comes from fake_http.c ------------------------- */
-
-static struct cs_buffer *sent_to_client;
-
-bool feed_write(const struct feed *feed, struct cs_view bytes)
-{
-    CHECK(feed->serving != NULL);
-    buffer_append(sent_to_client, bytes.data, bytes.bytes);
-    return true;
-}
-
-bool feed_write_at_once(const struct feed *feed, struct cs_view bytes)
-{
-    return feed_write(feed, bytes);
-}
-
-struct connection *feed_release(struct feed *feed)
-{
-    struct connection *released = feed->serving;
-    CHECK(released != NULL);
-    feed->serving = NULL;
-    return released;
-}
-
-struct connection *feed_postpone(struct feed *feed)
-{
-    return feed_release(feed);
-}
-
-void feed_keep(struct feed *feed)
-{
-    (void)feed_release(feed);
-}
-
-void feed_restart(struct feed *feed)
-{
-    CHECK(feed->serving == NULL);
-}
+static bool is_drained;
 
 void listener_drain(struct listener *listener, struct connection *connection)
 {
-    (void)listener;
-    (void)connection;
+    (void)listener, (void)connection;
+    is_drained = true;
 }
 
 void listener_keep(struct listener *listener, struct connection *connection)
 {
-    listener_drain(listener, connection);
+    (void)listener, (void)connection;
 }
 
 void listener_drop(struct listener *listener, struct connection *connection)
 {
-    listener_drain(listener, connection);
+    listener_keep(listener, connection);
 }
 
 /* ---- what was answered ------------------------------------------------------------- */
@@ -395,15 +306,16 @@ static void check_outcome(const struct answered *answered)
 
 static void check_end(const struct mg_connection *conn,
                       const struct answered *answered,
-                      struct cs_view bytes)
+                      struct cs_view bytes,
+                      size_t unread_bytes)
 {
     size_t end = 0;
-    CHECK(answered->is_kept == !(conn->is_closing || conn->has_trailer));
-    if (!answered->is_kept) {
-        return;
+    CHECK(answered->is_kept == !is_drained);
+    CHECK(conn->is_closing || (!conn->is_chunked && conn->content_left == 0));
+    if (answered->is_kept) {
+        CHECK(fake_find_end(bytes, &end));
+        CHECK(end == bytes.bytes - unread_bytes);
     }
-    CHECK(fake_find_end(bytes, &end));
-    CHECK(end == bytes.bytes - conn->body.bytes + conn->body_read_bytes);
 }
 
 /* ---- one request ------------------------------------------------------------------- */
@@ -413,6 +325,7 @@ static void set_up_settings(void)
     settings.node_count = 3;
     settings.node_index = 1;
     settings.limit_value_bytes = LIMIT_VALUE;
+    settings.http_threads = 4;
     for (int i = 0; i < 3; i++) {
         (void)snprintf(settings.nodes[i].name, sizeof settings.nodes[i].name, "n%d",
                        i + 1);
@@ -440,19 +353,58 @@ static void take_engine(struct input *input)
     settings.log_durability = flags >> 4 & 1;
 }
 
+/* The socket has no input, so a body that has not arrived with the head is late at once. */
+static size_t serve(struct mg_connection *conn,
+                    enum fake_head head,
+                    int http_status,
+                    struct cs_view sent)
+{
+    int ends[2];
+    CHECK(socketpair(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK, 0, ends) == 0);
+    struct connection connection = {.descriptor = ends[0],
+                                    .head_bytes = sent.bytes - conn->body.bytes};
+    buffer_append(&connection.input, sent.data, sent.bytes);
+    struct feed feed = {.worker = worker_new(&http, 0),
+                        .test = FEED_PASSED,
+                        .serving = &connection,
+                        .parser.base = conn->head};
+    worker_begin(feed.worker);
+    is_drained = false;
+    if (head == FAKE_HEAD_GOOD) {
+        feed_serve(&feed, conn);
+    } else if (head == FAKE_HEAD_BAD) {
+        feed_serve_error(&feed, conn, http_status);
+    }
+    CHECK((feed.serving != NULL) == (head == FAKE_HEAD_UNROUTED));
+    feed_end_connection(&feed, conn);
+    while (connection.job != NULL) {
+        http.is_ending = true; // so that it does not wait for an unwanted body either
+        connection.job->client.wake(&connection.job->client);
+        worker_turn(feed.worker);
+    }
+    worker_end(feed.worker);
+    worker_destroy(&feed.worker);
+    uint8_t piece[4096];
+    for (ssize_t got = 0; (got = read(ends[1], piece, sizeof piece)) > 0;) {
+        buffer_append(&conn->written, piece, (size_t)got);
+    }
+    size_t unread_bytes = connection.input.bytes;
+    buffer_fini(&connection.input);
+    (void)close(ends[0]);
+    (void)close(ends[1]);
+    return unread_bytes;
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
     static const struct progress progress = {.is_over = true};
-    struct rest rest = {.settings = &settings,
-                        .version = "1-fuzz",
-                        .progress = &progress};
-    struct http http = {
-        .fronts = {.handler = &rest_handler, .context = &rest},
-        .body_deadline_ms = BODY_DEADLINE_MS,
-        .regular = {.size = 4, .lock = PTHREAD_MUTEX_INITIALIZER},
-        .long_polls = {.lock = PTHREAD_MUTEX_INITIALIZER},
-    };
+    static struct rest rest = {.settings = &settings,
+                               .version = "1-fuzz",
+                               .progress = &progress};
+    http = (struct http){.settings = &settings,
+                         .fronts = {.handler = &rest_handler, .context = &rest},
+                         .pools = {{.size = 4}, {.size = 4}}};
     struct mg_connection conn;
     set_up_settings();
     parse_allow_tabs();
@@ -462,36 +414,19 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     int http_status = 0;
     enum fake_head head = fake_open(&conn, sent, &http_status);
     if (head != FAKE_HEAD_INCOMPLETE) {
-        struct http_worker *worker = worker_new(&http, NULL);
-        struct connection connection = {.descriptor = -1,
-                                        .is_overdue =
-                                            true, // so that a long poll is refused
-                                        .head_bytes = sent.bytes - conn.body.bytes};
-        worker->feed.serving = &connection;
-        worker->feed.buffer = conn.head;
-        sent_to_client = &conn.written;
-        if (head == FAKE_HEAD_GOOD) {
-            worker_serve(worker, &conn);
-        } else if (head == FAKE_HEAD_BAD) {
-            worker_serve_error(worker, &conn, http_status);
-        }
-        size_t written_bytes = conn.written.bytes;
-        worker_end_connection(worker, &conn);
-        CHECK((written_bytes == 0) == (head == FAKE_HEAD_UNROUTED));
-        CHECK((written_bytes == conn.written.bytes) == (head != FAKE_HEAD_UNROUTED));
+        size_t unread_bytes = serve(&conn, head, http_status, sent);
         struct answered answered = take_answer(view_of_buffer(&conn.written));
         bool is_served = head != FAKE_HEAD_BAD ||
                          (http_status == 400 && conn.info.http_version != NULL &&
                           parse_is_absolute(conn.info.request_uri));
-        CHECK(is_served || conn.is_closing);
+        CHECK(is_served || (conn.is_closing && is_drained));
         const char *method = is_served ? conn.info.request_method : NULL;
         check_size(&answered, view_of_buffer(&conn.written), method);
         check_outcome(&answered);
-        check_end(&conn, &answered, sent);
+        check_end(&conn, &answered, sent, unread_bytes);
         if (engine.call_count > 0) {
             check_call(&conn);
         }
-        worker_destroy(worker);
     }
     fake_close(&conn);
     return 0;

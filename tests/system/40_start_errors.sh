@@ -50,7 +50,7 @@ cp "$consens" "$work/program"
 chmod 711 "$work"
 other=()
 [ "$(id -u)" = 0 ] && other=(setpriv --reuid=61234 --regid=61234 --clear-groups)
-for threads in 2 20 288; do # 281 for HTTP and 7 more are wanted; one runs already
+for threads in 2 6 11; do # at least 11 are wanted beside the main thread
     try prlimit --nproc="$threads" "${other[@]}" "$work/program" server
     like "too few threads ($threads): the limits are named" 'TasksMax=' "$out"
     is "too few threads ($threads): exit code" 71 $rc

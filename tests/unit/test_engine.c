@@ -7,9 +7,10 @@
 #include "base/clock.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "front/rest/engine_client.h"
+#include "front/inproc/inproc.h"
 #include "node/engine.h"
 
+#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -29,7 +30,7 @@ struct node {
     struct engine *engine;
     struct progress progress;
     pthread_t thread;
-    struct engine_client *client;
+    struct inproc *client;
     struct error error;
     int exit_code;
 };
@@ -130,7 +131,7 @@ static bool try_start(struct world *world, uint32_t seat, uint32_t node_count)
         node->context = NULL;
         return false;
     }
-    node->client = engine_client_open(node->context);
+    node->client = inproc_open(node->context, NULL);
     assert_non_null(node->client);
     assert_int_equal(pthread_create(&node->thread, NULL, run, node), 0);
     return true;
@@ -148,7 +149,7 @@ static int finish(struct world *world, uint32_t seat)
 {
     struct node *node = &world->nodes[seat];
     assert_int_equal(pthread_join(node->thread, NULL), 0);
-    engine_client_close(&node->client);
+    inproc_close(&node->client);
     assert_int_equal(engine_close(&node->engine), 0);
     (void)zmq_ctx_term(node->context);
     node->context = NULL;
@@ -181,8 +182,14 @@ static struct response ask(struct world *world, uint32_t seat, struct request *r
 {
     struct response reply = {0};
     request->timeout_ms = WAIT_MS;
-    assert_true(
-        engine_client_call(world->nodes[seat].client, request, WAIT_MS + 1000, &reply));
+    struct inproc *client = world->nodes[seat].client;
+    struct inproc_pending pending = {0};
+    struct pollfd polled = {.fd = inproc_descriptor(client), .events = POLLIN};
+    (void)inproc_ask(client, request, &pending);
+    assert_true(inproc_flush(client));
+    while (!inproc_take(client, &reply, &pending)) {
+        assert_int_equal(poll(&polled, 1, WAIT_MS + 1000), 1);
+    }
     return reply;
 }
 
@@ -220,12 +227,7 @@ static void single_node_serves_and_keeps_what_it_acknowledged(void **state)
         (void)snprintf(value, sizeof value, "v%d", i);
         assert_int_equal(put(world, 0, "k", value), i == 0 ? CS_CREATED : CS_UPDATED);
     }
-    // A worker that the engine does not wake finds its response only after a slice.
-    uint64_t started_ms = clock_now_ms();
-    for (int i = 0; i < 40; i++) {
-        assert_holds(world, 0, "k", "v49");
-    }
-    assert_in_range(clock_now_ms() - started_ms, 0, 20 * ENGINE_SLICE_MS);
+    assert_holds(world, 0, "k", "v49");
     assert_int_equal(stop(world, 0), 0);
     start(world, 0, 1);
     assert_holds(world, 0, "k", "v49");

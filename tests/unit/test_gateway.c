@@ -154,17 +154,6 @@ void etcd_call_close(struct etcd_call **call)
     (*call)->sink = NULL;
 }
 
-int http_client_watch(struct http_client *client, bool is_long_poll)
-{
-    (void)client, (void)is_long_poll;
-    return -1;
-}
-
-bool http_client_has_gone(struct http_client *client)
-{
-    return client != NULL;
-}
-
 /* ---- the scripted link ---- */
 
 static void succeed(void)
@@ -216,19 +205,43 @@ static void create_and_cancel(void)
 
 static struct settings settings;
 static struct gateway *gateway;
-static void *worker;
+static void *session;
+static void *exchange;
+static enum http_presence presence;
 static struct http_request request;
 static struct http_field fields[2];
 static struct http_plan plan;
 static atomic_bool is_stopping;
 
+static void wake(struct http_client *client)
+{
+    (void)client;
+}
+
+static enum http_presence check(struct http_client *client, bool is_long_poll)
+{
+    (void)client, (void)is_long_poll;
+    return presence;
+}
+
+static void finish(void)
+{
+    if (exchange != NULL) {
+        gateway_handler.finish(exchange);
+        exchange = NULL;
+    }
+}
+
 static int set_up(void **state)
 {
     (void)state;
+    static struct http_client client = {wake, check, .descriptor = -1};
+    presence = HTTP_PRESENT;
     settings = (struct settings){.http_threads = 4};
     request = (struct http_request){.method = view_of_text("POST"),
                                     .fields = fields,
                                     .field_count = 2,
+                                    .client = &client,
                                     .is_stopping = &is_stopping};
     fields[0] = (struct http_field){view_of_text("Host"), view_of_text("localhost")};
     fields[1] = (struct http_field){0};
@@ -237,15 +250,15 @@ static int set_up(void **state)
     only_link.next = NULL;
     last_call = (struct etcd_call){0};
     gateway = gateway_new(NULL, &settings);
-    worker = gateway_handler.open(gateway);
+    session = gateway_handler.open(gateway, -1, NULL);
     return 0;
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    gateway_handler.finish(worker);
-    gateway_handler.close(worker);
+    finish();
+    gateway_handler.close(session);
     gateway_destroy(&gateway);
     return only_link.open_count == 0 && last_call.sink == NULL ? 0 : -1;
 }
@@ -259,15 +272,23 @@ static void set_field(const char *name, const char *value)
 static const struct http_reply *
 ask(const char *path, const char *body, void (*next)(void))
 {
-    gateway_handler.finish(worker);
+    finish();
     request.path = view_of_text(path);
     request.body = view_of_text(body);
     only_link.next = next;
     plan = (struct http_plan){0};
-    if (!gateway_handler.plan(worker, &request, &plan)) {
+    exchange = gateway_handler.begin(session, &request);
+    enum http_step step = HTTP_STEP_LATER;
+    while ((step = gateway_handler.plan(exchange, &plan)) == HTTP_STEP_LATER) {
+    }
+    if (step == HTTP_STEP_FAILED) {
         plan = (struct http_plan){0};
     }
-    return gateway_handler.respond(worker);
+    const struct http_reply *reply = NULL;
+    while ((reply = gateway_handler.respond(exchange)) == NULL) {
+        (void)gateway_handler.advance(session, true);
+    }
+    return reply;
 }
 
 static void check_reply(const struct http_reply *reply, int status, const char *body)
@@ -396,11 +417,11 @@ static void a_call_that_the_engine_may_not_read_is_refused_as_stopped(void **sta
 
 static void a_busy_call_ends_when_its_client_has_gone(void **state)
 {
-    request.client = (struct http_client *)state; // any client has gone
+    (void)state;
+    presence = HTTP_GONE;
     assert_int_equal(ask("/v3/put", "{}", read_pages_for_ever)->status, 503);
-    gateway_handler.finish(worker);
+    finish();
     assert_null(last_call.sink);
-    assert_int_equal(only_link.open_count, 0);
 }
 
 static void a_large_call_is_counted_or_refused(void **state)
@@ -411,7 +432,7 @@ static void a_large_call_is_counted_or_refused(void **state)
     const struct http_reply *reply = ask("/v3/put", "{}", send_large_range);
     assert_int_equal(reply->status, 200);
     assert_in_range(memory_used(MEMORY_TRANSFERS), reply->body.bytes, 2 * LARGE_BYTES);
-    gateway_handler.finish(worker);
+    finish();
     assert_int_equal(memory_used(MEMORY_TRANSFERS), 0);
     memory_count(MEMORY_TRANSFERS, &taken_bytes, memory_for_clients() - LARGE_BYTES);
     assert_int_equal(ask("/v3/put", "{}", send_large_range)->status, 429);

@@ -9,14 +9,12 @@
 #include <stddef.h>
 #include <stdio.h>
 #include <unistd.h>
-#include <zmq.h>
 
 #include <cmocka.h>
 
 enum { STOP_MS_MAX = 4000, CLIENTS = 12, REQUESTS = 50, FEW_THREADS = 4 };
 enum { HEAD_MS = 5000 }; // after which the server gives up a head or a body that stalls
 
-static const struct progress progress = {.is_over = true};
 static struct error error;
 static int code;
 
@@ -54,26 +52,6 @@ static void a_busy_port_is_said_in_a_sentence(void **state)
     assert_int_equal(code, HTTP_EXIT_UNAVAILABLE);
     rig_stop(&rig);
     assert_true(http_try_port(&settings, &code, &error));
-}
-
-static void more_threads_than_sockets_are_refused(void **state)
-{
-    (void)state;
-    void *context = zmq_ctx_new();
-    assert_int_equal(zmq_ctx_set(context, ZMQ_MAX_SOCKETS, 100), 0);
-    struct settings settings = {.node_count = 1, .http_threads = 37};
-    (void)snprintf(settings.nodes[0].http, sizeof(settings.nodes[0].http), "127.0.0.1:0");
-    assert_null(rest_new(context, &settings, "v", &progress, &error));
-    assert_non_null(strstr(error.text, "needs 141 ZeroMQ sockets"));
-    settings.http_threads = 2;
-    struct rest *rest = rest_new(context, &settings, "v", &progress, &error);
-    assert_non_null(rest);
-    struct http *http = http_start(&settings, &rest_handler, rest, &code, &error);
-    assert_non_null(http);
-    http_stop(&http);
-    assert_null(http);
-    rest_destroy(&rest);
-    assert_int_equal(zmq_ctx_term(context), 0);
 }
 
 // Each is the first request of a worker, or one that follows such: how its buffer's address
@@ -333,7 +311,6 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(it_starts_on_a_free_port_and_stops),
         cmocka_unit_test(a_busy_port_is_said_in_a_sentence),
-        cmocka_unit_test(more_threads_than_sockets_are_refused),
         cmocka_unit_test(white_space_before_the_first_request_is_refused),
         cmocka_unit_test(stopping_answers_a_request_that_waits),
         cmocka_unit_test(stopping_refuses_a_body_in_transit_with_503),

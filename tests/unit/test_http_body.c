@@ -161,23 +161,22 @@ static void chunks_are_put_together(void **state)
                   "3\r\nabc\r\n4\r\ndefg\r\n0\r\n\r\n");
     rig_receive(connection, &response, true);
     expect_stored("abcdefg", 7);
-    expect_closed(connection);
+    expect_goes_on(connection);
     rig_ask(&rig,
             "PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n0\r\n\r\n",
             &response);
     expect_stored("", 0);
 }
 
-// civetweb does not read trailers, and does not say whether there were any.
-static void trailers_end_the_connection_as_the_reply_says(void **state)
+static void trailers_are_ignored(void **state)
 {
     (void)state;
     int connection =
         begin_put("PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
-                  "3\r\nabc\r\n0\r\nX-Sum: 1\r\n\r\nGET /k HTTP/1.1\r\nHost: x\r\n\r\n");
+                  "3\r\nabc\r\n0\r\nX-Sum: 1\r\n\r\n");
     rig_receive(connection, &response, true);
     expect_stored("abc", 3);
-    expect_closed(connection);
+    expect_goes_on(connection);
 }
 
 static void chunks_up_to_the_limit_are_stored(void **state)
@@ -195,7 +194,7 @@ static void chunks_up_to_the_limit_are_stored(void **state)
     rig_send_text(connection, "\r\n0\r\n\r\n");
     rig_receive(connection, &response, true);
     expect_stored(large, LIMIT);
-    expect_closed(connection);
+    expect_goes_on(connection);
 }
 
 static void chunks_past_the_limit_are_refused(void **state)
@@ -222,8 +221,14 @@ static void broken_chunks_are_refused(void **state)
 {
     (void)state;
     static const char *const bodies[] = {
-        "xyz\r\n",  "3\r\nabcd\r\n0\r\n\r\n",        "-3\r\nabc\r\n0\r\n\r\n",
-        "\r\n\r\n", "ffffffffffffffffff\r\nabc\r\n",
+        "xyz\r\n",
+        "3\r\nabcd\r\n0\r\n\r\n",
+        "-3\r\nabc\r\n0\r\n\r\n",
+        "\r\n\r\n",
+        "ffffffffffffffffff\r\nabc\r\n",
+        "3\r9\r\nabc\r\n0\r\n\r\n",
+        "3;a\nabc\r\n0\r\n\r\n",
+        "0\r\nX: 1\n\r\n",
     };
     for (size_t i = 0; i < sizeof(bodies) / sizeof(bodies[0]); i++) {
         uint32_t before = rig_seen_count(&rig);
@@ -241,19 +246,12 @@ static void broken_chunks_are_refused(void **state)
 static void a_chunk_extension_never_becomes_data(void **state)
 {
     (void)state;
-    uint32_t before = rig_seen_count(&rig);
     int connection =
         begin_put("PUT /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n");
     rig_send_text(connection, "3;a=b\r\nabc\r\n0\r\n\r\n");
     rig_receive(connection, &response, true);
-    if (strcmp(mg_version(), "1.15") == 0) {
-        assert_int_equal(response.status, 400);
-        assert_non_null(strstr(response_text(&response), "chunked body"));
-        assert_int_equal(rig_seen_count(&rig), before);
-    } else {
-        expect_stored("abc", 3);
-    }
-    expect_closed(connection);
+    expect_stored("abc", 3);
+    expect_goes_on(connection);
 }
 
 static void a_body_that_stops_is_refused(void **state)
@@ -360,18 +358,14 @@ static void a_body_where_there_can_be_none_is_refused(void **state)
         assert_int_equal(response.status, 400);
         assert_string_equal(response_text(&response),
                             "this request takes no body: send it without one\n");
-        if (i == 0) {
-            expect_goes_on(connection);
-        } else {
-            expect_closed(connection);
-        }
+        expect_goes_on(connection);
     }
     int connection =
         begin_put("DELETE /k HTTP/1.1\r\nHost: x\r\nTransfer-Encoding: chunked\r\n\r\n"
                   "0\r\n\r\n");
     rig_receive(connection, &response, true);
     assert_int_equal(response.status, 200);
-    expect_closed(connection);
+    expect_goes_on(connection);
 }
 
 static void a_large_body_of_a_refused_request_closes_the_connection(void **state)
@@ -405,7 +399,7 @@ int main(void)
         cmocka_unit_test(one_who_expects_100_gets_it),
         cmocka_unit_test(nobody_else_gets_a_100),
         cmocka_unit_test(chunks_are_put_together),
-        cmocka_unit_test(trailers_end_the_connection_as_the_reply_says),
+        cmocka_unit_test(trailers_are_ignored),
         cmocka_unit_test(chunks_up_to_the_limit_are_stored),
         cmocka_unit_test(chunks_past_the_limit_are_refused),
         cmocka_unit_test(broken_chunks_are_refused),

@@ -145,7 +145,7 @@ static void a_connection_is_kept_as_the_client_says(void **state)
     assert_true(read_head("Connection: keep-alive\r\n") && framing.is_keep_alive);
     assert_true(read_head("Connection: TE, Keep-Alive\r\n") && framing.is_keep_alive);
     assert_true(read_head("Connection: keep-alive, close\r\n") && !framing.is_keep_alive);
-    assert_true(read_head("Upgrade: websocket\r\n") && !framing.is_keep_alive);
+    assert_true(read_head("Upgrade: websocket\r\n") && framing.is_keep_alive);
     split("", "1.0");
     assert_true(check_head() && !framing.is_keep_alive);
     split("Connection: keep-alive\r\n", "1.0");

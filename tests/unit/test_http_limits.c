@@ -81,13 +81,13 @@ static void every_limit_that_a_user_can_meet_is_on_the_page(void **state)
                                        .limit_memory_bytes = 12345678,
                                        .http_threads = 77};
     struct rest rest = {.settings = &settings};
-    struct worker worker = {.shared = &rest, .exchange.worker = &worker};
+    struct exchange exchange = {.shared = &rest};
     char line[LINE_BYTES];
     char name[NAME_BYTES];
     char quoted[NAME_BYTES + 4];
     uint32_t count = 0;
-    assert_true(admin_serve_limits(&worker.exchange));
-    struct cs_buffer page = worker.body;
+    assert_true(admin_serve_limits(&exchange));
+    struct cs_buffer page = exchange.body;
     buffer_append(&page, "", 1);
     const char *text = (const char *)page.data;
     assert_non_null(strstr(text, "{\"key_bytes\":1024,\"value_bytes\":65536,"

@@ -72,22 +72,12 @@ static void a_bad_address_is_named(void **state)
     }
 }
 
-static void a_single_node_reserves_the_files_of_the_largest_cluster(void **state)
-{
-    (void)state;
-    struct settings settings = {.http_threads = 256, .node_count = SETTINGS_NODES_MAX};
-    uint64_t largest = settings_count_files(&settings);
-    settings.node_count = 1;
-    assert_int_equal(settings_count_files(&settings), largest);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_busy_port_is_named_with_what_to_do),
         cmocka_unit_test(a_foreign_address_is_named),
         cmocka_unit_test(a_bad_address_is_named),
-        cmocka_unit_test(a_single_node_reserves_the_files_of_the_largest_cluster),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

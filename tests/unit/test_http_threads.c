@@ -10,12 +10,13 @@
 #include <stdatomic.h>
 #include <stddef.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <zmq.h>
 
 #include <cmocka.h>
 
-enum { THREADS = 9, ENOUGH = 1000 };
+enum { WORKERS = 3, ENOUGH = 1000 };
 
 // civetweb forgets its list of listeners where it gets no thread at all.
 const char *__lsan_default_suppressions(void); // NOLINT(bugprone-reserved-identifier)
@@ -33,10 +34,11 @@ static struct http *
 start_with(struct rest *rest, int threads, int *out_code, struct error *error)
 {
     settings.node_count = 1;
-    settings.http_threads = THREADS / 2; // as many that wait, and one in reserve
+    settings.http_threads = 4096;
+    assert_int_equal(setenv("CONSENS_TEST_HTTP_WORKERS", "3", 1), 0);
     (void)snprintf(settings.nodes[0].http, sizeof(settings.nodes[0].http), "127.0.0.1:%u",
                    port);
-    atomic_store(&threads_left, threads + 3); // for the listener, streams and waits
+    atomic_store(&threads_left, threads + 2); // for the listener and streams
     *out_code = 0;
     *error = (struct error){0};
     return http_start(&settings, &rest_handler, rest, out_code, error);
@@ -47,7 +49,7 @@ static void with_all_threads_it_starts(void **state)
     struct rest *rest = *state;
     struct error error;
     int code = 0;
-    struct http *http = start_with(rest, THREADS + 2, &code, &error);
+    struct http *http = start_with(rest, WORKERS + 1, &code, &error);
     assert_non_null(http);
     assert_int_equal(atomic_load(&threads_left), 0);
     port = http_port(http); // the next one is not to find it busy
@@ -58,14 +60,14 @@ static void with_fewer_it_says_which_limit_to_raise(void **state)
 {
     struct rest *rest = *state;
     // None; one worker, and the threads after the workers; all workers, but no further thread.
-    static const int few[] = {0, 1, THREADS};
+    static const int few[] = {0, 1, WORKERS};
     for (size_t i = 0; i < sizeof(few) / sizeof(few[0]); i++) {
         struct error error;
         int code = 0;
         atomic_store(&is_shortage_brief, few[i] == 1);
         assert_null(start_with(rest, few[i], &code, &error));
         assert_int_equal(code, HTTP_EXIT_OS_ERROR);
-        assert_non_null(strstr(error.text, "9 HTTP threads"));
+        assert_non_null(strstr(error.text, "its HTTP threads"));
         assert_non_null(strstr(error.text, "TasksMax="));
     }
 }
@@ -73,10 +75,9 @@ static void with_fewer_it_says_which_limit_to_raise(void **state)
 static int open_context(void **state)
 {
     static const struct progress progress = {.is_over = true};
-    struct error error;
     atomic_store(&threads_left, ENOUGH);
     context = zmq_ctx_new();
-    *state = rest_new(context, &settings, "v", &progress, &error);
+    *state = rest_new(context, &settings, "v", &progress);
     return *state == NULL ? -1 : 0;
 }
 

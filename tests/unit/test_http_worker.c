@@ -381,14 +381,17 @@ static void a_connection_ends_as_its_reply_says(void **state)
         {"GET /-/version HTTP/1.1\r\nHost: x\r\nConnection: close\r\n\r\n", 1, "close"},
         {"GET /-/version HTTP/1.1\r\nHost: x\r\nConnection: Keep-Alive\r\n\r\n", 0,
          "keep-alive"},
-        {"GET /-/version HTTP/1.1\r\nHost: x\r\nConnection: TE\r\n\r\n", 1, "close"},
+        {"GET /-/version HTTP/1.1\r\nHost: x\r\nConnection: TE\r\n\r\n", 0, "keep-alive"},
+        {"GET /-/version HTTP/1.1\r\nHost: x\r\nConnection: Upgrade, HTTP2-Settings\r\n"
+         "Upgrade: h2c\r\nHTTP2-Settings: AAMAAABkAAQCAAAAAAIAAAAA\r\n\r\n",
+         0, "keep-alive"},
         {"GET /-/version HTTP/1.0\r\n\r\n", 1, "close"},
         {"GET /-/version HTTP/1.0\r\nConnection: keep-alive\r\n\r\n", 0, "keep-alive"},
         {"GET /-/version HTTP/1.1\r\nHost: x\r\n"
          "Connection: Upgrade\r\nUpgrade: websocket\r\n"
          "Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n"
          "Sec-WebSocket-Version: 13\r\n\r\n",
-         1, "close"},
+         0, "keep-alive"},
     };
     for (size_t i = 0; i < ROWS(rows); i++) {
         int connection = rig_connect(&rig);

@@ -3,9 +3,9 @@
 #include "net/worker.h"
 #include "unit/support/http_rig.h"
 
-#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <sys/socket.h>
 #include <unistd.h>
 
@@ -35,6 +35,7 @@ static void the_rest_of_a_request_never_precedes_another_clients(void **state)
         {VERSION "DELETE /stolen HTTP/1.1\r\nIgnored: ", 200},
         {PUT "Content-Length: 1\r\n\r\nvDELETE /stolen HTTP/1.1\r\nIgnored: ", 200},
         {PUT "Transfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\nDELETE /", 200},
+        {PUT "Upgrade: h2c\r\nConnection: Upgrade\r\n\r\nDELETE /", 200},
         {PUT "Content-Length: 999999\r\n\r\nDELETE /", 413},
         {"GET http://x/-/version HTTP/1.1\r\nHost: x\r\n\r\nDELETE /", 200},
         {"BREW /k HTTP/1.1\r\nHost: x\r\n\r\nDELETE /", 405},
@@ -71,22 +72,11 @@ static void a_pipelined_request_survives_a_change_of_worker(void **state)
     (void)close(client);
 }
 
-// Admitted and waiting.
-static uint32_t count_requests(void)
+// With one worker, the requests that were sent earlier have then been read.
+static void await_turn(void)
 {
-    struct pool *pool = &rig.http->regular;
-    assert_int_equal(pthread_mutex_lock(&pool->lock), 0);
-    uint32_t count = atomic_load(&pool->count) + pool->waiting_count;
-    assert_int_equal(pthread_mutex_unlock(&pool->lock), 0);
-    return count;
-}
-
-static void await_requests(uint32_t count)
-{
-    for (int i = 0; i < RIG_PATIENCE_MS && count_requests() != count; i++) {
-        (void)poll(NULL, 0, 1);
-    }
-    assert_int_equal(count_requests(), count);
+    rig_ask(&rig, VERSION, &response);
+    assert_int_equal(response.status, 200);
 }
 
 // The pool has one place. A request keeps it until the rest of its body arrives.
@@ -107,14 +97,11 @@ static void requests_that_wait_for_admission_keep_their_order_and_bodies(void **
     };
     enum { ROWS = sizeof rows / sizeof *rows };
     int clients[ROWS];
-    await_requests(0);
     for (uint32_t i = 0; i < ROWS; i++) {
         clients[i] = rig_connect(&rig);
         rig_send_text(clients[i], rows[i].start);
-        await_requests(i + 1);
+        await_turn();
     }
-    rig_ask(&rig, VERSION, &response);
-    assert_int_equal(response.status, 200);
     for (uint32_t i = 0; i < ROWS; i++) {
         rig_send_text(clients[i], rows[i].rest);
         expect(clients[i], 200);
@@ -136,6 +123,7 @@ int main(void)
         cmocka_unit_test(requests_that_wait_for_admission_keep_their_order_and_bodies),
     };
     const struct response updated = {.result.status = CS_UPDATED};
+    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "1", 1);
     rig_start_with(&rig, 1);
     rig_set_reply(&rig, &updated);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);

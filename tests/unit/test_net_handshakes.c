@@ -8,6 +8,7 @@
 #include "net/listen.h"
 #include "net/listener.h"
 #include "unit/support/scratch.h"
+#include "unit/support/taken.h"
 #include "unit/support/tls_rig.h"
 
 #include <netinet/tcp.h>
@@ -25,8 +26,6 @@ enum { SHORT_MS = 50, NEVER_MS = 1000000, PLACES = 4, CLIENTS_MAX = 16 };
 static struct settings settings;
 static struct certificates *certificates;
 static struct listener_limits limits;
-static struct queue queue;
-static struct idle_list workers;
 static struct listener *listener;
 static uint32_t port;
 static SSL *clients[CLIENTS_MAX];
@@ -56,17 +55,14 @@ static void start(void)
     struct error error;
     int listening = listen_open("127.0.0.1:0", &error);
     port = listen_port(listening);
-    queue_init(&queue);
-    queue_activate(&queue, &workers);
-    listener = listener_start(listening, NULL, &limits, certificates, &queue);
+    listener = listener_start(listening, NULL, &limits, certificates, &TAKERS);
     assert_non_null(listener);
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    listener_stop(listener);
-    listener_destroy(&listener);
+    taken_stop(&listener);
     while (client_count > 0) {
         tls_rig_drop(clients[--client_count]);
     }
@@ -102,11 +98,11 @@ static SSL *begin(uint32_t host)
 
 static void serve(void)
 {
-    for (int i = 0; i < TLS_RIG_PATIENCE_MS && atomic_load(&queue.count) == 0; i++) {
+    for (int i = 0; i < TLS_RIG_PATIENCE_MS && atomic_load(&taken.count) == 0; i++) {
         (void)poll(NULL, 0, 1);
     }
-    assert_true(atomic_load(&queue.count) > 0);
-    struct connection *connection = queue_take(&queue, &workers);
+    assert_true(atomic_load(&taken.count) > 0);
+    struct connection *connection = taken_pop();
     assert_memory_equal(connection->input.data, HEAD, strlen(HEAD));
     connection->is_stranger = false;
     connection_end_request(connection);

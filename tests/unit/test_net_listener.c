@@ -4,8 +4,8 @@
 
 #include "base/clock.h"
 #include "net/channel.h"
-#include "net/feed.h"
 #include "net/listen.h"
+#include "unit/support/taken.h"
 
 #include <errno.h>
 #include <netinet/in.h>
@@ -21,8 +21,6 @@
 enum { SOON_MS = 20000, SHORT_MS = 50, NEVER_MS = 1000000, CLIENTS_MAX = 16 };
 
 static struct listener_limits limits;
-static struct queue queue;
-static struct idle_list idle_list;
 static struct listener *listener;
 static uint16_t port;
 static int clients[CLIENTS_MAX];
@@ -56,18 +54,15 @@ static void start(void)
     int listening = listen_open("127.0.0.1:0", &error);
     assert_true(listening >= 0);
     port = (uint16_t)listen_port(listening);
-    queue_init(&queue);
-    queue_activate(&queue, &idle_list);
     listener = listener_start(listening, etcd.take_channel != NULL ? &etcd : NULL,
-                              &limits, NULL, &queue);
+                              &limits, NULL, &TAKERS);
     assert_non_null(listener);
 }
 
 static int tear_down(void **state)
 {
     (void)state;
-    listener_stop(listener);
-    listener_destroy(&listener);
+    taken_stop(&listener);
     etcd = (struct listener_etcd){0};
     while (client_count > 0) {
         (void)close(clients[--client_count]);
@@ -97,11 +92,11 @@ static int connect_from(uint32_t host, const char *text)
 
 static struct connection *expect_head(const char *head)
 {
-    for (int i = 0; i < SOON_MS && atomic_load(&queue.count) == 0; i++) {
+    for (int i = 0; i < SOON_MS && atomic_load(&taken.count) == 0; i++) {
         (void)poll(NULL, 0, 1);
     }
-    assert_true(atomic_load(&queue.count) > 0);
-    struct connection *connection = queue_take(&queue, &idle_list);
+    assert_true(atomic_load(&taken.count) > 0);
+    struct connection *connection = taken_pop();
     assert_int_equal(connection->head_bytes, strlen(head));
     assert_memory_equal(connection->input.data, head, strlen(head));
     return connection;
@@ -210,7 +205,7 @@ static void input_after_the_last_reply_is_discarded_for_a_while(void **state)
         (void)poll(NULL, 0, 1);
     }
     assert_true(clock_now_ms() - started_ms >= SHORT_MS);
-    assert_int_equal(atomic_load(&queue.count), 0);
+    assert_int_equal(atomic_load(&taken.count), 0);
 }
 
 // Sends a stranger's largest reply at once, to a client that has a small window and does not read.
@@ -226,13 +221,13 @@ static int send_large_reply(void)
     assert_int_equal(setsockopt(client, SOL_SOCKET, SO_RCVBUF, &small, sizeof small), 0);
     assert_int_equal(connect(client, (const void *)&address, sizeof address), 0);
     send_text(client, HEAD);
-    const struct feed feed = {.serving = expect_head(HEAD)};
+    struct connection *connection = expect_head(HEAD);
     // Loopback starts with a far larger buffer than a real network does.
     assert_int_equal(
-        setsockopt(feed.serving->descriptor, SOL_SOCKET, SO_SNDBUF, &small, sizeof small),
+        setsockopt(connection->descriptor, SOL_SOCKET, SO_SNDBUF, &small, sizeof small),
         0);
-    assert_true(feed_write_at_once(&feed, view_of(large, sizeof large)));
-    listener_drain(listener, feed.serving);
+    assert_true(connection_send_at_once(connection, view_of(large, sizeof large)));
+    listener_drain(listener, connection);
     return client;
 }
 
@@ -417,7 +412,7 @@ static void plain_http_2_goes_to_a_worker_where_tls_is_required(void **state)
     (void)state;
     port = start_with_etcd(true);
     (void)connect_from(1, PREFACE);
-    for (int i = 0; i < SOON_MS && atomic_load(&queue.count) == 0; i++) {
+    for (int i = 0; i < SOON_MS && atomic_load(&taken.count) == 0; i++) {
         assert_null(atomic_load(&taken_channel));
         (void)poll(NULL, 0, 1);
     }

@@ -2,6 +2,7 @@
 // The whole HTTP server over TLS, with a small front of the test's own.
 #include "base/clock.h"
 #include "base/log.h"
+#include "base/socket.h"
 #include "base/text.h"
 #include "crypto/keyring.h"
 #include "net/refusal.h"
@@ -33,6 +34,7 @@ static atomic_int probed_count;
 struct front {
     const struct http_request *request;
     struct http_reply reply;
+    bool is_waiting;
 };
 
 struct source { // sends `left_bytes` and ends; with none, it stays silent
@@ -84,54 +86,64 @@ static struct http_stream *open_stream(size_t bytes)
     return &source->stream;
 }
 
-static bool is_over(struct http_wait *wait, bool has_client_gone)
+// False: it waits for its client to go.
+static bool end_wait(struct front *front)
 {
-    (void)wait;
-    return has_client_gone;
-}
-
-static void destroy_wait(struct http_wait *wait)
-{
-    (void)wait;
-    open_count--;
-}
-
-static struct http_wait *maybe_wait(const struct http_request *request)
-{
-    static struct http_wait wait = {is_over, destroy_wait, .descriptor = -1};
-    (void)http_client_watch(request->client, true);
-    if (request->wait != NULL || http_client_has_gone(request->client)) {
-        gone_count++;
-        return NULL;
+    struct http_client *client = front->request->client;
+    open_count += front->is_waiting ? 0 : 1;
+    front->is_waiting = true;
+    if (client->check(client, true) != HTTP_GONE) {
+        return false;
     }
-    open_count++;
-    return &wait;
+    gone_count++;
+    return true;
 }
 
-// Waits until the client has stopped sending, as the front does during a write.
-static void probe(struct http_client *client)
+// False: it waits until the client has stopped sending, and is known to have gone or not.
+static bool end_probe(struct http_client *client)
 {
-    struct pollfd polled = {.fd = http_client_watch(client, false), .events = POLLIN};
-    (void)poll(&polled, 1, TLS_RIG_PATIENCE_MS);
-    gone_count += http_client_has_gone(client) ? 1 : 0;
-    probed_count++;
+    bool has_stopped = has_hung_up(client->descriptor);
+    enum http_presence presence =
+        has_stopped ? client->check(client, false) : HTTP_UNSURE;
+    gone_count += presence == HTTP_GONE ? 1 : 0;
+    probed_count += presence != HTTP_UNSURE ? 1 : 0;
+    return presence != HTTP_UNSURE;
 }
 
-static void *open_front(void *context)
+static void *open_session(void *context, int poll, void *event_data)
 {
-    (void)context;
-    return calloc(1, sizeof(struct front));
+    (void)poll, (void)event_data;
+    return context;
 }
 
-static bool plan(void *state, const struct http_request *request, struct http_plan *out)
+static bool advance(void *session, bool has_event)
 {
-    ((struct front *)state)->request = request;
+    (void)session, (void)has_event;
+    return false;
+}
+
+static void close_session(void *session)
+{
+    (void)session;
+}
+
+static void *begin(void *session, const struct http_request *request)
+{
+    (void)session;
+    struct front *exchange = calloc(1, sizeof *exchange);
+    exchange->request = request;
+    return exchange;
+}
+
+static enum http_step plan(void *state, struct http_plan *out)
+{
+    const struct http_request *request = ((struct front *)state)->request;
     *out = (struct http_plan){.pool = view_is_text(request->path, "/wait")
                                           ? HTTP_POOL_LONG_POLL
                                           : HTTP_POOL_REGULAR,
                               .body_name = "body",
                               .body_bytes_max = LARGE_BYTES};
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 static const struct http_reply *respond(void *state)
@@ -152,20 +164,23 @@ static const struct http_reply *respond(void *state)
     } else if (view_is_text(request->path, "/flood")) {
         reply->stream = open_stream(LARGE_BYTES);
     } else if (view_is_text(request->path, "/wait")) {
-        reply->wait = maybe_wait(request);
+        return end_wait(state) ? reply : NULL;
     } else if (view_is_text(request->path, "/probe")) {
-        probe(request->client);
+        return end_probe(request->client) ? reply : NULL;
     }
     return reply;
 }
 
 static void finish(void *state)
 {
-    (void)state;
+    open_count -= ((struct front *)state)->is_waiting ? 1 : 0;
+    free(state);
 }
 
-static const struct http_handler HANDLER = {.open = open_front,
-                                            .close = free,
+static const struct http_handler HANDLER = {.open = open_session,
+                                            .advance = advance,
+                                            .close = close_session,
+                                            .begin = begin,
                                             .plan = plan,
                                             .respond = respond,
                                             .finish = finish};

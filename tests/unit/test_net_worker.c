@@ -30,10 +30,29 @@ static struct rig_response response;
 static atomic_uint finished_count;
 static atomic_uint admitted_count;
 
-static void *open_worker(void *context)
+static void *open_session(void *context, int poll, void *event_data)
 {
-    (void)context;
-    return calloc(1, sizeof(struct exchange));
+    (void)poll, (void)event_data;
+    return context;
+}
+
+static bool advance(void *session, bool has_event)
+{
+    (void)session, (void)has_event;
+    return false;
+}
+
+static void close_session(void *session)
+{
+    (void)session;
+}
+
+static void *begin(void *session, const struct http_request *request)
+{
+    (void)session;
+    struct exchange *exchange = calloc(1, sizeof *exchange);
+    exchange->request = request;
+    return exchange;
 }
 
 static bool is_path(const struct exchange *exchange, const char *path)
@@ -41,15 +60,15 @@ static bool is_path(const struct exchange *exchange, const char *path)
     return view_is_text(exchange->request->path, path);
 }
 
-static bool plan(void *worker, const struct http_request *request, struct http_plan *out)
+static enum http_step plan(void *worker, struct http_plan *out)
 {
     struct exchange *exchange = worker;
-    exchange->request = request;
+    const struct http_request *request = exchange->request;
     out->is_stranger = !is_path(exchange, "/member");
     (void)snprintf(exchange->text, sizeof exchange->text, "%s %s %s", request->address,
                    request->is_stranger ? "stranger" : "member",
                    request->has_whole_body ? "whole" : "partial");
-    return !is_path(exchange, "/refused");
+    return is_path(exchange, "/refused") ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
 }
 
 static const struct http_reply *respond(void *worker)
@@ -67,17 +86,19 @@ static const struct http_reply *respond(void *worker)
 
 static void finish(void *worker)
 {
-    (void)worker;
-    (void)atomic_fetch_add(&admitted_count,
-                           atomic_load(&atomic_load(&server)->regular.count));
+    free(worker);
+    (void)atomic_fetch_add(
+        &admitted_count, atomic_load(&atomic_load(&server)->pools[SERVER_REGULAR].count));
     (void)atomic_fetch_add(&finished_count, 1);
 }
 
 static int start(void **state)
 {
     (void)state;
-    static const struct http_handler handler = {.open = open_worker,
-                                                .close = free,
+    static const struct http_handler handler = {.open = open_session,
+                                                .advance = advance,
+                                                .close = close_session,
+                                                .begin = begin,
                                                 .plan = plan,
                                                 .respond = respond,
                                                 .finish = finish};

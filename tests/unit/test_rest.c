@@ -1,12 +1,11 @@
 // The REST API as a function from a request to a reply: no server, no sockets, a scripted engine.
 #include "front/rest/rest.h"
 
-#include "front/rest/engine_client.h"
 #include "net/refusal.h"
+#include "unit/support/scripted_inproc.h"
 
 #include <setjmp.h>
 #include <stdarg.h>
-#include <zmq.h>
 
 #include <cmocka.h>
 
@@ -15,12 +14,11 @@
     "X-Content-Type-Options: nosniff\r\n"
 #define EVENTS "text/event-stream"
 
-static struct engine_client {
+static struct {
     const struct response *responses;
     size_t count;
 } engine;
 
-static void *worker;
 static struct http_field accept_field;
 static struct http_request request;
 static struct http_plan plan;
@@ -32,72 +30,24 @@ static struct cs_buffer out;
     engine.responses = (const struct response[]){__VA_ARGS__};                           \
     engine.count = sizeof(const struct response[]){__VA_ARGS__} / sizeof(struct response)
 
-struct engine_client *engine_client_open(void *zmq_context)
+static bool script_open(void)
 {
-    assert_non_null(zmq_context);
-    return &engine;
-}
-
-struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
-{
-    (void)lane;
-    return engine_client_open(zmq_context);
-}
-
-void engine_client_close(struct engine_client **client)
-{
-    *client = NULL;
-}
-
-void engine_client_stop_with(struct engine_client *client, const atomic_bool *is_stopping)
-{
-    assert_true(client == &engine && is_stopping == request.is_stopping);
-}
-
-void engine_client_watch(struct engine_client *client,
-                         struct http_client *caller,
-                         int descriptor)
-{
-    assert_true(client == &engine && caller == NULL && descriptor == -1);
-}
-
-bool engine_client_send(struct engine_client *client, struct request *sent)
-{
-    return client == &engine && sent->command.op.number == OP_WATCH;
-}
-
-bool engine_client_take(struct engine_client *client, struct response *out_response)
-{
-    if (client->count == 0) {
-        return false;
-    }
-    client->count--;
-    *out_response = *client->responses++;
     return true;
 }
 
-bool engine_client_call(struct engine_client *client,
-                        struct request *sent,
-                        uint64_t wait_ms,
-                        struct response *out_response)
+static void script_ask(const struct request *sent)
 {
-    assert_true(wait_ms > sent->timeout_ms);
-    return engine_client_take(client, out_response);
+    assert_true(sent->timeout_ms > 0);
 }
 
-int engine_client_descriptor(const struct engine_client *client)
+static bool script_respond(struct response *out_response)
 {
-    return client == &engine ? 99 : -1;
-}
-
-void engine_client_cancel(struct engine_client *client)
-{
-    client->count = 0;
-}
-
-void engine_client_release(struct engine_client *client)
-{
-    assert_ptr_equal(client, &engine);
+    if (engine.count == 0) {
+        return false;
+    }
+    engine.count--;
+    *out_response = *engine.responses++;
+    return true;
 }
 
 /* ---- the server -------------------------------------------------------------------- */
@@ -105,24 +55,21 @@ void engine_client_release(struct engine_client *client)
 static bool
 begin(const char *method, const char *path, const char *query, const char *type)
 {
-    static const atomic_bool is_stopping = false;
-    rest_handler.finish(worker);
+    driver_finish();
     accept_field = (struct http_field){view_of_text("Accept"), view_of_text(type)};
     request = (struct http_request){.method = view_of_text(method),
                                     .path = view_of_text(path),
                                     .query = view_of_text(query),
                                     .fields = &accept_field,
-                                    .field_count = 1,
-                                    .is_stopping = &is_stopping};
-    plan = (struct http_plan){0};
-    return rest_handler.plan(worker, &request, &plan);
+                                    .field_count = 1};
+    return driver_plan(&request, &plan);
 }
 
 static const struct http_reply *
 ask(const char *method, const char *path, const char *query, const char *type)
 {
     (void)begin(method, path, query, type);
-    return rest_handler.respond(worker);
+    return driver_respond();
 }
 
 static void expect(struct cs_view view, const char *text)
@@ -209,7 +156,7 @@ static void a_refusal_of_the_server_is_formatted_without_the_engine(void **state
     assert_true(begin("PUT", "/k", "", ""));
     (void)refuse_and_close(&refusal, CS_TOO_LARGE, "too large");
     request.refusal = &refusal;
-    const struct http_reply *reply = rest_handler.respond(worker);
+    const struct http_reply *reply = driver_respond();
     assert_true(reply->status == 413 && reply->must_close);
     expect(reply->body, "too large\n");
     assert_int_equal(engine.count, 1);
@@ -285,13 +232,12 @@ int main(void)
                                              .nodes = {{.name = "n1"}},
                                              .limit_value_bytes = 100};
     static const struct progress progress = {.is_over = true};
-    struct error error;
-    void *context = zmq_ctx_new();
-    struct rest *rest = rest_new(context, &settings, "v", &progress, &error);
-    worker = rest_handler.open(rest);
+    struct rest *rest = rest_new(NULL, &settings, "v", &progress);
+    driver.session = rest_handler.open(rest, -1, NULL);
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
-    rest_handler.close(worker);
+    driver_finish();
+    rest_handler.close(driver.session);
     rest_destroy(&rest);
     buffer_fini(&out);
-    return zmq_ctx_term(context) == 0 ? failed : 1;
+    return failed;
 }

@@ -60,7 +60,7 @@ static int ask_too_large(void)
     begin("PUT", "/k");
     (void)refuse_and_close(&refusal, CS_TOO_LARGE, "too large");
     request.refusal = &refusal;
-    reply = rest_handler.respond(worker);
+    reply = driver_respond();
     request.refusal = NULL;
     assert_true(reply->must_close);
     return reply->status;
@@ -135,7 +135,9 @@ static void every_part_of_a_backup_carries_the_caller(void **state)
     struct cs_view part;
     authorize("Bearer " ANN);
     assert_int_equal(ask("GET", "/-/snapshot"), 200);
-    assert_true(rest_handler.read_more(worker, &part));
+    assert_int_equal(rest_handler.read_more(driver.exchange, &part), HTTP_STEP_LATER);
+    driver_wait();
+    assert_int_equal(rest_handler.read_more(driver.exchange, &part), HTTP_STEP_DONE);
     expect_calls_by_ann(OP_SNAPSHOT, 3);
 }
 
@@ -144,13 +146,8 @@ static void a_revoked_long_poll_ends_with_401(void **state)
     (void)state;
     authorize("Bearer " ANN);
     engine.status = CS_UNAUTHORIZED;
-    (void)ask("GET", "/k?wait=1s");
-    expect_calls_by_ann(OP_GET, 2);
-    next.wait = reply->wait;
-    assert_true(next.wait->is_over(next.wait, false));
     expect_401("GET", "/k?wait=1s", "revoked");
-    assert_int_equal(engine.count, 0);
-    next.wait->destroy(next.wait);
+    expect_calls_by_ann(OP_GET, 2);
 }
 
 static void
@@ -160,12 +157,10 @@ an_applied_write_gets_its_result_although_the_certificate_is_lost(void **state)
     static const struct refusal distrust = {.status = CS_UNAUTHORIZED};
     authorize("Bearer " ANN);
     engine.status = CS_CREATED;
-    (void)ask("PUT", "/k?if-none-match=*&wait=1s");
-    next.wait = reply->wait;
-    next.distrust = &distrust;
-    assert_true(next.wait->is_over(next.wait, false));
-    assert_int_equal(ask("PUT", "/k?if-none-match=*&wait=1s"), 201);
-    next.wait->destroy(next.wait);
+    begin("PUT", "/k?if-none-match=*&wait=1s");
+    assert_null(rest_handler.respond(driver.exchange));
+    request.distrust = &distrust;
+    assert_int_equal(driver_respond()->status, 201);
 }
 
 static void a_watch_keeps_its_caller_and_ends_with_the_revocation(void **state)

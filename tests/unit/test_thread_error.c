@@ -15,11 +15,8 @@ static void it_names_what_why_and_the_limits(void **state)
     char text[512] = "";
     thread_error_format("its 256 HTTP threads", EAGAIN, text, sizeof text);
     static const char *const words[] = {"cannot start its 256 HTTP threads",
-                                        "temporarily",
-                                        "ulimit -u",
-                                        "TasksMax=",
-                                        "pids.max",
-                                        "server/http/threads"};
+                                        "temporarily", "ulimit -u",
+                                        "TasksMax=", "pids.max"};
     for (size_t i = 0; i < sizeof words / sizeof words[0]; i++) {
         assert_non_null(strstr(text, words[i]));
     }

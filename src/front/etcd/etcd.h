@@ -116,6 +116,8 @@ struct etcd_sink {
     void (*end)(struct etcd_sink *sink, enum etcd_code code, const char *text);
     /* True if the client has left, and the transport has not closed the call yet. May be NULL. */
     bool (*has_left)(struct etcd_sink *sink);
+    /* The engine has responded to the call, which handles that next. May be NULL. */
+    void (*notice)(struct etcd_sink *sink);
     // Set by a lasting call: its only true error is `request timed out`, even for the transport.
     bool may_have_written;
 };

@@ -1,6 +1,6 @@
 /*
- * link.h - a socket or a lane to the engine, and the table of its pending requests. The engine
- * responds to each request exactly once and within its timeout, so a link needs no timers.
+ * link.h - connects calls with a client of the engine (front/inproc). The engine responds to each
+ * request exactly once and within its timeout, so a link needs no timers.
  *
  * Thread: one at a time.
  */

@@ -1,6 +1,6 @@
 /*
- * gateway.c - the handler: checks a request's head and its caller, then runs the call on the
- * worker's link, or hands it to a stream.
+ * gateway.c - the handler: checks a request's head and its caller, then runs the call on a
+ * link of the session, or hands it to a stream.
  */
 #include "front/gateway/gateway.h"
 
@@ -17,44 +17,52 @@
 #include "net/host.h"
 #include "proto/json.h"
 
-#include <poll.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 
 enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
     STREAM_BODY_BYTES_MAX = 64 * 1024,      // of a stream of requests, which keeps them
     STRANGER_BODY_BYTES_MAX = 4096,
     CALL_MS = 15 * 1000, // without progress; reached only if the engine is stuck
-    LOADING_MS = 20,     // how often a worker checks whether the node has loaded its data
-    SLICE_MS = 250, // how often a worker checks whether the server or its client has gone
 };
 
 struct gateway {
     struct etcd *etcd;
     const struct settings *settings;
-    atomic_uint unpooled_count; // of workers that wait for the engine outside a pool
+    atomic_uint unpooled_count; // of exchanges that wait for the engine outside a pool
+};
+
+struct line {               // a link, and its state
+    struct etcd_link *link; // NULL until the first call
+    bool may_have_input;
+};
+
+struct session {
+    struct gateway *gateway;
+    int poll;
+    void *event_data;
+    // A link of their own keeps health checks from waiting behind large responses.
+    struct line pooled;
+    struct line unpooled;
 };
 
 struct exchange { // one request
+    struct session *session;
     const struct http_request *request;
     struct target target;
     struct etcd_caller caller;
     struct relay relay;
-    bool (*has_left)(struct relay *relay); // the client; NULL: the call does not ask
-    bool is_abandoned;                     // by the client
-    bool is_unpooled;
-    bool is_trusted; // the node demands no credential, or has accepted this one
+    struct line *line;    // of the relay
+    uint64_t deadline_ms; // of the current wait; 0: none has begun
+    bool is_running;      // the relay belongs to the current step
+    bool is_unpooled;     // it counts in gateway.unpooled_count
+    bool is_trusted;      // the node demands no credential, or has accepted this one
     bool is_refused;
     struct refusal refusal;
     struct cs_buffer body;
     struct cs_buffer fields;
     struct http_reply reply;
-};
-
-struct worker {
-    struct gateway *gateway;
-    struct etcd_link *link; // NULL until the first call
-    struct exchange exchange;
 };
 
 struct gateway *gateway_new(struct etcd *etcd, const struct settings *settings)
@@ -70,64 +78,125 @@ void gateway_destroy(struct gateway **gateway)
     *gateway = NULL;
 }
 
-static void *open_worker(void *gateway)
+/* ---- the session ------------------------------------------------------------------- */
+
+static void *open_session(void *gateway, int poll, void *event_data)
 {
-    struct worker *worker = alloc_zeroed(1, sizeof *worker);
-    worker->gateway = gateway;
-    return worker;
+    struct session *session = alloc_bytes(sizeof *session);
+    *session =
+        (struct session){.gateway = gateway, .poll = poll, .event_data = event_data};
+    return session;
 }
 
-static void close_worker(void *state)
+static bool
+change_poll(const struct session *session, const struct line *line, int operation)
 {
-    struct worker *worker = state;
-    if (worker->link != NULL) {
-        etcd_link_close(&worker->link);
-    }
-    free(worker);
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET,
+                                .data.ptr = session->event_data};
+    return session->poll < 0 || epoll_ctl(session->poll, operation,
+                                          etcd_link_descriptor(line->link), &event) == 0;
 }
 
-/* ---- a call on the worker's link ----------------------------------------------------- */
-
-static bool refuse_link(struct exchange *exchange)
+static void close_line(const struct session *session, struct line *line)
 {
-    return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
+    if (line->link != NULL) {
+        (void)change_poll(session, line,
+                          EPOLL_CTL_DEL); // libzmq closes the descriptor later
+        etcd_link_close(&line->link);
+    }
 }
 
-static bool open_call(struct worker *worker, uint64_t timeout_ms)
+static bool open_line(const struct session *session, struct line *line)
 {
-    struct exchange *exchange = &worker->exchange;
-    struct etcd_caller caller = exchange->caller;
-    caller.timeout_ms = timeout_ms;
-    if (etcd_is_ending(worker->gateway->etcd)) { // later, the outcome would be unknown
-        return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
+    if (line->link == NULL) {
+        line->link = etcd_link_open(session->gateway->etcd, NULL);
+        if (line->link != NULL && !change_poll(session, line, EPOLL_CTL_ADD)) {
+            close_line(session, line);
+        }
     }
-    if (worker->link == NULL) {
-        worker->link = etcd_link_open(worker->gateway->etcd, NULL);
+    return line->link != NULL;
+}
+
+// The responses become JSON here, so the time is limited. True: more may be left.
+static bool receive_some(struct line *line, bool has_event)
+{
+    line->may_have_input = line->link != NULL && (line->may_have_input || has_event);
+    uint64_t until_us = line->may_have_input ? clock_now_us() + HTTP_TURN_US : 0;
+    while (line->may_have_input) {
+        line->may_have_input = etcd_link_receive(line->link);
+        if (clock_now_us() >= until_us) {
+            break;
+        }
     }
-    if (worker->link == NULL) {
-        return refuse_link(exchange);
+    return line->may_have_input;
+}
+
+static bool advance_session(void *state, bool has_event)
+{
+    struct session *session = state;
+    bool has_more = receive_some(&session->unpooled, has_event);
+    return receive_some(&session->pooled, has_event) || has_more;
+}
+
+static void close_session(void *state)
+{
+    struct session *session = state;
+    close_line(session, &session->pooled);
+    close_line(session, &session->unpooled);
+    free(session);
+}
+
+/* ---- a call on a link of the session ------------------------------------------------- */
+
+static void close_call(struct exchange *exchange)
+{
+    if (exchange->line != NULL) {
+        exchange->line->may_have_input = true; // a cancellation may consume the edge
     }
     relay_close(&exchange->relay);
-    relay_open(&exchange->relay, worker->link, exchange->target.method, &caller);
+}
+
+static bool open_call(struct exchange *exchange, struct line *line, uint64_t timeout_ms)
+{
+    struct etcd_caller caller = exchange->caller;
+    caller.timeout_ms = timeout_ms;
+    if (etcd_is_ending(exchange->session->gateway->etcd)) {
+        // Later, the outcome would be unknown.
+        return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
+    }
+    if (!open_line(exchange->session, line)) {
+        return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
+    }
+    close_call(exchange);
+    relay_open(&exchange->relay, line->link, exchange->target.method, &caller);
     exchange->relay.client = exchange->request->client;
+    exchange->line = line;
+    exchange->is_running = true;
     return true;
 }
 
-// Calls in no pool stop waiting for the cluster before they occupy all workers.
-static bool open_unpooled_call(struct worker *worker)
+// False: many exchanges wait outside the pools already.
+static bool enter_unpooled(struct exchange *exchange)
 {
-    struct gateway *gateway = worker->gateway;
-    uint32_t count = atomic_fetch_add(&gateway->unpooled_count, 1);
-    worker->exchange.is_unpooled = true;
-    return open_call(worker, count < gateway->settings->http_threads ? 0 : 1);
+    struct gateway *gateway = exchange->session->gateway;
+    exchange->is_unpooled = true;
+    return atomic_fetch_add(&gateway->unpooled_count, 1) <
+           gateway->settings->http_threads;
 }
 
-static void leave_unpooled(struct worker *worker)
+static void leave_unpooled(struct exchange *exchange)
 {
-    if (worker->exchange.is_unpooled) {
-        (void)atomic_fetch_sub(&worker->gateway->unpooled_count, 1);
-        worker->exchange.is_unpooled = false;
+    if (exchange->is_unpooled) {
+        (void)atomic_fetch_sub(&exchange->session->gateway->unpooled_count, 1);
+        exchange->is_unpooled = false;
     }
+}
+
+// Calls in no pool stop waiting for the cluster once there are many.
+static bool open_unpooled_call(struct exchange *exchange)
+{
+    uint64_t timeout_ms = enter_unpooled(exchange) ? 0 : 1;
+    return open_call(exchange, &exchange->session->unpooled, timeout_ms);
 }
 
 static bool has_ended(const struct relay *relay)
@@ -145,45 +214,41 @@ static bool is_judged(const struct relay *relay)
     return relay->has_ended || etcd_call_is_trusted(relay->call);
 }
 
-static bool has_left_before_reply(struct relay *relay)
-{
-    return relay->sink.has_left(&relay->sink);
-}
-
-// A closed socket has answered the head with a reset. A probe would become a part of the body.
-static bool has_left_during_reply(struct relay *relay)
-{
-    struct pollfd reset = {.fd = http_client_watch(relay->client, false)};
-    return poll(&reset, 1, 0) > 0;
-}
-
-static void run_until(struct exchange *exchange, bool (*is_done)(const struct relay *))
+static bool must_give_up(struct exchange *exchange)
 {
     struct relay *relay = &exchange->relay;
-    struct pollfd polled = {.fd = etcd_link_descriptor(relay->link), .events = POLLIN};
-    uint64_t deadline_ms = 0;
-    uint64_t checked_ms = clock_now_ms();
-    while (!is_done(relay)) {
-        uint64_t now_ms = clock_now_ms();
-        if (exchange->has_left != NULL && now_ms - checked_ms >= SLICE_MS) {
-            checked_ms = now_ms;
-            exchange->is_abandoned = exchange->has_left(relay);
-        }
-        // Read first: the engine has sent its last response before this is set.
-        bool is_stopping = atomic_load(exchange->request->is_stopping);
-        if (!exchange->is_abandoned && relay_advance(relay)) {
-            deadline_ms = 0;
-            continue;
-        }
-        deadline_ms = deadline_ms != 0 ? deadline_ms : now_ms + CALL_MS;
-        if (now_ms >= deadline_ms || is_stopping || exchange->is_abandoned) {
-            relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
-        } else {
-            (void)poll(&polled, 1, SLICE_MS);
-        }
+    uint64_t now_ms = clock_now_ms();
+    bool is_new = exchange->deadline_ms == 0;
+    if (is_new || relay->is_noticed) {
+        exchange->deadline_ms = now_ms + CALL_MS;
+        relay->is_noticed = false;
+    }
+    // The engine has sent its last response before the server stops.
+    if (now_ms >= exchange->deadline_ms || atomic_load(exchange->request->is_stopping)) {
+        return !receive_some(exchange->line, true) && !relay->is_noticed;
+    }
+    return !is_new && relay->sink.has_left(&relay->sink);
+}
+
+// False: later.
+static bool run_until(struct exchange *exchange, bool (*is_done)(const struct relay *))
+{
+    struct relay *relay = &exchange->relay;
+    while (!is_done(relay) && relay_step(relay)) {
+        relay->is_noticed = true;
+    }
+    exchange->line->may_have_input = true; // sending may consume the edge
+    if (!is_done(relay) && must_give_up(exchange)) {
+        relay_fail(relay, FAILURE_TIMED_OUT.code, FAILURE_TIMED_OUT.text);
     }
     relay_count(relay);
+    if (!is_done(relay)) {
+        return false;
+    }
     exchange->is_trusted = exchange->is_trusted || etcd_call_is_trusted(relay->call);
+    exchange->is_running = false;
+    exchange->deadline_ms = 0;
+    return true;
 }
 
 /* ---- the head ---------------------------------------------------------------------- */
@@ -208,14 +273,13 @@ static struct etcd_caller caller_of(const struct http_request *request)
     return caller;
 }
 
-static bool check_head(struct worker *worker)
+static bool check_head(struct exchange *exchange)
 {
-    struct exchange *exchange = &worker->exchange;
+    const struct settings *settings = exchange->session->gateway->settings;
     const struct http_request *request = exchange->request;
     const struct host_head head = host_head_of(request);
     struct refusal *refusal = &exchange->refusal;
-    return request->refusal == NULL &&
-           host_check(&head, worker->gateway->settings->http_names, refusal) &&
+    return request->refusal == NULL && host_check(&head, settings->http_names, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
            (exchange->target.page != NULL || host_check_origin(&head, refusal));
 }
@@ -229,61 +293,69 @@ static bool is_ordinary(const struct exchange *exchange)
 }
 
 // Precedes admission and the body. If it fails, the relay or the refusal has the error.
-static bool verify(struct worker *worker)
+static enum http_step verify(struct exchange *exchange)
 {
-    struct exchange *exchange = &worker->exchange;
-    if (open_unpooled_call(worker)) {
+    if (!exchange->is_running && open_unpooled_call(exchange)) {
         etcd_call_authenticate(exchange->relay.call);
-        run_until(exchange, is_judged);
     }
-    leave_unpooled(worker);
-    return exchange->is_trusted;
+    if (exchange->is_running && !run_until(exchange, is_judged)) {
+        return HTTP_STEP_LATER;
+    }
+    leave_unpooled(exchange);
+    exchange->is_refused = !exchange->is_trusted;
+    return exchange->is_refused ? HTTP_STEP_FAILED : HTTP_STEP_DONE;
 }
 
 // The engine cannot hold a call before it runs. This wait is in no pool either.
-static void await_engine(struct worker *worker)
+static bool awaits_engine(struct exchange *exchange)
 {
-    struct gateway *gateway = worker->gateway;
-    if (!etcd_is_loading(gateway->etcd)) {
-        return;
+    bool is_loading = etcd_is_loading(exchange->session->gateway->etcd);
+    if (is_loading && !exchange->is_unpooled && enter_unpooled(exchange)) {
+        exchange->deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
     }
-    uint64_t deadline_ms = clock_now_ms() + ETCD_TIMEOUT_MS;
-    uint32_t count = atomic_fetch_add(&gateway->unpooled_count, 1);
-    while (count < gateway->settings->http_threads && etcd_is_loading(gateway->etcd) &&
-           clock_now_ms() < deadline_ms &&
-           !atomic_load(worker->exchange.request->is_stopping)) {
-        (void)poll(NULL, 0, LOADING_MS);
+    if (is_loading && clock_now_ms() < exchange->deadline_ms &&
+        !atomic_load(exchange->request->is_stopping)) {
+        return true;
     }
-    (void)atomic_fetch_sub(&gateway->unpooled_count, 1);
+    exchange->deadline_ms = 0;
+    leave_unpooled(exchange);
+    return false;
 }
 
-static bool plan(void *state, const struct http_request *request, struct http_plan *out)
+static void *begin(void *state, const struct http_request *request)
 {
-    struct worker *worker = state;
-    struct exchange *exchange = &worker->exchange;
+    struct session *session = state;
+    struct exchange *exchange = alloc_bytes(sizeof *exchange);
     *exchange = (struct exchange){
+        .session = session,
         .request = request,
         .caller = caller_of(request),
-        .is_trusted = settings_security(worker->gateway->settings) != SETTINGS_SECURE};
-    if (!check_head(worker)) {
-        exchange->is_refused = true;
-        return false;
-    }
+        .is_trusted = settings_security(session->gateway->settings) != SETTINGS_SECURE};
+    exchange->is_refused = !check_head(exchange);
+    return exchange;
+}
+
+static enum http_step plan(void *state, struct http_plan *out)
+{
+    struct exchange *exchange = state;
     const struct etcd_method *method = exchange->target.method;
-    if (exchange->target.page == NULL) {
-        await_engine(worker);
+    if (exchange->is_refused) {
+        return HTTP_STEP_FAILED;
+    }
+    if (exchange->target.page == NULL && !exchange->is_running &&
+        awaits_engine(exchange)) {
+        return HTTP_STEP_LATER;
     }
     out->body_name = "request"; // Patroni sends one even with GET /version
     if (exchange->target.page != NULL || (!exchange->is_trusted && method->is_public)) {
         out->is_stranger = true;
         out->body_bytes_max = STRANGER_BODY_BYTES_MAX;
-        return true;
+        return HTTP_STEP_DONE;
     }
     out->pool = HTTP_POOL_REGULAR;
     out->body_bytes_max = method->takes_stream ? STREAM_BODY_BYTES_MAX : BODY_BYTES_MAX;
-    exchange->is_refused =
-        !exchange->is_trusted && !is_ordinary(exchange) && !verify(worker);
-    return !exchange->is_refused;
+    return exchange->is_trusted || is_ordinary(exchange) ? HTTP_STEP_DONE
+                                                         : verify(exchange);
 }
 
 /* ---- the reply --------------------------------------------------------------------- */
@@ -298,56 +370,47 @@ static void put_output(struct exchange *exchange)
     }
 }
 
-// A link keeps the engine's last response until it is read again, and the client may be slow.
-static void release_response(struct worker *worker)
+static bool begin_call(struct exchange *exchange)
 {
-    if (worker->exchange.relay.has_ended) {
-        (void)etcd_link_receive(worker->link);
-    }
-}
-
-static bool serve_call(struct worker *worker)
-{
-    struct exchange *exchange = &worker->exchange;
     bool is_unpooled = !exchange->is_trusted && exchange->target.method->is_public;
-    if (!(is_unpooled ? open_unpooled_call(worker) : open_call(worker, 0))) {
+    if (!(is_unpooled ? open_unpooled_call(exchange)
+                      : open_call(exchange, &exchange->session->pooled, 0))) {
         return false;
     }
     relay_read_body(&exchange->relay, exchange->request->body);
-    exchange->has_left = has_left_before_reply;
-    run_until(exchange, has_output);
-    release_response(worker);
-    put_output(exchange);
     return true;
 }
 
-static void serve_stream(struct worker *worker)
+static enum http_step serve_call(struct exchange *exchange)
 {
-    struct exchange *exchange = &worker->exchange;
-    exchange->reply.stream = stream_open(worker->gateway->etcd, exchange->target.method,
-                                         &exchange->caller, exchange->request);
-}
-
-static bool is_serving(struct worker *worker)
-{
-    struct relay *relay = &worker->exchange.relay;
-    if (!open_unpooled_call(worker)) {
-        return false;
+    if (!exchange->is_running && !begin_call(exchange)) {
+        return HTTP_STEP_FAILED;
     }
-    relay_read_body(relay, view_of(NULL, 0));
-    run_until(&worker->exchange, has_ended);
-    return view_is_text(view_of_buffer(&relay->output), "{\"status\":\"SERVING\"}");
+    if (!run_until(exchange, has_output)) {
+        return HTTP_STEP_LATER;
+    }
+    put_output(exchange);
+    return HTTP_STEP_DONE;
 }
 
-static void serve_page(struct worker *worker)
+static enum http_step serve_page(struct exchange *exchange)
 {
-    struct exchange *exchange = &worker->exchange;
     const struct page *page = exchange->target.page;
-    bool is_ready = exchange->target.method == NULL || is_serving(worker);
+    struct relay *relay = &exchange->relay;
+    bool is_fixed = exchange->target.method == NULL;
+    if (!is_fixed && !exchange->is_running && open_unpooled_call(exchange)) {
+        relay_read_body(relay, view_of(NULL, 0));
+    }
+    if (exchange->is_running && !run_until(exchange, has_ended)) {
+        return HTTP_STEP_LATER;
+    }
+    bool is_ready = is_fixed || view_is_text(view_of_buffer(&relay->output),
+                                             "{\"status\":\"SERVING\"}");
     exchange->reply = (struct http_reply){
         .status = is_ready ? 200 : 503,
         .content_fields = page->content_fields,
         .body = view_of_text(is_ready ? page->body : page->body_if_unready)};
+    return HTTP_STEP_DONE;
 }
 
 // A single renewal is an ordinary request, whose connection can be used again.
@@ -360,18 +423,18 @@ static bool needs_stream(const struct etcd_method *method, struct cs_view body)
     return json_has_message(view_of(body.data + first_bytes, body.bytes - first_bytes));
 }
 
-static bool serve(struct worker *worker)
+static enum http_step serve(struct exchange *exchange)
 {
-    struct exchange *exchange = &worker->exchange;
+    const struct etcd_method *method = exchange->target.method;
     if (exchange->target.page != NULL) {
-        serve_page(worker);
-        return true;
+        return serve_page(exchange);
     }
-    if (needs_stream(exchange->target.method, exchange->request->body)) {
-        serve_stream(worker);
-        return true;
+    if (exchange->is_running || !needs_stream(method, exchange->request->body)) {
+        return serve_call(exchange);
     }
-    return serve_call(worker);
+    exchange->reply.stream = stream_open(exchange->session->gateway->etcd, method,
+                                         &exchange->caller, exchange->request);
+    return HTTP_STEP_DONE;
 }
 
 static void put_refusal(struct exchange *exchange, const struct refusal *refusal)
@@ -391,51 +454,57 @@ static void put_refusal(struct exchange *exchange, const struct refusal *refusal
 
 static const struct http_reply *respond(void *state)
 {
-    struct worker *worker = state;
-    struct exchange *exchange = &worker->exchange;
+    struct exchange *exchange = state;
+    enum http_step step = HTTP_STEP_DONE;
     if (exchange->request->refusal != NULL) {
         put_refusal(exchange, exchange->request->refusal);
     } else if (exchange->is_refused && exchange->relay.has_ended) {
         put_output(exchange);
-    } else if (exchange->is_refused || !serve(worker)) {
+    } else {
+        step = exchange->is_refused ? HTTP_STEP_FAILED : serve(exchange);
+    }
+    if (step == HTTP_STEP_LATER) {
+        return NULL;
+    }
+    if (step == HTTP_STEP_FAILED) {
         put_refusal(exchange, &exchange->refusal);
     }
-    leave_unpooled(worker);
+    leave_unpooled(exchange);
     exchange->reply.is_stranger = !exchange->is_trusted;
     return &exchange->reply;
 }
 
 // After an error the connection closes, and the client sees that the body is too short.
-static bool read_more(void *state, struct cs_view *out_part)
+static enum http_step read_more(void *state, struct cs_view *out_part)
 {
-    struct exchange *exchange = &((struct worker *)state)->exchange;
-    exchange->relay.output.bytes = 0;
-    exchange->relay.is_full = false;
-    exchange->has_left = has_left_during_reply;
-    run_until(exchange, has_output);
-    release_response(state);
+    struct exchange *exchange = state;
+    if (!exchange->is_running) {
+        exchange->is_running = true;
+        exchange->relay.output.bytes = 0;
+        exchange->relay.is_full = false;
+    }
+    if (!run_until(exchange, has_output)) {
+        return HTTP_STEP_LATER;
+    }
     *out_part = view_of_buffer(&exchange->relay.output);
-    return exchange->relay.code == ETCD_OK;
+    return exchange->relay.code == ETCD_OK ? HTTP_STEP_DONE : HTTP_STEP_FAILED;
 }
 
 static void finish(void *state)
 {
-    struct worker *worker = state;
-    struct exchange *exchange = &worker->exchange;
-    bool is_cut_off = exchange->is_abandoned ||
-                      (exchange->relay.announced_bytes > 0 && !exchange->relay.has_ended);
-    relay_close(&exchange->relay);
-    // The pages that are on their way would stay in the link until the worker's next call.
-    if (is_cut_off && worker->link != NULL) {
-        etcd_link_close(&worker->link);
-    }
+    struct exchange *exchange = state;
+    leave_unpooled(exchange);
+    close_call(exchange);
     buffer_fini(&exchange->body);
     buffer_fini(&exchange->fields);
+    free(exchange);
 }
 
 const struct http_handler gateway_handler = {
-    .open = open_worker,
-    .close = close_worker,
+    .open = open_session,
+    .advance = advance_session,
+    .close = close_session,
+    .begin = begin,
     .plan = plan,
     .respond = respond,
     .read_more = read_more,

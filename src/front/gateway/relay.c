@@ -123,11 +123,16 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
 static bool has_left(struct etcd_sink *sink)
 {
     struct http_client *client = ((struct relay *)sink)->client;
-    if (client == NULL) {
-        return false;
+    return client != NULL && client->check(client, false) == HTTP_GONE;
+}
+
+static void notice(struct etcd_sink *sink)
+{
+    struct relay *relay = (struct relay *)sink;
+    relay->is_noticed = true;
+    if (relay->client != NULL) {
+        relay->client->wake(relay->client);
     }
-    (void)http_client_watch(client, false);
-    return http_client_has_gone(client);
 }
 
 void relay_open(struct relay *relay,
@@ -141,7 +146,8 @@ void relay_open(struct relay *relay,
                                      .is_full = is_full,
                                      .format = PARTS_JSON,
                                      .end = end,
-                                     .has_left = has_left},
+                                     .has_left = has_left,
+                                     .notice = notice},
                             .method = method,
                             .link = link};
     relay->call = etcd_call_open(link, method, caller, &relay->sink);
@@ -200,7 +206,7 @@ static void pass_request(struct relay *relay)
     }
 }
 
-bool relay_advance(struct relay *relay)
+bool relay_step(struct relay *relay)
 {
     if (relay->has_ended) {
         return false;
@@ -211,8 +217,12 @@ bool relay_advance(struct relay *relay)
     }
     size_t output_bytes = relay->output.bytes;
     etcd_call_resume(relay->call);
-    return relay->has_ended || relay->output.bytes > output_bytes ||
-           etcd_link_receive(relay->link);
+    return relay->has_ended || relay->output.bytes > output_bytes;
+}
+
+bool relay_advance(struct relay *relay)
+{
+    return relay_step(relay) || (!relay->has_ended && etcd_link_receive(relay->link));
 }
 
 void relay_count(struct relay *relay)

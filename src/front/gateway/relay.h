@@ -16,7 +16,7 @@ struct relay {             // must not move while it is open
     const struct etcd_method *method;
     struct etcd_link *link;
     struct etcd_call *call;
-    struct http_client *client; // of a short call, set by its worker; or NULL
+    struct http_client *client; // of a short call, set by its exchange; or NULL
     ProtobufCMessage *request;  // decoded and not yet passed on; or NULL
     struct arena arena;         // holds it
     struct cs_buffer later;     // the requests behind the first one
@@ -28,6 +28,7 @@ struct relay {             // must not move while it is open
         announced_bytes; // of a response in parts, which its reader takes from `output`
     uint64_t counted_bytes; // of a short call's request or output, in the memory budget
     bool is_full; // its next part waits until the reader empties `output` and clears this
+    bool is_noticed; // the engine has responded since its exchange cleared this
     bool has_response;
     bool has_ended;
     enum etcd_code code; // once it has ended
@@ -40,7 +41,9 @@ void relay_open(struct relay *relay,
                 const struct etcd_caller *caller);
 /* Decodes the first request, and keeps the later ones of a stream. Nothing is sent yet. */
 void relay_read_body(struct relay *relay, struct cs_view body);
-/* Passes on a request or a response. False: nothing happens until the link becomes readable. */
+/* Passes on a request, or continues the call. False: that has changed nothing. */
+bool relay_step(struct relay *relay);
+/* The same, or takes a response from its own link. False: it must wait for that link. */
 bool relay_advance(struct relay *relay);
 /* Counts the output of a short call in the memory budget, until the relay closes. */
 void relay_count(struct relay *relay);

@@ -1,6 +1,6 @@
 /*
- * stream.h - a call that occupies no worker: a watch, Observe, Lock, Campaign, or several renewals
- * in one body. It has a link of its own, and is cancelled when the client disconnects.
+ * stream.h - a call that outlives its exchange: a watch, Observe, Lock, Campaign, or several
+ * renewals in one body. It has its own link, and is cancelled when the client disconnects.
  *
  * Thread: a worker opens it; it then runs on the server's stream thread.
  */

@@ -4,9 +4,9 @@
 #include "base/memory.h"
 #include "front/rest/endpoints.h"
 
-static struct json open_body(const struct exchange *exchange)
+static struct json open_body(struct exchange *exchange)
 {
-    struct json json = json_over(&exchange->worker->body);
+    struct json json = json_over(&exchange->body);
     json.out->bytes = 0;
     json_open_object(&json, NULL);
     return json;
@@ -30,7 +30,7 @@ static bool forward(struct exchange *exchange, uint32_t operation)
     return true;
 }
 
-static struct json open_confirmation(const struct exchange *exchange, const char *name)
+static struct json open_confirmation(struct exchange *exchange, const char *name)
 {
     struct json json = open_body(exchange);
     json_put_bool(&json, name, true);
@@ -47,7 +47,7 @@ bool admin_serve_status(struct exchange *exchange)
     json_put_text(&json, "node", exchange->labels.node);
     json_put_text(&json, "role", "starting");
     json_put_null(&json, "leader");
-    json_put_text(&json, "version", exchange->worker->shared->version);
+    json_put_text(&json, "version", exchange->shared->version);
     json_open_array(&json, "warnings");
     json_put_text(&json, NULL, exchange->refusal.detail);
     json_close_array(&json);
@@ -68,7 +68,7 @@ bool admin_serve_live(struct exchange *exchange)
         return false;
     }
     // The command line finds the client port of a URL by these addresses (cli/remote/url.h).
-    const struct settings *settings = exchange->worker->shared->settings;
+    const struct settings *settings = exchange->shared->settings;
     const struct settings_node *own = &settings->nodes[settings->node_index];
     struct json json = open_confirmation(exchange, "live");
     json_put_text(&json, "http", own->http);
@@ -91,7 +91,7 @@ bool admin_serve_ready(struct exchange *exchange)
 bool admin_serve_version(struct exchange *exchange)
 {
     struct json json = open_body(exchange);
-    json_put_text(&json, "version", exchange->worker->shared->version);
+    json_put_text(&json, "version", exchange->shared->version);
     json_put_text(&json, "node", exchange->labels.node);
     return close_body(exchange, &json);
 }
@@ -142,7 +142,7 @@ bool admin_serve_member(struct exchange *exchange)
 // NOLINTNEXTLINE(readability-function-size): it is one table
 bool admin_serve_limits(struct exchange *exchange)
 {
-    const struct settings *settings = exchange->worker->shared->settings;
+    const struct settings *settings = exchange->shared->settings;
     const struct {
         const char *name;
         uint64_t value;

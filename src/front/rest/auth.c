@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "wire/client_request.h"
 
 #define HOW_TO_SEND ". Send a token over HTTPS as \"Authorization: Bearer TOKEN\""
 
@@ -9,26 +10,38 @@ enum { LOG_PAUSE_MS = 10 * 1000 }; // between two lines about refused credential
 
 static enum settings_security security_of(const struct exchange *exchange)
 {
-    return settings_security(exchange->worker->shared->settings);
+    return settings_security(exchange->shared->settings);
 }
 
 // The service may hold an unknown credential until it is sure that no such user was just added.
-// These calls are in no pool, so they stop waiting for that before they occupy all workers.
+// These calls are in no pool, so they stop waiting for that once there are many.
 static bool call_whoami(struct exchange *exchange, struct response *out_response)
 {
-    struct rest *rest = exchange->worker->shared;
+    struct rest *rest = exchange->shared;
     struct request request = {.command = {.op.number = OP_WHOAMI}};
     uint64_t *timeout_ms = &exchange->options.request.timeout_ms;
     uint64_t own_timeout_ms = *timeout_ms;
-    if (atomic_fetch_add(&rest->whoami_count, 1) >= rest->settings->http_threads) {
+    if (!exchange->is_in_whoami &&
+        atomic_fetch_add(&rest->whoami_count, 1) >= rest->settings->http_threads) {
         *timeout_ms = 1;
     } else if (own_timeout_ms == 0 || own_timeout_ms > CLIENT_TIMEOUT_DEFAULT_MS) {
         *timeout_ms = CLIENT_TIMEOUT_DEFAULT_MS;
     }
+    exchange->is_in_whoami = true;
     bool has_response = serve_call(exchange, &request, out_response);
-    (void)atomic_fetch_sub(&rest->whoami_count, 1);
+    if (!exchange->is_waiting) {
+        auth_finish(exchange);
+    }
     *timeout_ms = own_timeout_ms;
     return has_response;
+}
+
+void auth_finish(struct exchange *exchange)
+{
+    if (exchange->is_in_whoami) {
+        exchange->is_in_whoami = false;
+        (void)atomic_fetch_sub(&exchange->shared->whoami_count, 1);
+    }
 }
 
 // If the caller is known, the exchange keeps its refusal.
@@ -38,8 +51,12 @@ static bool verify(struct exchange *exchange)
     bool had_response = exchange->has_response;
     struct response response;
     exchange->refusal = (struct refusal){.must_close = earlier.must_close};
-    exchange->labels.leader = view_of(NULL, 0); // points into the last response
-    if (!call_whoami(exchange, &response) ||
+    bool has_response = call_whoami(exchange, &response);
+    if (exchange->is_waiting) {
+        exchange->refusal = earlier;
+        return false;
+    }
+    if (!has_response ||
         (response.result.status != CS_OK && !serve_refuse(exchange, &response))) {
         exchange->trust = TRUST_STRANGER;
         return false;
@@ -93,7 +110,7 @@ static bool find_credential(struct exchange *exchange, struct refusal *refusal)
 // The service logs the refusals of the requests that reach it.
 static void maybe_log_refusal(const struct exchange *exchange)
 {
-    _Atomic uint64_t *next_ms = &exchange->worker->shared->next_refusal_line_ms;
+    _Atomic uint64_t *next_ms = &exchange->shared->next_refusal_line_ms;
     uint64_t due_ms = atomic_load(next_ms);
     uint64_t now_ms = clock_now_ms();
     const struct credential *credential = &exchange->credential;
@@ -140,8 +157,7 @@ bool auth_check_head(struct exchange *exchange)
         maybe_log_refusal(exchange);
         return false;
     }
-    // A long poll was verified before it began to wait.
-    if (exchange->credential.kind == CREDENTIAL_NONE || request->wait != NULL) {
+    if (exchange->credential.kind == CREDENTIAL_NONE) {
         exchange->trust = TRUST_KNOWN;
         return true;
     }
@@ -160,7 +176,8 @@ void auth_review_refusal(struct exchange *exchange)
     if (exchange->trust == TRUST_UNCHECKED && status_http(refusal->status) < 500) {
         (void)verify(exchange);
     }
-    if (refusal->status == CS_UNAUTHORIZED && security_of(exchange) != SETTINGS_OPEN) {
+    if (!exchange->is_waiting && refusal->status == CS_UNAUTHORIZED &&
+        security_of(exchange) != SETTINGS_OPEN) {
         const struct refusal plain = *refusal;
         (void)refuse(refusal, CS_UNAUTHORIZED, "%s" HOW_TO_SEND, refusal_detail(&plain));
     }

@@ -4,7 +4,8 @@
  * The service checks every request that reaches it. This file asks it separately (`whoami`) where
  * that check would come too late or not at all: for a connection's first request, before a slow
  * body, a long poll or a watch, and before a page or an error of the front itself. Nothing is
- * remembered from one request to the next.
+ * remembered from one request to the next. While `whoami` is pending, a function here sets
+ * exchange->is_waiting, and must be called again.
  *
  * Thread: a worker.
  */
@@ -27,5 +28,8 @@ void auth_review_refusal(struct exchange *exchange);
 
 /* Call last. Removes the labels that a stranger may not see, and marks the reply. */
 void auth_review_reply(struct exchange *exchange);
+
+/* Call after every request. */
+void auth_finish(struct exchange *exchange);
 
 #endif

@@ -19,9 +19,9 @@ static bool await_snapshot(struct exchange *exchange, struct response *out)
     struct request request = {.command = {.op.number = OP_SNAPSHOT},
                               .consistency = exchange->options.request.consistency};
     uint64_t now_ms = clock_now_ms();
-    uint64_t deadline_ms = now_ms + exchange->options.request.timeout_ms;
+    uint64_t deadline_ms = serve_deadline(exchange);
     do {
-        uint64_t left_ms = deadline_ms - now_ms;
+        uint64_t left_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
         exchange->options.request.timeout_ms = left_ms < WAIT_MS ? left_ms : WAIT_MS;
         if (!serve_call(exchange, &request, out)) {
             return false;
@@ -38,8 +38,9 @@ bool backup_serve(struct exchange *exchange)
     struct labels *labels = &exchange->labels;
     struct backup *backup = &exchange->backup;
     struct response response;
+    bool is_new = !backup->is_counted;
     backup->is_counted = true;
-    if (atomic_fetch_add(&exchange->worker->shared->backup_count, 1) >= LIMIT_BACKUPS) {
+    if (is_new && atomic_fetch_add(&exchange->shared->backup_count, 1) >= LIMIT_BACKUPS) {
         return refuse(&exchange->refusal, CS_OVERLOADED,
                       "%s is already sending %d backups: try again later, or use another "
                       "node",
@@ -64,29 +65,30 @@ bool backup_serve(struct exchange *exchange)
     return true;
 }
 
-bool backup_read_more(struct exchange *exchange, struct cs_view *out_part)
+enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_part)
 {
     struct request request = {.command = {.op.number = OP_SNAPSHOT},
                               .snapshot_slot = exchange->backup.slot,
                               .offset = exchange->backup.offset};
     struct response response;
     exchange->options.request.timeout_ms = PART_MS;
-    for (int i = 0; i < PART_TRIES && serve_call(exchange, &request, &response); i++) {
+    while (serve_call(exchange, &request, &response)) {
         if (response.result.status == CS_OK) {
             *out_part = response.result.value;
             exchange->backup.offset += response.result.value.bytes;
-            return true;
+            exchange->backup.tries = 0;
+            return HTTP_STEP_DONE;
         }
-        if (!response.is_retryable) {
+        if (!response.is_retryable || ++exchange->backup.tries == PART_TRIES) {
             break;
         }
     }
-    return false;
+    return exchange->is_waiting ? HTTP_STEP_LATER : HTTP_STEP_FAILED;
 }
 
 void backup_finish(struct exchange *exchange)
 {
     if (exchange->backup.is_counted) {
-        (void)atomic_fetch_sub(&exchange->worker->shared->backup_count, 1);
+        (void)atomic_fetch_sub(&exchange->shared->backup_count, 1);
     }
 }

@@ -1,6 +1,6 @@
 /*
  * endpoints.h - one function for each kind of request; the prefix names its file. Each fills in
- * exchange->reply, or returns false after setting exchange->refusal.
+ * exchange->reply, or returns false after setting exchange->refusal or is_waiting (serve.h).
  *
  * Thread: a worker.
  */
@@ -37,8 +37,8 @@ bool tokens_serve_remove(struct exchange *exchange);
 
 /* Replies with the first part of the snapshot. */
 bool backup_serve(struct exchange *exchange);
-/* Fetches the next part. False: the snapshot is no longer available. */
-bool backup_read_more(struct exchange *exchange, struct cs_view *out_part);
+/* Fetches the next part. It fails if the snapshot is no longer available. */
+enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_part);
 /* Call after every request. */
 void backup_finish(struct exchange *exchange);
 

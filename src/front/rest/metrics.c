@@ -2,16 +2,14 @@
 #include "base/descriptors.h"
 #include "base/memory.h"
 #include "front/rest/endpoints.h"
+#include "front/rest/rest_session.h"
+#include "front/rest/survey.h"
 #include "wire/exposition.h"
 
 #include <dirent.h>
 #include <stdio.h>
 #include <sys/resource.h>
-#include <sys/stat.h>
-#include <sys/statvfs.h>
 #include <unistd.h>
-
-#define LOG_PREFIX "log-" // of the log's files (wal/segment.c)
 
 static void write_version(struct cs_buffer *out, const struct rest *shared)
 {
@@ -113,40 +111,11 @@ static void write_times(struct cs_buffer *out, const struct rest *shared)
                        (uint64_t)shared->started_s);
 }
 
-static void write_log(struct cs_buffer *out, DIR *directory)
-{
-    uint64_t bytes = 0;
-    for (const struct dirent *item = next_item(directory); item != NULL;
-         item = next_item(directory)) {
-        struct stat file = {0};
-        bool is_log = strncmp(item->d_name, LOG_PREFIX, sizeof(LOG_PREFIX) - 1) == 0;
-        if (is_log && fstatat(dirfd(directory), item->d_name, &file, 0) == 0) {
-            bytes += (uint64_t)file.st_size;
-        }
-    }
-    metric_write_gauge(out, "consens_log_bytes", "Size of the log's files.", bytes);
-}
-
-static void write_disk(struct cs_buffer *out, const char *directory)
-{
-    struct statvfs disk = {0};
-    if (statvfs(directory, &disk) == 0) {
-        metric_write_gauge(out, "consens_disk_free_bytes",
-                           "Free space on the disk of the data directory.",
-                           (uint64_t)disk.f_bavail * disk.f_frsize);
-    }
-    DIR *stream = opendir(directory);
-    if (stream != NULL) {
-        write_log(out, stream);
-        (void)closedir(stream);
-    }
-}
-
 // Omits metrics that the system or a starting engine cannot provide.
-bool metrics_serve(struct exchange *exchange)
+static bool write_all(struct exchange *exchange)
 {
-    struct rest *shared = exchange->worker->shared;
-    struct cs_buffer *out = &exchange->worker->body;
+    struct rest *shared = exchange->shared;
+    struct cs_buffer *out = &exchange->body;
     struct response response;
     out->bytes = 0;
     if (!serve_check_start(exchange)) {
@@ -168,11 +137,24 @@ bool metrics_serve(struct exchange *exchange)
     write_memory(out);
     write_files(out);
     write_times(out, shared);
-    // A stuck disk then blocks one worker, rather than one more with each scrape.
-    if (!atomic_exchange(&shared->is_measuring_disk, true)) {
-        write_disk(out, shared->settings->data_directory);
-        atomic_store(&shared->is_measuring_disk, false);
+    return true;
+}
+
+bool metrics_serve(struct exchange *exchange)
+{
+    struct rest_session *session = exchange->session;
+    if (exchange->survey == NULL) {
+        if (!write_all(exchange)) {
+            return false;
+        }
+        exchange->survey = survey_start(exchange->shared->settings->data_directory,
+                                        session->poll, session->event_data);
     }
-    serve_put_body(exchange, CONTENT_METRICS, view_of_buffer(out));
+    if (exchange->survey != NULL && !survey_take(exchange->survey, &exchange->body)) {
+        session->surveying = exchange;
+        exchange->is_waiting = true;
+        return false;
+    }
+    serve_put_body(exchange, CONTENT_METRICS, view_of_buffer(&exchange->body));
     return true;
 }

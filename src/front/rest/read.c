@@ -62,8 +62,8 @@ static struct cs_view find_last_key(struct cs_view items)
 static bool count_items(struct exchange *exchange, struct request *request)
 {
     struct options *options = &exchange->options;
-    uint64_t deadline_ms = clock_now_ms() + options->request.timeout_ms;
-    struct cs_buffer *last = &exchange->worker->notes;
+    uint64_t deadline_ms = serve_deadline(exchange);
+    struct cs_buffer *last = &exchange->notes;
     struct response response;
     struct listing *listing = &request->command.op.listing;
     listing->counts = listing->delimiter == 0 && !options->has_limit;
@@ -90,7 +90,7 @@ static bool count_items(struct exchange *exchange, struct request *request)
 
 static bool count_keys(struct exchange *exchange, struct request *request)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     struct response response;
     request->command.op.listing.keys_only = true;
     request->command.op.listing.limit = 1;
@@ -116,14 +116,14 @@ static bool is_for_one_page(struct cs_view option)
 static bool may_prefer_revision(const struct exchange *exchange)
 {
     return exchange->options.request.past.revision == 0 &&
-           atomic_load(&exchange->worker->shared->progress->level) >= LEVEL_RANGES;
+           atomic_load(&exchange->shared->progress->level) >= LEVEL_RANGES;
 }
 
 // Links to the same request, continued after the last key. The path is rebuilt: the client's own
 // could terminate the link, or begin with two slashes and so name another host.
 static void link_next_page(struct exchange *exchange, const struct response *page)
 {
-    struct cs_buffer *next = &exchange->worker->notes;
+    struct cs_buffer *next = &exchange->notes;
     const struct route *route = &exchange->route;
     struct cs_view path =
         view_of(route->key, route->key_bytes - exchange->options.prefix.bytes);
@@ -154,7 +154,7 @@ static void link_next_page(struct exchange *exchange, const struct response *pag
 static void
 put_items(struct exchange *exchange, enum accept_type type, struct cs_view items)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     bool is_array = type == ACCEPT_JSON;
     struct response_item item;
     const char *separator = "";

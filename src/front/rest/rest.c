@@ -1,75 +1,32 @@
 #include "front/rest/rest.h"
 
 #include "base/alloc.h"
-#include "base/check.h"
 #include "base/clock.h"
 #include "front/rest/auth.h"
 #include "front/rest/endpoints.h"
+#include "front/rest/rest_session.h"
+#include "front/rest/survey.h"
 
 #include <stdlib.h>
-#include <zmq.h>
-
-enum { SOCKETS_SPARE = 64 }; // of the ZeroMQ context, for peers and the engine
 
 struct rest *rest_new(void *zmq_context,
                       const struct settings *settings,
                       const char *version,
-                      const struct progress *progress,
-                      struct error *out_error)
+                      const struct progress *progress)
 {
-    int sockets_max = zmq_ctx_get(zmq_context, ZMQ_MAX_SOCKETS);
-    uint32_t sockets = settings_http_workers(settings) + SOCKETS_SPARE;
-    CHECK(sockets_max > 0);
-    if ((uint32_t)sockets_max < sockets) {
-        (void)error_set(out_error,
-                        "server/http/threads = %u needs %u ZeroMQ sockets, but this "
-                        "process is limited to %d: lower the setting",
-                        settings->http_threads, sockets, sockets_max);
-        return NULL;
-    }
     struct rest *rest = alloc_bytes(sizeof *rest);
     *rest = (struct rest){.zmq_context = zmq_context,
                           .settings = settings,
                           .version = version,
                           .progress = progress,
-                          .long_polls.lock = PTHREAD_MUTEX_INITIALIZER,
                           .started_s = clock_wall_s()};
     return rest;
 }
 
 void rest_destroy(struct rest **rest)
 {
-    if (*rest != NULL) {
-        long_poll_close_all(&(*rest)->long_polls);
-    }
     free(*rest);
     *rest = NULL;
-}
-
-/* Only long keys touch the rest of its memory. */
-static void clear_exchange(struct exchange *exchange)
-{
-    memset(exchange, 0, offsetof(struct exchange, route.key));
-    memset(&exchange->options, 0, offsetof(struct options, text));
-}
-
-static void *open_worker(void *rest)
-{
-    struct worker *worker = alloc_bytes(sizeof *worker);
-    memset(worker, 0, offsetof(struct worker, exchange));
-    clear_exchange(&worker->exchange);
-    worker->shared = rest;
-    return worker;
-}
-
-static void close_worker(void *state)
-{
-    struct worker *worker = state;
-    engine_client_close(&worker->client);
-    buffer_fini(&worker->body);
-    buffer_fini(&worker->notes);
-    buffer_fini(&worker->fields);
-    free(worker);
 }
 
 /* The engine would refuse it too, but only after the body has been read. */
@@ -77,7 +34,7 @@ static bool check_stored_key(struct exchange *exchange)
 {
     const struct route *route = &exchange->route;
     size_t bytes = route->key_bytes + op_suffix_bytes(route->operation);
-    uint64_t limit = exchange->worker->shared->settings->limit_key_bytes;
+    uint64_t limit = exchange->shared->settings->limit_key_bytes;
     if (bytes <= LIMIT_SHORT_KEY_BYTES || bytes <= limit ||
         !op_stores_key(route->operation)) {
         return true;
@@ -96,7 +53,7 @@ static bool check_request(struct exchange *exchange)
     struct refusal *refusal = &exchange->refusal;
     struct head *head = &exchange->head;
     struct route *route = &exchange->route;
-    const char *names = exchange->worker->shared->settings->http_names;
+    const char *names = exchange->shared->settings->http_names;
     // The page loads under any name, so that it can show why its requests are refused.
     if (!head_read(request, head, refusal) ||
         (!route_is_ui(request->path) && !host_check(&head->host, names, refusal)) ||
@@ -113,22 +70,28 @@ static bool check_request(struct exchange *exchange)
            (!needs_own_origin || host_check_origin(&head->host, refusal));
 }
 
-static bool plan(void *state, const struct http_request *request, struct http_plan *out)
+static void *begin(void *session, const struct http_request *request)
 {
-    struct worker *worker = state;
-    struct exchange *exchange = &worker->exchange;
-    const struct route *route = &exchange->route;
-    clear_exchange(exchange);
-    exchange->worker = worker;
-    exchange->request = request;
-    exchange->labels = reply_node_labels(worker->shared->settings);
+    struct exchange *exchange = rest_session_begin(session, request);
+    exchange->labels = reply_node_labels(exchange->shared->settings);
     exchange->is_refused = !check_request(exchange);
     if (request->refusal != NULL && request->refusal->status == CS_METHOD) {
         (void)route_refuse_method(request->method, &exchange->refusal);
     }
-    if (!auth_check_head(exchange) || exchange->is_refused) {
+    return exchange;
+}
+
+static enum http_step plan(void *state, struct http_plan *out)
+{
+    struct exchange *exchange = state;
+    const struct route *route = &exchange->route;
+    bool is_allowed = rest_session_resume(exchange) && auth_check_head(exchange);
+    if (exchange->is_waiting) {
+        return HTTP_STEP_LATER;
+    }
+    if (!is_allowed || exchange->is_refused) {
         exchange->is_refused = true;
-        return false;
+        return HTTP_STEP_FAILED;
     }
     out->is_stranger = auth_is_stranger(exchange);
     // The other requests never wait for the cluster.
@@ -144,9 +107,9 @@ static bool plan(void *state, const struct http_request *request, struct http_pl
         out->body_bytes_max = TOKENS_BODY_BYTES_MAX;
     } else if (op_takes(route->operation, TAKES_VALUE)) {
         out->body_name = "value";
-        out->body_bytes_max = worker->shared->settings->limit_value_bytes;
+        out->body_bytes_max = exchange->shared->settings->limit_value_bytes;
     }
-    return true;
+    return HTTP_STEP_DONE;
 }
 
 static bool dispatch(struct exchange *exchange)
@@ -206,59 +169,60 @@ static void put_error(struct exchange *exchange)
         .failed = exchange->failed,
     };
     if (!exchange->has_response) {
-        struct rest *rest = exchange->worker->shared;
+        struct rest *rest = exchange->shared;
         (void)atomic_fetch_add(&rest->refusals[exchange->refusal.status], 1);
     }
     exchange->labels.allow = exchange->refusal.allow;
-    exchange->reply =
-        reply_of_error(&exchange->refusal, &format, &exchange->worker->body);
+    exchange->reply = reply_of_error(&exchange->refusal, &format, &exchange->body);
 }
 
 static const struct http_reply *respond(void *state)
 {
-    struct worker *worker = state;
-    struct exchange *exchange = &worker->exchange;
+    struct exchange *exchange = state;
+    if (!rest_session_resume(exchange)) {
+        return NULL;
+    }
     if (!exchange->is_refused && exchange->request->refusal != NULL) {
         exchange->refusal = *exchange->request->refusal;
         exchange->is_refused = true;
     }
-    if (exchange->is_refused || (!dispatch(exchange) && exchange->reply.wait == NULL)) {
+    if (!exchange->is_refused && !dispatch(exchange)) {
+        exchange->is_refused = !exchange->is_waiting;
+    }
+    if (exchange->is_refused) {
         auth_review_refusal(exchange);
+    }
+    if (exchange->is_waiting) {
+        return NULL;
+    }
+    if (exchange->is_refused) {
         put_error(exchange);
     }
     auth_review_reply(exchange);
-    reply_put_labels(&exchange->reply, &exchange->labels, &worker->fields);
+    reply_put_labels(&exchange->reply, &exchange->labels, &exchange->fields);
     return &exchange->reply;
 }
 
-static bool read_more(void *state, struct cs_view *out_part)
+static enum http_step read_more(void *exchange, struct cs_view *out_part)
 {
-    struct worker *worker = state;
-    return backup_read_more(&worker->exchange, out_part);
-}
-
-static void free_if_large(struct cs_buffer *buffer)
-{
-    if (buffer->capacity_bytes > HTTP_KEPT_BYTES_MAX) {
-        buffer_fini(buffer);
-    }
+    return rest_session_resume(exchange) ? backup_read_more(exchange, out_part)
+                                         : HTTP_STEP_LATER;
 }
 
 static void finish(void *state)
 {
-    struct worker *worker = state;
-    backup_finish(&worker->exchange);
-    if (worker->client != NULL) {
-        engine_client_release(worker->client);
-    }
-    free_if_large(&worker->body);
-    free_if_large(&worker->notes);
-    free_if_large(&worker->fields);
+    struct exchange *exchange = state;
+    auth_finish(exchange);
+    backup_finish(exchange);
+    survey_release(&exchange->survey);
+    rest_session_end(exchange);
 }
 
 const struct http_handler rest_handler = {
-    .open = open_worker,
-    .close = close_worker,
+    .open = rest_session_open,
+    .advance = rest_session_advance,
+    .close = rest_session_close,
+    .begin = begin,
     .plan = plan,
     .respond = respond,
     .read_more = read_more,

@@ -14,13 +14,12 @@ extern const struct http_handler rest_handler;
 
 /*
  * The arguments must outlive the result, and the result must outlive the server. Until `progress`
- * is over, requests that need the engine are 503. Returns NULL if ZMQ_MAX_SOCKETS is too low.
+ * is over, requests that need the engine are 503.
  */
 struct rest *rest_new(void *zmq_context,
                       const struct settings *settings,
                       const char *version,
-                      const struct progress *progress,
-                      struct error *out_error);
+                      const struct progress *progress);
 void rest_destroy(struct rest **rest);
 
 #endif

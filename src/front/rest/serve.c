@@ -1,12 +1,16 @@
 #include "front/rest/serve.h"
 
-// The engine responds by the timeout at the latest; this allows for the response to arrive.
-enum { WAIT_MARGIN_MS = 1000 };
+#include "base/clock.h"
+#include "front/rest/rest_session.h"
 
 bool serve_add_prefix(struct exchange *exchange)
 {
     struct route *route = &exchange->route;
     struct cs_view prefix = exchange->options.prefix;
+    if (exchange->has_added_prefix) {
+        return true;
+    }
+    exchange->has_added_prefix = true;
     if (prefix.bytes > LIMIT_KEY_BYTES - route->key_bytes) {
         exchange->refusal.limit = LIMIT_KEY_BYTES;
         exchange->refusal.actual = route->key_bytes + prefix.bytes;
@@ -31,7 +35,7 @@ struct request serve_request_of(const struct exchange *exchange)
 
 bool serve_check_start(struct exchange *exchange)
 {
-    const struct progress *progress = exchange->worker->shared->progress;
+    const struct progress *progress = exchange->shared->progress;
     const char *node = exchange->labels.node;
     if (atomic_load(&progress->is_over)) {
         return true;
@@ -56,42 +60,25 @@ bool serve_check_start(struct exchange *exchange)
                   node);
 }
 
-static bool refuse_sockets(struct exchange *exchange)
-{
-    return refuse(&exchange->refusal, CS_OVERLOADED,
-                  "this node has run out of sockets: try again, or use another node");
-}
-
 static bool refuse_stopping(struct exchange *exchange)
 {
     return refuse(&exchange->refusal, CS_STOPPING,
                   "%s is shutting down; use another node", exchange->labels.node);
 }
 
-static bool open_client(const struct exchange *exchange)
+// False: the request is a write, and its client has disconnected or may have.
+static bool check_client(struct exchange *exchange, const struct request *request)
 {
-    struct worker *worker = exchange->worker;
-    if (worker->client == NULL) {
-        worker->client = engine_client_open(worker->shared->zmq_context);
-        if (worker->client != NULL) {
-            engine_client_stop_with(worker->client, exchange->request->is_stopping);
-        }
-    }
-    return worker->client != NULL;
-}
-
-// False: the request is a write, and its client has already disconnected.
-static bool watch_client(struct exchange *exchange,
-                         struct engine_client *client,
-                         const struct request *request)
-{
-    struct http_client *caller = exchange->request->client;
+    struct http_client *client = exchange->request->client;
     if (!request_needs_client(request)) {
-        engine_client_watch(client, NULL, -1);
         return true;
     }
-    engine_client_watch(client, caller, http_client_watch(caller, request->wait_ms > 0));
-    return !op_is_write(request->command.op.number) || !http_client_has_gone(caller) ||
+    enum http_presence presence = client->check(client, request->wait_ms > 0);
+    if (presence == HTTP_PRESENT || !op_is_write(request->command.op.number)) {
+        return true;
+    }
+    exchange->is_waiting = presence == HTTP_UNSURE;
+    return !exchange->is_waiting &&
            refuse_and_close(&exchange->refusal, CS_TIMED_OUT, REQUEST_CLIENT_GONE);
 }
 
@@ -118,76 +105,39 @@ static bool refuse_timeout(struct exchange *exchange, uint32_t operation)
     return refuse(refusal, CS_TIMED_OUT, SERVE_TIMED_OUT);
 }
 
-static void begin_long_poll(struct exchange *exchange, struct request *request)
+static void begin_call(struct exchange *exchange, struct request *request)
 {
-    struct rest *rest = exchange->worker->shared;
-    struct long_poll *poll = long_poll_open(&rest->long_polls, rest->zmq_context);
-    if (poll == NULL) {
-        (void)refuse_sockets(exchange);
+    if (!serve_check_start(exchange)) {
         return;
     }
-    // The timeout starts when the wait ends.
-    uint64_t wait_ms = request->wait_ms + request->timeout_ms + WAIT_MARGIN_MS;
-    if (watch_client(exchange, poll->client, request) &&
-        (long_poll_send(poll, request, wait_ms, exchange->request->is_stopping) ||
-         refuse_timeout(exchange, request->command.op.number))) {
-        exchange->reply.wait = &poll->wait;
-    } else {
-        poll->wait.destroy(&poll->wait);
+    // The engine may end before it has refused the write, whose outcome would then be unknown.
+    if (op_has_effect(request->command.op.number) &&
+        atomic_load(&exchange->shared->progress->is_ending)) {
+        (void)refuse_stopping(exchange);
+        return;
+    }
+    request->timeout_ms = exchange->options.request.timeout_ms;
+    request->wants_leader = true;
+    request->caller = credential_caller(&exchange->credential);
+    if (check_client(exchange, request)) {
+        exchange->is_waiting = rest_session_send(exchange, request);
     }
 }
 
-static bool resume_long_poll(struct exchange *exchange,
-                             struct request *request,
-                             struct response *out_response)
+static bool end_call(struct exchange *exchange, uint32_t operation)
 {
-    const struct long_poll *poll = (const struct long_poll *)exchange->request->wait;
-    exchange->has_resumed = true;
-    bool may_be_applied = op_is_write(request->command.op.number) &&
-                          (!poll->has_response ||
-                           status_applied(poll->response.result.status) != CS_APPLIED_NO);
+    struct call *call = &exchange->call;
+    call->is_open = false;
+    bool may_be_applied = op_is_write(operation) &&
+                          (!call->has_response ||
+                           status_applied(call->response.result.status) != CS_APPLIED_NO);
     if (exchange->request->distrust != NULL && !may_be_applied) {
         exchange->refusal = *exchange->request->distrust;
         exchange->trust = TRUST_STRANGER;
         return false;
     }
-    exchange->has_response = poll->has_response;
-    request->command.condition_revision = poll->condition_revision; // write.c varies it
-    *out_response = poll->response;
-    return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
-}
-
-static bool
-call(struct exchange *exchange, struct request *request, struct response *out_response)
-{
-    struct worker *worker = exchange->worker;
-    if (exchange->request->wait != NULL && !exchange->has_resumed) {
-        return resume_long_poll(exchange, request, out_response);
-    }
-    if (!serve_check_start(exchange)) {
-        return false;
-    }
-    // The engine may end before it has refused the write, whose outcome would then be unknown.
-    if (op_has_effect(request->command.op.number) &&
-        atomic_load(&worker->shared->progress->is_ending)) {
-        return refuse_stopping(exchange);
-    }
-    request->timeout_ms = exchange->options.request.timeout_ms;
-    request->wants_leader = true;
-    request->caller = credential_caller(&exchange->credential);
-    if (request->wait_ms > 0) {
-        begin_long_poll(exchange, request);
-        return false;
-    }
-    if (!open_client(exchange)) {
-        return refuse_sockets(exchange);
-    }
-    if (!watch_client(exchange, worker->client, request)) {
-        return false;
-    }
-    exchange->has_response = engine_client_call(
-        worker->client, request, request->timeout_ms + WAIT_MARGIN_MS, out_response);
-    return exchange->has_response || refuse_timeout(exchange, request->command.op.number);
+    exchange->has_response = call->has_response;
+    return exchange->has_response || refuse_timeout(exchange, operation);
 }
 
 // The service gives these only to a caller whom it knows.
@@ -201,9 +151,14 @@ bool serve_call(struct exchange *exchange,
                 struct request *request,
                 struct response *out_response)
 {
-    if (!call(exchange, request, out_response)) {
+    if (!exchange->call.is_open) {
+        begin_call(exchange, request);
         return false;
     }
+    if (!end_call(exchange, request->command.op.number)) {
+        return false;
+    }
+    *out_response = exchange->call.response;
     enum cs_status status = out_response->result.status;
     if (status == CS_UNAUTHORIZED) {
         exchange->trust = TRUST_STRANGER;
@@ -211,6 +166,14 @@ bool serve_call(struct exchange *exchange,
         exchange->trust = TRUST_KNOWN;
     }
     return true;
+}
+
+uint64_t serve_deadline(struct exchange *exchange)
+{
+    if (exchange->deadline_ms == 0) {
+        exchange->deadline_ms = clock_now_ms() + exchange->options.request.timeout_ms;
+    }
+    return exchange->deadline_ms;
 }
 
 void serve_label(struct exchange *exchange, const struct response *response)

@@ -1,16 +1,17 @@
 /*
  * serve.h - the state of a request, and the steps that all endpoints share: calling the engine,
  * labelling the reply, and reporting errors. A function that returns false has set
- * exchange->refusal.
+ * exchange->refusal, or else exchange->is_waiting.
  *
  * Thread: a worker.
  */
 #ifndef CONSENS_FRONT_REST_SERVE_H
 #define CONSENS_FRONT_REST_SERVE_H
 
+#include "api/token.h"
 #include "base/progress.h"
+#include "front/inproc/inproc.h"
 #include "front/rest/credential.h"
-#include "front/rest/long_poll.h"
 #include "front/rest/options.h"
 #include "front/rest/reply.h"
 
@@ -23,14 +24,12 @@ struct rest { // shared by all threads
     const struct progress
         *progress; // of replaying the log; the engine responds afterwards
     atomic_uint backup_count;
-    struct long_poll_store long_polls;
     atomic_uint whoami_count; // of auth.c, in progress
     _Atomic uint64_t next_refusal_line_ms;
     // For /-/metrics:
     int64_t started_s; // wall time
     atomic_uint watch_count;
     _Atomic uint64_t refusals[CS_STATUS_COUNT]; // without a response from the engine
-    atomic_bool is_measuring_disk;
 };
 
 enum trust {
@@ -39,23 +38,48 @@ enum trust {
     TRUST_KNOWN,     // the credential is valid, or none is needed
 };
 
+struct call {        // an exchange's request to the engine; see rest_session.h
+    uint32_t ticket; // while it is pending; otherwise 0
+    bool is_open;    // it was sent, and the endpoint has not taken its outcome
+    bool needs_client;
+    bool is_long_poll;
+    bool is_cancelled;
+    bool has_response;
+    uint64_t deadline_ms;
+    struct inproc_message *message; // holds the views of the last response
+    struct response response;
+};
+
 struct exchange { // one request and its reply
-    struct worker *worker;
+    struct rest_session *session;
+    struct rest *shared;
+    struct exchange *next_spare;
+    struct cs_buffer body;   // of the reply, unless that is a stored value
+    struct cs_buffer notes;  // scratch space for the endpoint
+    struct cs_buffer fields; // the reply's labels as header lines
+    // From here on, it is cleared for each request.
     const struct http_request *request;
     struct head head;
     struct credential credential;
     enum trust trust;
     struct refusal refusal;
     struct cs_view failed; // the failed conditions of a txn, as JSON
-    bool is_refused;       // before reaching its endpoint
+    bool is_refused;       // by its endpoint, or before it
     bool has_response;     // from the engine
-    bool has_resumed;      // has taken the result of request->wait
+    bool is_waiting;       // the current step must run again later
+    bool is_in_whoami;     // and counts in rest.whoami_count
+    bool has_added_prefix;
+    uint64_t deadline_ms; // see serve_deadline(); or 0
+    struct call call;
+    struct token token;    // that tokens.c has generated
+    struct survey *survey; // of metrics.c; or NULL
     struct labels labels;
     struct http_reply reply;
     struct backup {
         bool is_counted; // in rest.backup_count
         uint64_t slot;   // of the snapshot
         uint64_t offset; // of the next part
+        uint32_t tries;  // of that part
         char file_name[48];
     } backup;
     // Last, so that their keys and texts need not be cleared:
@@ -63,16 +87,7 @@ struct exchange { // one request and its reply
     struct options options;
 };
 
-struct worker { // lives as long as its thread
-    struct rest *shared;
-    struct engine_client *client; // opened on first use
-    struct cs_buffer body;        // of the reply, unless that is a stored value
-    struct cs_buffer notes;       // scratch space for the endpoint
-    struct cs_buffer fields;      // the reply's labels as header lines
-    struct exchange exchange;
-};
-
-/* Appends ?prefix= to the route's key. False: the result is too long. */
+/* Appends ?prefix= to the route's key, once. False: the result is too long. */
 bool serve_add_prefix(struct exchange *exchange);
 
 /* The request for the engine that route and options describe, without a value. */
@@ -82,15 +97,19 @@ struct request serve_request_of(const struct exchange *exchange);
 bool serve_check_start(struct exchange *exchange);
 
 /*
- * Calls the engine as the exchange's caller, and waits at most for the request's timeout. True: it
- * responded, possibly with an error. The response's views are valid until the next call.
+ * Calls the engine as the exchange's caller. True: it responded, possibly with an error. The
+ * response's views are valid until the next call.
  *
- * A long poll sets reply.wait and returns false. The endpoint later runs again from its start, and
- * its first call then yields the response.
+ * At first it only sends the request, sets `is_waiting` and returns false. The endpoint later runs
+ * again from its start, and its first call then yields the outcome, without sending anything. So
+ * an endpoint keeps in the exchange what it must not do twice.
  */
 bool serve_call(struct exchange *exchange,
                 struct request *request,
                 struct response *out_response);
+
+/* The end of the request's timeout, for an endpoint that makes several calls. */
+uint64_t serve_deadline(struct exchange *exchange);
 
 /* Calls an operation that describes the node. False also if the response is an error. */
 bool serve_query_node(struct exchange *exchange,

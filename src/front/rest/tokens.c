@@ -67,7 +67,7 @@ static bool explain_unknown(struct refusal *refusal)
 static void
 put_token(struct exchange *exchange, struct cs_view name, const struct token *token)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     bool is_json = accept_choose_list(&exchange->head.accept) != ACCEPT_TEXT;
     char text[TOKEN_TEXT_BYTES];
     token_format(token, text);
@@ -86,11 +86,9 @@ put_token(struct exchange *exchange, struct cs_view name, const struct token *to
     exchange->reply.status = status_http(CS_CREATED);
 }
 
-bool tokens_serve_add(struct exchange *exchange)
+// Leaves the token in the exchange, and its user in the notes.
+static bool pack_user(struct exchange *exchange, struct cs_view name)
 {
-    struct worker *worker = exchange->worker;
-    struct request request = serve_request_of(exchange);
-    struct cs_view name = request.command.op.key;
     struct user user;
     struct error error;
     if (!check_name(exchange, name)) {
@@ -101,18 +99,29 @@ bool tokens_serve_add(struct exchange *exchange)
                       "the body is empty: send the rights as JSON, such as "
                       "{\"write\":[\"web/\"]}");
     }
-    if (!user_read_json(name, exchange->request->body, &worker->body, &user, &error)) {
+    if (!user_read_json(name, exchange->request->body, &exchange->body, &user, &error)) {
         return refuse_malformed(exchange, &error);
     }
-    const struct token token = generate(worker->shared->settings->keyring);
-    user.digests = token_digests_of(&token);
-    worker->notes.bytes = 0;
-    user_pack(&worker->notes, &user);
-    request.command.op.value = view_of_buffer(&worker->notes);
+    exchange->token = generate(exchange->shared->settings->keyring);
+    user.digests = token_digests_of(&exchange->token);
+    exchange->notes.bytes = 0;
+    user_pack(&exchange->notes, &user);
+    return true;
+}
+
+bool tokens_serve_add(struct exchange *exchange)
+{
+    struct request request = serve_request_of(exchange);
+    struct cs_view name = request.command.op.key;
+    if (!exchange->call.is_open && !pack_user(exchange, name)) {
+        return false;
+    }
+    request.command.op.value = view_of_buffer(&exchange->notes);
     if (!submit(exchange, &request)) {
         return explain_unknown(&exchange->refusal);
     }
-    put_token(exchange, name, &token);
+    put_token(exchange, name, &exchange->token);
+    OPENSSL_cleanse(&exchange->token, sizeof exchange->token);
     return true;
 }
 

@@ -32,7 +32,7 @@ static void put_results(struct exchange *exchange,
                         const struct operation *operations,
                         const struct response *response)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     struct cs_view rest = response->results;
     struct key_result result;
     struct json json = json_over(body);
@@ -147,7 +147,7 @@ static void name_failed(struct exchange *exchange,
                         const struct branches *branches,
                         const struct response *response)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     struct cs_view rest = response->results;
     const struct condition fence = command_fence(&exchange->options.request.command);
     struct key_result found;
@@ -168,7 +168,7 @@ static void name_failed(struct exchange *exchange,
     }
     json_close_array(&json);
     // The refusal is written into the body.
-    struct cs_buffer *notes = &exchange->worker->notes;
+    struct cs_buffer *notes = &exchange->notes;
     notes->bytes = 0;
     buffer_append(notes, body->data, body->bytes);
     exchange->failed = view_of_buffer(notes);
@@ -176,18 +176,18 @@ static void name_failed(struct exchange *exchange,
 
 static bool serve_in(struct exchange *exchange, struct branches_storage *storage)
 {
-    struct worker *worker = exchange->worker;
     struct request request = serve_request_of(exchange);
     struct response response;
     struct branches branches;
     char reason[IN_JSON_REASON_BYTES];
-    worker->notes.bytes = 0;
-    if (!in_json_read(exchange->request->body, &worker->notes, reason)) {
+    bool is_read = exchange->call.is_open; // by the endpoint's first run
+    exchange->notes.bytes = is_read ? exchange->notes.bytes : 0;
+    if (!is_read && !in_json_read(exchange->request->body, &exchange->notes, reason)) {
         exchange->refusal.status = CS_MALFORMED;
         refusal_take_detail(&exchange->refusal, view_of_text(reason));
         return false;
     }
-    request.command.branches = view_of_buffer(&worker->notes);
+    request.command.branches = view_of_buffer(&exchange->notes);
     // An invalid transaction is forwarded, too: the client port rejects it, as for any client.
     bool is_valid = txn_unpack(request.command.branches, storage, &branches, reason);
     request.is_lock_txn = is_valid && txn_takes_lock(&branches);

@@ -25,7 +25,7 @@ enum {
     EVENTS_HEAD_MS = 200,    // a browser's 200 waits this long for the engine
     MARGIN_MS = 1000,        // other clients wait this much longer than their timeout
     BATCH_BYTES = 64 * 1024, // per turn, for fairness between streams
-    BUFFER_BYTES = 512,      // of its client and its head
+    BUFFER_BYTES = 768,      // of its client and its head
 };
 
 struct watch {
@@ -35,7 +35,7 @@ struct watch {
     struct error_format format;
     struct request request;
     struct credential credential;
-    struct engine_client *client; // NULL: the request has not been sent yet
+    struct inproc *client; // NULL: the request has not been sent yet
     struct response response;
     bool has_response; // received, but not yet written
     struct http_reply reply;
@@ -50,16 +50,17 @@ static bool maybe_subscribe(struct watch *watch)
     if (watch->client != NULL || !atomic_load(&watch->rest->progress->is_over)) {
         return true;
     }
-    watch->client =
-        engine_client_open_lane(watch->rest->zmq_context, &watch->stream.lane);
-    return engine_client_send(watch->client, &watch->request);
+    watch->client = inproc_open(watch->rest->zmq_context, &watch->stream.lane);
+    (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
+    return inproc_flush(watch->client);
 }
 
 static bool receive(struct watch *watch)
 {
+    struct inproc_pending ignored;
     watch->has_response =
         watch->has_response ||
-        (watch->client != NULL && engine_client_take(watch->client, &watch->response));
+        (watch->client != NULL && inproc_take(watch->client, &watch->response, &ignored));
     return watch->has_response;
 }
 
@@ -174,7 +175,7 @@ static void take_refusal(struct http_stream *stream, const struct refusal *refus
 static void destroy(struct http_stream *stream)
 {
     struct watch *watch = (struct watch *)stream;
-    engine_client_close(&watch->client);
+    inproc_close(&watch->client);
     lane_close(&stream->lane); // this cancels the watch
     buffer_fini(&watch->fields);
     buffer_fini(&watch->error_body);
@@ -199,7 +200,7 @@ bool watch_serve(struct exchange *exchange)
                                          .bytes = sizeof *watch + key_bytes + end.bytes +
                                                   BUFFER_BYTES,
                                          .heartbeat = is_events ? ":\n\n" : NULL};
-    watch->rest = exchange->worker->shared;
+    watch->rest = exchange->shared;
     watch->is_stopping = exchange->request->is_stopping;
     watch->format.is_events = is_events;
     watch->format.is_json = accept_wants_problem(&exchange->head.accept);

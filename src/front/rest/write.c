@@ -13,7 +13,7 @@ static bool write_at_one_of(struct exchange *exchange,
                             struct response *out_response)
 {
     struct options *options = &exchange->options;
-    uint64_t deadline_ms = clock_now_ms() + options->request.timeout_ms;
+    uint64_t deadline_ms = serve_deadline(exchange);
     while (serve_call(exchange, request, out_response)) {
         if (out_response->result.status != CS_PRECONDITION ||
             out_response->result.item_revision == request->command.condition_revision ||
@@ -23,6 +23,7 @@ static bool write_at_one_of(struct exchange *exchange,
         uint64_t now_ms = clock_now_ms();
         options->request.timeout_ms = now_ms < deadline_ms ? deadline_ms - now_ms : 1;
         request->command.condition_revision = out_response->result.item_revision;
+        options->request.command.condition_revision = out_response->result.item_revision;
     }
     return false;
 }
@@ -46,7 +47,7 @@ static bool refuse_with_limit(struct exchange *exchange, const struct response *
 
 static void put_result(struct exchange *exchange, const struct response *response)
 {
-    struct cs_buffer *body = &exchange->worker->body;
+    struct cs_buffer *body = &exchange->body;
     enum op_returns returns = op_row_of(exchange->route.operation)->returns;
     if ((exchange->options.request.command.op.flags & OPERATION_PREV) != 0) {
         serve_put_body(exchange, CONTENT_VALUE, response->result.value);

@@ -6,7 +6,6 @@
 #ifndef CONSENS_FRONT_ZMQ_INTERNAL_H
 #define CONSENS_FRONT_ZMQ_INTERNAL_H
 
-#include "base/bell.h"
 #include "base/lanes.h"
 #include "base/work.h"
 #include "front/zmq/calls.h"
@@ -55,7 +54,6 @@ struct router {
     struct branches_storage *storage;  // for txn_unpack(); NULL until one comes
     struct cs_buffer orphans; // handles of calls to cancel, whose connections have closed
     uint32_t abandoned_count; // of the watches cancelled in this turn
-    struct bell_set bells;    // of the HTTP workers that have new responses
     char error[256];
     // The rest is for CURVE. A time of UINT64_MAX means that nothing is due.
     struct guard *guard;

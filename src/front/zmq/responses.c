@@ -29,9 +29,6 @@ send_head(struct router *router, const struct client *client, struct cs_view env
     if (router_is_curve(router) && !senders_owns_routing_id(router, client)) {
         return false;
     }
-    if (router->settings.is_inner) {
-        bell_set_add(&router->bells, id);
-    }
     return zmq_send(router->socket, id.data, id.bytes, more) >= 0 &&
            (!client->is_lane ||
             zmq_send(router->socket, id.data + id.bytes, LANE_TAG_BYTES, more) >= 0) &&

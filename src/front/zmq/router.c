@@ -172,11 +172,6 @@ bool router_tick(struct router *router, uint64_t now_ms)
     return router_is_curve(router) && secure_tick(router, now_ms);
 }
 
-void router_wake_workers(struct router *router)
-{
-    bell_set_ring(&router->bells);
-}
-
 uint64_t router_arrival_us(const struct router *router)
 {
     return router->arrival_us;

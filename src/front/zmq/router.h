@@ -109,8 +109,6 @@ uint32_t router_number_of(uint64_t client);
  * It completes the response in place, which the caller must not use again.
  */
 void router_respond(struct router *router, uint64_t client, struct response *response);
-/* Wakes the HTTP workers that have got a response (base/bell.h). Call it before each poll. */
-void router_wake_workers(struct router *router);
 /*
  * Sends a watch event, which does not end the request. False: the client has too many unread bytes,
  * and nothing was sent.

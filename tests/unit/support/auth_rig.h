@@ -1,5 +1,5 @@
 /*
- * auth_rig.h - the REST API of a secure node, without a server. It replaces engine_client.c by an
+ * auth_rig.h - the REST API of a secure node, without a server. It replaces front/inproc by an
  * engine that knows only the user ann, so only one file of a program may include it.
  */
 #ifndef CONSENS_TESTS_UNIT_SUPPORT_AUTH_RIG_H
@@ -10,11 +10,12 @@
 #include "api/token.h"
 #include "base/text.h"
 #include "front/rest/serve.h"
+#include "unit/support/scripted_inproc.h"
+#include "wire/client_request.h"
 
 #include <openssl/evp.h>
 #include <setjmp.h>
 #include <stdarg.h>
-#include <zmq.h>
 
 #include <cmocka.h>
 
@@ -30,12 +31,12 @@
 
 enum { FIELDS_MAX = 4, CALLS_MAX = 8 };
 
-static struct engine_client {
+static struct script {
     enum cs_status status; // of all but whoami, for a known caller
     bool is_silent;
     bool cannot_know; // whether a credential is valid
     uint32_t count;
-    struct call {
+    struct seen {
         uint32_t operation;
         uint64_t timeout_ms;
         struct credential credential;
@@ -52,7 +53,6 @@ static struct settings settings = {.node_count = 1,
                                    .limit_value_bytes = 100};
 static struct progress progress;
 static struct rest *rest;
-static void *worker;
 static struct http_field fields[FIELDS_MAX];
 static struct http_request
     next; // the connection and the fields of the following requests
@@ -97,7 +97,7 @@ static struct response respond_to(const struct request *sent)
     status = is_refused ? CS_UNAUTHORIZED : status;
     assert_true(engine.count < CALLS_MAX && view_is_text(sent->caller.address, ADDRESS));
     engine.calls[engine.count++] =
-        (struct call){operation, sent->timeout_ms, credential_of(&sent->caller)};
+        (struct seen){operation, sent->timeout_ms, credential_of(&sent->caller)};
     engine.value.bytes = 0;
     buffer_append(&engine.value, sent->command.op.value.data,
                   sent->command.op.value.bytes);
@@ -109,84 +109,23 @@ static struct response respond_to(const struct request *sent)
                              .leader = view_of_text("n2")};
 }
 
-struct engine_client *engine_client_open(void *zmq_context)
+static bool script_open(void)
 {
-    assert_non_null(zmq_context);
-    return &engine;
-}
-
-struct engine_client *engine_client_open_lane(void *zmq_context, struct lane *lane)
-{
-    (void)lane;
-    return engine_client_open(zmq_context);
-}
-
-void engine_client_close(struct engine_client **client)
-{
-    *client = NULL;
-}
-
-void engine_client_stop_with(struct engine_client *client, const atomic_bool *is_stopping)
-{
-    assert_true(client == &engine && is_stopping == request.is_stopping);
-}
-
-void engine_client_watch(struct engine_client *client,
-                         struct http_client *caller,
-                         int descriptor)
-{
-    assert_true(client == &engine && caller == NULL && descriptor == -1);
-}
-
-int http_client_watch(struct http_client *client, bool is_long_poll)
-{
-    assert_true(client == NULL && is_long_poll);
-    return -1;
-}
-
-bool http_client_has_gone(struct http_client *client)
-{
-    return client != NULL;
-}
-
-bool engine_client_send(struct engine_client *client, struct request *sent)
-{
-    client->pending = respond_to(sent);
-    client->has_pending = true;
     return true;
 }
 
-bool engine_client_take(struct engine_client *client, struct response *out_response)
+static void script_ask(const struct request *sent)
 {
-    bool had_pending = client->has_pending;
-    client->has_pending = false;
-    *out_response = client->pending;
+    engine.pending = respond_to(sent);
+    engine.has_pending = !engine.is_silent || sent->command.op.number == OP_WHOAMI;
+}
+
+static bool script_respond(struct response *out_response)
+{
+    bool had_pending = engine.has_pending;
+    engine.has_pending = false;
+    *out_response = engine.pending;
     return had_pending;
-}
-
-bool engine_client_call(struct engine_client *client,
-                        struct request *sent,
-                        uint64_t wait_ms,
-                        struct response *out_response)
-{
-    assert_true(wait_ms > sent->timeout_ms);
-    *out_response = respond_to(sent);
-    return !client->is_silent || sent->command.op.number == OP_WHOAMI;
-}
-
-int engine_client_descriptor(const struct engine_client *client)
-{
-    return client == &engine ? 99 : -1;
-}
-
-void engine_client_cancel(struct engine_client *client)
-{
-    client->has_pending = false;
-}
-
-void engine_client_release(struct engine_client *client)
-{
-    assert_ptr_equal(client, &engine);
 }
 
 /* ---- the server -------------------------------------------------------------------- */
@@ -200,17 +139,15 @@ static inline void set_mode(enum settings_security security)
 // A secure node, and a TLS connection that has served a known caller before.
 static inline int set_up(void **state)
 {
-    static const atomic_bool is_stopping = false;
     (void)state;
     buffer_fini(&engine.value);
-    engine = (struct engine_client){0};
+    engine = (struct script){0};
     set_mode(SETTINGS_SECURE);
     atomic_store(&progress.is_over, true);
     next = (struct http_request){.fields = fields,
                                  .address = ADDRESS,
                                  .is_tls = true,
-                                 .has_whole_body = true,
-                                 .is_stopping = &is_stopping};
+                                 .has_whole_body = true};
     return 0;
 }
 
@@ -237,20 +174,19 @@ static inline void authorize_basic(const char *pair)
 
 static inline void begin(const char *method, const char *target)
 {
-    rest_handler.finish(worker);
+    driver_finish();
     request = next;
     request.method = view_of_text(method);
     request.query = view_of_text(target);
     (void)text_take_part(&request.query, '?', &request.path);
     engine.count = 0;
-    plan = (struct http_plan){0};
-    is_planned = rest_handler.plan(worker, &request, &plan);
+    is_planned = driver_plan(&request, &plan);
 }
 
 static inline int ask(const char *method, const char *target)
 {
     begin(method, target);
-    reply = rest_handler.respond(worker);
+    reply = driver_respond();
     return reply->status;
 }
 
@@ -286,21 +222,20 @@ static inline void expect_calls_by_ann(uint32_t operation, uint32_t count)
 
 static inline int open_node(void **state)
 {
-    struct error error;
     (void)state;
-    rest = rest_new(zmq_ctx_new(), &settings, "v", &progress, &error);
-    worker = rest_handler.open(rest);
+    rest = rest_new(NULL, &settings, "v", &progress);
+    driver.session = rest_handler.open(rest, -1, NULL);
     return 0;
 }
 
 static inline int close_node(void **state)
 {
-    void *context = rest->zmq_context;
     (void)state;
-    rest_handler.close(worker);
+    driver_finish();
+    rest_handler.close(driver.session);
     rest_destroy(&rest);
     buffer_fini(&engine.value);
-    return zmq_ctx_term(context);
+    return 0;
 }
 
 #define TEST(name) cmocka_unit_test_setup(name, set_up)

@@ -55,8 +55,7 @@ void rig_start_with(struct rig *rig, uint32_t threads)
     atomic_store(&rig->progress.is_over, true);
     struct error error = {0};
     int code = 0;
-    rig->rest =
-        rest_new(rig->zmq_context, &rig->settings, "0.1-test", &rig->progress, &error);
+    rig->rest = rest_new(rig->zmq_context, &rig->settings, "0.1-test", &rig->progress);
     assert_non_null(rig->rest);
     rig->http = http_start(&rig->settings, &rest_handler, rig->rest, &code, &error);
     assert_string_equal(error.text, "");
@@ -250,7 +249,6 @@ static void *run_engine(void *rig_pointer)
         while (router_receive(rig->port, &taker) > 0) {
         }
         tell_line(rig);
-        router_wake_workers(rig->port);
     }
     return NULL;
 }

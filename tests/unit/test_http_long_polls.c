@@ -1,15 +1,14 @@
 // also under: tsan
-// Requests that wait without a worker, and workers that are added for those that need one.
-#include "net/waits.h"
-
+// Requests that wait, on several workers.
 #include "base/clock.h"
 #include "base/limits.h"
-#include "net/scaler.h"
+#include "net/server.h"
 #include "unit/support/http_rig.h"
 
 #include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
+#include <stdlib.h>
 #include <unistd.h>
 
 #include <cmocka.h>
@@ -19,7 +18,7 @@
 #define VERSION "GET /-/version" HOST "\r\n"
 #define LOCK    "PUT /k?wait=60s" HOST "If-None-Match: *\r\n" VALUE
 
-enum { THREADS = SCALER_GROUP_WORKERS + 8 };
+enum { THREADS = 40 };
 
 static struct rig rig;
 static struct rig_response response;
@@ -141,15 +140,16 @@ static void stopping_ends_long_polls(void **state)
     (void)close(reader);
 }
 
-static bool has_waiting(struct pool *pool)
+static bool has_waiting(const struct admission *pool)
 {
-    assert_int_equal(pthread_mutex_lock(&pool->lock), 0);
-    bool has_one = !TAILQ_EMPTY(&pool->waiting);
-    assert_int_equal(pthread_mutex_unlock(&pool->lock), 0);
+    bool has_one = false;
+    for (uint32_t i = 0; i < pool->line_count; i++) {
+        has_one = has_one || pool->oldest_ms[i] != 0;
+    }
     return has_one;
 }
 
-static void workers_are_added_and_a_further_request_waits_its_turn(void **state)
+static void a_further_request_waits_its_turn(void **state)
 {
     (void)state;
     int blocked[THREADS];
@@ -162,7 +162,7 @@ static void workers_are_added_and_a_further_request_waits_its_turn(void **state)
     rig_set_reply(&rig, &updated);
     uint64_t started_ms = clock_now_ms();
     int further = ask("PUT /k" HOST VALUE);
-    while (!has_waiting(&rig.http->regular) &&
+    while (!has_waiting(&rig.http->pools[SERVER_REGULAR]) &&
            clock_now_ms() - started_ms < LIMIT_HTTP_QUEUE_MS) {
         (void)poll(NULL, 0, 1);
     }
@@ -191,7 +191,8 @@ int main(void)
         TEST(a_client_that_stops_sending_cancels_its_long_poll),
         TEST(a_late_response_is_not_taken_for_that_of_the_next_long_poll),
         TEST(stopping_ends_long_polls),
-        TEST(workers_are_added_and_a_further_request_waits_its_turn),
+        TEST(a_further_request_waits_its_turn),
     };
+    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "3", 1);
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

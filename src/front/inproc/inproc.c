@@ -1,0 +1,302 @@
+#include "front/inproc/inproc.h"
+
+#include "base/alloc.h"
+#include "base/check.h"
+#include "base/socket.h"
+#include "base/tsan.h"
+#include "wire/caller.h"
+#include "wire/client_request.h"
+#include "wire/client_response.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <zmq.h>
+
+enum {
+    ENTRIES_MIN = 4,
+    QUEUED_BYTES_MAX = 64 * 1024, // more are sent at once, and their buffer is not kept
+};
+
+// In the list of its owner, or in that of the free entries. A ticket of 0 ends a list.
+struct entry {
+    struct inproc_pending pending;
+    uint32_t previous;
+    uint32_t next;
+    uint32_t descriptor;
+    bool is_abandoned;
+};
+
+struct inproc_message {
+    zmq_msg_t content;
+};
+
+struct inproc {
+    void *zmq_context;
+    struct lane *lane;
+    void *socket;                    // if it has no lane
+    struct inproc_message *received; // or NULL
+    struct cs_buffer queued;         // messages, each after its size in 4 bytes
+    bool has_failed;                 // since the last inproc_flush()
+    struct entry *entries;           // by ticket
+    uint32_t entry_count;
+    uint32_t first_free;
+    uint32_t abandoned_count;
+};
+
+static void *open_socket(void *zmq_context)
+{
+    void *socket = zmq_socket(zmq_context, ZMQ_DEALER);
+    if (socket == NULL) {
+        return NULL;
+    }
+    socket_set(socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
+    socket_set(socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
+    socket_set(socket, ZMQ_RCVHWM, 0);
+    if (zmq_connect(socket, CLIENT_INNER_ENDPOINT) != 0) {
+        (void)zmq_close(socket);
+        return NULL;
+    }
+    return socket;
+}
+
+struct inproc *inproc_open(void *zmq_context, struct lane *lane)
+{
+    void *socket = lane == NULL ? open_socket(zmq_context) : NULL;
+    if (lane == NULL && socket == NULL) {
+        return NULL;
+    }
+    struct inproc *inproc = alloc_bytes(sizeof *inproc);
+    *inproc = (struct inproc){.zmq_context = zmq_context, .lane = lane, .socket = socket};
+    return inproc;
+}
+
+void inproc_close(struct inproc **inproc)
+{
+    struct inproc *closing = *inproc;
+    *inproc = NULL;
+    if (closing == NULL) {
+        return;
+    }
+    (void)inproc_flush(closing);
+    inproc_free(&closing->received);
+    if (closing->socket != NULL) {
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS); // libzmq closes the descriptor later
+        (void)zmq_close(closing->socket);
+    }
+    buffer_fini(&closing->queued);
+    free(closing->entries);
+    free(closing);
+}
+
+int inproc_descriptor(const struct inproc *inproc)
+{
+    int descriptor = -1;
+    size_t bytes = sizeof descriptor;
+    int got = zmq_getsockopt(inproc->socket, ZMQ_FD, &descriptor, &bytes);
+    CHECK(got == 0);
+    return descriptor;
+}
+
+/* ---- tickets ----------------------------------------------------------------------- */
+
+static void add_free(struct inproc *inproc, uint32_t ticket)
+{
+    inproc->entries[ticket] = (struct entry){.next = inproc->first_free};
+    inproc->first_free = ticket;
+}
+
+static void grow(struct inproc *inproc)
+{
+    uint32_t first = inproc->entry_count == 0 ? 1 : inproc->entry_count;
+    inproc->entry_count = first == 1 ? ENTRIES_MIN : 2 * first;
+    struct entry *entries =
+        alloc_resize(inproc->entries, inproc->entry_count * sizeof *entries);
+    inproc->entries = entries;
+    for (uint32_t ticket = inproc->entry_count - 1; ticket >= first; ticket--) {
+        add_free(inproc, ticket);
+    }
+}
+
+static uint32_t attach(struct inproc *inproc, const struct inproc_pending *pending)
+{
+    if (inproc->first_free == 0) {
+        grow(inproc);
+    }
+    uint32_t ticket = inproc->first_free;
+    struct entry *entry = &inproc->entries[ticket];
+    inproc->first_free = entry->next;
+    *entry = (struct entry){.pending = *pending};
+    if (pending->tickets != NULL) {
+        entry->next = *pending->tickets;
+        *pending->tickets = ticket;
+    }
+    if (entry->next != 0) {
+        inproc->entries[entry->next].previous = ticket;
+    }
+    return ticket;
+}
+
+static void detach(struct inproc *inproc, uint32_t ticket)
+{
+    const struct entry *entry = &inproc->entries[ticket];
+    if (entry->previous != 0) {
+        inproc->entries[entry->previous].next = entry->next;
+    } else if (entry->pending.tickets != NULL) {
+        *entry->pending.tickets = entry->next;
+    }
+    if (entry->next != 0) {
+        inproc->entries[entry->next].previous = entry->previous;
+    }
+}
+
+static uint64_t id_of(const struct inproc *inproc, uint32_t ticket)
+{
+    return (uint64_t)inproc->entries[ticket].descriptor << CLIENT_INNER_ID_BITS | ticket;
+}
+
+const struct inproc_pending *inproc_find(const struct inproc *inproc, uint32_t ticket)
+{
+    return &inproc->entries[ticket].pending;
+}
+
+void inproc_abandon(struct inproc *inproc, uint32_t ticket)
+{
+    detach(inproc, ticket);
+    inproc->entries[ticket] = (struct entry){.is_abandoned = true};
+    inproc->abandoned_count++;
+}
+
+uint32_t inproc_count_abandoned(const struct inproc *inproc)
+{
+    return inproc->abandoned_count;
+}
+
+/* ---- requests ---------------------------------------------------------------------- */
+
+static bool send_bytes(const struct inproc *inproc, struct cs_view bytes)
+{
+    if (inproc->lane != NULL) {
+        return lane_send(inproc->lane, inproc->zmq_context, CLIENT_INNER_ENDPOINT, bytes);
+    }
+    int sent = 0;
+    do {
+        sent = zmq_send(inproc->socket, bytes.data, bytes.bytes, ZMQ_DONTWAIT);
+    } while (sent < 0 && errno == EINTR);
+    return sent >= 0;
+}
+
+static void send_queued(struct inproc *inproc)
+{
+    struct cs_buffer *queued = &inproc->queued;
+    for (size_t at = 0; at < queued->bytes;) {
+        const uint8_t *size = queued->data + at;
+        struct cs_view message = view_of(size + sizeof(uint32_t), load_u32(size));
+        inproc->has_failed = !send_bytes(inproc, message) || inproc->has_failed;
+        at += sizeof(uint32_t) + message.bytes;
+    }
+    queued->bytes = 0;
+    if (queued->capacity_bytes > 2 * QUEUED_BYTES_MAX || inproc->lane != NULL) {
+        buffer_fini(queued);
+    }
+}
+
+void inproc_tell(struct inproc *inproc, const struct request *request)
+{
+    struct cs_buffer *queued = &inproc->queued;
+    size_t at = queued->bytes;
+    (void)buffer_extend(queued, sizeof(uint32_t));
+    caller_pack(queued, &request->caller);
+    client_request_pack(queued, request);
+    store_u32(queued->data + at, (uint32_t)(queued->bytes - at - sizeof(uint32_t)));
+    if (queued->bytes > QUEUED_BYTES_MAX) {
+        send_queued(inproc);
+    }
+}
+
+uint32_t inproc_ask(struct inproc *inproc,
+                    struct request *request,
+                    const struct inproc_pending *pending)
+{
+    uint32_t ticket = attach(inproc, pending);
+    inproc->entries[ticket].descriptor =
+        request->descriptor > 0 ? (uint32_t)request->descriptor : 0;
+    request->ticket = id_of(inproc, ticket);
+    inproc_tell(inproc, request);
+    return ticket;
+}
+
+void inproc_cancel(struct inproc *inproc, uint32_t ticket)
+{
+    const struct request cancel = {.ticket = id_of(inproc, ticket),
+                                   .command = {.op.number = OP_CANCEL},
+                                   .timeout_ms = 1};
+    inproc_tell(inproc, &cancel);
+}
+
+bool inproc_flush(struct inproc *inproc)
+{
+    send_queued(inproc);
+    bool has_failed = inproc->has_failed;
+    inproc->has_failed = false;
+    return !has_failed;
+}
+
+/* ---- responses --------------------------------------------------------------------- */
+
+static bool receive(struct inproc *inproc)
+{
+    if (inproc->received == NULL) {
+        inproc->received = alloc_bytes(sizeof *inproc->received);
+        (void)zmq_msg_init(&inproc->received->content);
+    }
+    zmq_msg_t *content = &inproc->received->content;
+    if (inproc->lane != NULL) {
+        return lane_take(inproc->lane, content);
+    }
+    while (zmq_msg_recv(content, inproc->socket, ZMQ_DONTWAIT) < 0) {
+        if (errno != EINTR) {
+            return false;
+        }
+    }
+    return true;
+}
+
+bool inproc_take(struct inproc *inproc,
+                 struct response *out_response,
+                 struct inproc_pending *out_pending)
+{
+    if (!receive(inproc)) {
+        return false;
+    }
+    zmq_msg_t *content = &inproc->received->content;
+    TSAN_TAKE_OVER(zmq_msg_data(content));
+    bool is_unpacked = response_unpack(
+        view_of(zmq_msg_data(content), zmq_msg_size(content)), out_response);
+    CHECK(is_unpacked);
+    uint32_t ticket = (uint32_t)out_response->id;
+    CHECK(ticket >= 1); // 0: the engine could not parse the request
+    CHECK(ticket < inproc->entry_count);
+    *out_pending = inproc->entries[ticket].pending;
+    if (out_response->event == WATCH_EVENT_NONE) { // otherwise more responses follow
+        inproc->abandoned_count -= inproc->entries[ticket].is_abandoned ? 1 : 0;
+        detach(inproc, ticket);
+        add_free(inproc, ticket);
+    }
+    return true;
+}
+
+struct inproc_message *inproc_keep(struct inproc *inproc)
+{
+    struct inproc_message *kept = inproc->received;
+    inproc->received = NULL;
+    return kept;
+}
+
+void inproc_free(struct inproc_message **message)
+{
+    if (*message != NULL) {
+        (void)zmq_msg_close(&(*message)->content);
+        free(*message);
+        *message = NULL;
+    }
+}

@@ -1,0 +1,53 @@
+/*
+ * admission.h - limits the requests of one kind that all workers together have in progress. Further
+ * ones wait in their worker's line, in order. A line yields to another whose first request has
+ * waited clearly longer, so no worker can keep all places.
+ *
+ * Thread: any; a line and its places belong to one worker.
+ */
+#ifndef CONSENS_NET_ADMISSION_H
+#define CONSENS_NET_ADMISSION_H
+
+#include <stdatomic.h>
+#include <stdbool.h>
+#include <stdint.h>
+
+#include <bsd/sys/queue.h>
+
+enum {
+    ADMISSION_LINES_MAX = 8,
+    ADMISSION_RETRY_MS = 2, // while requests wait for places that other workers may free
+    ADMISSION_LEAD_MS = 20, // by which a request may overtake one in another line
+};
+
+struct admission { // starts zeroed, except the first two
+    uint32_t size;
+    uint32_t line_count;
+    atomic_uint count;                               // of admitted requests
+    _Atomic uint64_t oldest_ms[ADMISSION_LINES_MAX]; // of each line; 0: it is empty
+};
+
+struct place {         // a request's; starts zeroed
+    struct line *line; // NULL: neither admitted nor waiting
+    bool is_waiting;
+    uint64_t since_ms;
+    TAILQ_ENTRY(place) links;
+};
+
+struct line {
+    struct admission *admission;
+    uint32_t index;
+    uint32_t count; // of its places, admitted or waiting
+    TAILQ_HEAD(place_list, place) waiting;
+};
+
+void admission_init_line(struct line *line, struct admission *admission, uint32_t index);
+/* False: there is no room, or others are first. */
+bool admission_enter(struct line *line, struct place *place, uint64_t now_ms);
+void admission_await(struct line *line, struct place *place, uint64_t now_ms);
+/* Admits the first waiting request. NULL: there is none, or no room for it. */
+struct place *admission_next(struct line *line);
+/* Ends the admission or the wait, if there is one. */
+void admission_leave(struct place *place);
+
+#endif

@@ -1,0 +1,170 @@
+/*
+ * scripted_inproc.h - drives the REST API without a server, and replaces front/inproc by the test's
+ * script. So only one file of a program may include it.
+ */
+#ifndef CONSENS_TESTS_UNIT_SUPPORT_SCRIPTED_INPROC_H
+#define CONSENS_TESTS_UNIT_SUPPORT_SCRIPTED_INPROC_H
+
+#include "base/check.h"
+#include "front/inproc/inproc.h"
+#include "front/rest/rest.h"
+
+#include <stdlib.h>
+
+/* The test defines these. False: no socket is left; there is no (further) response. */
+static bool script_open(void);
+static void script_ask(const struct request *request);
+static bool script_respond(struct response *out_response);
+
+struct inproc { // has one request at a time
+    struct inproc_pending pending;
+    bool is_pending;
+};
+
+struct inproc *inproc_open(void *zmq_context, struct lane *lane)
+{
+    (void)zmq_context;
+    return lane != NULL || script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
+}
+
+void inproc_close(struct inproc **inproc)
+{
+    free(*inproc);
+    *inproc = NULL;
+}
+
+int inproc_descriptor(const struct inproc *inproc)
+{
+    (void)inproc;
+    return -1;
+}
+
+uint32_t inproc_ask(struct inproc *inproc,
+                    struct request *request,
+                    const struct inproc_pending *pending)
+{
+    CHECK(!inproc->is_pending);
+    *inproc = (struct inproc){*pending, true};
+    request->ticket = 1;
+    if (pending->tickets != NULL) {
+        *pending->tickets = 1;
+    }
+    script_ask(request);
+    return 1;
+}
+
+void inproc_cancel(struct inproc *inproc, uint32_t ticket)
+{
+    CHECK(inproc->is_pending && ticket == 1);
+}
+
+bool inproc_flush(struct inproc *inproc)
+{
+    return inproc != NULL;
+}
+
+void inproc_abandon(struct inproc *inproc, uint32_t ticket)
+{
+    CHECK(inproc->is_pending && ticket == 1);
+    inproc->is_pending = false;
+    if (inproc->pending.tickets != NULL) {
+        *inproc->pending.tickets = 0;
+    }
+}
+
+uint32_t inproc_count_abandoned(const struct inproc *inproc)
+{
+    (void)inproc;
+    return 0;
+}
+
+bool inproc_take(struct inproc *inproc,
+                 struct response *out_response,
+                 struct inproc_pending *out_pending)
+{
+    if (!inproc->is_pending || !script_respond(out_response)) {
+        return false;
+    }
+    *out_pending = inproc->pending;
+    if (out_response->event == WATCH_EVENT_NONE) {
+        inproc_abandon(inproc, 1);
+    }
+    return true;
+}
+
+struct inproc_message *inproc_keep(struct inproc *inproc)
+{
+    (void)inproc;
+    return NULL;
+}
+
+void inproc_free(struct inproc_message **message)
+{
+    *message = NULL;
+}
+
+/* ---- the event loop ---------------------------------------------------------------- */
+
+static struct driver {
+    struct http_client client;
+    void *session;
+    void *exchange;
+    bool is_woken;
+    atomic_bool is_stopping; // ends the wait for a silent engine
+} driver;
+
+static inline void driver_wake(struct http_client *client)
+{
+    ((struct driver *)client)->is_woken = true;
+}
+
+static inline enum http_presence driver_check(struct http_client *client,
+                                              bool is_long_poll)
+{
+    (void)client, (void)is_long_poll;
+    return HTTP_PRESENT;
+}
+
+static inline void driver_finish(void)
+{
+    if (driver.exchange != NULL) {
+        rest_handler.finish(driver.exchange);
+        driver.exchange = NULL;
+    }
+}
+
+static inline void driver_wait(void)
+{
+    CHECK(!driver.is_stopping);
+    driver.is_woken = false;
+    (void)rest_handler.advance(driver.session, true);
+    driver.is_stopping = !driver.is_woken;
+}
+
+/* Finishes the last exchange, and plans the next. */
+static inline bool driver_plan(struct http_request *request, struct http_plan *out)
+{
+    driver_finish();
+    driver.client = (struct http_client){driver_wake, driver_check, .descriptor = -1};
+    driver.is_stopping = false;
+    request->client = &driver.client;
+    request->is_stopping = &driver.is_stopping;
+    driver.exchange = rest_handler.begin(driver.session, request);
+    *out = (struct http_plan){0};
+    enum http_step step = HTTP_STEP_LATER;
+    while ((step = rest_handler.plan(driver.exchange, out)) == HTTP_STEP_LATER) {
+        driver_wait();
+    }
+    return step == HTTP_STEP_DONE;
+}
+
+static inline const struct http_reply *driver_respond(void)
+{
+    const struct http_reply *reply = NULL;
+    while ((reply = rest_handler.respond(driver.exchange)) == NULL) {
+        driver_wait();
+    }
+    return reply;
+}
+
+#endif
