@@ -257,8 +257,10 @@ empty_slab(struct cells *cells, const struct cell_mover *mover, uint64_t work)
     bool is_free[SLAB_CELLS_MAX];
     memset(is_free, 0, slab->touched_count * sizeof is_free[0]);
     for (const struct cell *cell = slab->free; cell != NULL; cell = cell->next) {
-        is_free[(size_t)((const uint8_t *)cell - cell_at(slab, 0)) / slab->cell_bytes] =
-            true;
+        size_t index =
+            (size_t)((const uint8_t *)cell - cell_at(slab, 0)) / slab->cell_bytes;
+        CHECK(index < slab->touched_count && !is_free[index]);
+        is_free[index] = true;
     }
     uint64_t done = (uint64_t)slab->touched_count * WORK_OF_VISIT;
     uint32_t left_count = slab->used_count; // the slab is gone after the last one
