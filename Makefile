@@ -171,7 +171,7 @@ in = $(foreach name,$(2),$(or $(wildcard src/$(1)/$(name).c src/$(1)/*/$(name).c
     $(if $(wildcard src/$(1)),$(error HOT names $(name).c, which is not in src/$(1)))))
 HOT := $(call in,front/zmq,calls clients intake long_keys responses) $(call in,api,ops options request) \
     $(call in,wire,arguments client_request client_response command reader) \
-    $(call in,service,authorizer dispatch service access/callers members/obstacles) \
+    $(call in,service,authorizer dispatch postponed service access/callers members/obstacles) \
     $(call in,service/pending,barrier cluster long_polls responder waiters) \
     $(call in,service,keys/read_path keys/write_path results/reads) \
     $(call in,base,bytes digest memory) \

@@ -193,7 +193,7 @@ bool announcer_check(struct announcer *announcer,
                      const struct request *request)
 {
     // Postponed requests go first once they can: `progress` must not overtake a watch.
-    if (!request->is_etcd || (!must_wait(announcer, request) && !has_ready(announcer))) {
+    if (!must_wait(announcer, request) && !has_ready(announcer)) {
         return true;
     }
     enum cs_status refusal = find_refusal(announcer);

@@ -40,7 +40,7 @@ bool announcer_is_current(const struct announcer *announcer);
 /* See service_is_catching_up(). */
 bool announcer_is_catching_up(const struct announcer *announcer);
 
-/* True if the request may go on. Otherwise it is postponed or refused. */
+/* True if a request of etcd's API may go on. Otherwise it is postponed or refused. */
 bool announcer_check(struct announcer *announcer,
                      uint64_t client,
                      const struct request *request);

@@ -166,7 +166,8 @@ void service_on_request(struct service *service,
         undo_decide(&service->undo, client, request);
     } else if (request->command.op.number == OP_CANCEL) {
         cancel(service, client, request->ticket);
-    } else if (announcer_check(&service->announcer, client, request)) {
+    } else if (!request->is_etcd ||
+               announcer_check(&service->announcer, client, request)) {
         check_and_serve(service, client, request);
     }
 }
