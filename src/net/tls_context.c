@@ -6,9 +6,8 @@
 
 enum { CLIENT_CHAIN_BYTES_MAX = 32 * 1024, CLIENT_CHAIN_DEPTH_MAX = 6 };
 
-// In the order of preference, each after its length. HTTP/2 carries only gRPC, whose clients offer
-// nothing else.
-static const unsigned char PROTOCOLS[] = "\x08http/1.1\x08http/1.0\x02h2";
+// In the order of preference, each after its length. A proxy that offers both needs h2 for gRPC.
+static const unsigned char PROTOCOLS[] = "\x02h2\x08http/1.1\x08http/1.0";
 enum { HTTP2_BYTES = 3 };
 
 // Without the finite-field groups and P-521, with which a client could demand far more work.
@@ -22,10 +21,10 @@ static int select_protocol(SSL *ssl,
                            void *context)
 {
     (void)context;
-    unsigned int bytes =
-        sizeof PROTOCOLS - 1 - (SSL_get_app_data(ssl) != NULL ? 0 : HTTP2_BYTES);
+    unsigned int skipped_bytes = SSL_get_app_data(ssl) != NULL ? 0 : HTTP2_BYTES;
     unsigned char *selected = NULL;
-    if (SSL_select_next_proto(&selected, out_bytes, PROTOCOLS, bytes, offered,
+    if (SSL_select_next_proto(&selected, out_bytes, PROTOCOLS + skipped_bytes,
+                              sizeof PROTOCOLS - 1 - skipped_bytes, offered,
                               offered_bytes) != OPENSSL_NPN_NEGOTIATED) {
         return SSL_TLSEXT_ERR_ALERT_FATAL;
     }

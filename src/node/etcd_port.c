@@ -22,6 +22,9 @@ bool etcd_port_start(struct etcd_port *port,
     port->grpc = grpc_start(&(struct grpc_setup){
         .etcd = port->etcd,
         .progress = progress,
+        .handler = &gateway_handler,
+        .handler_context = port->gateway,
+        .requests_max = settings->http_threads,
         .has_strangers = settings_security(settings) == SETTINGS_SECURE});
     fronts->etcd_handler = &gateway_handler;
     fronts->etcd_context = port->gateway;

@@ -44,7 +44,8 @@ static void take_step(struct session *session, struct input *input, struct cs_bu
 {
     uint8_t step = input_take_byte(input);
     struct cs_view bytes = input_take(input, input_take_byte(input));
-    fake.is_held = (step & STEP_HELD) != 0;
+    fake_json.part_count = 2;
+    fake.is_held = fake_json.is_held = (step & STEP_HELD) != 0;
     session_receive(session, bytes);
     if ((step & STEP_TICK) != 0) {
         session->hub->now_ms += LIMIT_GRPC_REQUEST_MS / 2;
@@ -75,8 +76,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
     struct cs_buffer out = {0};
     struct hub hub;
     log_set_level(LOG_LEVEL_ERROR);
-    fake.is_secure = (input_take_byte(&input) & 1) != 0;
-    CHECK(hub_init(&hub, NULL));
+    fake.is_secure = fake_json.is_secure = (input_take_byte(&input) & 1) != 0;
+    CHECK(hub_init(&hub, &rig_setup));
     hub.now_ms = 1;
     struct session session = {.hub = &hub,
                               .address = "::1",

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # etcd's JSON gateway on a secure node: the bytes that clients parse, streams, and strangers.
+# HTTP is curl's option for the version.
 . "$(dirname "$0")/lib.sh"
 . "$here/lib_secure.sh"
 cd "$work" || exit 1
@@ -10,16 +11,18 @@ with_etcd
 start 0
 until_true 30 all_ready
 base=https://$(etcd_address 0)
+version=${HTTP:---http1.1}
 
 # Of a header, only the revision is kept. The status comes last.
 fetch() {
-    curl -sS -m 10 -w ' %{http_code}' "$base$1" "${@:2}" 2>&1 |
+    curl "$version" -sS -m 10 -w ' %{http_code}' "$base$1" "${@:2}" 2>&1 |
         sed -E 's/"cluster_id":"[0-9]+","member_id":"[0-9]+",("revision":"[0-9]+"),"raft_term":"[0-9]+"/\1/g'
 }
 call() { fetch "$1" -H "Authorization: $root_token" --data-binary "$2" "${@:3}"; }
 error() { echo "{\"error\":\"etcdserver: $1\",\"message\":\"etcdserver: $1\",\"code\":$2} $3"; }
 
 is '/version, with a body as Patroni sends it' '{"etcdserver":"3.5.21","etcdcluster":"3.5.0"} 200' "$(fetch /version -XGET -d '{}')"
+is 'the version of HTTP' "${version#--http}" "$(curl "$version" -s -m 10 -o /dev/null -w '%{http_version}' "$base/livez")"
 is '/health' '{"health":"true","reason":""} 200' "$(fetch /health)"
 is '/livez and /readyz' 'ok 200ok 200' "$({ fetch /livez && fetch /readyz; } | tr -d '\n')"
 like '/metrics says where ours are' '/-/metrics.* 404$' "$(fetch /metrics)"
@@ -43,7 +46,7 @@ is 'two in one body' "$renewed"$'\n{"result":{"header":{"revision":"2"},"ID":"8"
 call /v3/lease/grant '{"ID":8,"TTL":60}' >/dev/null
 is 'a lock' '{"header":{"revision":"3"},"key":"bC84"} 200' "$(call /v3/lock/lock '{"name":"bA==","lease":8}')"
 has_lockers() { [[ $(call /v3/kv/range '{"key":"bC8=","range_end":"bDA="}') == *"\"count\":\"$1\""* ]]; }
-curl -s -m 20 -H "Authorization: $root_token" "$base/v3/lock/lock" -d '{"name":"bA==","lease":-7}' &
+curl "$version" -s -m 20 -H "Authorization: $root_token" "$base/v3/lock/lock" -d '{"name":"bA==","lease":-7}' &
 waiter=$!
 helpers+=($!)
 until_true 10 has_lockers 2 && kill $waiter && until_true 10 has_lockers 1
@@ -54,6 +57,9 @@ like 'the response ends with a compacted watch' '"canceled":true,"compact_revisi
     "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' | tr -d '\n')"
 { printf '{"key":"Yg==","value":"' && head -c 1572000 /dev/zero | base64 -w0 && echo '"}'; } >large.json
 like 'a value of almost 1.5 MiB' ' 200$' "$(call /v3/kv/put @large.json)"
+like 'but not from a stranger' 'user name is empty.* 400$' "$(fetch /v3/kv/put --data-binary @large.json)"
+head -c 4000000 /dev/zero >larger.json
+like 'a larger body is refused' 'limit of 3145728.* 413$' "$(call /v3/kv/put @larger.json)"
 
 is 'the bodies of 40 logins are awaited without a worker' '200 200' \
     "$(TOKEN=$root_token /usr/bin/python3 -S - "${etcd_ports[0]}" <<'PYTHON' 2>&1

@@ -40,7 +40,7 @@ be_strict() {
 tier_check_full() {
     local idle=(chrt --idle 0)
     # ASan gets the unit tests of the code that handles bytes from the network. check-release has all.
-    local exposed='ONLY=etcd_% gateway grpc grpc_frames handshake_% http_% net_% peer% port% proto_% rest% wire_% zmq_% kv kv_etcd'
+    local exposed='ONLY=etcd_% gateway grpc grpc_frames grpc_json handshake_% http_% net_% peer% port% proto_% rest% wire_% zmq_% kv kv_etcd'
     be_strict
     step fmt plain "${make[@]}" fmt
     step layers plain "${make[@]}" layers

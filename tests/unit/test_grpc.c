@@ -42,8 +42,8 @@ static void a_bad_request_gets_only_trailers(void **state)
         const char *fields;
     } CASES[] = {
         {"/Nothing", "", "", 5, "200 12 unknown method /Nothing"},
-        {"/Put", ":method=GET", "", 5, "405 3 this port serves only gRPC"},
-        {"/Put", "content-type=application/grpc-web", "", 5, "415 3 this port"},
+        {"/Put", ":method=GET", "", 5, "405 3 a gRPC call must be a POST"},
+        {"/Put", "content-type=application/grpc-web", "", 5, "415 3 a gRPC call"},
         {"/Put", "grpc-timeout=123456789S", "", 5, "200 13 grpc-timeout is malformed"},
         {"/Put", "", "\1", 5, "200 12 compressed messages"},
         {"/Put", "", "\0\0\x20\0\1", 5,
@@ -314,8 +314,9 @@ static void the_thread_replaces_strangers_drains_and_stops(void **state)
     static struct progress progress;
     fake.is_secure = true;
     descriptors_set_pool(2);
-    struct grpc *grpc =
-        grpc_start(&(struct grpc_setup){.progress = &progress, .has_strangers = true});
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+                                                        .progress = &progress,
+                                                        .has_strangers = true});
     assert_non_null(grpc);
     // The response is larger than the socket's buffer.
     put_control(NGHTTP2_WINDOW_UPDATE, 0, 2 * MIB);
@@ -352,8 +353,9 @@ static void the_largest_stranger_is_closed_at_their_limit_of_memory(void **state
     static struct progress progress;
     fake.is_secure = true;
     descriptors_set_pool(LIMIT_OPEN_FILES);
-    struct grpc *grpc =
-        grpc_start(&(struct grpc_setup){.progress = &progress, .has_strangers = true});
+    struct grpc *grpc = grpc_start(&(struct grpc_setup){.handler = &fake_handler,
+                                                        .progress = &progress,
+                                                        .has_strangers = true});
     assert_non_null(grpc);
     static const size_t PERCENTS[] = {30, 45, 30};
     struct cs_view incomplete = view_of(message_of(60000, 1).data, 60000);
@@ -398,7 +400,8 @@ static void a_node_that_catches_up_greets_no_client_and_sends_others_away(void *
     enum { SILENT_MS = 100 };
     static struct progress progress = {.is_catching_up = true};
     descriptors_set_pool(1);
-    struct grpc *grpc = grpc_start(&(struct grpc_setup){.progress = &progress});
+    struct grpc *grpc =
+        grpc_start(&(struct grpc_setup){.handler = &fake_handler, .progress = &progress});
     assert_non_null(grpc);
     put_call(1, "", 1);
     int client = connect_to(grpc);

@@ -1,5 +1,5 @@
 /*
- * gateway.h - etcd's v3 API as JSON over HTTP/1.1: a handler for net/http.h, whose context is a
+ * gateway.h - etcd's v3 API as JSON: a handler for net/http.h, whose context is a
  * struct gateway.
  *
  * Thread: main creates and destroys it; the handler runs on the server's threads.

@@ -61,6 +61,7 @@ void fields_add(struct fields *fields, struct cs_view name, struct cs_view value
         fields->is_post = view_is_text(value, "POST");
     } else if (view_is_text(name, "content-type")) {
         fields->is_grpc = is_grpc_type(value);
+        fields->is_like_grpc = view_begins_with(value, view_of_text("application/grpc"));
     } else if (view_is_text(name, "grpc-timeout")) {
         fields->has_bad_timeout = !parse_timeout(value, &fields->timeout_ms);
     } else if (view_is_text(name, "hasleader")) {

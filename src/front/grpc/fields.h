@@ -15,7 +15,8 @@ struct fields { // starts zeroed
     const struct etcd_method *method;
     char unknown_path[TEXT_SHOWN_BYTES]; // without a method
     bool is_post;
-    bool is_grpc; // by its content type
+    bool is_grpc;      // by its content type
+    bool is_like_grpc; // also grpc-web and other encodings
     bool needs_leader;
     bool has_bad_timeout;
     uint64_t timeout_ms;  // rounded up; 0: none

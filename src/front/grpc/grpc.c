@@ -11,7 +11,6 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "base/recycler.h"
-#include "base/socket.h"
 #include "base/starvation.h"
 #include "front/grpc/hub.h"
 #include "front/grpc/session.h"
@@ -33,7 +32,7 @@ enum {
     STRANGERS_SHARE = 4,   // of the open files
     STRANGERS_MIN = 16,
     STOP_MS = 500,
-    HOLDING_MS = 10, // how often held connections are reconsidered
+    HOLDING_MS = 10, // how often withheld connections are reconsidered
     LOG_EVERY_MS = 10 * 1000,
 };
 
@@ -64,7 +63,8 @@ struct grpc {
     struct hub hub;
     struct polled polled;
     enum phase phase;
-    struct channel_list held;   // not greeted yet, while the node catches up
+    struct channel_list taken;  // arrivals of this turn
+    bool may_withhold;          // some sessions
     struct client_list clients; // oldest first
     uint32_t client_count;
     struct cs_buffer scratch; // one read, or one write
@@ -321,6 +321,11 @@ static bool make_room(struct grpc *grpc, const struct channel *channel)
 
 /* ---- the thread ---- */
 
+static bool is_catching_up(const struct grpc *grpc)
+{
+    return atomic_load(&grpc->setup.progress->is_catching_up);
+}
+
 static void adopt(struct grpc *grpc, struct channel *channel)
 {
     struct client *client = alloc_bytes(sizeof *client);
@@ -328,12 +333,14 @@ static void adopt(struct grpc *grpc, struct channel *channel)
                                           .address = channel->address,
                                           .client_name = channel->client_name,
                                           .is_tls = channel->tls != NULL,
-                                          .is_trusted = !grpc->setup.has_strangers},
+                                          .is_trusted = !grpc->setup.has_strangers,
+                                          .is_withheld = is_catching_up(grpc)},
                               .channel = channel,
                               .polled = {SOURCE_SOCKET, client},
                               .events = EPOLLIN};
     TAILQ_INSERT_TAIL(&grpc->clients, client, links);
     grpc->client_count++;
+    grpc->may_withhold = grpc->may_withhold || client->session.is_withheld;
     session_init(&client->session);
     check_certificate(client);
     session_receive(&client->session, view_of_buffer(&channel->input));
@@ -347,14 +354,17 @@ static void adopt(struct grpc *grpc, struct channel *channel)
 static void enter_phase(struct grpc *grpc, enum phase phase)
 {
     struct client *client = NULL;
+    struct client *next = NULL;
     grpc->phase = phase;
     grpc->stop_ms = grpc->hub.now_ms + STOP_MS;
     // Calls that the engine has answered keep their response.
     while (phase == STOPPING && etcd_link_receive(grpc->hub.link)) {
     }
-    TAILQ_FOREACH(client, &grpc->clients, links)
+    TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
     {
-        if (phase == STOPPING) {
+        if (client->session.is_withheld) {
+            close_client(grpc, client);
+        } else if (phase == STOPPING) {
             session_stop(&client->session);
         } else {
             session_drain(&client->session, REASON_STOPPING);
@@ -362,19 +372,11 @@ static void enter_phase(struct grpc *grpc, enum phase phase)
     }
 }
 
-static bool is_catching_up(const struct grpc *grpc)
+static void adopt_taken(struct grpc *grpc)
 {
-    return atomic_load(&grpc->setup.progress->is_catching_up);
-}
-
-// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
-// calls to other nodes, or wait.
-static void adopt_held(struct grpc *grpc)
-{
-    while (!STAILQ_EMPTY(&grpc->held) &&
-           (grpc->phase != SERVING || !is_catching_up(grpc))) {
-        struct channel *channel = STAILQ_FIRST(&grpc->held);
-        STAILQ_REMOVE_HEAD(&grpc->held, links);
+    while (!STAILQ_EMPTY(&grpc->taken)) {
+        struct channel *channel = STAILQ_FIRST(&grpc->taken);
+        STAILQ_REMOVE_HEAD(&grpc->taken, links);
         if (grpc->phase == SERVING && make_room(grpc, channel)) {
             adopt(grpc, channel);
         } else {
@@ -383,18 +385,16 @@ static void adopt_held(struct grpc *grpc)
     }
 }
 
-static void drop_abandoned(struct grpc *grpc)
+// gRPC clients use a connection once the server's SETTINGS have come. Until then they send their
+// calls to other nodes, or wait.
+static void maybe_greet(struct grpc *grpc)
 {
-    struct channel_list held = STAILQ_HEAD_INITIALIZER(held);
-    struct channel *channel = NULL;
-    struct channel *next = NULL;
-    STAILQ_CONCAT(&held, &grpc->held);
-    STAILQ_FOREACH_SAFE(channel, &held, links, next)
-    {
-        if (has_hung_up(channel->descriptor)) {
-            drop(channel);
-        } else {
-            STAILQ_INSERT_TAIL(&grpc->held, channel, links);
+    struct client *client = NULL;
+    if (grpc->may_withhold && !is_catching_up(grpc)) {
+        grpc->may_withhold = false;
+        TAILQ_FOREACH(client, &grpc->clients, links)
+        {
+            state_greet(&client->session);
         }
     }
 }
@@ -404,7 +404,7 @@ static void take_arrivals(struct grpc *grpc)
     eventfd_t ignored = 0;
     (void)eventfd_read(grpc->waker, &ignored);
     CHECK(pthread_mutex_lock(&grpc->lock) == 0);
-    STAILQ_CONCAT(&grpc->held, &grpc->arrived);
+    STAILQ_CONCAT(&grpc->taken, &grpc->arrived);
     enum phase phase = grpc->wanted_phase;
     CHECK(pthread_mutex_unlock(&grpc->lock) == 0);
     if (phase != grpc->phase) {
@@ -419,9 +419,11 @@ static void tick(struct grpc *grpc)
     grpc->ticked_ms = grpc->hub.now_ms;
     grpc->hub.is_starved = starvation_poll(&grpc->starvation);
     recycler_empty(&grpc->recycler);
-    drop_abandoned(grpc);
     TAILQ_FOREACH_SAFE(client, &grpc->clients, links, next)
     {
+        if (client->session.is_withheld) {
+            continue;
+        }
         if (client->closing_ms == 0) {
             check_certificate(client);
             if (is_catching_up(grpc)) {
@@ -467,7 +469,7 @@ static void *run(void *context)
            (grpc->client_count > 0 && hub->now_ms < grpc->stop_ms)) {
         int wait_ms =
             grpc->client_count > 0 || grpc->recycler.bytes > 0 ? SESSION_TICK_MS : -1;
-        wait_ms = STAILQ_EMPTY(&grpc->held) ? wait_ms : HOLDING_MS;
+        wait_ms = grpc->may_withhold ? HOLDING_MS : wait_ms;
         int count = epoll_wait(
             hub->poll, events, EVENTS_MAX,
             hub_has_work(hub) || memory_must_shed(hub->standing_bytes) ? 0 : wait_ms);
@@ -478,7 +480,8 @@ static void *run(void *context)
         }
         hub_advance(hub);
         // Only now is a client whose first response has just come no longer a stranger.
-        adopt_held(grpc);
+        adopt_taken(grpc);
+        maybe_greet(grpc);
         flush_all(grpc);
         limit_memory(grpc);
         atomic_store_explicit(&progress->grpc_connections, grpc->client_count,
@@ -507,10 +510,10 @@ struct grpc *grpc_start(const struct grpc_setup *setup)
                           .lock = PTHREAD_MUTEX_INITIALIZER,
                           .polled = {SOURCE_WAKER, grpc}};
     STAILQ_INIT(&grpc->arrived);
-    STAILQ_INIT(&grpc->held);
+    STAILQ_INIT(&grpc->taken);
     TAILQ_INIT(&grpc->clients);
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = &grpc->polled};
-    if (!hub_init(&grpc->hub, setup->etcd) || grpc->waker < 0 ||
+    if (!hub_init(&grpc->hub, setup) || grpc->waker < 0 ||
         epoll_ctl(grpc->hub.poll, EPOLL_CTL_ADD, grpc->waker, &event) != 0 ||
         pthread_create(&grpc->thread, NULL, run, grpc) != 0) {
         grpc_destroy(&grpc);
@@ -560,7 +563,7 @@ void grpc_destroy(struct grpc **grpc)
 {
     struct grpc *ending = *grpc;
     *grpc = NULL;
-    CHECK(STAILQ_EMPTY(&ending->arrived) && STAILQ_EMPTY(&ending->held));
+    CHECK(STAILQ_EMPTY(&ending->arrived) && STAILQ_EMPTY(&ending->taken));
     hub_fini(&ending->hub);
     if (ending->waker >= 0) {
         (void)close(ending->waker);

@@ -1,5 +1,5 @@
 /*
- * grpc.h - serves etcd's API as gRPC, on the connections that the listener hands over.
+ * grpc.h - serves gRPC and JSON on the HTTP/2 connections that the listener hands over.
  *
  * Thread: main, except grpc_take(). One thread of its own serves all connections.
  */
@@ -8,14 +8,18 @@
 
 #include "front/etcd/etcd.h"
 
-struct channel; // net/channel.h
+struct channel;      // net/channel.h
+struct http_handler; // net/http.h
 
 struct grpc_setup {
     struct etcd *etcd;
     // Receives the numbers of connections and streams. While it has `is_catching_up`, new
     // connections wait and others get GOAWAY.
     struct progress *progress;
-    bool has_strangers; // the node demands a credential
+    const struct http_handler *handler; // of all requests that are not gRPC
+    void *handler_context;
+    uint32_t requests_max; // of those that run at once
+    bool has_strangers;    // the node demands a credential
 };
 
 /* The pointers in `setup` must outlive the result. NULL: no thread or socket is available. */

@@ -12,13 +12,18 @@ enum { // of the shared link, in one turn
 
 enum { AMPLE_BYTES = 128 * 1024 * 1024 }; // of unsent events
 
-bool hub_init(struct hub *hub, struct etcd *etcd)
+bool hub_init(struct hub *hub, const struct grpc_setup *setup)
 {
-    *hub = (struct hub){.etcd = etcd,
+    *hub = (struct hub){.etcd = setup->etcd,
                         .poll = epoll_create1(EPOLL_CLOEXEC),
-                        .link = etcd_link_open(etcd, NULL),
+                        .link = etcd_link_open(setup->etcd, NULL),
                         .polled = {SOURCE_SHARED_LINK, hub},
-                        .trunk_polled = {SOURCE_TRUNK, hub}};
+                        .trunk_polled = {SOURCE_TRUNK, hub},
+                        .handler = setup->handler,
+                        .gateway_polled = {SOURCE_GATEWAY, hub},
+                        .pooled_max = setup->requests_max};
+    hub->gateway =
+        hub->handler->open(setup->handler_context, hub->poll, &hub->gateway_polled);
     trunk_init(&hub->trunk, hub->poll, &hub->trunk_polled);
     TAILQ_INIT(&hub->ready);
     TAILQ_INIT(&hub->due);
@@ -35,6 +40,7 @@ void hub_fini(struct hub *hub)
     if (hub->link != NULL) {
         etcd_link_close(&hub->link);
     }
+    hub->handler->close(hub->gateway);
     trunk_fini(&hub->trunk);
     if (hub->poll >= 0) {
         (void)close(hub->poll);
@@ -47,6 +53,8 @@ void hub_notice(struct hub *hub, const struct polled *polled)
         hub->may_have_responses = true;
     } else if (polled->source == SOURCE_TRUNK) {
         hub->trunk.may_have_input = true;
+    } else if (polled->source == SOURCE_GATEWAY) {
+        hub->has_gateway_event = true;
     }
 }
 
@@ -88,6 +96,8 @@ void hub_advance(struct hub *hub)
         (void)read_link(hub);
     }
     trunk_receive(&hub->trunk);
+    (void)hub->handler->advance(hub->gateway, hub->has_gateway_event);
+    hub->has_gateway_event = false;
     hub->has_released = false;
     // The waiting streams are older, so they go first. One that is queued again gets the next turn.
     move_streams(&hub->waiting, &hub->due);
@@ -102,7 +112,8 @@ void hub_advance(struct hub *hub)
 // Any use of a call may have consumed the link's edge, so the link is read last.
 bool hub_has_work(struct hub *hub)
 {
-    return hub->may_have_responses || read_link(hub) || hub->trunk.may_have_input ||
-           !TAILQ_EMPTY(&hub->ready) || !TAILQ_EMPTY(&hub->dirty) ||
+    return hub->handler->advance(hub->gateway, false) || hub->may_have_responses ||
+           read_link(hub) || hub->trunk.may_have_input || !TAILQ_EMPTY(&hub->ready) ||
+           !TAILQ_EMPTY(&hub->dirty) ||
            (hub->has_released && !TAILQ_EMPTY(&hub->waiting));
 }

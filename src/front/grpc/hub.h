@@ -8,14 +8,15 @@
 #ifndef CONSENS_FRONT_GRPC_HUB_H
 #define CONSENS_FRONT_GRPC_HUB_H
 
+#include "front/grpc/grpc.h"
 #include "front/grpc/state.h"
 
 /* Opens the epoll descriptor and the shared link. False: one is not available; call hub_fini(). */
-bool hub_init(struct hub *hub, struct etcd *etcd);
+bool hub_init(struct hub *hub, const struct grpc_setup *setup);
 /* All sessions must have ended. */
 void hub_fini(struct hub *hub);
 
-/* Notes the event of the shared link or the trunk, and ignores others. */
+/* Notes the event of the shared link, the trunk or the gateway, and ignores others. */
 void hub_notice(struct hub *hub, const struct polled *polled);
 /* Passes the engine's responses to their calls, and advances each queued stream once. */
 void hub_advance(struct hub *hub);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/recycler.h"
+#include "front/grpc/exchange.h"
 #include "front/grpc/frames.h"
 #include "front/grpc/response.h"
 #include "front/grpc/stream.h"
@@ -60,6 +61,18 @@ void reader_fini(struct session *session)
 {
     nghttp2_hd_inflate_del(session->reader.inflater);
     buffer_fini(&session->reader.partial);
+    buffer_fini(&session->reader.kept);
+}
+
+static void
+take_field(struct reader *reader, struct fields *fields, const nghttp2_nv *field)
+{
+    struct cs_view name = view_of(field->name, field->namelen);
+    struct cs_view value = view_of(field->value, field->valuelen);
+    fields_add(fields, name, value);
+    if (fields->method == NULL && fields->bytes <= LIMIT_GRPC_HEADER_BYTES) {
+        exchange_keep_field(&reader->kept, name, value);
+    }
 }
 
 // Without `fields`, it only keeps the header table in step with the client's.
@@ -79,8 +92,7 @@ static bool inflate(struct session *session, struct frame frame, struct fields *
         }
         frame.payload = after(frame.payload, (size_t)used);
         if ((flags & NGHTTP2_HD_INFLATE_EMIT) != 0 && fields != NULL) {
-            fields_add(fields, view_of(field.name, field.namelen),
-                       view_of(field.value, field.valuelen));
+            take_field(&session->reader, fields, &field);
         }
     } while ((flags & NGHTTP2_HD_INFLATE_EMIT) != 0);
     if (is_last) {
@@ -109,6 +121,7 @@ take_fragment(struct session *session, struct frame frame, struct stream *stream
     reader->block_id = 0;
     if (is_first) {
         stream_begin(stream);
+        buffer_fini(&reader->kept);
     }
     if (stream != NULL) {
         state_wake(stream);

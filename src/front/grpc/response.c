@@ -12,6 +12,7 @@ enum {
     KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
     STREAM_BYTES = 1536,   // its own state and the call's
     TEXT_BYTES = 512,
+    DISCARDED_BYTES = 1 << 30, // of a refused request
 };
 
 static size_t count_unsent(const struct stream *stream)
@@ -25,8 +26,9 @@ bool response_is_full(const struct stream *stream)
 }
 
 // Neither a stream nor a message in parts holds back other calls: a client may leave it unread.
-static void count_output(struct stream *stream, const struct etcd_method *method)
+static void count_output(struct stream *stream)
 {
+    const struct etcd_method *method = stream->fields.method;
     struct session *session = stream->session;
     struct hub *hub = session->hub;
     size_t change =
@@ -34,10 +36,10 @@ static void count_output(struct stream *stream, const struct etcd_method *method
     bool has_shrunk = count_unsent(stream) < stream->counted_unsent_bytes;
     stream->counted_unsent_bytes = count_unsent(stream);
     hub->has_released = hub->has_released || has_shrunk;
-    if (method->is_lasting) {
+    if (stream->is_lasting) {
         session->lasting_bytes += change;
         hub->lasting_bytes += change;
-    } else if (!method->gives_stream && !stream->is_in_parts) {
+    } else if ((method == NULL || !method->gives_stream) && !stream->is_in_parts) {
         session->unsent_bytes += change;
     }
 }
@@ -45,12 +47,11 @@ static void count_output(struct stream *stream, const struct etcd_method *method
 void response_count(struct stream *stream)
 {
     struct session *session = stream->session;
-    if (stream->fields.method != NULL) {
-        count_output(stream, stream->fields.method);
-    }
+    count_output(stream);
     state_count(session, &stream->counted_bytes,
-                (stream->is_open_ended ? 0 : STREAM_BYTES) + stream->fields.token.bytes +
-                    stream->input.bytes + stream->request_bytes + stream->output.bytes);
+                (state_is_open_ended(stream) ? 0 : STREAM_BYTES) +
+                    stream->fields.token.bytes + stream->input.bytes +
+                    stream->request_bytes + stream->output.bytes);
 }
 
 /* ---- from the call ---- */
@@ -158,6 +159,17 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
     return false;
 }
 
+void response_reset(struct stream *stream, nghttp2_error_code code)
+{
+    stream->reset_code = (uint8_t)code;
+    stream->has_ended = true;
+    stream->sent_bytes = 0;
+    stream->owed_bytes = 0;
+    buffer_fini(&stream->output);
+    response_count(stream);
+    state_wake(stream);
+}
+
 /* ---- to the client ---- */
 
 // Returns where the frame begins. Its fields follow.
@@ -184,6 +196,10 @@ static void end_block(struct cs_buffer *out, size_t start)
 static void put_header(const struct stream *stream, struct cs_buffer *out)
 {
     const struct fields *fields = &stream->fields;
+    if (stream->is_json) {
+        buffer_append(out, stream->message.data, stream->message.bytes);
+        return;
+    }
     // Beyond the limit, its method and type may have been ignored.
     if ((fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
         *buffer_extend(out, 1) = 0x88; // :status 200
@@ -228,7 +244,7 @@ static void drop_output(struct stream *stream, size_t bytes)
         stream->output.bytes = 0;
         bool has_next_part = stream->is_in_parts && !stream->has_ended;
         if (!has_next_part &&
-            (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->link != NULL)) {
+            (stream->output.capacity_bytes > KEPT_BYTES_MAX || stream->is_lasting)) {
             buffer_fini(&stream->output);
         }
     }
@@ -267,27 +283,43 @@ static void put_data(struct stream *stream, struct cs_buffer *out)
     drop_output(stream, is_padding ? 0 : (size_t)bytes);
 }
 
-static void put_reset(const struct stream *stream, struct cs_buffer *out, uint8_t code)
+static void put_number(const struct stream *stream,
+                       struct cs_buffer *out,
+                       uint8_t type,
+                       uint32_t number)
 {
-    const uint8_t payload[] = {0, 0, 0, code};
-    frames_put(out, (struct frame){NGHTTP2_RST_STREAM, 0, stream->id,
-                                   view_of(payload, sizeof payload)});
+    uint8_t payload[4];
+    frames_store(payload, sizeof payload, number);
+    frames_put(out,
+               (struct frame){type, 0, stream->id, view_of(payload, sizeof payload)});
 }
 
 static void put_end(struct stream *stream, struct cs_buffer *out)
 {
-    if (stream->is_refused) {
-        put_reset(stream, out, NGHTTP2_REFUSED_STREAM);
+    if (stream->reset_code != 0) {
+        put_number(stream, out, NGHTTP2_RST_STREAM, stream->reset_code);
         return;
     }
-    size_t start = begin_block(stream, out, NGHTTP2_FLAG_END_STREAM);
-    if (!stream->has_response) {
-        put_header(stream, out);
+    if (stream->is_json && stream->has_response) {
+        frames_put(out, (struct frame){.type = NGHTTP2_DATA,
+                                       .flags = NGHTTP2_FLAG_END_STREAM,
+                                       .id = stream->id});
+    } else {
+        size_t start = begin_block(stream, out, NGHTTP2_FLAG_END_STREAM);
+        if (!stream->has_response) {
+            put_header(stream, out);
+        }
+        if (!stream->is_json) {
+            put_trailers(stream, out);
+        }
+        end_block(out, start);
     }
-    put_trailers(stream, out);
-    end_block(out, start);
-    if (!stream->has_input_ended) { // the client need not send the rest of its request
-        put_reset(stream, out, NGHTTP2_NO_ERROR);
+    // The rest of the request is not needed. curl 7.88 would lose the reply to a reset, so a client
+    // of JSON may send that rest instead.
+    if (!stream->has_input_ended && stream->is_json) {
+        put_number(stream, out, NGHTTP2_WINDOW_UPDATE, DISCARDED_BYTES);
+    } else if (!stream->has_input_ended) {
+        put_number(stream, out, NGHTTP2_RST_STREAM, NGHTTP2_NO_ERROR);
     }
 }
 
@@ -299,6 +331,9 @@ bool response_write(struct stream *stream, struct cs_buffer *out)
         put_header(stream, out);
         end_block(out, start);
         stream->has_response = true;
+        if (stream->is_json) {
+            buffer_fini(&stream->message);
+        }
     }
     put_data(stream, out);
     if (count_ready(stream) == 0 && stream->has_ended) {
@@ -331,7 +366,7 @@ void response_submit(struct stream *stream)
     // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
     if (stream->is_unserved && !stream->has_response && count_ready(stream) == 0 &&
         method != NULL && !method->takes_stream) {
-        stream->is_refused = true;
+        stream->reset_code = NGHTTP2_REFUSED_STREAM;
         frames_drain(session, REASON_STOPPING);
     }
     // Trailers need no window.

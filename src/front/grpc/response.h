@@ -14,6 +14,8 @@ extern const struct etcd_sink response_sink;
 /* Ends the response, unless it has ended. Always returns false. */
 bool response_fail(struct stream *stream, enum etcd_code code, const char *format, ...)
     __attribute__((format(printf, 3, 4)));
+/* Drops its output, and ends it with RST_STREAM. */
+void response_reset(struct stream *stream, nghttp2_error_code code);
 /* True while the call must produce no further output. Sending then wakes the stream. */
 bool response_is_full(const struct stream *stream);
 /* Puts the stream in line for sending, if it has output. */

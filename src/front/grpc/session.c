@@ -54,6 +54,9 @@ void session_receive(struct session *session, struct cs_view bytes)
 
 void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
 {
+    if (session->is_withheld && !session->is_broken) {
+        return;
+    }
     buffer_append(out, session->control.data, session->control.bytes);
     buffer_fini(&session->control);
     while (out->bytes < bytes && !session->is_broken) {
@@ -118,7 +121,9 @@ void session_distrust(struct session *session, const char *reason)
     session_drain(session, reason);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {
-        if (!stream_is_undecided(stream)) {
+        if (stream->is_json) {
+            state_wake(stream);
+        } else if (!stream_is_undecided(stream)) {
             (void)response_fail(stream, ETCD_UNAUTHENTICATED, "%s", reason);
         }
     }
@@ -127,9 +132,14 @@ void session_distrust(struct session *session, const char *reason)
 void session_stop(struct session *session)
 {
     struct stream *stream = NULL;
+    atomic_store(&session->hub->is_stopping, true);
     session_drain(session, REASON_STOPPING);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {
+        if (stream->is_json) {
+            state_wake(stream);
+            continue;
+        }
         (void)response_fail(stream, ETCD_UNAVAILABLE, "etcdserver: %s",
                             stream_is_undecided(stream) ? "request timed out"
                                                         : "server stopped");

@@ -10,7 +10,7 @@
 
 enum { SESSION_TICK_MS = 250 };
 
-/* The caller sets `hub`, `address`, `client_name`, `is_tls` and `is_trusted`; the rest is 0. */
+/* The caller sets `hub`, `address`, `client_name`, `is_tls`, `is_trusted` and `is_withheld`. */
 void session_init(struct session *session);
 /* Cancels its calls. */
 void session_fini(struct session *session);

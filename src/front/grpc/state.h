@@ -14,6 +14,7 @@
 #include "base/memory.h"
 #include "front/grpc/fields.h"
 #include "front/grpc/index.h"
+#include "net/http.h"
 
 #include <nghttp2/nghttp2.h>
 
@@ -34,7 +35,13 @@ enum {
 
 #define REASON_STOPPING "the node is stopping" // of GOAWAY
 
-enum source { SOURCE_WAKER, SOURCE_SOCKET, SOURCE_SHARED_LINK, SOURCE_TRUNK };
+enum source {
+    SOURCE_WAKER,
+    SOURCE_SOCKET,
+    SOURCE_SHARED_LINK,
+    SOURCE_TRUNK,
+    SOURCE_GATEWAY
+};
 
 struct polled { // the data of an epoll event
     enum source source;
@@ -53,6 +60,14 @@ struct hub {
     bool may_have_responses; // on that link
     struct trunk trunk;      // each lasting call has a lane on it
     struct polled trunk_polled;
+    const struct http_handler *handler; // of requests that are not gRPC
+    void *gateway;                      // its session
+    struct polled gateway_polled;
+    bool has_gateway_event;
+    uint32_t pooled_count; // of its requests that run
+    uint32_t pooled_max;
+    uint32_t asking_count; // likewise, of strangers
+    atomic_bool is_stopping;
     uint32_t stream_count;
     struct stream_queue ready; // these have work to do
     struct stream_queue
@@ -81,7 +96,8 @@ struct reader {
     uint32_t opened_id;  // the highest of the client's streams
     uint32_t block_id;   // the stream whose header block must continue; 0: none
     size_t block_bytes;
-    uint32_t data_bytes; // since the last update of the connection's window
+    struct cs_buffer kept; // its fields, until the path shows that it is a gRPC call
+    uint32_t data_bytes;   // since the last update of the connection's window
 };
 
 struct session {
@@ -104,12 +120,15 @@ struct session {
     bool is_dirty;
     bool is_trusted;
     bool is_draining;   // GOAWAY has been queued
+    bool is_withheld;   // it gets no frame and runs no call while the node catches up
+    bool is_asking;     // one of its requests counts in hub.asking_count
     bool is_broken;     // it closes after one more attempt to send
     bool is_distrusted; // its certificate is no longer valid
     bool has_sent_data; // since the last tick
     int32_t credit;
     uint32_t open_ended_count; // of its streams
-    uint32_t streams_max;      // as last announced
+    uint64_t open_ended_bytes;
+    uint32_t streams_max; // as last announced
     // Once it is trusted: its own memory and that of those streams, in MEMORY_CONNECTIONS.
     uint64_t standing_bytes;
     uint64_t opened_ms;
@@ -140,12 +159,15 @@ struct stream {
     uint64_t awaited_ms;   // since when the client owes input; 0: it does not
     uint64_t deadline_ms;  // 0: none
     // The call:
+    bool is_json;              // or anything else but gRPC
+    struct exchange *exchange; // then, instead of `call`
     struct etcd_call *call;
     bool is_probe; // it only checks the credential
     bool is_authenticating;
     struct etcd_link *link; // of a lasting call
     struct lane lane;       // likewise
-    bool is_open_ended;     // it does not count against LIMIT_GRPC_CALLS
+    bool is_lasting;        // it has a lane
+    size_t standing_bytes;  // if it is open-ended
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:
@@ -155,13 +177,13 @@ struct stream {
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
     bool is_in_parts;
-    size_t owed_bytes; // of a message in parts: those that are in no frame yet
-    bool has_response; // its header has been sent
-    bool has_ended;    // only `output` and the status are left to send
-    bool is_unserved;  // the node stops, and has not applied the request
-    bool is_refused;   // so it gets RST_STREAM instead of a response
+    size_t owed_bytes;  // of a message in parts: those that are in no frame yet
+    bool has_response;  // its header has been sent
+    bool has_ended;     // only `output` and the status are left to send
+    bool is_unserved;   // the node stops, and has not applied the request
+    uint8_t reset_code; // if not 0, it gets RST_STREAM instead of the rest
     enum etcd_code code;
-    struct cs_buffer message; // encoded
+    struct cs_buffer message; // encoded; with `is_json`, the whole header block
     // Its part of the session's sums:
     size_t counted_bytes;
     size_t counted_unsent_bytes;
@@ -200,8 +222,7 @@ static inline void state_set_standing(struct session *session, uint64_t bytes)
 /* A stranger's memory has its own limit, and must not displace the watches of others. */
 static inline void state_count_standing(struct session *session)
 {
-    uint64_t bytes = state_session_bytes(session->is_tls) +
-                     (uint64_t)session->open_ended_count * LIMIT_GRPC_STREAM_BYTES;
+    uint64_t bytes = state_session_bytes(session->is_tls) + session->open_ended_bytes;
     state_set_standing(session, session->is_trusted ? bytes : 0);
 }
 
@@ -219,6 +240,12 @@ static inline void state_mark_clean(struct session *session)
         session->is_dirty = false;
         TAILQ_REMOVE(&session->hub->dirty, session, dirty_links);
     }
+}
+
+/* Such a stream does not count against LIMIT_GRPC_CALLS. */
+static inline bool state_is_open_ended(const struct stream *stream)
+{
+    return stream->standing_bytes > 0;
 }
 
 static inline void state_earn(struct session *session, int32_t credit)
@@ -263,6 +290,22 @@ static inline void state_queue(struct stream *stream, struct stream_queue *queue
 static inline void state_wake(struct stream *stream)
 {
     state_queue(stream, &stream->session->hub->ready);
+}
+
+/* Ends the withholding of a session. */
+static inline void state_greet(struct session *session)
+{
+    struct stream *stream = NULL;
+    if (session->is_withheld) {
+        session->is_withheld = false;
+        session->opened_ms = session->hub->now_ms;
+        TAILQ_FOREACH(stream, &session->streams, siblings)
+        {
+            stream->awaited_ms = session->hub->now_ms;
+            state_wake(stream);
+        }
+        state_mark_dirty(session);
+    }
 }
 
 #endif

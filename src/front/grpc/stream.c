@@ -4,15 +4,15 @@
 #include "base/recycler.h"
 #include "base/starvation.h"
 #include "front/etcd/failure.h"
+#include "front/grpc/exchange.h"
 #include "front/grpc/frames.h"
+#include "front/grpc/grants.h"
 #include "front/grpc/response.h"
 #include "front/grpc/session.h"
 
 enum {
     RESPONSES_MAX = 256, // of a lasting call's link, in one turn
     SESSION_SHARES = 8,  // of the limit of unsent events
-    REQUEST_COPIES =
-        3, // of a large request: the call's, the engine's, and a previous value
     // Even if nobody waits for memory, a buffer of this size is not kept unread for longer.
     LARGE_OUTPUT_BYTES = 2 * 1024 * 1024,
     LARGE_UNREAD_MS = 30 * 1000,
@@ -36,14 +36,6 @@ struct stream *stream_new(struct session *session, uint32_t id)
     return stream;
 }
 
-// Always returns false.
-static bool wait_a_turn(struct stream *stream)
-{
-    stream->awaited_ms = 0;
-    state_queue(stream, &stream->session->hub->waiting);
-    return false;
-}
-
 /* ---- the call ---- */
 
 static bool is_trusted(const struct stream *stream)
@@ -51,9 +43,7 @@ static bool is_trusted(const struct stream *stream)
     struct session *session = stream->session;
     if (!session->is_trusted && stream->call != NULL &&
         etcd_call_is_trusted(stream->call)) {
-        session->is_trusted = true;
-        session->hub->strangers_bytes -= session->memory_bytes;
-        session->hub->has_released = true;
+        grants_trust(session);
     }
     return session->is_trusted;
 }
@@ -65,7 +55,7 @@ static bool await_trust(struct stream *stream)
         stream->is_authenticating = true;
         etcd_call_authenticate(stream->call);
     }
-    return !stream->has_ended && (is_trusted(stream) || wait_a_turn(stream));
+    return !stream->has_ended && (is_trusted(stream) || grants_wait(stream));
 }
 
 static void open_call(struct stream *stream, const struct etcd_method *method)
@@ -80,37 +70,6 @@ static void open_call(struct stream *stream, const struct etcd_method *method)
     stream->call =
         etcd_call_open(stream->link != NULL ? stream->link : session->hub->link, method,
                        &caller, &stream->sink);
-}
-
-// Clients wait at the announced limit of streams, so it rises with the open-ended ones.
-static void keep_room_for_calls(struct session *session)
-{
-    if (session->open_ended_count + LIMIT_GRPC_CALLS / 2 <= session->streams_max) {
-        return;
-    }
-    session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
-    frames_queue_settings(session);
-}
-
-// Admits a stream that its client may keep open for hours. False: it has been refused.
-static bool admit_open_ended(struct stream *stream)
-{
-    struct session *session = stream->session;
-    // Refused renewals would cost a client its leases, so they may use the room of connections.
-    uint64_t room_bytes = stream->fields.method->is_lasting
-                              ? memory_room_for_watches()
-                              : memory_room(MEMORY_CONNECTIONS);
-    if (room_bytes == 0) {
-        return response_fail(
-            stream, ETCD_RESOURCE_EXHAUSTED,
-            "consens: this node has no memory for another stream or "
-            "waiting lock. Use another node, or give this one more memory");
-    }
-    stream->is_open_ended = true;
-    session->open_ended_count++;
-    state_count_standing(session);
-    keep_room_for_calls(session);
-    return true;
 }
 
 static void wake(void *stream)
@@ -140,9 +99,12 @@ static bool start_call(struct stream *stream)
         stream->is_probe = false;
         etcd_call_close(&stream->call);
     }
-    if ((method->is_lasting || method->takes_stream) && !stream->is_open_ended &&
-        is_trusted(stream) && !admit_open_ended(stream)) {
-        return false;
+    if ((method->is_lasting || method->takes_stream) && !state_is_open_ended(stream) &&
+        is_trusted(stream) && !grants_open_end(stream, LIMIT_GRPC_STREAM_BYTES)) {
+        return response_fail(
+            stream, ETCD_RESOURCE_EXHAUSTED,
+            "consens: this node has no memory for another stream or "
+            "waiting lock. Use another node, or give this one more memory");
     }
     if (stream->call == NULL && method->is_lasting) {
         open_link(stream);
@@ -153,20 +115,12 @@ static bool start_call(struct stream *stream)
     return !stream->has_ended;
 }
 
-static void release_memory(struct stream *stream)
-{
-    struct session *session = stream->session;
-    if (stream->reserved_bytes > 0) {
-        session->reserved_bytes -= stream->reserved_bytes;
-        session->hub->reserved_bytes -= stream->reserved_bytes;
-        session->hub->has_released = true;
-        stream->reserved_bytes = 0;
-    }
-}
-
 static void close_call(struct stream *stream)
 {
     (void)is_trusted(stream);
+    if (stream->exchange != NULL) {
+        exchange_close(stream);
+    }
     if (stream->call != NULL) {
         etcd_call_close(&stream->call);
     }
@@ -174,7 +128,7 @@ static void close_call(struct stream *stream)
         etcd_link_close(&stream->link);
         lane_close(&stream->lane);
     }
-    release_memory(stream);
+    grants_release(stream);
     buffer_fini(&stream->input);
     stream->is_input_closed = true;
     stream->request_bytes = 0;
@@ -190,10 +144,7 @@ void stream_destroy(struct stream *stream)
     buffer_fini(&stream->output);
     response_count(stream);
     state_count(session, &stream->counted_bytes, 0);
-    if (stream->is_open_ended) {
-        session->open_ended_count--;
-        state_count_standing(session);
-    }
+    grants_close_end(stream);
     TAILQ_REMOVE(&session->streams, stream, siblings);
     index_remove(&session->index, stream->id);
     session->hub->stream_count--;
@@ -208,16 +159,21 @@ void stream_destroy(struct stream *stream)
 void stream_begin(struct stream *stream)
 {
     const struct fields *fields = &stream->fields;
-    const struct session *session = stream->session;
+    struct session *session = stream->session;
     stream->has_fields = true;
-    if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
+    stream->is_lasting = fields->method != NULL && fields->method->is_lasting;
+    if (fields->method == NULL && !fields->is_like_grpc) {
+        // Health checks must get their answer, and JSON waits in the gateway.
+        state_greet(session);
+        exchange_open(stream, &session->reader.kept);
+    } else if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
         (void)response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
                             "the request's metadata is larger than %d bytes",
                             LIMIT_GRPC_HEADER_BYTES);
     } else if (!fields->is_post || !fields->is_grpc) {
         (void)response_fail(
             stream, ETCD_INVALID_ARGUMENT,
-            "this port serves only gRPC over HTTP/2: use HTTP/1.1 for JSON");
+            "a gRPC call must be a POST of application/grpc; JSON is at /v3/");
     } else if (fields->method == NULL) {
         (void)response_fail(stream, ETCD_UNIMPLEMENTED, "unknown method %s",
                             fields->unknown_path);
@@ -260,10 +216,8 @@ static bool measure(struct stream *stream, struct cs_view input, size_t *out_byt
     return true;
 }
 
-// Memory is reserved for a whole message. With shares of it, each stream could wait for the others.
 static bool reserve_memory(struct stream *stream, size_t bytes)
 {
-    struct session *session = stream->session;
     if (bytes <= STREAM_WINDOW_BYTES || stream->reserved_bytes > 0) {
         return true;
     }
@@ -274,35 +228,12 @@ static bool reserve_memory(struct stream *stream, size_t bytes)
     if (!await_trust(stream)) {
         return false;
     }
-    if (session->reserved_bytes + bytes > LIMIT_GRPC_CONNECTION_INPUT_BYTES ||
-        session->hub->reserved_bytes + bytes > state_share_bytes()) {
-        return wait_a_turn(stream);
+    enum granting grant = grants_reserve(stream, bytes);
+    if (grant == GRANT_REFUSED) {
+        return response_fail(stream, FAILURE_OVERLOADED.code, "%s",
+                             FAILURE_OVERLOADED.text);
     }
-    // An excess would cost clients their connections. Running calls will free their memory.
-    size_t running_bytes = session->hub->reserved_bytes;
-    size_t needed_bytes = REQUEST_COPIES * (running_bytes + bytes);
-    if (session->hub->memory_bytes + running_bytes > MEMORY_OWN_BYTES &&
-        needed_bytes > memory_room(MEMORY_TRANSFERS)) {
-        return running_bytes > 0 ? wait_a_turn(stream)
-                                 : response_fail(stream, FAILURE_OVERLOADED.code, "%s",
-                                                 FAILURE_OVERLOADED.text);
-    }
-    stream->reserved_bytes = bytes;
-    session->reserved_bytes += bytes;
-    session->hub->reserved_bytes += bytes;
-    return true;
-}
-
-// Lets the client send the rest of a message of `bytes`, and as much more as the window holds.
-static void grant_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
-{
-    size_t granted_bytes = buffered_bytes + stream->input_window_bytes;
-    size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
-    if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
-        frames_queue_number(stream->session, NGHTTP2_WINDOW_UPDATE, stream->id,
-                            (uint32_t)(allowed_bytes - granted_bytes));
-        stream->input_window_bytes += allowed_bytes - granted_bytes;
-    }
+    return grant == GRANT_GIVEN;
 }
 
 static void await_input(struct stream *stream, size_t buffered_bytes, size_t bytes)
@@ -315,7 +246,7 @@ static void await_input(struct stream *stream, size_t buffered_bytes, size_t byt
         stream->is_input_closed = true;
         etcd_call_end_input(stream->call);
     } else if (reserve_memory(stream, bytes)) {
-        grant_window(stream, buffered_bytes, bytes);
+        grants_window(stream, buffered_bytes, bytes);
         if (!is_owed || stream->awaited_ms == 0) {
             stream->awaited_ms = is_owed ? stream->session->hub->now_ms : 0;
         }
@@ -332,7 +263,7 @@ static bool may_deliver(struct stream *stream)
     stream->awaited_ms = 0;
     // A busy call with a lane is woken by its responses.
     return !response_is_full(stream) &&
-           (!is_held || (stream->link == NULL && wait_a_turn(stream)));
+           (!is_held || (stream->link == NULL && grants_wait(stream)));
 }
 
 static void deliver(struct stream *stream, struct cs_view bytes)
@@ -342,7 +273,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
     struct error error = {0};
     ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
-        release_memory(stream);
+        grants_release(stream);
     }
     if (request == NULL) {
         (void)response_fail(stream, ETCD_INTERNAL,
@@ -408,10 +339,13 @@ static void read_link(struct stream *stream)
 
 void stream_advance(struct stream *stream)
 {
-    if (!stream->has_fields || stream->session->is_broken) {
+    if (!stream->has_fields || stream->session->is_broken ||
+        stream->session->is_withheld) {
         return;
     }
-    if (!stream->has_ended && start_call(stream)) {
+    if (stream->exchange != NULL) {
+        exchange_advance(stream);
+    } else if (!stream->has_ended && start_call(stream)) {
         take_messages(stream);
         etcd_call_resume(stream->call);
         (void)is_trusted(stream);
@@ -420,7 +354,7 @@ void stream_advance(struct stream *stream)
         read_link(stream);
     }
     if (stream->is_in_parts || (stream->is_input_closed && stream->output.bytes > 0)) {
-        release_memory(stream);
+        grants_release(stream);
     }
     if (stream->has_ended) {
         close_call(stream);
@@ -451,7 +385,11 @@ static bool is_stalled(struct stream *stream)
 // Clients discard the message that is cut short. The connection's other calls go on.
 static void end_stalled(struct stream *stream)
 {
-    starvation_log_ended("grpc");
+    starvation_log_ended(stream->is_json ? "http" : "grpc");
+    if (stream->is_json) {
+        response_reset(stream, NGHTTP2_INTERNAL_ERROR);
+        return;
+    }
     stream->has_ended = false; // an earlier status would hide the loss
     buffer_fini(&stream->message);
     (void)response_fail(stream, ETCD_UNAVAILABLE,
@@ -469,14 +407,17 @@ void stream_tick(struct stream *stream)
     bool is_late = stream->awaited_ms != 0 && !stream->is_input_closed &&
                    now_ms - stream->awaited_ms >= LIMIT_GRPC_REQUEST_MS;
     (void)is_trusted(stream);
-    if (stream->is_open_ended && stream->fields.method->is_lasting &&
-        is_stalled(stream)) {
+    if (state_is_open_ended(stream) && stream->is_lasting && is_stalled(stream)) {
         end_stalled(stream);
     }
     if (is_late && !stream->has_fields) {
         // No other frame may come between those of a header.
         (void)frames_fail(session, NGHTTP2_PROTOCOL_ERROR,
                           "the header fields of a request have not arrived within 30 s");
+    } else if (stream->is_json) {
+        if (stream->exchange != NULL && exchange_needs_ticks(stream)) {
+            state_wake(stream);
+        }
     } else if (is_late) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED,
                             "the request has not arrived within %d s",

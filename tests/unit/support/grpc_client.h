@@ -115,7 +115,7 @@ static inline void note_fields(struct cs_view block)
         assert_true(used >= 0);
         block = view_of(block.data + used, block.bytes - (size_t)used);
         if ((flags & NGHTTP2_HD_INFLATE_EMIT) != 0 &&
-            field.name[0] != 'c') { // content-type
+            (field.name[0] == ':' || field.name[0] == 'g')) { // the status, and gRPC's
             text_append(&transcript, " ");
             buffer_append(&transcript, field.value, field.valuelen);
         }
@@ -179,8 +179,8 @@ static inline void pass_time(uint64_t ms)
 
 static inline void start(bool is_secure)
 {
-    fake.is_secure = is_secure;
-    assert_true(hub_init(&hub, NULL));
+    fake.is_secure = fake_json.is_secure = is_secure;
+    assert_true(hub_init(&hub, &rig_setup));
     hub.now_ms = 1;
     session = (struct session){.hub = &hub, .address = "::1", .is_trusted = !is_secure};
     session_init(&session);
@@ -190,7 +190,8 @@ static inline void start(bool is_secure)
 static inline int set_up(void **state)
 {
     (void)state;
-    fake.is_held = false;
+    fake.is_held = fake_json.is_held = false;
+    fake_json.served_count = 0;
     fake.request_count = 0;
     fake.echo_count = 0;
     return nghttp2_hd_inflate_new(&inflater);

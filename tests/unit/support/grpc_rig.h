@@ -11,6 +11,7 @@
 #include "base/check.h"
 #include "front/grpc/hub.h"
 #include "front/grpc/session.h"
+#include "unit/support/grpc_handler.h"
 
 #include <stdlib.h>
 #include <sys/eventfd.h>
@@ -19,7 +20,10 @@
 #define PREFACE                                                                          \
     "PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n\0\0\0\4\0\0\0\0\0" // with empty settings
 
-enum { RIG_VALUE_BYTES = 2 * 1024 * 1024, RIG_BUSY_REQUESTS = 4 };
+enum { RIG_VALUE_BYTES = 2 * 1024 * 1024, RIG_BUSY_REQUESTS = 4, RIG_REQUESTS_MAX = 4 };
+
+static const struct grpc_setup rig_setup = {.handler = &fake_handler,
+                                            .requests_max = RIG_REQUESTS_MAX};
 
 struct etcd_call {
     TAILQ_ENTRY(etcd_call) links;
@@ -225,6 +229,7 @@ static void rig_fini(struct session *session)
     CHECK(hub->lasting_bytes == 0 && hub->standing_bytes == 0 && hub->stream_count == 0);
     CHECK(TAILQ_EMPTY(&hub->ready) && TAILQ_EMPTY(&hub->waiting) &&
           TAILQ_EMPTY(&hub->dirty));
+    CHECK(hub->pooled_count == 0 && hub->asking_count == 0);
     hub_fini(hub);
     CHECK(fake.link_count == 0 && fake.call_count == 0);
 }

@@ -1,0 +1,182 @@
+// Requests over HTTP/2 that are not gRPC, with a fake of the JSON gateway.
+#include "unit/support/grpc_client.h"
+
+#include "base/log.h"
+
+static const uint8_t body[JSON_BODY_BYTES_MAX + 1];
+
+static void put_request(uint32_t id, const char *path, const char *more, size_t bytes)
+{
+    char fields[256];
+    (void)snprintf(fields, sizeof fields, "content-type=text/plain,%s", more);
+    put_header(id, path, fields);
+    put_data(id, END, view_of(body, bytes));
+}
+
+static void a_request_gets_its_reply_beside_grpc(void **state)
+{
+    (void)state;
+    start(false);
+    put_request(1, "/echo", "content-length=3", 3);
+    put_call(3, "", 1);
+    put_request(5, "/parts", ":method=HEAD", 0);
+    assert_string_equal(talk(), "1 fields 200;1 data 3;1 data 0;5 fields 200;"
+                                "3 fields 200;3 data 8;3 fields 0;");
+}
+
+static void a_body_of_the_wrong_size_is_refused(void **state)
+{
+    (void)state;
+    start(false);
+    put_request(1, "/echo", "content-length=4", 3);
+    put_request(3, "/echo", "content-length=2", 3);
+    put_request(5, "/echo", "content-length=3,content-length=3", 3);
+    put_request(7, "/health", "", 1);
+    put_header(9, "/echo", "content-type=a,content-length=100001");
+    put_header(11, "/echo", "content-type=a");
+    assert_string_equal(talk(), "1 fields 400;3 fields 400;5 fields 400;7 fields 413;"
+                                "9 fields 413;9 window 1073741824;");
+    pass_time(LIMIT_GRPC_REQUEST_MS);
+    assert_string_equal(talk(), "11 fields 400;11 window 1073741824;");
+    assert_int_equal(fake_json.served_count, 0);
+}
+
+static void a_large_body_gets_its_window_with_its_memory(void **state)
+{
+    (void)state;
+    start(false);
+    put_header(1, "/echo", "content-type=a");
+    put_data(1, 0, view_of(body, STREAM_WINDOW_BYTES));
+    assert_string_equal(talk(), "1 window 34466;");
+    assert_int_equal(hub.reserved_bytes, sizeof body);
+    put_data(1, 0, view_of(body, sizeof body - STREAM_WINDOW_BYTES));
+    assert_string_equal(talk(), "1 fields 413;1 window 1073741824;");
+    assert_int_equal(hub.reserved_bytes, 0);
+}
+
+static void requests_beyond_the_pool_wait_but_no_health_check(void **state)
+{
+    (void)state;
+    start(false);
+    fake_json.is_held = true;
+    for (uint32_t id = 1; id <= 2 * RIG_REQUESTS_MAX + 1; id += 2) {
+        put_request(id, "/echo", "", 0);
+    }
+    put_request(101, "/health", "", 0);
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake_json.asking_count, RIG_REQUESTS_MAX + 1);
+    pass_time(LIMIT_HTTP_QUEUE_MS);
+    assert_string_equal(talk(), "9 fields 429;");
+    put_request(103, "/echo", "", 0);
+    put_control(NGHTTP2_RST_STREAM, 1, NGHTTP2_CANCEL);
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake_json.asking_count, RIG_REQUESTS_MAX + 1);
+}
+
+static void a_stranger_asks_in_turn_and_gets_no_window(void **state)
+{
+    (void)state;
+    start(true);
+    fake_json.is_held = true;
+    put_request(1, "/health", "", 0);
+    put_request(3, "/health", "", 0);
+    put_header(5, "/echo", "content-type=a,content-length=100000");
+    assert_string_equal(talk(), "");
+    assert_int_equal(fake_json.asking_count, 1);
+    fake_json.is_held = false;
+    pass_time(SESSION_TICK_MS);
+    assert_string_equal(talk(),
+                        "1 fields 200;3 fields 200;5 fields 401;5 window 1073741824;");
+    assert_false(session.is_trusted);
+    put_header(7, "/echo", "content-type=a,content-length=100000,authorization=good");
+    assert_string_equal(talk(), "7 window 34465;");
+    assert_true(session.is_trusted);
+}
+
+static void parts_follow_the_reader_and_a_failure_resets(void **state)
+{
+    (void)state;
+    start(false);
+    put_request(1, "/parts?fail", "", 0);
+    assert_string_equal(talk(), "1 reset 2;");
+    put_request(3, "/parts", "", 0);
+    send_unread();
+    assert_int_equal(TAILQ_FIRST(&session.streams)->output.bytes, 2 * JSON_PART_BYTES);
+    put_control(NGHTTP2_WINDOW_UPDATE, 0, MIB);
+    put_control(NGHTTP2_WINDOW_UPDATE, 3, MIB);
+    assert_non_null(strstr(talk(), "3 data 0;"));
+    assert_int_equal(session.output_window_bytes,
+                     STREAM_WINDOW_BYTES + MIB - 3 * JSON_PART_BYTES);
+}
+
+static void a_stream_has_one_frame_for_each_part(void **state)
+{
+    (void)state;
+    start(false);
+    fake_json.part_count = 3;
+    put_request(1, "/stream", "", 0);
+    send_unread();
+    assert_int_equal(fake_json.part_count, 2);
+    assert_string_equal(talk(), "1 fields 200;1 data 2;1 data 2;1 data 2;");
+    assert_int_equal(session.open_ended_count, 1);
+    put_control(NGHTTP2_RST_STREAM, 1, NGHTTP2_CANCEL);
+    memory_set_budget(MEMORY_BUDGET_MIN_BYTES);
+    memory_set(MEMORY_WATCHES, memory_for_clients());
+    put_request(3, "/stream", "", 0);
+    assert_string_equal(talk(), "3 fields 429;");
+    memory_set(MEMORY_WATCHES, 0);
+    memory_set_budget(0);
+    assert_int_equal(fake_json.open_count, 0);
+}
+
+static void a_lost_certificate_ends_all_but_a_running_request(void **state)
+{
+    (void)state;
+    start(false);
+    fake_json.part_count = 1;
+    put_request(1, "/stream", "", 0);
+    (void)talk();
+    put_request(3, "/parts", "", 0);
+    send_unread();
+    fake_json.is_held = true;
+    put_request(5, "/echo", "", 0);
+    put_header(7, "/echo", "content-type=a");
+    send_unread();
+    session_distrust(&session, "expired");
+    assert_string_equal(
+        talk(),
+        "7 goaway 0;1 data 5;1 data 0;3 reset 2;7 fields 401;7 window 1073741824;");
+    fake_json.is_held = false;
+    pass_time(SESSION_TICK_MS);
+    assert_string_equal(talk(), "5 fields 200;");
+}
+
+static void a_health_check_is_served_while_grpc_is_withheld(void **state)
+{
+    (void)state;
+    start(false);
+    session.is_withheld = true;
+    put_call(1, "", 1);
+    send_unread();
+    rig_settle(&session, &output);
+    assert_int_equal(output.bytes + fake.request_count, 0);
+    put_request(3, "/health", "", 0);
+    assert_non_null(strstr(talk(), "3 fields 200;"));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(a_request_gets_its_reply_beside_grpc),
+        TEST(a_body_of_the_wrong_size_is_refused),
+        TEST(a_large_body_gets_its_window_with_its_memory),
+        TEST(requests_beyond_the_pool_wait_but_no_health_check),
+        TEST(a_stranger_asks_in_turn_and_gets_no_window),
+        TEST(parts_follow_the_reader_and_a_failure_resets),
+        TEST(a_stream_has_one_frame_for_each_part),
+        TEST(a_lost_certificate_ends_all_but_a_running_request),
+        TEST(a_health_check_is_served_while_grpc_is_withheld),
+    };
+    log_set_level(LOG_LEVEL_ERROR);
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
