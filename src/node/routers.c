@@ -89,6 +89,9 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
 
 void routers_leave(struct engine *engine)
 {
+    if (engine->routers[ENGINE_ROUTER_HTTP] != NULL) { // its last bundle
+        (void)router_tick(engine->routers[ENGINE_ROUTER_HTTP], 0);
+    }
     router_close(&engine->routers[ENGINE_ROUTER_CLIENTS]);
     router_close(&engine->routers[ENGINE_ROUTER_SECURE]);
 }
@@ -187,7 +190,7 @@ void routers_receive(struct engine *engine)
 void routers_tick(struct engine *engine, uint64_t now_ms)
 {
     for (uint32_t i = 0; i < ROUTERS_MAX; i++) {
-        if (has_monitor(engine, i) && router_tick(engine->routers[i], now_ms)) {
+        if (engine->routers[i] != NULL && router_tick(engine->routers[i], now_ms)) {
             poll_set_ask(&engine->input.set, engine->input.routers[i]);
         }
     }

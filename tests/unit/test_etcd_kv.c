@@ -175,6 +175,7 @@ static void unread_responses_are_bounded_and_dropped_keys_never_look_absent(void
     struct etcd_rig_call *call = etcd_rig_open("/kv/range");
     call->is_stalled = true;
     etcd_rig_send(call, "{'key':<a>}");
+    assert_false(etcd_link_receive(call->link)); // sends the request
     etcd_rig_run(20);
     assert_in_range(atomic_load(&etcd_rig.router->clients.links->bytes), 1000, 2000);
     expect_when_full("/kv/range", "{" ALL "}", "error 8: etcdserver: too many requests");

@@ -224,14 +224,63 @@ static void a_late_answer_is_not_taken_for_that_of_the_next_call(void **state)
     uint32_t tickets = 0;
     inproc_abandon(client, ask(client, "first", &tickets));
     assert_true(tickets == 0 && inproc_count_abandoned(client) == 1);
+    assert_true(inproc_flush(client) && receive(port, &first));
     (void)ask(client, "second", &tickets);
-    assert_true(inproc_flush(client) && receive(port, &first) && receive(port, &second));
+    assert_true(inproc_flush(client) && receive(port, &second));
     answer(port, &first, 100);
     answer(port, &second, 200);
     assert_null(await(client, &reply));
     assert_int_equal(inproc_count_abandoned(client), 0);
     assert_ptr_equal(await(client, &reply), &tickets);
     assert_true(reply.revision == 200 && has_value(&reply, "second"));
+    inproc_close(&client);
+    router_close(&port);
+    end_context();
+}
+
+enum { BUNDLED = 20, LARGE_INDEX = 9 };
+
+static void take_all(void *all_pointer, uint64_t client, struct request *request)
+{
+    struct taken *all = all_pointer;
+    while (all->count > 0) {
+        all++;
+    }
+    take(all, client, request);
+}
+
+static void a_busy_link_has_bundles_both_ways_in_order(void **state)
+{
+    (void)state;
+    static const uint8_t large[64 * 1024];
+    struct router *port = open_port();
+    struct inproc *client = inproc_open(context, NULL);
+    struct taken all[BUNDLED + 1] = {0};
+    struct request get = {.command.op = {.number = OP_GET, .key = view_of("k", 1)},
+                          .timeout_ms = 1000,
+                          .is_etcd = true};
+    for (size_t i = 0; i < BUNDLED; i++) {
+        (void)inproc_ask(client, &get, &(struct inproc_pending){.owner = &all[i]});
+    }
+    assert_true(inproc_flush(client));
+    zmq_pollitem_t item = {.socket = router_socket(port), .events = ZMQ_POLLIN};
+    assert_int_equal(zmq_poll(&item, 1, PATIENCE_MS), 1);
+    (void)router_receive(port,
+                         &(struct router_handler){.context = all, .take = take_all});
+    assert_int_equal(all[BUNDLED - 1].count, 1);
+    for (size_t i = 0; i < BUNDLED; i++) {
+        struct response reply = {.id = all[i].ticket,
+                                 .result.value =
+                                     view_of(large, i == LARGE_INDEX ? sizeof large : i)};
+        router_respond(port, all[i].client, &reply);
+    }
+    assert_true(router_has_remainders(port) && router_tick(port, 0));
+    assert_false(router_has_remainders(port));
+    for (size_t i = 0; i < BUNDLED; i++) {
+        struct response reply;
+        assert_ptr_equal(await(client, &reply), &all[i]);
+        assert_int_equal(reply.result.value.bytes, i == LARGE_INDEX ? sizeof large : i);
+    }
     inproc_close(&client);
     router_close(&port);
     end_context();
@@ -334,6 +383,7 @@ int main(void)
         IN_CONTEXT(answers_reach_the_worker_that_asked),
         IN_CONTEXT(a_client_may_open_before_the_engine_listens),
         IN_CONTEXT(a_late_answer_is_not_taken_for_that_of_the_next_call),
+        IN_CONTEXT(a_busy_link_has_bundles_both_ways_in_order),
         IN_CONTEXT(workers_have_no_shares),
         IN_CONTEXT(a_kept_answer_outlasts_the_next_one),
         IN_CONTEXT(one_engine_listens_and_the_next_one_at_once_after_it),

@@ -84,7 +84,7 @@ struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane);
 void etcd_link_close(struct etcd_link **link);
 /* Of its own socket. Edge-triggered; sending may consume an edge, so drain the link after that. */
 int etcd_link_descriptor(const struct etcd_link *link);
-/* Passes one response of the engine to its call. False: the link is drained. */
+/* Sends the queued requests, and passes one response to its call. False: the link is drained. */
 bool etcd_link_receive(struct etcd_link *link);
 
 /* ---- calls ---- */

@@ -42,10 +42,18 @@ struct etcd *etcd_link_front(const struct etcd_link *link)
     return link->etcd;
 }
 
+// A shared link sends its requests together, when it is read next. Near the engine's end each goes
+// at once, so that its call learns of a failure.
+static bool maybe_flush(struct etcd_link *link)
+{
+    return (!link->has_lane && !atomic_load(&link->etcd->progress->is_ending)) ||
+           inproc_flush(link->inproc);
+}
+
 bool etcd_link_transmit(struct etcd_link *link, const struct request *request)
 {
     inproc_tell(link->inproc, request);
-    return inproc_flush(link->inproc);
+    return maybe_flush(link);
 }
 
 uint32_t
@@ -58,13 +66,13 @@ etcd_link_send(struct etcd_link *link, struct request *request, struct pending p
         .context = pending.context,
         .operation = pending.operation};
     uint32_t ticket = inproc_ask(link->inproc, request, &note);
-    return inproc_flush(link->inproc) ? ticket : 0;
+    return maybe_flush(link) ? ticket : 0;
 }
 
 void etcd_link_cancel(struct etcd_link *link, uint32_t ticket)
 {
     inproc_cancel(link->inproc, ticket);
-    (void)inproc_flush(link->inproc); // an engine that has stopped has ended the request
+    (void)maybe_flush(link); // an engine that has stopped has ended the request
 }
 
 void etcd_link_abandon(struct etcd_link *link, struct etcd_call *call)
@@ -85,6 +93,7 @@ bool etcd_link_take(struct etcd_link *link,
                     struct pending *out_pending)
 {
     struct inproc_pending note;
+    (void)inproc_flush(link->inproc);
     if (!inproc_take(link->inproc, out_response, &note)) {
         return false;
     }

@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/socket.h"
 #include "base/tsan.h"
+#include "wire/bundle.h"
 #include "wire/caller.h"
 #include "wire/client_request.h"
 #include "wire/client_response.h"
@@ -14,6 +15,7 @@
 
 enum {
     ENTRIES_MIN = 4,
+    QUEUED_MAX = 32,              // the engine serves a bundle without a pause
     QUEUED_BYTES_MAX = 64 * 1024, // more are sent at once, and their buffer is not kept
 };
 
@@ -35,9 +37,11 @@ struct inproc {
     struct lane *lane;
     void *socket;                    // if it has no lane
     struct inproc_message *received; // or NULL
-    struct cs_buffer queued;         // messages, each after its size in 4 bytes
-    bool has_failed;                 // since the last inproc_flush()
-    struct entry *entries;           // by ticket
+    struct cs_buffer queued;         // a bundle
+    uint32_t queued_count;
+    struct cs_view bundled; // the rest of `received`
+    bool has_failed;        // since the last inproc_flush()
+    struct entry *entries;  // by ticket
     uint32_t entry_count;
     uint32_t first_free;
     uint32_t abandoned_count;
@@ -188,12 +192,15 @@ static bool send_bytes(const struct inproc *inproc, struct cs_view bytes)
 static void send_queued(struct inproc *inproc)
 {
     struct cs_buffer *queued = &inproc->queued;
-    for (size_t at = 0; at < queued->bytes;) {
-        const uint8_t *size = queued->data + at;
-        struct cs_view message = view_of(size + sizeof(uint32_t), load_u32(size));
-        inproc->has_failed = !send_bytes(inproc, message) || inproc->has_failed;
-        at += sizeof(uint32_t) + message.bytes;
+    struct cs_view bytes = view_of_buffer(queued);
+    if (inproc->queued_count == 1) {
+        struct cs_view rest = bundle_open(bytes);
+        bytes = bundle_take(&rest);
     }
+    if (inproc->queued_count > 0 && !send_bytes(inproc, bytes)) {
+        inproc->has_failed = true;
+    }
+    inproc->queued_count = 0;
     queued->bytes = 0;
     if (queued->capacity_bytes > 2 * QUEUED_BYTES_MAX || inproc->lane != NULL) {
         buffer_fini(queued);
@@ -203,12 +210,11 @@ static void send_queued(struct inproc *inproc)
 void inproc_tell(struct inproc *inproc, const struct request *request)
 {
     struct cs_buffer *queued = &inproc->queued;
-    size_t at = queued->bytes;
-    (void)buffer_extend(queued, sizeof(uint32_t));
+    size_t start = bundle_begin_message(queued);
     caller_pack(queued, &request->caller);
     client_request_pack(queued, request);
-    store_u32(queued->data + at, (uint32_t)(queued->bytes - at - sizeof(uint32_t)));
-    if (queued->bytes > QUEUED_BYTES_MAX) {
+    bundle_end_message(queued, start);
+    if (++inproc->queued_count == QUEUED_MAX || queued->bytes > QUEUED_BYTES_MAX) {
         send_queued(inproc);
     }
 }
@@ -265,13 +271,20 @@ bool inproc_take(struct inproc *inproc,
                  struct response *out_response,
                  struct inproc_pending *out_pending)
 {
-    if (!receive(inproc)) {
-        return false;
+    struct cs_view bytes = {0};
+    if (inproc->bundled.bytes == 0) {
+        if (!receive(inproc)) {
+            return false;
+        }
+        zmq_msg_t *content = &inproc->received->content;
+        TSAN_TAKE_OVER(zmq_msg_data(content));
+        bytes = view_of(zmq_msg_data(content), zmq_msg_size(content));
+        inproc->bundled = bundle_open(bytes);
     }
-    zmq_msg_t *content = &inproc->received->content;
-    TSAN_TAKE_OVER(zmq_msg_data(content));
-    bool is_unpacked = response_unpack(
-        view_of(zmq_msg_data(content), zmq_msg_size(content)), out_response);
+    if (inproc->bundled.bytes > 0) {
+        bytes = bundle_take(&inproc->bundled);
+    }
+    bool is_unpacked = response_unpack(bytes, out_response);
     CHECK(is_unpacked);
     uint32_t ticket = (uint32_t)out_response->id;
     CHECK(ticket >= 1); // 0: the engine could not parse the request
@@ -287,6 +300,7 @@ bool inproc_take(struct inproc *inproc,
 
 struct inproc_message *inproc_keep(struct inproc *inproc)
 {
+    CHECK(inproc->bundled.bytes == 0);
     struct inproc_message *kept = inproc->received;
     inproc->received = NULL;
     return kept;

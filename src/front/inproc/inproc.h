@@ -60,7 +60,7 @@ uint32_t inproc_count_abandoned(const struct inproc *inproc);
 bool inproc_take(struct inproc *inproc,
                  struct response *out_response,
                  struct inproc_pending *out_pending);
-/* Makes the views of the last response last until the result is freed. */
+/* Makes the views of the last response last until the result is freed. Not for etcd's API. */
 struct inproc_message *inproc_keep(struct inproc *inproc);
 /* Accepts NULL. Until now, the engine has counted a large message in the memory budget. */
 void inproc_free(struct inproc_message **message);

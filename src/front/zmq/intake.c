@@ -14,6 +14,7 @@
 #include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
 #include "wire/branches.h"
+#include "wire/bundle.h"
 #include "wire/caller.h"
 
 #include <stdio.h>
@@ -261,10 +262,9 @@ static void cancel(struct router *router,
 static struct call *begin_call(struct router *router,
                                struct client *client,
                                const struct router_handler *handler,
+                               struct cs_view bytes,
                                struct client_message *out_message)
 {
-    struct cs_view bytes =
-        view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
     struct refusal refusal = {.status = CS_MALFORMED};
     struct call *call = NULL;
     router->caller =
@@ -357,12 +357,12 @@ static void keep_remainder(struct router *router,
 
 static uint32_t serve_message(struct router *router,
                               struct client *client,
-                              const struct router_handler *handler)
+                              const struct router_handler *handler,
+                              struct cs_view bytes)
 {
     struct client_message message;
-    uint32_t scan_work = (uint32_t)(zmq_msg_size(&router->message) / SCANNED_BYTES);
-    router->arrival_us = clock_now_us();
-    struct call *call = begin_call(router, client, handler, &message);
+    uint32_t scan_work = (uint32_t)(bytes.bytes / SCANNED_BYTES);
+    struct call *call = begin_call(router, client, handler, bytes, &message);
     if (call == NULL) {
         return scan_work + REQUEST_WORK;
     }
@@ -373,6 +373,23 @@ static uint32_t serve_message(struct router *router,
         keep_remainder(router, call, &message);
     }
     return scan_work + router->work;
+}
+
+static uint32_t serve_messages(struct router *router,
+                               struct client *client,
+                               const struct router_handler *handler)
+{
+    struct cs_view bytes =
+        view_of(zmq_msg_data(&router->message), zmq_msg_size(&router->message));
+    struct cs_view rest =
+        router->settings.is_inner ? bundle_open(bytes) : view_of(NULL, 0);
+    uint32_t work = 0;
+    router->arrival_us = clock_now_us();
+    do {
+        work += serve_message(router, client, handler,
+                              rest.bytes > 0 ? bundle_take(&rest) : bytes);
+    } while (rest.bytes > 0);
+    return work;
 }
 
 /* If the frame in router->message is the tag of a lane, appends it to the id and reads on. */
@@ -444,7 +461,7 @@ uint32_t router_receive(struct router *router, const struct router_handler *hand
         senders_end_lane(router, client, handler);
         return REQUEST_WORK;
     }
-    return client != NULL ? serve_message(router, client, handler) : REQUEST_WORK;
+    return client != NULL ? serve_messages(router, client, handler) : REQUEST_WORK;
 }
 
 static void drop_first(struct router *router)
@@ -456,6 +473,7 @@ static void drop_first(struct router *router)
 
 void router_resume(struct router *router, const struct router_handler *handler)
 {
+    responses_flush(router);
     router->abandoned_count = 0;
     senders_cancel_orphans(router, handler);
     router->work = 0;
@@ -478,7 +496,8 @@ void router_resume(struct router *router, const struct router_handler *handler)
 
 bool router_has_remainders(const struct router *router)
 {
-    return !STAILQ_EMPTY(&router->remainders) || !STAILQ_EMPTY(&router->calls.abandoned);
+    return !STAILQ_EMPTY(&router->remainders) ||
+           !STAILQ_EMPTY(&router->calls.abandoned) || router->bundle_client != NULL;
 }
 
 void intake_fini(struct router *router)

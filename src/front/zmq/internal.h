@@ -48,6 +48,8 @@ struct router {
     uint64_t counted_bytes; // in the memory budget: the inbox, and incomplete batches
     struct calls calls;
     struct remainder_queue remainders; // the oldest first
+    struct cs_buffer bundle;           // small responses that are not sent yet
+    struct client *bundle_client;      // theirs; NULL: there are none
     struct cs_buffer scratch;          // scratch: the message that is being sent
     struct cs_buffer branches;         // scratch: a txn as the log has it
     struct cs_buffer results;          // scratch: of a txn, without its reads
@@ -96,6 +98,8 @@ void responses_refuse(struct router *router,
                       struct call *call,
                       uint32_t index,
                       const struct refusal *refusal);
+/* Sends the responses that wait in router->bundle. */
+void responses_flush(struct router *router);
 /* Removes the request from its client's share of pending requests. */
 void responses_release_share(struct router *router, struct call *call, struct part *part);
 

@@ -8,9 +8,10 @@
 #include "front/zmq/internal.h"
 #include "front/zmq/long_keys.h"
 #include "front/zmq/senders.h"
+#include "wire/bundle.h"
 #include "wire/client_response.h"
 
-enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20 };
+enum { KEPT_BYTES_MAX = 64 * 1024, COUNTER_BYTES_MAX = 20, BUNDLE_BYTES = 8 * 1024 };
 
 const char RESPONSES_UNREAD[] =
     "this client has too many unread responses: read them, or request fewer large "
@@ -49,6 +50,46 @@ static void send_message(struct router *router,
     }
 }
 
+void responses_flush(struct router *router)
+{
+    struct client *client = router->bundle_client;
+    const struct cs_view envelope = {0};
+    zmq_msg_t message;
+    if (client == NULL) {
+        return;
+    }
+    if (send_head(router, client, envelope)) {
+        client_make_response(&router->clients, client, view_of_buffer(&router->bundle), 0,
+                             &message);
+        send_message(router, client, envelope, &message);
+    }
+    client->call_count--;
+    router->bundle_client = NULL;
+    router->bundle.bytes = 0;
+}
+
+/* Only a link of etcd's API with further requests gets bundles. False: send the response now. */
+static bool
+maybe_bundle(struct router *router, struct client *client, struct cs_view bytes)
+{
+    bool is_wanted = router->settings.is_inner && client->unread != NULL &&
+                     !client->is_lane && client->call_count > 1 &&
+                     bytes.bytes < BUNDLE_BYTES / 2;
+    if (!is_wanted || client != router->bundle_client ||
+        router->bundle.bytes + bytes.bytes > BUNDLE_BYTES) {
+        responses_flush(router);
+    }
+    if (!is_wanted) {
+        return false;
+    }
+    client->call_count += router->bundle_client == NULL ? 1 : 0; // keeps its record
+    router->bundle_client = client;
+    size_t start = bundle_begin_message(&router->bundle);
+    buffer_append(&router->bundle, bytes.data, bytes.bytes);
+    bundle_end_message(&router->bundle, start);
+    return true;
+}
+
 /* Drops the response if the client has far too many unread bytes. */
 static void send_response(struct router *router,
                           struct client *client,
@@ -57,6 +98,9 @@ static void send_response(struct router *router,
 {
     uint64_t envelope_bytes = envelope_cost(envelope);
     zmq_msg_t message;
+    if (envelope.bytes == 0 && maybe_bundle(router, client, bytes)) {
+        return;
+    }
     if (clients_may_send(&router->clients, client, bytes.bytes + envelope_bytes) &&
         send_head(router, client, envelope)) {
         client_make_response(&router->clients, client, bytes, envelope_bytes, &message);
@@ -371,6 +415,7 @@ bool router_send_event(struct router *router,
     sent.result.has_value = response->is_list;
     router->scratch.bytes = 0;
     pack(router, &call->one, &sent, &router->scratch);
+    responses_flush(router);
     if (send_head(router, call->client, envelope)) {
         zmq_msg_t message;
         client_make_event(&router->clients, call->client,

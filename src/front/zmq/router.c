@@ -113,6 +113,7 @@ void router_close(struct router **router_slot)
     if (router == NULL) {
         return;
     }
+    responses_flush(router);
     conn_monitor_close(&router->monitor);
     if (router->socket != NULL) {
         socket_set(router->socket, ZMQ_LINGER, CLOSE_LINGER_MS);
@@ -132,6 +133,7 @@ void router_close(struct router **router_slot)
     clients_fini(&router->clients);
     buffer_fini(&router->envelope);
     buffer_fini(&router->orphans);
+    buffer_fini(&router->bundle);
     buffer_fini(&router->scratch);
     buffer_fini(&router->branches);
     buffer_fini(&router->results);
@@ -160,9 +162,12 @@ static void disconnect(void *monitor, const struct client *client)
 
 bool router_tick(struct router *router, uint64_t now_ms)
 {
-    if (!router->settings.is_inner) { // the other fronts end their own streams
-        clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
+    if (router->settings.is_inner) { // the other fronts end their own streams
+        bool has_bundle = router->bundle_client != NULL;
+        responses_flush(router);
+        return has_bundle;
     }
+    clients_find_stalled(&router->clients, now_ms, disconnect, &router->monitor);
     conn_monitor_close_dead(&router->monitor, now_ms);
     conn_monitor_shed(&router->monitor, now_ms);
     inbox_review(router->inbox, now_ms);

@@ -72,8 +72,9 @@ void *router_monitor_socket(struct router *router);
  */
 void router_read_monitor(struct router *router, const struct router_handler *handler);
 /*
- * Closes the connections of dead clients and revoked keys, and completes a change of the key. Call
- * it every turn, and by router_next_tick_ms(). True: it has used the socket (base/poll_set.h).
+ * Closes the connections of dead clients and revoked keys, completes a change of the key, and sends
+ * bundled responses (wire/bundle.h).
+ * Call it every turn, and by router_next_tick_ms(). True: it has used the socket (base/poll_set.h).
  */
 bool router_tick(struct router *router, uint64_t now_ms);
 uint64_t router_next_tick_ms(const struct router *router);
