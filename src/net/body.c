@@ -57,6 +57,7 @@ void body_fini(struct body *body)
 static void take_input(struct body *body, struct connection *connection)
 {
     struct cs_view input = connection_unread(connection);
+    body->has_progress = body->has_progress || input.bytes > 0;
     if (body->framing.is_chunked) {
         connection->taken_bytes += chunks_decode(&body->chunks, input, &body->data);
         body->is_whole = body->chunks.state == CHUNKS_DONE;
@@ -107,8 +108,10 @@ static bool
 receive_more(struct body *body, struct connection *connection, struct refusal *refusal)
 {
     uint64_t now_ms = clock_now_ms();
-    if (body->began_ms == 0) {
-        body->began_ms = body->active_ms = now_ms;
+    if (body->began_ms == 0 || body->has_progress) {
+        body->began_ms = body->began_ms != 0 ? body->began_ms : now_ms;
+        body->active_ms = now_ms;
+        body->has_progress = false;
     }
     if (now_ms - body->began_ms >= body->deadline_ms) {
         return refuse_and_close(refusal, CS_MALFORMED,
@@ -120,7 +123,6 @@ receive_more(struct body *body, struct connection *connection, struct refusal *r
                               : (size_t)body->framing.content_bytes - body->data.bytes;
     ssize_t got = connection_receive_body(connection, wanted_bytes);
     if (got > 0) {
-        body->active_ms = now_ms;
         take_input(body, connection);
         return true;
     }

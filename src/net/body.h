@@ -26,6 +26,7 @@ struct body { // starts zeroed, except `framing`
     uint64_t began_ms;
     uint64_t active_ms;
     uint64_t reserved_bytes; // in the memory budget
+    bool has_progress;       // since `active_ms`
     bool is_whole;
 };
 

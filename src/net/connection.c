@@ -157,10 +157,9 @@ ssize_t connection_receive_body(struct connection *connection, size_t bytes)
     if (connection->tls != NULL || bytes <= PIECE_BYTES) {
         return receive_piece(connection);
     }
-    uint8_t piece[BODY_PIECE_BYTES];
-    ssize_t got =
-        read(connection->descriptor, piece, bytes < sizeof piece ? bytes : sizeof piece);
-    buffer_append(input, piece, got > 0 ? (size_t)got : 0);
+    bytes = bytes < BODY_PIECE_BYTES ? bytes : BODY_PIECE_BYTES;
+    ssize_t got = read(connection->descriptor, buffer_extend(input, bytes), bytes);
+    input->bytes -= bytes - (got > 0 ? (size_t)got : 0);
     return got;
 }
 

@@ -2,8 +2,6 @@
 
 #define TEST_HEAD "PUT /a%2Fb?c HTTP/1.1\r\nHost: d\te\r\nContent-Length: 0\r\n\r\n"
 
-enum { SKIPPED_BYTES_MAX = 16 * 1024 }; // for a larger body, a new connection costs less
-
 // civetweb 1.15 reports any other method as a bad request.
 static const char *const known_methods[] = {
     "GET",   "POST",     "PUT",   "DELETE", "HEAD",   "OPTIONS",   "CONNECT",
@@ -75,13 +73,12 @@ static void restart(struct feed *feed, struct mg_connection *conn)
 static bool
 skip_body(struct feed *feed, struct mg_connection *conn, const struct framing *framing)
 {
-    char ignored[SKIPPED_BYTES_MAX];
     size_t bytes = (size_t)framing->content_bytes;
-    if (framing->is_chunked || framing->offers_upgrade || bytes > sizeof ignored) {
+    if (framing->is_chunked || framing->offers_upgrade || bytes > sizeof feed->filler) {
         return false;
     }
     feed->is_skipping = true;
-    bool is_skipped = bytes == 0 || mg_read(conn, ignored, bytes) == (int)bytes;
+    bool is_skipped = bytes == 0 || mg_read(conn, feed->filler, bytes) == (int)bytes;
     feed->is_skipping = false;
     return is_skipped;
 }

@@ -25,6 +25,7 @@ struct feed { // starts zeroed, except `worker`
     bool is_at_end;             // until civetweb closes its connection
     bool is_dismissed;          // no further request will come
     struct parser parser;
+    char filler[16 * 1024]; // for a larger body, a new connection costs less
 };
 
 /* civetweb's recv(), for seam.h. */

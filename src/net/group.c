@@ -250,12 +250,12 @@ bool group_start(struct http *http, struct error *out_error)
     if (group->unconnected >= 0) {
         start_civetweb(group, size);
     }
-    if (group->civetweb == NULL) {
+    bool has_started = group->civetweb != NULL;
+    http->group = has_started ? group : NULL;
+    if (!has_started) {
         destroy(group);
-    } else {
-        http->group = group;
     }
-    if (http->group == NULL || !has_all_threads(group, size + 1)) {
+    if (!has_started || !has_all_threads(group, size + 1)) {
         thread_error_format("its HTTP threads", EAGAIN, out_error->text,
                             sizeof out_error->text);
         return false;

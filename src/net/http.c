@@ -89,14 +89,17 @@ static bool open_certificates(const struct settings *settings,
 uint32_t http_count_workers(void)
 {
     cpu_set_t cores;
-    uint64_t count = 0;
+    bool has_cores = sched_getaffinity(0, sizeof cores, &cores) == 0;
+    uint64_t count = has_cores ? (uint64_t)CPU_COUNT(&cores) / CORES_PER_WORKER : 1;
     // NOLINTNEXTLINE(concurrency-mt-unsafe): a node does not change its environment
-    if (!text_parse_u64(view_of_text(getenv("CONSENS_TEST_HTTP_WORKERS")), &count) &&
-        sched_getaffinity(0, sizeof cores, &cores) == 0) {
-        count = (uint64_t)CPU_COUNT(&cores) / CORES_PER_WORKER;
+    const char *forced = getenv("CONSENS_TEST_HTTP_WORKERS");
+    if (forced != NULL && !text_parse_u64(view_of_text(forced), &count)) {
+        count = 1;
     }
-    count = count < ADMISSION_LINES_MAX ? count : ADMISSION_LINES_MAX;
-    return count > 0 ? (uint32_t)count : 1;
+    if (count == 0) {
+        return 1;
+    }
+    return count < ADMISSION_LINES_MAX ? (uint32_t)count : ADMISSION_LINES_MAX;
 }
 
 static void give_connection(void *context, struct connection *connection)

@@ -320,7 +320,7 @@ static enum job_outcome admit(struct job *job)
     return respond_with_refusal(job);
 }
 
-static enum job_outcome plan(struct job *job)
+static enum job_outcome make_plan(struct job *job)
 {
     enum http_step step = job->handler->plan(job->exchange, &job->plan);
     if (step == HTTP_STEP_LATER) {
@@ -356,7 +356,7 @@ static enum job_outcome begin_exchange(struct job *job)
     job->plan = (struct http_plan){0};
     job->exchange =
         job->handler->begin(job->host->sessions[job->connection->is_etcd], &job->request);
-    return go_to(job, plan);
+    return go_to(job, make_plan);
 }
 
 /* ---- clients that disconnect ------------------------------------------------------- */

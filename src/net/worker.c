@@ -351,19 +351,22 @@ void worker_turn(struct worker *worker)
     worker->parse_until_us = 0;
 }
 
+static bool has_time_to_parse(struct worker *worker)
+{
+    uint64_t now_us = clock_now_us();
+    if (worker->parse_until_us == 0) {
+        worker->parse_until_us = now_us + HTTP_TURN_US;
+    }
+    return now_us < worker->parse_until_us;
+}
+
 struct connection *worker_await_head(struct worker *worker)
 {
     while (!atomic_load(&worker->host.http->is_ending)) {
-        if (can_parse(worker)) {
-            uint64_t now_us = clock_now_us();
-            if (worker->parse_until_us == 0) {
-                worker->parse_until_us = now_us + HTTP_TURN_US;
-            }
-            if (now_us < worker->parse_until_us) {
-                struct connection *connection = TAILQ_FIRST(&worker->ready);
-                TAILQ_REMOVE(&worker->ready, connection, links);
-                return connection;
-            }
+        if (can_parse(worker) && has_time_to_parse(worker)) {
+            struct connection *connection = TAILQ_FIRST(&worker->ready);
+            TAILQ_REMOVE(&worker->ready, connection, links);
+            return connection;
         }
         worker_turn(worker);
     }

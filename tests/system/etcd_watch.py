@@ -3,6 +3,7 @@
 The script stops the process PID, which serves the second address. Prints ok or FAIL per check.
 """
 
+import contextlib
 import os
 import queue
 import signal
@@ -307,6 +308,8 @@ def main():
     progress = next(notified.responses)
     check("a quiet watch is notified", (True, []), (progress.revision > start, progress.all(11)))
     os.kill(int(sys.argv[1]), signal.SIGTERM)
+    with contextlib.suppress(grpc.RpcError):
+        list(notified.responses)  # the status waits behind any further notification
     check("a node that stops", (14, "etcdserver: server stopped"), error_of(notified.responses))
 
 

@@ -7,7 +7,7 @@
 
 #include <cmocka.h>
 
-enum { NOW_MS = 1000 };
+enum { NOW_MS = 1000, LATER_MS = 2000 };
 
 static struct admission pool;
 static struct line lines[2];
@@ -65,9 +65,9 @@ static void a_request_that_gives_up_frees_no_place_and_blocks_nobody(void **stat
     fill(1);
     admission_await(&lines[1], &places[1], NOW_MS);
     admission_leave(&places[1]);
-    assert_false(admission_enter(&lines[0], &places[2], 2 * NOW_MS));
+    assert_false(admission_enter(&lines[0], &places[2], LATER_MS));
     admission_leave(&places[0]);
-    assert_true(admission_enter(&lines[0], &places[2], 2 * NOW_MS));
+    assert_true(admission_enter(&lines[0], &places[2], LATER_MS));
 }
 
 int main(void)

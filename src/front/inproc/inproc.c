@@ -202,7 +202,7 @@ static void send_queued(struct inproc *inproc)
     }
     inproc->queued_count = 0;
     queued->bytes = 0;
-    if (queued->capacity_bytes > 2 * QUEUED_BYTES_MAX || inproc->lane != NULL) {
+    if (queued->capacity_bytes > (size_t)2 * QUEUED_BYTES_MAX || inproc->lane != NULL) {
         buffer_fini(queued);
     }
 }

@@ -26,8 +26,8 @@ struct rest_session {
 
 /* These three are those of struct http_handler. */
 void *rest_session_open(void *rest, int poll, void *event_data);
-bool rest_session_advance(void *session, bool has_event);
-void rest_session_close(void *session);
+bool rest_session_advance(void *state, bool has_event);
+void rest_session_close(void *state);
 
 struct exchange *rest_session_begin(struct rest_session *session,
                                     const struct http_request *request);

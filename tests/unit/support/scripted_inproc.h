@@ -13,7 +13,7 @@
 
 /* The test defines these. False: no socket is left; there is no (further) response. */
 static bool script_open(void);
-static void script_ask(const struct request *request);
+static void script_ask(const struct request *sent);
 static bool script_respond(struct response *out_response);
 
 struct inproc { // has one request at a time
