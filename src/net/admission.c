@@ -58,6 +58,17 @@ static void end_wait(struct place *place)
     publish_oldest(place->line);
 }
 
+bool admission_is_due(struct line *line, uint64_t now_ms)
+{
+    const struct admission *admission = line->admission;
+    if (TAILQ_EMPTY(&line->waiting) ||
+        (now_ms < line->due_ms && atomic_load(&admission->count) > admission->size / 2)) {
+        return false;
+    }
+    line->due_ms = now_ms + ADMISSION_GATHER_MS;
+    return true;
+}
+
 struct place *admission_next(struct line *line)
 {
     struct place *first = TAILQ_FIRST(&line->waiting);

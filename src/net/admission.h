@@ -16,8 +16,9 @@
 
 enum {
     ADMISSION_LINES_MAX = 8,
-    ADMISSION_RETRY_MS = 2, // while requests wait for places that other workers may free
-    ADMISSION_LEAD_MS = 20, // by which a request may overtake one in another line
+    ADMISSION_RETRY_MS = 2,  // while requests wait
+    ADMISSION_GATHER_MS = 8, // for which free places may stay empty
+    ADMISSION_LEAD_MS = 20,  // by which a request may overtake one in another line
 };
 
 struct admission { // starts zeroed, except the first two
@@ -37,7 +38,8 @@ struct place {         // a request's; starts zeroed
 struct line {
     struct admission *admission;
     uint32_t index;
-    uint32_t count; // of its places, admitted or waiting
+    uint32_t count;  // of its places, admitted or waiting
+    uint64_t due_ms; // see admission_is_due()
     TAILQ_HEAD(place_list, place) waiting;
 };
 
@@ -45,6 +47,11 @@ void admission_init_line(struct line *line, struct admission *admission, uint32_
 /* False: there is no room, or others are first. */
 bool admission_enter(struct line *line, struct place *place, uint64_t now_ms);
 void admission_await(struct line *line, struct place *place, uint64_t now_ms);
+/*
+ * Whether to admit waiting requests now: half of the places are free, or the last time is long ago.
+ * Requests that reach the engine together share a round of messages and a sync.
+ */
+bool admission_is_due(struct line *line, uint64_t now_ms);
 /* Admits the first waiting request. NULL: there is none, or no room for it. */
 struct place *admission_next(struct line *line);
 /* Ends the admission or the wait, if there is one. */

@@ -208,7 +208,8 @@ static bool admit_waiting(struct worker *worker)
     for (size_t i = 0; i < SERVER_POOLS; i++) {
         struct line *line = &worker->host.lines[i];
         struct place *place = NULL;
-        while ((place = admission_next(line)) != NULL) {
+        bool is_due = admission_is_due(line, worker->now_ms);
+        while (is_due && (place = admission_next(line)) != NULL) {
             wake((void *)((char *)place - offsetof(struct job, place)));
         }
         has_waiting = has_waiting || !TAILQ_EMPTY(&line->waiting);
@@ -221,7 +222,6 @@ static void run_some(struct worker *worker, struct job_list *list)
     uint64_t until_us = TAILQ_EMPTY(list) ? 0 : clock_now_us() + HTTP_TURN_US;
     while (!TAILQ_EMPTY(list)) {
         run(worker, TAILQ_FIRST(list));
-        (void)admit_waiting(worker);
         if (clock_now_us() >= until_us) {
             break;
         }
@@ -318,7 +318,7 @@ static int prepare_wait(struct worker *worker)
         can_parse(worker)) {
         return 0;
     }
-    if (has_waiting && worker->host.http->worker_count > 1) {
+    if (has_waiting) {
         return ADMISSION_RETRY_MS;
     }
     if (!is_busy && TAILQ_EMPTY(&worker->kept)) {

@@ -70,6 +70,19 @@ static void a_request_that_gives_up_frees_no_place_and_blocks_nobody(void **stat
     assert_true(admission_enter(&lines[0], &places[2], LATER_MS));
 }
 
+static void waiting_requests_gather_for_half_of_the_places_but_not_for_long(void **state)
+{
+    (void)state;
+    fill(3);
+    admission_await(&lines[0], &places[3], NOW_MS);
+    assert_true(admission_is_due(&lines[0], NOW_MS));
+    admission_leave(&places[0]);
+    assert_false(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS - 1));
+    assert_true(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS));
+    admission_leave(&places[1]);
+    assert_true(admission_is_due(&lines[0], NOW_MS + ADMISSION_GATHER_MS));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -77,6 +90,7 @@ int main(void)
         cmocka_unit_test(waiting_requests_are_admitted_in_order),
         cmocka_unit_test(a_worker_yields_to_an_older_request_of_another),
         cmocka_unit_test(a_request_that_gives_up_frees_no_place_and_blocks_nobody),
+        cmocka_unit_test(waiting_requests_gather_for_half_of_the_places_but_not_for_long),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
