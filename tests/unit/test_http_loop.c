@@ -16,7 +16,7 @@
 #define HOST    " HTTP/1.1\r\nHost: x\r\n"
 #define VERSION "GET /-/version" HOST "\r\n"
 
-enum { LARGE_BYTES = 16 * 1024 * 1024 }; // more than the kernel buffers
+enum { LARGE_BYTES = 8 * 1024 * 1024 }; // more than the kernel buffers
 
 static struct rig rig;
 static struct rig_response response;
@@ -63,7 +63,7 @@ static void an_unread_reply_is_counted_and_delays_nobody(void **state)
     static uint8_t large[LARGE_BYTES];
     large[LARGE_BYTES - 1] = 1;
     rig_set_reply(&rig, &(struct response){.result.value = view_of(large, sizeof large)});
-    int client = ask("GET /k" HOST "\r\n" VERSION);
+    int client = ask("GET /k?timeout=60s" HOST "\r\n" VERSION);
     await_counted(LARGE_BYTES);
     expect_service();
     assert_true(memory_used(MEMORY_TRANSFERS) >= LARGE_BYTES);
@@ -80,7 +80,7 @@ static void a_partial_body_is_counted_and_delays_nobody(void **state)
     (void)state;
     static const uint8_t half[20000];
     rig_set_reply(&rig, &(struct response){.result.status = CS_CREATED});
-    int client = ask("PUT /k" HOST "Content-Length: 40000\r\n\r\n");
+    int client = ask("PUT /k?timeout=60s" HOST "Content-Length: 40000\r\n\r\n");
     rig_send(client, half, sizeof half);
     await_counted(sizeof half);
     expect_service();

@@ -1,5 +1,5 @@
 // also under: tsan
-// No stranger makes a worker wait. The handler takes every path but /member for a stranger's.
+// No job waits for a stranger. The handler takes every path but /member for a stranger's.
 #include "net/worker.h"
 
 #include "base/clock.h"
@@ -16,7 +16,7 @@
 
 #define HOST " HTTP/1.1\r\nHost: x\r\n"
 
-enum { LARGE_BYTES = 32 * 1024 * 1024 }; // more than the kernel buffers
+enum { LARGE_BYTES = 8 * 1024 * 1024 }; // more than the kernel buffers
 
 struct exchange {
     const struct http_request *request;
@@ -159,7 +159,7 @@ static void a_stranger_gets_one_reply(void **state)
     (void)close(client);
 }
 
-// A worker waits for a body only with a place in the pool.
+// A job waits for a body only with a place in the pool.
 static void expect_no_admission(const char *request)
 {
     int client = rig_connect(&rig);

@@ -7,7 +7,7 @@
  * applies to requests, to their bytes and to unread responses.
  *
  * Watch events have a separate share, so a slow watcher can still send requests. HTTP workers have
- * only that share, as each has one request at a time. A link of etcd's API carries the requests of
+ * only that share, as admission limits their requests. A link of etcd's API carries the requests of
  * many callers, so all links together have one limit of unread responses, and no shares.
  *
  * Unread bytes count as transfers in the memory budget, whose room is shared by the same rule.
