@@ -208,19 +208,9 @@ bool http_try_port(const struct settings *settings,
 }
 
 struct http *http_start(const struct settings *settings,
-                        const struct http_handler *handler,
-                        void *context,
+                        const struct http_fronts *fronts,
                         int *out_exit_code,
                         struct error *out_error)
-{
-    const struct http_fronts fronts = {.handler = handler, .context = context};
-    return http_start_fronts(settings, &fronts, out_exit_code, out_error);
-}
-
-struct http *http_start_fronts(const struct settings *settings,
-                               const struct http_fronts *fronts,
-                               int *out_exit_code,
-                               struct error *out_error)
 {
     struct certificates *certificates = NULL;
     if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {

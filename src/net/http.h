@@ -179,22 +179,16 @@ bool http_try_port(const struct settings *settings,
 bool http_try_certificates(const struct settings *settings,
                            int *out_exit_code,
                            struct error *out_error);
-/* The first three arguments must outlive the server. Returns NULL on failure. */
+/* The settings and the fronts' contexts must outlive the server. Returns NULL on failure. */
 struct http *http_start(const struct settings *settings,
-                        const struct http_handler *handler,
-                        void *context,
+                        const struct http_fronts *fronts,
                         int *out_exit_code,
                         struct error *out_error);
-/* The same with a front for the etcd port. All channels must be closed before http_stop(). */
-struct http *http_start_fronts(const struct settings *settings,
-                               const struct http_fronts *fronts,
-                               int *out_exit_code,
-                               struct error *out_error);
 /* Call several times a second. Renews or reloads the certificates, and reports their expiry. */
 void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECTS]);
 /* The connections that have not yet sent a whole request head. */
 uint32_t http_count_strangers(const struct http *http);
-/* Gives running requests a second to reply, then closes all connections. Takes up to 2 s. */
+/* Gives running requests a second to reply, then closes all connections. Close channels first. */
 void http_stop(struct http **http);
 /* The listening port; useful if the settings say port 0. */
 uint32_t http_port(const struct http *http);

@@ -251,7 +251,7 @@ static void start_http(struct run *run, struct rest *rest)
         thread_error_format("the gRPC thread", EAGAIN, error.text, sizeof error.text);
         exit_now(fail(&error, HTTP_EXIT_OS_ERROR));
     }
-    run->http = http_start_fronts(run->settings, &fronts, &code, &error);
+    run->http = http_start(run->settings, &fronts, &code, &error);
     if (run->http == NULL) {
         exit_now(fail(&error, code));
     }

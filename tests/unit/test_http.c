@@ -42,7 +42,9 @@ static void a_busy_port_is_said_in_a_sentence(void **state)
                    http_port(rig.http));
     (void)snprintf(expected, sizeof(expected), "port %u is in use by another process",
                    http_port(rig.http));
-    assert_null(http_start(&settings, &rest_handler, rig.rest, &code, &error));
+    assert_null(http_start(
+        &settings, &(struct http_fronts){.handler = &rest_handler, .context = rig.rest},
+        &code, &error));
     assert_non_null(strstr(error.text, expected));
     assert_int_equal(code, HTTP_EXIT_UNAVAILABLE);
     code = 0;

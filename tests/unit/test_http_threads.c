@@ -41,7 +41,9 @@ start_with(struct rest *rest, int threads, int *out_code, struct error *error)
     atomic_store(&threads_left, threads + 2); // for the listener and streams
     *out_code = 0;
     *error = (struct error){0};
-    return http_start(&settings, &rest_handler, rest, out_code, error);
+    return http_start(&settings,
+                      &(struct http_fronts){.handler = &rest_handler, .context = rest},
+                      out_code, error);
 }
 
 static void with_all_threads_it_starts(void **state)

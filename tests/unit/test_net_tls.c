@@ -194,7 +194,9 @@ static void start(bool is_mixed)
     tls_rig_join("clients", "ca.pem", "middle-ca.pem");
     (void)snprintf(settings.tls_client_ca, SETTINGS_PATH_BYTES, "clients");
     settings.is_insecure = is_mixed;
-    http = http_start(&settings, &HANDLER, NULL, &code, &error);
+    http =
+        http_start(&settings, &(struct http_fronts){.handler = &HANDLER, .context = NULL},
+                   &code, &error);
     assert_non_null(http);
 }
 

@@ -109,7 +109,9 @@ static int start(void **state)
                                      .http_threads = 2};
     atomic_store(&finished_count, 0);
     atomic_store(&admitted_count, 0);
-    rig.http = http_start(&rig.settings, &handler, NULL, &exit_code, &error);
+    rig.http = http_start(&rig.settings,
+                          &(struct http_fronts){.handler = &handler, .context = NULL},
+                          &exit_code, &error);
     atomic_store(&server, rig.http);
     return rig.http != NULL ? 0 : -1;
 }

@@ -57,7 +57,10 @@ void rig_start_with(struct rig *rig, uint32_t threads)
     int code = 0;
     rig->rest = rest_new(rig->zmq_context, &rig->settings, "0.1-test", &rig->progress);
     assert_non_null(rig->rest);
-    rig->http = http_start(&rig->settings, &rest_handler, rig->rest, &code, &error);
+    rig->http =
+        http_start(&rig->settings,
+                   &(struct http_fronts){.handler = &rest_handler, .context = rig->rest},
+                   &code, &error);
     assert_string_equal(error.text, "");
     assert_non_null(rig->http);
 }
