@@ -58,6 +58,16 @@ struct worker {
 
 /* ---- connections ------------------------------------------------------------------- */
 
+// NULL: the list is empty.
+static struct connection *take_first(struct connection_list *list)
+{
+    struct connection *first = TAILQ_FIRST(list);
+    if (first != NULL) {
+        TAILQ_REMOVE(list, first, links);
+    }
+    return first;
+}
+
 // 0: not at all. If the kernel has no memory for it, the ticks still drive the connection.
 static void
 poll_for(const struct worker *worker, struct connection *connection, uint32_t events)
@@ -236,8 +246,7 @@ static void take_given(struct worker *worker)
     struct connection *connection = NULL;
     (void)eventfd_read(worker->waker, &ignored);
     CHECK(pthread_mutex_lock(&worker->lock) == 0);
-    while ((connection = TAILQ_FIRST(&worker->given)) != NULL) {
-        TAILQ_REMOVE(&worker->given, connection, links);
+    while ((connection = take_first(&worker->given)) != NULL) {
         make_ready(worker, connection);
         atomic_store(&worker->is_busy, true);
     }
@@ -364,9 +373,7 @@ struct connection *worker_await_head(struct worker *worker)
 {
     while (!atomic_load(&worker->host.http->is_ending)) {
         if (can_parse(worker) && has_time_to_parse(worker)) {
-            struct connection *connection = TAILQ_FIRST(&worker->ready);
-            TAILQ_REMOVE(&worker->ready, connection, links);
-            return connection;
+            return take_first(&worker->ready);
         }
         worker_turn(worker);
     }
@@ -414,8 +421,7 @@ void worker_begin(struct worker *worker)
 static void drop_all(const struct worker *worker, struct connection_list *list)
 {
     struct connection *connection = NULL;
-    while ((connection = TAILQ_FIRST(list)) != NULL) {
-        TAILQ_REMOVE(list, connection, links);
+    while ((connection = take_first(list)) != NULL) {
         release(worker, connection, listener_drop);
     }
 }
