@@ -2,23 +2,24 @@
  * fuzz_grpc.c - the bytes of one HTTP/2 connection after its preface, in pieces, with a client that
  * may not read, an engine that may not respond, and time that passes.
  *
- * For any input the output is whole frames, the calls obey etcd.h, a stranger gets neither a link
- * nor reserved memory, the buffered input stays within its window, and the end frees everything.
+ * For any input the output is whole frames, GOAWAY has a reason, the calls obey etcd.h, a stranger
+ * gets neither a link nor reserved memory, the buffered input stays within its window, and the end
+ * frees everything.
  */
 #include "base/log.h"
 #include "fuzz/input.h"
 #include "unit/support/grpc_rig.h"
 
-enum { FRAME_HEADER_BYTES = 9 };
 enum { STEP_UNREAD = 1, STEP_HELD = 2, STEP_TICK = 4, STEP_RARE_SHIFT = 3 };
 
 static void check_frames(struct cs_view out)
 {
     size_t at = 0;
-    while (at + FRAME_HEADER_BYTES <= out.bytes) {
+    while (at + FRAME_HEAD_BYTES <= out.bytes) {
         CHECK(out.data[at + 3] <= NGHTTP2_CONTINUATION);
-        at += FRAME_HEADER_BYTES + ((size_t)out.data[at] << 16 |
-                                    (size_t)out.data[at + 1] << 8 | out.data[at + 2]);
+        CHECK(out.data[at + 3] != NGHTTP2_GOAWAY || out.data[at + 2] > 8); // has a reason
+        at += FRAME_HEAD_BYTES + ((size_t)out.data[at] << 16 |
+                                  (size_t)out.data[at + 1] << 8 | out.data[at + 2]);
     }
     CHECK(at == out.bytes);
 }

@@ -85,7 +85,7 @@ static void large_requests_take_turns_with_their_memory(void **state)
     put_data(
         1, END,
         view_of(message.data + STREAM_WINDOW_BYTES, message.bytes - STREAM_WINDOW_BYTES));
-    assert_string_equal(talk(), "31 window 983052;1 fields 200;1 data 8;1 fields 0;");
+    assert_string_equal(talk(), "1 fields 200;31 window 983052;1 data 8;1 fields 0;");
     pass_time(LIMIT_GRPC_REQUEST_MS);
     assert_non_null(strstr(talk(), "3 fields 200 4 the request has not arrived"));
     assert_int_equal(hub.reserved_bytes, 0);

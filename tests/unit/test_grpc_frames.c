@@ -37,13 +37,29 @@ static void frames_that_etcd_tolerates_cost_no_watch(void **state)
     put_frame(NGHTTP2_GOAWAY, 0, 0, BYTES("\x7f\xff\xff\xff\0\0\0\0")); // Netty's
     put_call(11, "", 1);
     put_data(11, END, BYTES("")); // a second end
-    put_header(11, "/Nothing", "");
-    assert_string_equal(talk(), "11 fields 200;11 data 8;11 fields 0;");
+    put_call(13, "", 1);
+    put_header(13, "/Nothing", "");
+    assert_string_equal(talk(), "13 reset 5;11 fields 200;11 data 8;11 fields 0;");
     put_header(11, "/Put", "");
     put_data(11, END, message_of(1, 1));
     put_control(NGHTTP2_RST_STREAM, 11, NGHTTP2_CANCEL);
     check_watch();
     assert_int_equal(fake.request_count, 3);
+}
+
+static void ignored_data_is_returned_to_the_window(void **state)
+{
+    (void)state;
+    start(false);
+    open_watch();
+    for (int i = 0; i < 8; i++) {
+        put_data(3, 0, view_of(message_of(MIB, 1).data, MIB));
+    }
+    send_unread();
+    rig_settle(&session, &output);
+    assert_int_equal(output.bytes, HEADER_BYTES + 4);
+    assert_in_range(number_at(output.data + HEADER_BYTES), 8 * MIB, 8 * MIB + 100);
+    check_watch();
 }
 
 static void a_known_client_may_cancel_at_any_rate(void **state)
@@ -88,6 +104,9 @@ static void data_beyond_the_window_resets_its_stream(void **state)
     open_watch();
     put_header(3, "/Put", "");
     put_data(3, 0, view_of(message_of(MIB, 1).data, STREAM_WINDOW_BYTES + 1));
+    send_unread();
+    assert_true(TAILQ_LAST(&session.streams, stream_queue)->input.bytes <=
+                STREAM_WINDOW_BYTES);
     assert_string_equal(talk(), "3 reset 3;");
     check_watch();
 }
@@ -115,6 +134,8 @@ static void a_request_may_be_padded_continued_and_cut_anywhere(void **state)
 {
     (void)state;
     start(false);
+    put_control(NGHTTP2_WINDOW_UPDATE, 0, 0);
+    put_control(NGHTTP2_RST_STREAM, 3, NGHTTP2_CANCEL);
     put_frame(NGHTTP2_HEADERS, NGHTTP2_FLAG_PADDED | NGHTTP2_FLAG_PRIORITY, 1,
               BYTES("\2\0\0\0\0\1\x83\4\4/P\0\0"));
     put_frame(NGHTTP2_CONTINUATION, 0, 1, BYTES("ut\x5f\x10"));
@@ -136,7 +157,7 @@ static void responses_share_the_windows_and_an_error_needs_none(void **state)
     assert_int_equal(nghttp2_hd_inflate_change_table_size(inflater, 0), 0);
     put_call(1, "", 40000);
     put_call(3, "", 40000);
-    assert_string_equal(talk(), "1 fields 200;1 data 5;3 fields 200;3 data 5;");
+    assert_string_equal(talk(), "1 fields 200;3 fields 200;1 data 5;3 data 5;");
     put_frame(NGHTTP2_SETTINGS, 0, 0, BYTES("\0\4\0\0\0\0"));
     put_control(NGHTTP2_WINDOW_UPDATE, 1, 6);
     assert_string_equal(talk(), "1 data 1;");
@@ -165,17 +186,17 @@ static void a_broken_connection_is_told_why_and_logged(void **state)
         const char *seen;
         const char *reason;
     } CASES[] = {
-        {"\0\x40\1\0\0\0\0\0\1", 9, "0 goaway 6;", "larger than 16384"},
+        {"\0\x40\1\0\0\0\0\0\1", 9, "0 goaway 6;", "too large"},
         {"\0\0\1\6\0\0\0\0\0", 10, "0 goaway 6;", "wrong size"},
-        {"\0\0\0\0\0\0\0\0\0", 9, "0 goaway 1;", "invalid stream id"},
-        {"\0\0\0\1\4\0\0\0\2", 9, "0 goaway 1;", "invalid stream id"},
-        {"\0\0\0\5\4\0\0\0\1", 9, "0 goaway 1;", "PUSH_PROMISE"},
+        {"\0\0\0\0\0\0\0\0\0", 9, "0 goaway 1;", "stream_id"},
+        {"\0\0\0\1\4\0\0\0\2", 9, "0 goaway 1;", "stream_id"},
+        {"\0\0\4\5\4\0\0\0\1\0\0\0\2", 13, "0 goaway 1;", "PUSH_PROMISE"},
         {"\0\0\0\x09\4\0\0\0\1", 9, "0 goaway 1;", "CONTINUATION"},
         {"\0\0\0\1\0\0\0\0\1\0\0\0\0\0\0\0\0\1", 18, "1 goaway 1;", "CONTINUATION"},
-        {"\0\0\1\0\x08\0\0\0\1\1", 10, "0 goaway 1;", "padding"},
+        {"\0\0\0\1\4\0\0\0\1\0\0\1\0\x08\0\0\0\1\1", 19, "1 goaway 1;", "padding"},
         {"\0\0\1\1\4\0\0\0\1\xc0", 10, "1 goaway 9;", "malformed"},
     };
-    enum { COUNT = sizeof CASES / sizeof CASES[0], GREETING_BYTES = 43 };
+    enum { COUNT = sizeof CASES / sizeof CASES[0] };
     static char logged[16384];
     FILE *log = tmpfile();
     assert_non_null(log);
@@ -188,12 +209,13 @@ static void a_broken_connection_is_told_why_and_logged(void **state)
         const char *reason = CASES[i % COUNT].reason;
         hub.now_ms += i == (size_t)3 * COUNT ? 10000 : 0;
         reconnect();
+        rig_settle(&session, &output);
+        output.bytes = 0;
         session_receive(&session,
                         view_of(CASES[i % COUNT].bytes, CASES[i % COUNT].count));
         rig_settle(&session, &output);
         *buffer_reserve(&output, 1) = 0;
-        assert_non_null(
-            strstr((char *)output.data + GREETING_BYTES + HEADER_BYTES + 8, reason));
+        assert_non_null(strstr((char *)output.data + HEADER_BYTES + 8, reason));
         assert_string_equal(transcribe(), CASES[i % COUNT].seen);
         assert_true(session.is_broken);
     }
@@ -203,9 +225,8 @@ static void a_broken_connection_is_told_why_and_logged(void **state)
     for (size_t i = 0; i < COUNT; i++) {
         assert_non_null(strstr(logged, CASES[i].reason));
     }
-    assert_non_null(strstr(logged,
-                           "address=::1 code=FRAME_SIZE_ERROR reason=\"a frame is "
-                           "larger than 16384 bytes\" skipped=11\n"));
+    assert_non_null(strstr(logged, "address=::1 code=FRAME_SIZE_ERROR reason=\"too large "
+                                   "frame size\" skipped=11\n"));
     (void)fclose(log);
     (void)close(saved);
 }
@@ -225,13 +246,14 @@ static void header_fields_are_limited_in_size_and_time(void **state)
     for (int i = 0; i < 16; i++) {
         put_frame(NGHTTP2_CONTINUATION, 0, 1, view_of(block, sizeof block));
     }
-    assert_string_equal(talk(), "1 goaway 11;");
+    assert_string_equal(talk(), "1 goaway 1;");
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(frames_that_etcd_tolerates_cost_no_watch),
+        TEST(ignored_data_is_returned_to_the_window),
         TEST(a_known_client_may_cancel_at_any_rate),
         TEST(a_call_beyond_the_limit_is_refused_alone),
         TEST(data_beyond_the_window_resets_its_stream),

@@ -20,8 +20,9 @@ static void a_request_gets_its_reply_beside_grpc(void **state)
     put_request(1, "/echo", "content-length=3", 3);
     put_call(3, "", 1);
     put_request(5, "/parts", ":method=HEAD", 0);
-    assert_string_equal(talk(), "1 fields 200;1 data 3;1 data 0;5 fields 200;"
-                                "3 fields 200;3 data 8;3 fields 0;");
+    assert_string_equal(talk(), "1 fields 200;5 fields 200;3 fields 200;"
+                                "1 data 3;3 data 8;3 fields 0;");
+    assert_int_equal(hub.stream_count, 0);
 }
 
 static void a_body_of_the_wrong_size_is_refused(void **state)
@@ -37,7 +38,10 @@ static void a_body_of_the_wrong_size_is_refused(void **state)
     assert_string_equal(talk(), "1 fields 400;3 fields 400;5 fields 400;7 fields 413;"
                                 "9 fields 413;9 window 1073741824;");
     pass_time(LIMIT_GRPC_REQUEST_MS);
-    assert_string_equal(talk(), "11 fields 400;11 window 1073741824;");
+    assert_string_equal(talk(), "9 reset 0;11 fields 400;11 window 1073741824;");
+    put_data(11, END, view_of(body, sizeof body));
+    assert_string_equal(talk(), "");
+    assert_int_equal(hub.stream_count, 0);
     assert_int_equal(fake_json.served_count, 0);
 }
 
@@ -104,8 +108,9 @@ static void parts_follow_the_reader_and_a_failure_resets(void **state)
     assert_int_equal(TAILQ_FIRST(&session.streams)->output.bytes, 2 * JSON_PART_BYTES);
     put_control(NGHTTP2_WINDOW_UPDATE, 0, MIB);
     put_control(NGHTTP2_WINDOW_UPDATE, 3, MIB);
-    assert_non_null(strstr(talk(), "3 data 0;"));
-    assert_int_equal(session.output_window_bytes,
+    (void)talk();
+    assert_int_equal(hub.stream_count, 0);
+    assert_int_equal(nghttp2_session_get_remote_window_size(session.http2),
                      STREAM_WINDOW_BYTES + MIB - 3 * JSON_PART_BYTES);
 }
 
@@ -144,11 +149,11 @@ static void a_lost_certificate_ends_all_but_a_running_request(void **state)
     send_unread();
     session_distrust(&session, "expired");
     assert_string_equal(
-        talk(),
-        "7 goaway 0;1 data 5;1 data 0;3 reset 2;7 fields 401;7 window 1073741824;");
+        talk(), "7 goaway 0;3 reset 2;7 fields 401;7 window 1073741824;1 data 5;");
     fake_json.is_held = false;
     pass_time(SESSION_TICK_MS);
-    assert_string_equal(talk(), "5 fields 200;");
+    assert_string_equal(talk(), "7 reset 0;5 fields 200;");
+    assert_true(session_is_over(&session));
 }
 
 static void a_health_check_is_served_while_grpc_is_withheld(void **state)

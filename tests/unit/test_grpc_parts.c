@@ -12,7 +12,7 @@
     "\0\0\x1b\1\4\0\0\0\1\x83\x86\4\4/Put\x0f\x10\x10"                                   \
     "application/grpc"
 
-enum { FRAME_HEAD_BYTES = 9, MESSAGE_BYTES = 40000 };
+enum { MESSAGE_BYTES = 40000 };
 
 static void take_data(struct cs_view frames, struct cs_buffer *out)
 {

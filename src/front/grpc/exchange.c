@@ -3,7 +3,6 @@
 #include "base/alloc.h"
 #include "base/clock.h"
 #include "front/etcd/failure.h"
-#include "front/grpc/frames.h"
 #include "front/grpc/grants.h"
 #include "front/grpc/response.h"
 #include "net/refusal.h"
@@ -298,27 +297,11 @@ static bool prepare(struct exchange *exchange)
 
 /* ---- the reply ---- */
 
-// Translates the head of HTTP/1.1, so that both versions have the same fields.
 static void put_reply(struct exchange *exchange, const struct http_reply *reply)
 {
     struct stream *stream = exchange->stream;
     const struct render_options options = {.now_s = clock_wall_s(), .is_head = true};
-    struct cs_buffer head = {0};
-    struct cs_view line = {0};
-    struct cs_view part = {0};
-    render_reply(&head, reply, &options);
-    struct cs_view rest = view_of_buffer(&head);
-    (void)text_take_part(&rest, '\n', &line);
-    (void)text_take_part(&line, ' ', &part); // the version
-    (void)text_take_part(&line, ' ', &part);
-    frames_put_field(&stream->message, view_of_text(":status"), part);
-    while (text_take_part(&rest, '\n', &line)) {
-        line.bytes--; // CR
-        if (text_take_part(&line, ':', &part) && !view_is_text(part, "Connection")) {
-            frames_put_field(&stream->message, part, text_trim(line));
-        }
-    }
-    buffer_fini(&head);
+    render_reply(&stream->message, reply, &options);
     exchange->has_head = true;
     if (!exchange->request.is_head) {
         buffer_append(&stream->output, reply->body.data, reply->body.bytes);

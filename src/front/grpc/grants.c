@@ -1,6 +1,6 @@
 #include "front/grpc/grants.h"
 
-#include "front/grpc/frames.h"
+#include "base/check.h"
 
 enum {
     REQUEST_COPIES = 3
@@ -60,13 +60,25 @@ void grants_release(struct stream *stream)
 
 void grants_window(struct stream *stream, size_t buffered_bytes, size_t bytes)
 {
-    size_t granted_bytes = buffered_bytes + stream->input_window_bytes;
+    nghttp2_session *http2 = stream->session->http2;
+    int32_t open = nghttp2_session_get_stream_local_window_size(http2, stream->id);
+    size_t granted_bytes = buffered_bytes + (open > 0 ? (size_t)open : 0);
     size_t allowed_bytes = bytes > STREAM_WINDOW_BYTES ? bytes : STREAM_WINDOW_BYTES;
     if (granted_bytes < bytes || granted_bytes < STREAM_WINDOW_BYTES / 2) {
-        frames_queue_number(stream->session, NGHTTP2_WINDOW_UPDATE, stream->id,
-                            (uint32_t)(allowed_bytes - granted_bytes));
-        stream->input_window_bytes += allowed_bytes - granted_bytes;
+        (void)nghttp2_submit_window_update(http2, NGHTTP2_FLAG_NONE, stream->id,
+                                           (int32_t)(allowed_bytes - granted_bytes));
+        state_mark_dirty(stream->session);
     }
+}
+
+void grants_announce(struct session *session)
+{
+    const nghttp2_settings_entry settings[] = {
+        {NGHTTP2_SETTINGS_MAX_CONCURRENT_STREAMS, session->streams_max},
+        {NGHTTP2_SETTINGS_MAX_HEADER_LIST_SIZE, LIMIT_GRPC_HEADER_BYTES}};
+    CHECK(nghttp2_submit_settings(session->http2, NGHTTP2_FLAG_NONE, settings,
+                                  sizeof settings / sizeof settings[0]) == 0);
+    state_mark_dirty(session);
 }
 
 bool grants_open_end(struct stream *stream, size_t bytes)
@@ -84,7 +96,7 @@ bool grants_open_end(struct stream *stream, size_t bytes)
     // Clients wait at the announced limit of streams, so it rises with the open-ended ones.
     if (session->open_ended_count + LIMIT_GRPC_CALLS / 2 > session->streams_max) {
         session->streams_max = session->open_ended_count + LIMIT_GRPC_CALLS;
-        frames_queue_settings(session);
+        grants_announce(session);
     }
     return true;
 }

@@ -21,6 +21,8 @@ enum granting grants_reserve(struct stream *stream, size_t bytes);
 void grants_release(struct stream *stream);
 /* Lets the client send the rest of a request of `bytes`, and as much more as the window holds. */
 void grants_window(struct stream *stream, size_t buffered_bytes, size_t bytes);
+/* Sends the limits of streams and of header fields. */
+void grants_announce(struct session *session);
 
 /* Admits a stream that may stay open for hours, and holds `bytes`. False: there is no memory. */
 bool grants_open_end(struct stream *stream, size_t bytes);

@@ -2,7 +2,7 @@
 
 #include "base/limits.h"
 #include "front/etcd/failure.h"
-#include "front/grpc/frames.h"
+#include "front/grpc/goaway.h"
 
 #include <stdarg.h>
 #include <stdio.h>
@@ -10,8 +10,9 @@
 enum {
     FULL_BYTES = 64 * 1024,
     KEPT_BYTES_MAX = 4096, // a larger buffer is freed once it is sent
-    STREAM_BYTES = 1536,   // its own state and the call's
+    STREAM_BYTES = 1536,   // its own state, nghttp2's and the call's
     TEXT_BYTES = 512,
+    FIELDS_MAX = 4,
     DISCARDED_BYTES = 1 << 30, // of a refused request
 };
 
@@ -72,6 +73,14 @@ static struct cs_buffer *extend(struct etcd_sink *sink)
     return output;
 }
 
+// The flag is the highest byte, 0.
+static void store_prefix(uint8_t *to, uint64_t bytes)
+{
+    for (size_t i = 0; i < PREFIX_BYTES; i++) {
+        to[i] = (uint8_t)(bytes >> 8 * (PREFIX_BYTES - 1 - i));
+    }
+}
+
 static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message)
 {
     struct stream *stream = (struct stream *)sink;
@@ -82,8 +91,7 @@ static void take_message(struct etcd_sink *sink, const ProtobufCMessage *message
     size_t start = output->bytes;
     (void)buffer_extend(output, PREFIX_BYTES);
     message_pack(output, message);
-    frames_store(output->data + start, PREFIX_BYTES,
-                 output->bytes - start - PREFIX_BYTES);
+    store_prefix(output->data + start, output->bytes - start - PREFIX_BYTES);
     response_count(stream);
 }
 
@@ -95,7 +103,7 @@ static void announce(struct etcd_sink *sink, uint64_t bytes)
     }
     stream->is_in_parts = true;
     stream->owed_bytes = PREFIX_BYTES + (size_t)bytes;
-    frames_store(buffer_extend(extend(sink), PREFIX_BYTES), PREFIX_BYTES, bytes);
+    store_prefix(buffer_extend(extend(sink), PREFIX_BYTES), bytes);
 }
 
 static bool is_full(struct etcd_sink *sink)
@@ -161,7 +169,10 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
 
 void response_reset(struct stream *stream, nghttp2_error_code code)
 {
-    stream->reset_code = (uint8_t)code;
+    (void)nghttp2_submit_rst_stream(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                    code);
+    state_mark_dirty(stream->session);
+    stream->is_complete = true;
     stream->has_ended = true;
     stream->sent_bytes = 0;
     stream->owed_bytes = 0;
@@ -170,61 +181,54 @@ void response_reset(struct stream *stream, nghttp2_error_code code)
     state_wake(stream);
 }
 
-/* ---- to the client ---- */
+/* ---- to nghttp2 ---- */
 
-// Returns where the frame begins. Its fields follow.
-static size_t begin_block(struct stream *stream, struct cs_buffer *out, uint8_t flags)
+// nghttp2 copies the field, and puts its name in lower case.
+static nghttp2_nv field_of(struct cs_view name, struct cs_view value)
 {
-    size_t start = out->bytes;
-    frames_put(out, (struct frame){.type = NGHTTP2_HEADERS,
-                                   .flags = flags | NGHTTP2_FLAG_END_HEADERS,
-                                   .id = stream->id});
-    if (stream->session->owes_table_size) {
-        stream->session->owes_table_size = false;
-        *buffer_extend(out, 1) = 0x20; // size 0
-    }
-    state_earn(stream->session, CREDIT_PER_RESPONSE_FRAME);
-    return start;
+    return (nghttp2_nv){.name = message_bytes(name).data,
+                        .namelen = name.bytes,
+                        .value = message_bytes(value).data,
+                        .valuelen = value.bytes};
 }
 
-static void end_block(struct cs_buffer *out, size_t start)
+// Neither is copied.
+static nghttp2_nv constant_of(const char *name, const char *value)
 {
-    frames_store(out->data + start, 3, out->bytes - start - FRAME_HEAD_BYTES);
+    nghttp2_nv field = field_of(view_of_text(name), view_of_text(value));
+    field.flags = NGHTTP2_NV_FLAG_NO_COPY_NAME | NGHTTP2_NV_FLAG_NO_COPY_VALUE;
+    return field;
 }
 
-// The fields of nearly all responses are encoded by hand, with the static table of RFC 7541.
-static void put_header(const struct stream *stream, struct cs_buffer *out)
+static size_t put_header(const struct stream *stream, nghttp2_nv *out)
 {
     const struct fields *fields = &stream->fields;
-    if (stream->is_json) {
-        buffer_append(out, stream->message.data, stream->message.bytes);
-        return;
-    }
     // Beyond the limit, its method and type may have been ignored.
-    if ((fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
-        *buffer_extend(out, 1) = 0x88; // :status 200
-    } else {
-        frames_put_field(out, view_of_text(":status"),
-                         view_of_text(fields->is_post ? "415" : "405"));
-    }
-    text_append(out, "\x0f\x10\x10"
-                     "application/grpc"); // content-type
+    bool is_grpc =
+        (fields->is_post && fields->is_grpc) || fields->bytes > LIMIT_GRPC_HEADER_BYTES;
+    out[0] = constant_of(":status", is_grpc ? "200" : fields->is_post ? "415" : "405");
+    out[1] = constant_of("content-type", "application/grpc");
+    return 2;
 }
 
-static void put_trailers(const struct stream *stream, struct cs_buffer *out)
+static size_t put_trailers(const struct stream *stream, nghttp2_nv *out)
 {
-    static const char OK[] = "\0\x0bgrpc-status\1"
-                             "0";
-    if (stream->code == ETCD_OK) {
-        buffer_append(out, OK, sizeof OK - 1);
-        return;
-    }
-    char code[16];
-    (void)snprintf(code, sizeof code, "%d", (int)stream->code);
-    frames_put_field(out, view_of_text("grpc-status"), view_of_text(code));
-    if (stream->message.bytes > 0) {
-        frames_put_field(out, view_of_text("grpc-message"),
-                         view_of_buffer(&stream->message));
+    static const char *const CODES[ETCD_UNAUTHENTICATED + 1] = {
+        "0", "1",  "2",  "3",  "4",  "5",  "6",  "7", "8",
+        "9", "10", "11", "12", "13", "14", "15", "16"};
+    out[0] = constant_of("grpc-status", CODES[stream->code]);
+    out[1] = field_of(view_of_text("grpc-message"), view_of_buffer(&stream->message));
+    return stream->message.bytes > 0 ? 2 : 1;
+}
+
+static void submit_trailers(struct stream *stream)
+{
+    struct session *session = stream->session;
+    nghttp2_nv fields[FIELDS_MAX];
+    size_t count = put_trailers(stream, fields);
+    stream->is_complete = true;
+    if (nghttp2_submit_trailer(session->http2, stream->id, fields, count) != 0) {
+        goaway_fail(session, NGHTTP2_INTERNAL_ERROR, "trailers cannot be sent");
     }
 }
 
@@ -254,124 +258,121 @@ static void drop_output(struct stream *stream, size_t bytes)
     response_count(stream);
 }
 
-static int64_t min_of(int64_t left, int64_t right)
+// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
+static ssize_t read_data(nghttp2_session *http2,
+                         int32_t id,
+                         uint8_t *out,
+                         size_t capacity_bytes,
+                         uint32_t *flags,
+                         nghttp2_data_source *source,
+                         void *context)
 {
-    return left < right ? left : right;
-}
-
-// One frame, if the windows allow it.
-static void put_data(struct stream *stream, struct cs_buffer *out)
-{
-    static const uint8_t ZEROS[FRAME_PAYLOAD_BYTES_MAX];
-    struct session *session = stream->session;
-    int64_t bytes =
-        min_of(min_of((int64_t)count_ready(stream), FRAME_PAYLOAD_BYTES_MAX),
-               min_of(state_output_window(stream), session->output_window_bytes));
-    if (bytes <= 0) {
-        return;
+    (void)http2;
+    (void)id;
+    struct session *session = context;
+    struct stream *stream = source->ptr;
+    size_t bytes =
+        count_ready(stream) < capacity_bytes ? count_ready(stream) : capacity_bytes;
+    if (stream->is_complete || (bytes == 0 && !stream->has_ended)) {
+        return NGHTTP2_ERR_DEFERRED;
     }
-    bool is_padding = count_unsent(stream) == 0;
-    const uint8_t *data = is_padding ? ZEROS : stream->output.data + stream->sent_bytes;
-    frames_put(out,
-               (struct frame){NGHTTP2_DATA, 0, stream->id, view_of(data, (size_t)bytes)});
-    stream->output_window_change -= bytes;
-    stream->owed_bytes -= stream->is_in_parts ? (size_t)bytes : 0;
+    if (count_unsent(stream) == 0) {
+        memset(out, 0, bytes);
+    } else {
+        memcpy(out, stream->output.data + stream->sent_bytes, bytes);
+        drop_output(stream, bytes);
+    }
+    stream->owed_bytes -= stream->is_in_parts ? bytes : 0;
     stream->unread_ticks = 0;
-    session->output_window_bytes -= bytes;
     session->has_sent_data = true;
-    state_earn(session, CREDIT_PER_RESPONSE_FRAME);
-    drop_output(stream, is_padding ? 0 : (size_t)bytes);
-}
-
-static void put_number(const struct stream *stream,
-                       struct cs_buffer *out,
-                       uint8_t type,
-                       uint32_t number)
-{
-    uint8_t payload[4];
-    frames_store(payload, sizeof payload, number);
-    frames_put(out,
-               (struct frame){type, 0, stream->id, view_of(payload, sizeof payload)});
-}
-
-static void put_end(struct stream *stream, struct cs_buffer *out)
-{
-    if (stream->reset_code != 0) {
-        put_number(stream, out, NGHTTP2_RST_STREAM, stream->reset_code);
-        return;
-    }
-    if (stream->is_json && stream->has_response) {
-        frames_put(out, (struct frame){.type = NGHTTP2_DATA,
-                                       .flags = NGHTTP2_FLAG_END_STREAM,
-                                       .id = stream->id});
-    } else {
-        size_t start = begin_block(stream, out, NGHTTP2_FLAG_END_STREAM);
-        if (!stream->has_response) {
-            put_header(stream, out);
-        }
+    if (stream->has_ended && count_ready(stream) == 0) {
+        *flags |= NGHTTP2_DATA_FLAG_EOF;
+        stream->is_complete = true;
         if (!stream->is_json) {
-            put_trailers(stream, out);
+            *flags |= NGHTTP2_DATA_FLAG_NO_END_STREAM;
+            submit_trailers(stream);
         }
-        end_block(out, start);
     }
-    // The rest of the request is not needed. curl 7.88 would lose the reply to a reset, so a client
-    // of JSON may send that rest instead.
-    if (!stream->has_input_ended && stream->is_json) {
-        put_number(stream, out, NGHTTP2_WINDOW_UPDATE, DISCARDED_BYTES);
-    } else if (!stream->has_input_ended) {
-        put_number(stream, out, NGHTTP2_RST_STREAM, NGHTTP2_NO_ERROR);
-    }
+    return (ssize_t)bytes;
 }
 
-bool response_write(struct stream *stream, struct cs_buffer *out)
+static void submit_header(struct stream *stream, const nghttp2_nv *fields, size_t count)
 {
     struct session *session = stream->session;
-    if (!stream->has_response && count_ready(stream) > 0) {
-        size_t start = begin_block(stream, out, 0);
-        put_header(stream, out);
-        end_block(out, start);
-        stream->has_response = true;
-        if (stream->is_json) {
-            buffer_fini(&stream->message);
-        }
+    const nghttp2_data_provider data = {.source.ptr = stream, .read_callback = read_data};
+    stream->has_response = true;
+    stream->is_complete = count_ready(stream) == 0;
+    if (nghttp2_submit_response(session->http2, stream->id, fields, count,
+                                stream->is_complete ? NULL : &data) != 0) {
+        goaway_fail(session, NGHTTP2_INTERNAL_ERROR, "a response cannot be sent");
     }
-    put_data(stream, out);
-    if (count_ready(stream) == 0 && stream->has_ended) {
-        put_end(stream, out);
-        return true;
-    }
-    if (count_ready(stream) == 0 || state_output_window(stream) <= 0) {
-        state_line_up(stream, NULL);
-    } else {
-        state_line_up(stream, session->output_window_bytes > 0 ? &session->sending
-                                                               : &session->blocked);
-    }
-    return false;
 }
 
-void response_resume(struct stream *stream)
+// Translates the head of HTTP/1.1, so that both versions have the same fields.
+static void begin_json(struct stream *stream)
 {
-    if (stream->line == NULL && stream->has_response && count_ready(stream) > 0) {
-        state_line_up(stream, &stream->session->sending);
+    struct cs_view rest = view_of_buffer(&stream->message);
+    struct cs_view line = {0};
+    struct cs_view part = {0};
+    struct cs_buffer fields = {0};
+    (void)text_take_part(&rest, '\n', &line);
+    (void)text_take_part(&line, ' ', &part); // the version
+    (void)text_take_part(&line, ' ', &part);
+    nghttp2_nv field = field_of(view_of_text(":status"), part);
+    buffer_append(&fields, &field, sizeof field);
+    while (text_take_part(&rest, '\n', &line)) {
+        line.bytes--; // CR
+        if (text_take_part(&line, ':', &part) && !view_is_text(part, "Connection")) {
+            field = field_of(part, text_trim(line));
+            buffer_append(&fields, &field, sizeof field);
+        }
     }
+    submit_header(stream, (const void *)fields.data, fields.bytes / sizeof field);
+    buffer_fini(&fields);
+    buffer_fini(&stream->message);
+}
+
+static void begin_grpc(struct stream *stream)
+{
+    const struct etcd_method *method = stream->fields.method;
+    bool has_data = count_ready(stream) > 0;
+    // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
+    if (stream->is_unserved && !has_data && method != NULL && !method->takes_stream) {
+        goaway_drain(stream->session, REASON_STOPPING);
+        response_reset(stream, NGHTTP2_REFUSED_STREAM);
+        return;
+    }
+    nghttp2_nv fields[FIELDS_MAX];
+    size_t count = put_header(stream, fields);
+    count += has_data ? 0 : put_trailers(stream, fields + count);
+    submit_header(stream, fields, count);
 }
 
 void response_submit(struct stream *stream)
 {
-    struct session *session = stream->session;
-    const struct etcd_method *method = stream->fields.method;
-    if (count_ready(stream) == 0 && !stream->has_ended) {
+    if (stream->is_complete || (count_ready(stream) == 0 && !stream->has_ended)) {
         return;
     }
-    // Clients repeat a refused stream by themselves, even a write. GOAWAY leads them elsewhere.
-    if (stream->is_unserved && !stream->has_response && count_ready(stream) == 0 &&
-        method != NULL && !method->takes_stream) {
-        stream->reset_code = NGHTTP2_REFUSED_STREAM;
-        frames_drain(session, REASON_STOPPING);
+    if (!stream->has_response) {
+        (stream->is_json ? begin_json : begin_grpc)(stream);
+    } else if (count_ready(stream) == 0 && !stream->is_json) {
+        submit_trailers(stream); // read_data() would wait for a window
+    } else {
+        (void)nghttp2_session_resume_data(stream->session->http2, stream->id);
     }
-    // Trailers need no window.
-    if (stream->line == NULL || count_ready(stream) == 0) {
-        state_line_up(stream, &session->sending);
+    state_mark_dirty(stream->session);
+}
+
+// curl 7.88 would lose the reply to a reset, so a client of JSON may first send the rest.
+void response_discard_input(struct stream *stream)
+{
+    struct session *session = stream->session;
+    if (stream->is_json) {
+        stream->deadline_ms = session->hub->now_ms + LIMIT_GRPC_REQUEST_MS;
+        (void)nghttp2_submit_window_update(session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                           DISCARDED_BYTES);
+    } else {
+        (void)nghttp2_submit_rst_stream(session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                        NGHTTP2_NO_ERROR);
     }
-    state_mark_dirty(session);
 }

@@ -1,6 +1,6 @@
 /*
- * response.h - the output of one stream: buffers the messages of its call, and writes them
- * as header, data and trailers. A response without a message has only trailers.
+ * response.h - the output of one stream: buffers the messages of its call, and gives them to
+ * nghttp2 as header, data and trailers. A response without a message has only trailers.
  *
  * Thread: gRPC.
  */
@@ -18,12 +18,10 @@ bool response_fail(struct stream *stream, enum etcd_code code, const char *forma
 void response_reset(struct stream *stream, nghttp2_error_code code);
 /* True while the call must produce no further output. Sending then wakes the stream. */
 bool response_is_full(const struct stream *stream);
-/* Puts the stream in line for sending, if it has output. */
+/* Tells nghttp2 about new output. */
 void response_submit(struct stream *stream);
-/* Likewise, after its window has grown. */
-void response_resume(struct stream *stream);
-/* Appends its next frames, with at most one of data. True: they were its last. */
-bool response_write(struct stream *stream, struct cs_buffer *out);
+/* Call when its last frame is sent before the request has ended. */
+void response_discard_input(struct stream *stream);
 /* Updates the stream's part of the memory sums. */
 void response_count(struct stream *stream);
 

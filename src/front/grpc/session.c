@@ -1,28 +1,198 @@
 #include "front/grpc/session.h"
 
+#include "base/check.h"
 #include "base/limits.h"
-#include "front/grpc/frames.h"
-#include "front/grpc/reader.h"
+#include "base/recycler.h"
+#include "front/grpc/exchange.h"
+#include "front/grpc/filter.h"
+#include "front/grpc/goaway.h"
+#include "front/grpc/grants.h"
 #include "front/grpc/response.h"
 #include "front/grpc/stream.h"
 
 enum {
-    CONTROL_BYTES_MAX = 128 * 1024,
+    QUEUED_FRAME_BYTES = 256,
+    QUEUED_FRAMES_MAX = 3 * LIMIT_GRPC_CALLS,
     STRANGER_GRACE_MS = 2000, // from its GOAWAY until it is closed
 };
+
+/* ---- nghttp2's callbacks ---- */
+
+static int
+on_begin_headers(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    struct session *session = context;
+    // GOAWAY may still be queued. The client will repeat this call, so it must not run here.
+    if (session->is_draining) {
+        return 0;
+    }
+    if (frame->hd.type == NGHTTP2_HEADERS && frame->headers.cat == NGHTTP2_HCAT_REQUEST) {
+        int32_t id = frame->hd.stream_id;
+        buffer_fini(&session->kept);
+        CHECK(nghttp2_session_set_stream_user_data(http2, id, stream_new(session, id)) ==
+              0);
+    }
+    return 0;
+}
+
+// NOLINTNEXTLINE(readability-function-size): the parameters are nghttp2's
+static int on_header(nghttp2_session *http2,
+                     const nghttp2_frame *frame,
+                     const uint8_t *name,
+                     size_t name_bytes,
+                     const uint8_t *value,
+                     size_t value_bytes,
+                     uint8_t flags,
+                     void *context)
+{
+    (void)flags;
+    struct session *session = context;
+    struct stream *stream =
+        nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+    if (stream == NULL || stream->has_fields) { // trailers are ignored
+        return 0;
+    }
+    struct fields *fields = &stream->fields;
+    fields_add(fields, view_of(name, name_bytes), view_of(value, value_bytes));
+    if (fields->method == NULL && fields->bytes <= LIMIT_GRPC_HEADER_BYTES) {
+        exchange_keep_field(&session->kept, view_of(name, name_bytes),
+                            view_of(value, value_bytes));
+    }
+    return 0;
+}
+
+static int on_data(nghttp2_session *http2,
+                   uint8_t flags,
+                   int32_t id,
+                   const uint8_t *data,
+                   size_t bytes,
+                   void *context)
+{
+    (void)flags;
+    (void)context;
+    struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    if (stream != NULL) {
+        stream_receive(stream, view_of(data, bytes));
+    }
+    return 0;
+}
+
+static int on_frame(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    struct session *session = context;
+    struct stream *stream =
+        nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+    if (stream == NULL ||
+        (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA)) {
+        return 0;
+    }
+    if (!stream->has_fields) {
+        stream_begin(stream);
+        buffer_fini(&session->kept);
+    }
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        stream->has_input_ended = true;
+    }
+    state_wake(stream);
+    return 0;
+}
+
+static int
+on_frame_sent(nghttp2_session *http2, const nghttp2_frame *frame, void *context)
+{
+    if (frame->hd.type == NGHTTP2_GOAWAY) {
+        goaway_notice(context, &frame->goaway);
+    }
+    if (frame->hd.type != NGHTTP2_HEADERS && frame->hd.type != NGHTTP2_DATA) {
+        return 0;
+    }
+    state_earn(context, CREDIT_PER_RESPONSE_FRAME);
+    if ((frame->hd.flags & NGHTTP2_FLAG_END_STREAM) != 0) {
+        struct stream *stream =
+            nghttp2_session_get_stream_user_data(http2, frame->hd.stream_id);
+        if (stream != NULL && !stream->has_input_ended) {
+            response_discard_input(stream);
+        }
+    }
+    return 0;
+}
+
+static int
+on_stream_closed(nghttp2_session *http2, int32_t id, uint32_t error, void *context)
+{
+    (void)error;
+    (void)context;
+    struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    if (stream != NULL) {
+        stream_destroy(stream);
+    }
+    return 0;
+}
+
+/* ---- nghttp2's memory ---- */
+
+static void *allocate(size_t bytes, void *context)
+{
+    (void)context;
+    return recycler_alloc(bytes);
+}
+
+static void release(void *memory, void *context)
+{
+    (void)context;
+    recycler_free(memory);
+}
+
+static void *allocate_zeroed(size_t count, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_zeroed(count, bytes);
+}
+
+static void *resize(void *memory, size_t bytes, void *context)
+{
+    (void)context;
+    return alloc_resize(memory, bytes);
+}
+
+/* ---- the session ---- */
+
+static void open_http2(struct session *session)
+{
+    nghttp2_session_callbacks *callbacks = NULL;
+    nghttp2_option *option = NULL;
+    nghttp2_mem memory = {NULL, allocate, release, allocate_zeroed, resize};
+    CHECK(nghttp2_session_callbacks_new(&callbacks) == 0 &&
+          nghttp2_option_new(&option) == 0);
+    nghttp2_session_callbacks_set_on_begin_headers_callback(callbacks, on_begin_headers);
+    nghttp2_session_callbacks_set_on_header_callback(callbacks, on_header);
+    nghttp2_session_callbacks_set_on_data_chunk_recv_callback(callbacks, on_data);
+    nghttp2_session_callbacks_set_on_frame_recv_callback(callbacks, on_frame);
+    nghttp2_session_callbacks_set_on_frame_send_callback(callbacks, on_frame_sent);
+    nghttp2_session_callbacks_set_on_stream_close_callback(callbacks, on_stream_closed);
+    // Its checks would reject etcdctl 3.4, which sends a URL as `:authority`.
+    nghttp2_option_set_no_http_messaging(option, 1);
+    nghttp2_option_set_no_auto_window_update(option, 1);
+    nghttp2_option_set_no_closed_streams(option, 1);
+    // The credit replaces its limits of resets and pings, which busy clients exceed.
+    nghttp2_option_set_max_outbound_ack(option, SIZE_MAX);
+    nghttp2_option_set_stream_reset_rate_limit(option, UINT32_MAX, UINT32_MAX);
+    CHECK(nghttp2_session_server_new3(&session->http2, callbacks, session, option,
+                                      &memory) == 0);
+    nghttp2_option_del(option);
+    nghttp2_session_callbacks_del(callbacks);
+}
 
 void session_init(struct session *session)
 {
     TAILQ_INIT(&session->streams);
-    TAILQ_INIT(&session->sending);
-    TAILQ_INIT(&session->blocked);
-    session->output_window_bytes = STREAM_WINDOW_BYTES;
-    session->initial_window_bytes = STREAM_WINDOW_BYTES;
     session->credit = CREDIT_MAX;
     session->streams_max = LIMIT_GRPC_CALLS;
     session->opened_ms = session->hub->now_ms;
     session->active_ms = session->hub->now_ms;
-    reader_init(session);
+    open_http2(session);
+    grants_announce(session);
+    filter_init(session);
     session_count(session, 0);
 }
 
@@ -30,12 +200,12 @@ void session_fini(struct session *session)
 {
     struct stream *stream = NULL;
     struct stream *next = NULL;
+    nghttp2_session_del(session->http2); // calls no callback
     TAILQ_FOREACH_SAFE(stream, &session->streams, siblings, next)
     {
         stream_destroy(stream);
     }
-    reader_fini(session);
-    buffer_fini(&session->control);
+    buffer_fini(&session->kept);
     state_count(session, &session->counted_bytes, 0);
     state_set_standing(session, 0);
     state_mark_clean(session);
@@ -43,12 +213,12 @@ void session_fini(struct session *session)
 
 bool session_wants_input(const struct session *session)
 {
-    return session->control.bytes < CONTROL_BYTES_MAX;
+    return nghttp2_session_get_outbound_queue_size(session->http2) < QUEUED_FRAMES_MAX;
 }
 
 void session_receive(struct session *session, struct cs_view bytes)
 {
-    reader_take(session, bytes);
+    filter_take(session, bytes);
     state_mark_dirty(session);
 }
 
@@ -57,34 +227,31 @@ void session_send(struct session *session, struct cs_buffer *out, size_t bytes)
     if (session->is_withheld && !session->is_broken) {
         return;
     }
-    buffer_append(out, session->control.data, session->control.bytes);
-    buffer_fini(&session->control);
-    while (out->bytes < bytes && !session->is_broken) {
-        struct stream *stream =
-            session->output_window_bytes > 0 && !TAILQ_EMPTY(&session->blocked)
-                ? TAILQ_FIRST(&session->blocked)
-                : TAILQ_FIRST(&session->sending);
-        if (stream == NULL) {
+    while (out->bytes < bytes) {
+        const uint8_t *frame = NULL;
+        ssize_t got = nghttp2_session_mem_send(session->http2, &frame);
+        if (got <= 0) {
+            session->is_broken = session->is_broken || got < 0;
             return;
         }
-        if (response_write(stream, out)) {
-            stream_destroy(stream);
-        }
+        buffer_append(out, frame, (size_t)got);
+        goaway_complete(session, out, out->bytes - (size_t)got);
     }
 }
 
 void session_count(struct session *session, size_t unsent_bytes)
 {
+    size_t frames = nghttp2_session_get_outbound_queue_size(session->http2);
     size_t stranger_bytes = session->is_trusted ? 0 : SESSION_BYTES;
     state_count_standing(session);
     state_count(session, &session->counted_bytes,
-                stranger_bytes + session->control.capacity_bytes + unsent_bytes);
+                stranger_bytes + frames * QUEUED_FRAME_BYTES + unsent_bytes);
 }
 
 bool session_is_over(const struct session *session)
 {
     return session->is_draining && TAILQ_EMPTY(&session->streams) &&
-           session->control.bytes == 0;
+           nghttp2_session_want_write(session->http2) == 0;
 }
 
 void session_tick(struct session *session)
@@ -107,7 +274,7 @@ void session_tick(struct session *session)
 
 void session_drain(struct session *session, const char *reason)
 {
-    frames_drain(session, reason);
+    goaway_drain(session, reason);
 }
 
 void session_distrust(struct session *session, const char *reason)
@@ -117,7 +284,7 @@ void session_distrust(struct session *session, const char *reason)
         return;
     }
     session->is_distrusted = true;
-    frames_log(session, NGHTTP2_NO_ERROR, reason);
+    goaway_log(session, NGHTTP2_NO_ERROR, reason);
     session_drain(session, reason);
     TAILQ_FOREACH(stream, &session->streams, siblings)
     {

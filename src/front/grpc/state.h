@@ -2,7 +2,7 @@
  * state.h - the state of the gRPC thread, which the files of this folder share. The hub has
  * sessions (HTTP/2 connections), and a session has streams (calls).
  *
- * Frames and the callbacks of etcd's calls only store their data and queue the stream. The work is
+ * Callbacks of nghttp2 and of etcd's calls only store their data and queue the stream. The work is
  * done later in the turn, so a call is never entered from its own callback.
  *
  * Thread: gRPC.
@@ -13,7 +13,6 @@
 #include "base/limits.h"
 #include "base/memory.h"
 #include "front/grpc/fields.h"
-#include "front/grpc/index.h"
 #include "net/http.h"
 
 #include <nghttp2/nghttp2.h>
@@ -25,9 +24,11 @@ enum {
         5, // of a message: a flag for compression, and the length in big-endian
     // A stream may always have this much input buffered. It is HTTP/2's initial window.
     STREAM_WINDOW_BYTES = 65535,
-    SESSION_BYTES = 32 * 1024, // the header table, and an incomplete frame
+    SESSION_BYTES = 32 * 1024, // nghttp2's buffers and header tables
     SESSION_TLS_BYTES = 16 * 1024,
-    // Frames that do no work cost credit (reader.c), and a connection without credit is closed.
+    FRAME_HEAD_BYTES = 9,
+    FRAME_NUMBER_BYTES = 4,
+    // Frames that do no work cost credit (filter.c), and a connection without credit is closed.
     CREDIT_MAX = 4 * LIMIT_GRPC_CALLS,
     CREDIT_PER_TICK = 500,
     CREDIT_PER_RESPONSE_FRAME = 4, // clients react to them
@@ -88,16 +89,12 @@ struct hub {
     uint32_t unlogged_count; // since the last line
 };
 
-struct reader {
-    struct cs_buffer partial; // an incomplete frame
-    nghttp2_hd_inflater *inflater;
-    bool has_preface;
-    bool has_new_window; // for all streams
-    uint32_t opened_id;  // the highest of the client's streams
-    uint32_t block_id;   // the stream whose header block must continue; 0: none
-    size_t block_bytes;
-    struct cs_buffer kept; // its fields, until the path shows that it is a gRPC call
-    uint32_t data_bytes;   // since the last update of the connection's window
+struct filter {
+    uint8_t start[FRAME_HEAD_BYTES + FRAME_NUMBER_BYTES]; // of the next frame
+    size_t start_bytes;
+    size_t rest_bytes;  // of the current frame, or of the preface
+    bool is_ignored;    // that frame
+    int32_t data_bytes; // since the last update of the connection's window
 };
 
 struct session {
@@ -105,17 +102,12 @@ struct session {
     const char *address;
     struct cs_view client_name;
     bool is_tls;
-    struct reader reader;
+    nghttp2_session *http2;
+    struct filter filter;
+    struct cs_buffer kept; // arriving fields, until the path shows that it is a gRPC call
     struct stream_queue streams;
-    struct index index;
-    uint32_t served_id; // no later stream has run
-    // The output:
-    struct cs_buffer control;    // frames
-    struct stream_queue sending; // these have a frame to send, and take turns
-    struct stream_queue blocked; // these wait for the connection's window
-    int64_t output_window_bytes;
-    int64_t initial_window_bytes; // of each stream
-    bool owes_table_size;         // the client has limited its header table
+    int32_t served_id;       // once it drains: no later stream has run
+    const char *owed_reason; // of the GOAWAY that nghttp2 is sending; or NULL
     TAILQ_ENTRY(session) dirty_links;
     bool is_dirty;
     bool is_trusted;
@@ -143,7 +135,7 @@ struct session {
 struct stream {
     struct etcd_sink sink; // must come first
     struct session *session;
-    uint32_t id;
+    int32_t id;
     TAILQ_ENTRY(stream) siblings;
     TAILQ_ENTRY(stream) links;
     struct stream_queue *queue; // of the hub; or NULL
@@ -151,7 +143,6 @@ struct stream {
     struct fields fields;
     bool has_fields; // all of them
     struct cs_buffer input;
-    size_t input_window_bytes;
     bool has_input_ended;  // on the wire
     bool is_input_closed;  // the call takes no more
     size_t reserved_bytes; // for the large message that is arriving
@@ -171,19 +162,16 @@ struct stream {
     bool awaits_output;     // its link is read again once its output has been sent
     uint32_t unread_ticks;  // for which its client has taken none of that output
     // The response:
-    TAILQ_ENTRY(stream) line_links;
-    struct stream_queue *line;    // `sending` or `blocked` of the session; or NULL
-    int64_t output_window_change; // from the session's initial window
     struct cs_buffer output;
     size_t sent_bytes; // of `output`
     bool is_in_parts;
-    size_t owed_bytes;  // of a message in parts: those that are in no frame yet
-    bool has_response;  // its header has been sent
-    bool has_ended;     // only `output` and the status are left to send
-    bool is_unserved;   // the node stops, and has not applied the request
-    uint8_t reset_code; // if not 0, it gets RST_STREAM instead of the rest
+    size_t owed_bytes; // of a message in parts: those that are in no frame yet
+    bool has_response; // its header has been submitted
+    bool has_ended;    // only `output` and the status are left to send
+    bool is_unserved;  // the node stops, and has not applied the request
+    bool is_complete;  // its last frame has been submitted
     enum etcd_code code;
-    struct cs_buffer message; // encoded; with `is_json`, the whole header block
+    struct cs_buffer message; // encoded; with `is_json`, the head of HTTP/1.1
     // Its part of the session's sums:
     size_t counted_bytes;
     size_t counted_unsent_bytes;
@@ -254,22 +242,11 @@ static inline void state_earn(struct session *session, int32_t credit)
     session->credit = credit < CREDIT_MAX ? credit : CREDIT_MAX;
 }
 
-/* The bytes that the stream's own window lets it send. May be negative. */
-static inline int64_t state_output_window(const struct stream *stream)
+/* Reads four bytes in big-endian. */
+static inline uint32_t state_load_number(const uint8_t *from)
 {
-    return stream->session->initial_window_bytes + stream->output_window_change;
-}
-
-/* Moves the stream into a line of its session, or with NULL out of its line. */
-static inline void state_line_up(struct stream *stream, struct stream_queue *line)
-{
-    if (stream->line != NULL) {
-        TAILQ_REMOVE(stream->line, stream, line_links);
-    }
-    if (line != NULL) {
-        TAILQ_INSERT_TAIL(line, stream, line_links);
-    }
-    stream->line = line;
+    return (uint32_t)from[0] << 24 | (uint32_t)from[1] << 16 | (uint32_t)from[2] << 8 |
+           from[3];
 }
 
 /* Moves the stream into a queue of the hub, or with NULL out of its queue. */

@@ -5,7 +5,7 @@
 #include "base/starvation.h"
 #include "front/etcd/failure.h"
 #include "front/grpc/exchange.h"
-#include "front/grpc/frames.h"
+#include "front/grpc/goaway.h"
 #include "front/grpc/grants.h"
 #include "front/grpc/response.h"
 #include "front/grpc/session.h"
@@ -21,16 +21,14 @@ enum {
 // Any method that is neither lasting nor public can check a credential. It gets no request.
 #define PROBE_PATH "/etcdserverpb.KV/Put"
 
-struct stream *stream_new(struct session *session, uint32_t id)
+struct stream *stream_new(struct session *session, int32_t id)
 {
     struct stream *stream = recycler_alloc(sizeof *stream);
     *stream = (struct stream){.sink = response_sink,
                               .session = session,
                               .id = id,
-                              .input_window_bytes = STREAM_WINDOW_BYTES,
                               .awaited_ms = session->hub->now_ms};
     TAILQ_INSERT_TAIL(&session->streams, stream, siblings);
-    index_add(&session->index, id, stream);
     session->hub->stream_count++;
     response_count(stream);
     return stream;
@@ -139,14 +137,12 @@ void stream_destroy(struct stream *stream)
     struct session *session = stream->session;
     close_call(stream);
     state_queue(stream, NULL);
-    state_line_up(stream, NULL);
     stream->sent_bytes = 0;
     buffer_fini(&stream->output);
     response_count(stream);
     state_count(session, &stream->counted_bytes, 0);
     grants_close_end(stream);
     TAILQ_REMOVE(&session->streams, stream, siblings);
-    index_remove(&session->index, stream->id);
     session->hub->stream_count--;
     session->active_ms = session->hub->now_ms;
     fields_fini(&stream->fields);
@@ -165,7 +161,7 @@ void stream_begin(struct stream *stream)
     if (fields->method == NULL && !fields->is_like_grpc) {
         // Health checks must get their answer, and JSON waits in the gateway.
         state_greet(session);
-        exchange_open(stream, &session->reader.kept);
+        exchange_open(stream, &session->kept);
     } else if (fields->bytes > LIMIT_GRPC_HEADER_BYTES) {
         (void)response_fail(stream, ETCD_RESOURCE_EXHAUSTED,
                             "the request's metadata is larger than %d bytes",
@@ -201,7 +197,7 @@ static bool measure(struct stream *stream, struct cs_view input, size_t *out_byt
         return true;
     }
     const uint8_t *prefix = input.data;
-    uint32_t bytes = frames_load(prefix + 1, PREFIX_BYTES - 1);
+    uint32_t bytes = state_load_number(prefix + 1);
     if (prefix[0] != 0) {
         return response_fail(
             stream, ETCD_UNIMPLEMENTED,
@@ -370,7 +366,7 @@ static bool is_stalled(struct stream *stream)
     const struct session *session = stream->session;
     if (stream->counted_unsent_bytes == 0 ||
         (session->has_sent_data && // it only waits behind other streams
-         state_output_window(stream) > 0)) {
+         nghttp2_session_get_stream_remote_window_size(session->http2, stream->id) > 0)) {
         stream->unread_ticks = 0;
         return false;
     }
@@ -412,11 +408,14 @@ void stream_tick(struct stream *stream)
     }
     if (is_late && !stream->has_fields) {
         // No other frame may come between those of a header.
-        (void)frames_fail(session, NGHTTP2_PROTOCOL_ERROR,
-                          "the header fields of a request have not arrived within 30 s");
+        goaway_fail(session, NGHTTP2_PROTOCOL_ERROR,
+                    "the header fields of a request have not arrived within 30 s");
     } else if (stream->is_json) {
         if (stream->exchange != NULL && exchange_needs_ticks(stream)) {
             state_wake(stream);
+        } else if (stream->deadline_ms != 0 &&
+                   (now_ms >= stream->deadline_ms || session->is_draining)) {
+            response_reset(stream, NGHTTP2_NO_ERROR); // ends response_discard_input()
         }
     } else if (is_late) {
         (void)response_fail(stream, ETCD_DEADLINE_EXCEEDED,

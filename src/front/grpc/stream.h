@@ -9,7 +9,7 @@
 
 #include "front/grpc/state.h"
 
-struct stream *stream_new(struct session *session, uint32_t id);
+struct stream *stream_new(struct session *session, int32_t id);
 /* Cancels the call if it is running. */
 void stream_destroy(struct stream *stream);
 
