@@ -66,14 +66,19 @@ is 'the bodies of 40 logins are awaited without a worker' '200 200' \
 import http.client, json, os, ssl, sys
 tls = ssl.create_default_context(cafile="ca.pem")
 body = json.dumps({"name": "root", "password": os.environ["TOKEN"]}).encode()
-def begin():
-    connection = http.client.HTTPSConnection("127.0.0.1", sys.argv[1], context=tls, timeout=3)
-    connection.request("POST", "/v3/auth/authenticate", body[:9], {"Content-Length": len(body)})
+def connect():
+    connection = http.client.HTTPSConnection("127.0.0.1", sys.argv[1], context=tls, timeout=10)
+    connection.connect()
     return connection
+def begin(connection):
+    connection.request("POST", "/v3/auth/authenticate", body[:9], {"Content-Length": len(body)})
 def end(connection):
     connection.send(body[9:])
     return connection.getresponse().status
-slow = [begin() for _ in range(40)]
-print(end(begin()), end(slow[0]))
+# A login has 5 s from its first byte, so all handshakes come before that.
+logins = [connect() for _ in range(41)]
+for login in logins:
+    begin(login)
+print(end(logins[-1]), end(logins[0]))
 PYTHON
 )"
