@@ -15,7 +15,10 @@
 
 enum {
     ENTRIES_MIN = 4,
-    QUEUED_MAX = 32,              // the engine serves a bundle without a pause
+    // The engine serves a bundle without a pause. An HTTP request takes longer to read than a call
+    // of etcd's API, so each small bundle would get a round of consensus to itself.
+    QUEUED_ETCD_MAX = 32,
+    QUEUED_MAX = 128,
     QUEUED_BYTES_MAX = 64 * 1024, // more are sent at once, and their buffer is not kept
 };
 
@@ -214,7 +217,8 @@ void inproc_tell(struct inproc *inproc, const struct request *request)
     caller_pack(queued, &request->caller);
     client_request_pack(queued, request);
     bundle_end_message(queued, start);
-    if (++inproc->queued_count == QUEUED_MAX || queued->bytes > QUEUED_BYTES_MAX) {
+    uint32_t count_max = request->is_etcd ? QUEUED_ETCD_MAX : QUEUED_MAX;
+    if (++inproc->queued_count >= count_max || queued->bytes > QUEUED_BYTES_MAX) {
         send_queued(inproc);
     }
 }
