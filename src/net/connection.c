@@ -42,9 +42,24 @@ static bool ends_head(const uint8_t *head, size_t index)
     return (byte < ' ' && byte != '\r' && byte != '\t') || byte == 0x7f;
 }
 
+// Some clients send one CR LF after a body (RFC 9112, 2.2).
+static void maybe_skip_line(struct connection *connection)
+{
+    struct cs_buffer *input = &connection->input;
+    if (connection->may_skip_line && input->bytes >= 2) {
+        connection->may_skip_line = false;
+        if (memcmp(input->data, "\r\n", 2) == 0) {
+            input->bytes -= 2;
+            memmove(input->data, input->data + 2, input->bytes);
+            connection->scanned_bytes = 0;
+        }
+    }
+}
+
 static void scan(struct connection *connection)
 {
     const struct cs_buffer *input = &connection->input;
+    maybe_skip_line(connection);
     if (input->bytes < connection->awaited_bytes) {
         return;
     }
@@ -137,6 +152,7 @@ void connection_end_request(struct connection *connection)
     connection->scanned_bytes = 0;
     connection->taken_bytes = 0;
     connection->awaited_bytes = 0;
+    connection->may_skip_line = true;
     scan(connection);
 }
 

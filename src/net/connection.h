@@ -36,6 +36,7 @@ struct connection {           // starts zeroed, except `descriptor`
     size_t taken_bytes;     // of `input` after the head, by the body
     size_t awaited_bytes;   // see connection_await_body(); or 0
     size_t reserved_bytes;  // see connection_send_at_once(); or 0
+    bool may_skip_line;     // the input follows a request
     bool is_stranger;       // until a reply says otherwise (struct http_reply)
     char address[INET6_ADDRSTRLEN];
     // For its worker:

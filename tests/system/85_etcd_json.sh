@@ -24,6 +24,8 @@ error() { echo "{\"error\":\"etcdserver: $1\",\"message\":\"etcdserver: $1\",\"c
 is '/version, with a body as Patroni sends it' '{"etcdserver":"3.5.21","etcdcluster":"3.5.0"} 200' "$(fetch /version -XGET -d '{}')"
 is 'the version of HTTP' "${version#--http}" "$(curl "$version" -s -m 10 -o /dev/null -w '%{http_version}' "$base/livez")"
 is '/health' '{"health":"true","reason":""} 200' "$(fetch /health)"
+is "HAProxy's checks with OPTIONS" '{"health":"true","reason":""} 200ok 200' \
+    "$({ fetch /health -XOPTIONS && fetch / -XOPTIONS; } | tr -d '\n')"
 is '/livez and /readyz' 'ok 200ok 200' "$({ fetch /livez && fetch /readyz; } | tr -d '\n')"
 like '/metrics says where ours are' '/-/metrics.* 404$' "$(fetch /metrics)"
 like 'v2 is refused in words' 'v2 API.* 404$' "$(fetch /v2/keys/a)"
@@ -54,7 +56,8 @@ is 'a client that disconnects leaves the queue of the lock' 0 $?
 
 call /v3/kv/compaction '{"revision":4}' >/dev/null
 like 'the response ends with a compacted watch' '"canceled":true,"compact_revision":"4"\}\} 200$' \
-    "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' | tr -d '\n')"
+    "$(call /v3/watch '{"create_request":{"key":"YQ==","start_revision":2}}' -D "$work/watch-head" | tr -d '\n')"
+is 'nginx is told not to buffer it' 1 "$(grep -ci '^X-Accel-Buffering: no' "$work/watch-head")"
 { printf '{"key":"Yg==","value":"' && head -c 1572000 /dev/zero | base64 -w0 && echo '"}'; } >large.json
 like 'a value of almost 1.5 MiB' ' 200$' "$(call /v3/kv/put @large.json)"
 like 'but not from a stranger' 'user name is empty.* 400$' "$(fetch /v3/kv/put --data-binary @large.json)"

@@ -315,7 +315,7 @@ static void a_second_copy_of_the_head_is_not_guessed_at(void **state)
     rig_receive(connection, &response, true);
     assert_int_equal(response.status, 200);
     uint32_t before = rig_seen_count(&rig);
-    rig_send_text(connection, "\r\n\r\n");
+    rig_send_text(connection, "\r\n\r\n\r\n");
     rig_receive(connection, &response, true);
     assert_int_equal(response.status, 400);
     assert_int_equal(rig_seen_count(&rig), before);

@@ -151,6 +151,19 @@ static void a_connection_is_a_strangers_until_its_first_reply(void **state)
     (void)close(client);
 }
 
+static void one_empty_line_after_a_request_is_ignored(void **state)
+{
+    (void)state;
+    int client = rig_connect(&rig);
+    expect(client, "GET /member" HOST "\r\n\r\n", "127.0.0.1 stranger whole");
+    expect(client, "GET /member" HOST "\r\n\r", "127.0.0.1 member whole");
+    expect(client, "\nGET /member" HOST "\r\n\r\n", "127.0.0.1 member whole");
+    rig_send_text(client, "\r\nGET /member" HOST "\r\n");
+    rig_receive(client, &response, true);
+    assert_string_equal(response_field(&response, "Connection"), "close");
+    (void)close(client);
+}
+
 static void a_stranger_gets_one_reply(void **state)
 {
     (void)state;
@@ -200,6 +213,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         TEST(a_connection_is_a_strangers_until_its_first_reply),
+        TEST(one_empty_line_after_a_request_is_ignored),
         TEST(a_stranger_gets_one_reply),
         TEST(the_body_of_a_stranger_is_not_awaited),
         TEST(the_body_of_a_refused_stranger_is_not_awaited),

@@ -67,13 +67,18 @@ bool paths_find_target(const struct http_request *request,
                        struct target *out,
                        struct refusal *refusal)
 {
+    // HAProxy checks with OPTIONS by default, which etcd answers on every path.
+    bool is_probe = view_is_text(request->method, "OPTIONS");
     *out = (struct target){.page = find_page(request->path)};
+    if (out->page == NULL && is_probe) {
+        out->page = find_page(view_of_text("/livez"));
+    }
     if (out->page != NULL) {
         if (out->page->body_if_unready != NULL && !is_serializable(request->query)) {
             out->method =
                 etcd_method_of_grpc(view_of_text("/grpc.health.v1.Health/Check"));
         }
-        return view_is_text(request->method, "GET") || request->is_head ||
+        return view_is_text(request->method, "GET") || request->is_head || is_probe ||
                refuse_method("GET, HEAD", refusal);
     }
     out->method = etcd_method_of_json(request->path);

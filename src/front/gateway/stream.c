@@ -48,6 +48,7 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
     stream->reply = relay_head(relay);
     if (relay->method->gives_stream && relay->has_response) {
         stream->reply.stream = http;
+        stream->reply.fields = view_of_text("X-Accel-Buffering: no\r\n"); // for nginx
     } else {
         stream->reply.body = view_of_buffer(&relay->output);
     }
