@@ -5,7 +5,11 @@
 
 #include <stdio.h>
 
-enum { U64_DIGITS = 20 };
+enum {
+    U64_DIGITS = 20,
+    ESCAPE_BYTES = 6, // the longest form of a character
+    PIECE_BYTES = 64, // of a string, for which room is reserved at once
+};
 
 static const char BASE64[] =
     "ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789+/";
@@ -114,39 +118,46 @@ void json_put_u64_or_null(struct json *json,
 
 /* ---- strings --------------------------------------------------------------------------- */
 
-/* Escapes the first character, which has at most three bytes, and returns its length. */
-static size_t append_escaped(struct json *json, struct cs_view text)
+/* Stores the first character of a text that is not empty, and returns its length there. */
+static inline size_t store_character(uint8_t **to, struct cs_view text)
 {
-    char escape[16];
-    size_t bytes = utf8_character_bytes(text);
-    uint32_t code = bytes <= 1 ? text.data[0] : text.data[0] & 0x1fU;
+    static const char HEX[] = "0123456789abcdef";
+    uint32_t code = text.data[0];
+    size_t bytes = code < 0x80 ? 1 : utf8_character_bytes(text);
+    if (code == '"' || code == '\\') {
+        *(*to)++ = '\\';
+    }
+    if (code >= ' ' && code < 0x7f) {
+        *(*to)++ = (uint8_t)code;
+        return 1;
+    }
+    if (bytes > 1 && escape_safe_bytes(view_of(text.data, bytes)) > 0) {
+        *to = (uint8_t *)memcpy(*to, text.data, bytes) + bytes;
+        return bytes;
+    }
+    // A character that a terminal must not see has at most three bytes.
+    code = bytes <= 1 ? code : code & 0x1fU;
     for (size_t i = 1; i < bytes; i++) {
         code = code << 6 | (text.data[i] & 0x3fU);
     }
-    (void)snprintf(escape, sizeof escape,
-                   code == '"' || code == '\\' ? "\\%c" : "\\u%04x", code);
-    append(json, escape);
+    uint8_t *escape = memcpy(*to, "\\u", 2);
+    for (size_t i = 0; i < 4; i++) {
+        escape[2 + i] = (uint8_t)HEX[code >> 4 * (3 - i) & 15];
+    }
+    *to += ESCAPE_BYTES;
     return bytes > 0 ? bytes : 1;
 }
 
 void json_put_string(struct json *json, const char *name, struct cs_view text)
 {
-    size_t from = 0;   // the first byte that is not appended yet
-    size_t unsafe = 0; // the next character that a terminal must not see
     json_put_raw(json, name, view_of_text("\""));
-    while (from < text.bytes) {
-        size_t to = from;
-        if (unsafe <= from) {
-            unsafe =
-                from + escape_safe_bytes(view_of(text.data + from, text.bytes - from));
+    for (size_t at = 0; at < text.bytes;) {
+        size_t bytes = text.bytes - at < PIECE_BYTES ? text.bytes - at : PIECE_BYTES;
+        uint8_t *to = buffer_reserve(json->out, bytes * ESCAPE_BYTES);
+        for (size_t end = at + bytes; at < end;) {
+            at += store_character(&to, view_of(text.data + at, text.bytes - at));
         }
-        while (to < unsafe && text.data[to] != '"' && text.data[to] != '\\') {
-            to++;
-        }
-        buffer_append(json->out, text.data + from, to - from);
-        from = to < text.bytes
-                   ? to + append_escaped(json, view_of(text.data + to, text.bytes - to))
-                   : to;
+        json->out->bytes = (size_t)(to - json->out->data);
     }
     append(json, "\"");
 }
@@ -166,7 +177,9 @@ static bool is_utf8(struct cs_view bytes)
 {
     size_t at = 0;
     for (size_t step = 1; step > 0 && at < bytes.bytes; at += step) {
-        step = utf8_character_bytes(view_of(bytes.data + at, bytes.bytes - at));
+        step = bytes.data[at] < 0x80
+                   ? 1
+                   : utf8_character_bytes(view_of(bytes.data + at, bytes.bytes - at));
     }
     return at == bytes.bytes;
 }

@@ -56,6 +56,7 @@ struct http_client { // the event loop's side of a request
     /* The client of a long poll gets TCP keepalive, and is gone once it stops sending. */
     enum http_presence (*check)(struct http_client *client, bool is_long_poll);
     int descriptor; // of a connection that carries only this request; otherwise -1
+    bool is_heavy; // set before wake(): that step has much to convert, so others go first
 };
 
 struct http_request { // valid until finish()

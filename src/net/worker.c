@@ -51,7 +51,8 @@ struct worker {
     // The jobs that can run. Those in no pool, such as health checks, do not wait for the others.
     struct job_list urgent;
     struct job_list runnable;
-    uint64_t now_ms; // of the turn
+    struct job_list heavy; // nor do small requests wait for all of these
+    uint64_t now_ms;       // of the turn
     uint64_t tick_ms;
     uint64_t parse_until_us;
 };
@@ -136,21 +137,25 @@ static void receive_head(struct worker *worker, struct connection *connection)
 
 /* ---- jobs -------------------------------------------------------------------------- */
 
-static void wake(struct http_client *client)
-{
-    struct job *job = (struct job *)client;
-    struct worker *worker = (struct worker *)job->host;
-    if (job->run_list == NULL) {
-        job->run_list = job->place.line == NULL ? &worker->urgent : &worker->runnable;
-        TAILQ_INSERT_TAIL(job->run_list, job, run_links);
-    }
-}
-
 static void unschedule(struct job *job)
 {
     if (job->run_list != NULL) {
         TAILQ_REMOVE(job->run_list, job, run_links);
         job->run_list = NULL;
+    }
+}
+
+static void wake(struct http_client *client)
+{
+    struct job *job = (struct job *)client;
+    struct worker *worker = (struct worker *)job->host;
+    struct job_list *list = client->is_heavy          ? &worker->heavy
+                            : job->place.line == NULL ? &worker->urgent
+                                                      : &worker->runnable;
+    if (job->run_list != list) {
+        unschedule(job);
+        job->run_list = list;
+        TAILQ_INSERT_TAIL(list, job, run_links);
     }
 }
 
@@ -189,6 +194,7 @@ static void end_job(struct worker *worker, struct job *job, enum job_outcome out
 static void run(struct worker *worker, struct job *job)
 {
     unschedule(job);
+    job->client.is_heavy = false;
     enum job_outcome outcome = job_advance(job);
     if (outcome < JOB_KEEPS) {
         job->is_muted = job->is_muted && outcome != JOB_WANTS_INPUT;
@@ -324,7 +330,7 @@ static int prepare_wait(struct worker *worker)
     bool is_busy = worker->job_count > 0 || !TAILQ_EMPTY(&worker->ready);
     atomic_store(&worker->is_busy, is_busy);
     if (has_more || !TAILQ_EMPTY(&worker->urgent) || !TAILQ_EMPTY(&worker->runnable) ||
-        can_parse(worker)) {
+        !TAILQ_EMPTY(&worker->heavy) || can_parse(worker)) {
         return 0;
     }
     if (has_waiting) {
@@ -357,6 +363,7 @@ void worker_turn(struct worker *worker)
     }
     run_some(worker, &worker->urgent);
     run_some(worker, &worker->runnable);
+    run_some(worker, &worker->heavy);
     worker->parse_until_us = 0;
 }
 
@@ -402,6 +409,7 @@ struct worker *worker_new(struct http *http, uint32_t index)
     TAILQ_INIT(&worker->jobs);
     TAILQ_INIT(&worker->urgent);
     TAILQ_INIT(&worker->runnable);
+    TAILQ_INIT(&worker->heavy);
     struct epoll_event woken = {.events = EPOLLIN}; // data.ptr is NULL
     if (epoll_ctl(worker->poll, EPOLL_CTL_ADD, worker->waker, &woken) != 0) {
         worker_destroy(&worker);

@@ -10,8 +10,9 @@
 enum {
     // The engine responds by the timeout at the latest; this allows for the response to arrive.
     WAIT_MARGIN_MS = 1000,
-    SPARE_MAX = 256,       // exchanges for reuse
-    KEPT_BYTES_MAX = 2048, // in each of their buffers
+    SPARE_MAX = 256,         // exchanges for reuse
+    KEPT_BYTES_MAX = 2048,   // in each of their buffers
+    HEAVY_BYTES = 64 * 1024, // of a response
 };
 
 void *rest_session_open(void *rest, int poll, void *event_data)
@@ -75,6 +76,10 @@ static void receive_all(struct rest_session *session)
             exchange->call.message = inproc_keep(session->inproc);
             exchange->call.response = response;
             exchange->call.has_response = true;
+            exchange->request->client->is_heavy = response.result.value.bytes +
+                                                      response.result.items.bytes +
+                                                      response.results.bytes >
+                                                  HEAVY_BYTES;
             wake(exchange);
         }
     }
