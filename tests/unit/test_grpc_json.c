@@ -2,6 +2,7 @@
 #include "unit/support/grpc_client.h"
 
 #include "base/log.h"
+#include "net/connection.h"
 
 static const uint8_t body[JSON_BODY_BYTES_MAX + 1];
 
@@ -56,6 +57,72 @@ static void a_large_body_gets_its_window_with_its_memory(void **state)
     put_data(1, 0, view_of(body, sizeof body - STREAM_WINDOW_BYTES));
     assert_string_equal(talk(), "1 fields 413;1 window 1073741824;");
     assert_int_equal(hub.reserved_bytes, 0);
+}
+
+static void a_wanted_body_is_asked_for_once(void **state)
+{
+    (void)state;
+    start(true);
+    put_header(1, "/echo", "content-type=a,expect=100-continue");
+    assert_string_equal(talk(), "1 fields 401;1 window 1073741824;");
+    put_header(3, "/echo", "content-type=a,expect=100-Continue,authorization=good");
+    assert_string_equal(talk(), "3 fields 100;");
+    pass_time(SESSION_TICK_MS);
+    assert_string_equal(talk(), "");
+    put_data(3, END, view_of(body, 3));
+    assert_string_equal(talk(), "3 fields 200;3 data 3;");
+}
+
+static void a_body_may_not_pause_unless_it_waits_behind_others(void **state)
+{
+    (void)state;
+    start(false);
+    put_header(1, "/echo", "content-type=a");
+    put_header(3, "/echo", "content-type=a");
+    for (int i = 0; i < 3; i++) {
+        put_data(3, 0, view_of(body, 1));
+        assert_string_equal(talk(), "");
+        pass_time(CONNECTION_READ_PAUSE_MS - 1);
+        assert_string_equal(talk(), "");
+    }
+    put_control(NGHTTP2_RST_STREAM, 3, NGHTTP2_CANCEL);
+    pass_time(1);
+    assert_string_equal(talk(), "1 fields 400;1 window 1073741824;");
+}
+
+static void an_unread_response_is_cut_off_but_none_that_waits(void **state)
+{
+    (void)state;
+    start(false);
+    put_request(1, "/parts", "", 0);
+    (void)talk(); // spends its own window and the connection's
+    put_request(3, "/parts", "", 0);
+    put_request(5, "/parts", "", 0);
+    (void)talk();
+    for (int ms = 0; ms <= CONNECTION_WRITE_PAUSE_MS; ms += SESSION_TICK_MS) {
+        put_control(NGHTTP2_WINDOW_UPDATE, 0, 1);
+        assert_null(strstr(talk(), "reset"));
+        pass_time(SESSION_TICK_MS);
+    }
+    assert_string_equal(talk(), "1 reset 2;");
+    for (int ms = 0; ms <= 2 * CONNECTION_WRITE_PAUSE_MS; ms += SESSION_TICK_MS) {
+        session.has_drained = true; // a slow reader of earlier frames
+        pass_time(SESSION_TICK_MS);
+    }
+    assert_string_equal(talk(), "");
+    assert_int_equal(hub.stream_count, 2);
+}
+
+static void health_checks_do_not_keep_a_stranger_connected(void **state)
+{
+    (void)state;
+    start(true);
+    pass_time(LIMIT_GRPC_STRANGER_MS - 1);
+    put_request(1, "/health", "", 0);
+    assert_string_equal(talk(), "1 fields 200;");
+    pass_time(1);
+    assert_string_equal(talk(), "1 goaway 0;");
+    assert_true(session_is_over(&session));
 }
 
 static void requests_beyond_the_pool_wait_but_no_health_check(void **state)
@@ -175,6 +242,10 @@ int main(void)
         TEST(a_request_gets_its_reply_beside_grpc),
         TEST(a_body_of_the_wrong_size_is_refused),
         TEST(a_large_body_gets_its_window_with_its_memory),
+        TEST(a_wanted_body_is_asked_for_once),
+        TEST(a_body_may_not_pause_unless_it_waits_behind_others),
+        TEST(an_unread_response_is_cut_off_but_none_that_waits),
+        TEST(health_checks_do_not_keep_a_stranger_connected),
         TEST(requests_beyond_the_pool_wait_but_no_health_check),
         TEST(a_stranger_asks_in_turn_and_gets_no_window),
         TEST(parts_follow_the_reader_and_a_failure_resets),

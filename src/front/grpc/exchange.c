@@ -5,6 +5,7 @@
 #include "front/etcd/failure.h"
 #include "front/grpc/grants.h"
 #include "front/grpc/response.h"
+#include "net/connection.h"
 #include "net/refusal.h"
 #include "net/render.h"
 
@@ -27,6 +28,7 @@ struct exchange {
     struct http_request request;
     bool has_length;
     uint64_t content_bytes;
+    bool expects_continue; // and has not got it yet
     bool has_planned;
     struct http_plan plan;
     struct refusal refusal;
@@ -69,6 +71,8 @@ static void take_field(struct exchange *exchange, struct http_field field)
                          "Content-Length must be one number");
         }
         exchange->has_length = true;
+    } else if (view_is_text(field.name, "expect")) {
+        exchange->expects_continue = text_equals_any_case(field.value, "100-continue");
     } else {
         buffer_append(&exchange->fields, &field, sizeof field);
     }
@@ -219,6 +223,22 @@ static bool check_size(struct exchange *exchange)
                   "the size of the body differs from its Content-Length");
 }
 
+// A body may be waiting behind others, so it pauses only while its connection brings no data.
+static bool check_time(struct exchange *exchange)
+{
+    const struct session *session = exchange->stream->session;
+    uint64_t waited_ms = count_waited_ms(exchange);
+    if (waited_ms >= LIMIT_GRPC_REQUEST_MS) {
+        return refuse(&exchange->refusal, CS_MALFORMED,
+                      "the body did not arrive within %d ms", LIMIT_GRPC_REQUEST_MS);
+    }
+    return waited_ms < CONNECTION_READ_PAUSE_MS ||
+           session->hub->now_ms - session->received_ms < CONNECTION_READ_PAUSE_MS ||
+           refuse(&exchange->refusal, CS_MALFORMED,
+                  "the body is incomplete: nothing arrived for %d ms",
+                  CONNECTION_READ_PAUSE_MS);
+}
+
 static bool read_body(struct exchange *exchange)
 {
     struct stream *stream = exchange->stream;
@@ -245,9 +265,11 @@ static bool read_body(struct exchange *exchange)
         return false;
     }
     grants_window(stream, stream->input.bytes, bytes);
-    return count_waited_ms(exchange) >= LIMIT_GRPC_REQUEST_MS &&
-           refuse(&exchange->refusal, CS_MALFORMED,
-                  "the body did not arrive within %d ms", LIMIT_GRPC_REQUEST_MS);
+    if (check_time(exchange) && exchange->expects_continue) {
+        exchange->expects_continue = false;
+        response_continue(stream);
+    }
+    return false;
 }
 
 static bool admit(struct exchange *exchange)

@@ -146,6 +146,9 @@ static bool send_frames(struct grpc *grpc, struct client *client)
     bool has_more = frames == &client->unsent || frames->bytes >= WRITE_BYTES;
     struct cs_view rest = view_of_buffer(frames);
     bool is_connected = channel_send(client->channel, &rest);
+    if (rest.bytes < client->unsent.bytes) {
+        client->session.has_drained = true;
+    }
     if (rest.bytes == 0) {
         buffer_fini(&client->unsent);
     } else if (frames == &client->unsent) {
@@ -430,6 +433,10 @@ static void tick(struct grpc *grpc)
                 session_drain(&client->session, "the node is catching up");
             }
             session_tick(&client->session);
+            // EPOLLOUT needs a third of the socket's buffer, which hides a slow reader.
+            if (client->unsent.bytes > 0) {
+                state_mark_dirty(&client->session);
+            }
         } else if (grpc->hub.now_ms - client->closing_ms >= CLOSING_MS) {
             close_client(grpc, client);
         }

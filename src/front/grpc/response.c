@@ -308,6 +308,14 @@ static void submit_header(struct stream *stream, const nghttp2_nv *fields, size_
     }
 }
 
+void response_continue(struct stream *stream)
+{
+    const nghttp2_nv status = constant_of(":status", "100");
+    (void)nghttp2_submit_headers(stream->session->http2, NGHTTP2_FLAG_NONE, stream->id,
+                                 NULL, &status, 1, NULL);
+    state_mark_dirty(stream->session);
+}
+
 // Translates the head of HTTP/1.1, so that both versions have the same fields.
 static void begin_json(struct stream *stream)
 {

@@ -24,5 +24,7 @@ void response_submit(struct stream *stream);
 void response_discard_input(struct stream *stream);
 /* Updates the stream's part of the memory sums. */
 void response_count(struct stream *stream);
+/* Sends the interim response that asks for the body. */
+void response_continue(struct stream *stream);
 
 #endif

@@ -69,8 +69,9 @@ static int on_data(nghttp2_session *http2,
                    void *context)
 {
     (void)flags;
-    (void)context;
+    struct session *session = context;
     struct stream *stream = nghttp2_session_get_stream_user_data(http2, id);
+    session->received_ms = session->hub->now_ms;
     if (stream != NULL) {
         stream_receive(stream, view_of(data, bytes));
     }
@@ -263,7 +264,7 @@ void session_tick(struct session *session)
     {
         stream_tick(stream);
     }
-    session->has_sent_data = false;
+    session->has_sent_data = session->has_drained = false;
     if (!session->is_trusted && age_ms >= LIMIT_GRPC_STRANGER_MS) {
         session_drain(session, "no call has had a valid credential for 30 s");
         session->is_broken =

@@ -117,6 +117,7 @@ struct session {
     bool is_broken;     // it closes after one more attempt to send
     bool is_distrusted; // its certificate is no longer valid
     bool has_sent_data; // since the last tick
+    bool has_drained;   // likewise: its full socket has taken more
     int32_t credit;
     uint32_t open_ended_count; // of its streams
     uint64_t open_ended_bytes;
@@ -124,7 +125,8 @@ struct session {
     // Once it is trusted: its own memory and that of those streams, in MEMORY_CONNECTIONS.
     uint64_t standing_bytes;
     uint64_t opened_ms;
-    uint64_t active_ms; // the last stream closed
+    uint64_t active_ms;   // the last stream closed
+    uint64_t received_ms; // the last DATA arrived
     size_t reserved_bytes;
     size_t unsent_bytes;  // of the calls that have one response
     size_t lasting_bytes; // unsent output of lasting calls

@@ -9,6 +9,7 @@
 #include "front/grpc/grants.h"
 #include "front/grpc/response.h"
 #include "front/grpc/session.h"
+#include "net/connection.h"
 
 enum {
     RESPONSES_MAX = 256, // of a lasting call's link, in one turn
@@ -364,13 +365,18 @@ void stream_advance(struct stream *stream)
 static bool is_stalled(struct stream *stream)
 {
     const struct session *session = stream->session;
+    bool is_read =
+        session->has_sent_data || (session->has_drained && !stream->is_lasting);
     if (stream->counted_unsent_bytes == 0 ||
-        (session->has_sent_data && // it only waits behind other streams
+        (is_read && // it only waits behind other streams
          nghttp2_session_get_stream_remote_window_size(session->http2, stream->id) > 0)) {
         stream->unread_ticks = 0;
         return false;
     }
     const uint64_t unread_ms = (uint64_t)stream->unread_ticks++ * SESSION_TICK_MS;
+    if (!stream->is_lasting) {
+        return unread_ms >= CONNECTION_WRITE_PAUSE_MS;
+    }
     if (stream->output.bytes >= LARGE_OUTPUT_BYTES && unread_ms >= LARGE_UNREAD_MS) {
         return true;
     }
@@ -405,6 +411,8 @@ void stream_tick(struct stream *stream)
     (void)is_trusted(stream);
     if (state_is_open_ended(stream) && stream->is_lasting && is_stalled(stream)) {
         end_stalled(stream);
+    } else if (stream->is_json && !stream->is_lasting && is_stalled(stream)) {
+        response_reset(stream, NGHTTP2_INTERNAL_ERROR);
     }
     if (is_late && !stream->has_fields) {
         // No other frame may come between those of a header.
