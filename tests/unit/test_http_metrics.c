@@ -76,6 +76,18 @@ static void the_engines_part_is_followed_by_that_of_the_process(void **state)
     expect_line("\nprocess_open_fds ");
     expect_line("\nprocess_cpu_seconds_total ");
     expect_line("\nprocess_start_time_seconds ");
+    int scrapers[4];
+    for (size_t i = 0; i < 4; i++) {
+        scrapers[i] = rig_connect(&rig);
+    }
+    for (size_t i = 0; i < 4; i++) {
+        rig_send_text(scrapers[i], "GET /-/metrics HTTP/1.1\r\nHost: x\r\n\r\n");
+    }
+    for (size_t i = 0; i < 4; i++) {
+        rig_receive(scrapers[i], &response, true);
+        expect_line("\nconsens_log_bytes 5096\n");
+        (void)close(scrapers[i]);
+    }
     remove_file(directory, "log-0000000001");
     remove_file(directory, "log-0000000002");
     remove_file(directory, "ready-0000000003");

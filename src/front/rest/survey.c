@@ -16,7 +16,10 @@
 
 #define LOG_PREFIX "log-" // of the log's files (wal/segment.c)
 
-enum { PATIENCE_MS = 1000 };
+enum {
+    PATIENCE_MS = 1000,
+    RUNNING_MAX = 8, // several scrapers may ask at once
+};
 
 struct survey {
     atomic_uint holders; // the thread and the exchange
@@ -28,7 +31,7 @@ struct survey {
     char directory[];
 };
 
-static atomic_bool is_running;
+static atomic_uint running_count;
 
 static void write_log(struct cs_buffer *out, DIR *directory)
 {
@@ -74,7 +77,7 @@ static void *run(void *context)
 {
     struct survey *survey = context;
     write_disk(&survey->metrics, survey->directory);
-    atomic_store(&is_running, false);
+    (void)atomic_fetch_sub(&running_count, 1);
     atomic_store(&survey->is_done, true);
     (void)eventfd_write(survey->done, 1);
     let_go(survey);
@@ -83,7 +86,8 @@ static void *run(void *context)
 
 struct survey *survey_start(const char *directory, int poll, void *event_data)
 {
-    if (poll < 0 || atomic_exchange(&is_running, true)) {
+    if (atomic_fetch_add(&running_count, 1) >= RUNNING_MAX || poll < 0) {
+        (void)atomic_fetch_sub(&running_count, 1);
         return NULL;
     }
     size_t bytes = strlen(directory) + 1;
@@ -97,7 +101,7 @@ struct survey *survey_start(const char *directory, int poll, void *event_data)
     pthread_t thread = {0};
     if (epoll_ctl(poll, EPOLL_CTL_ADD, survey->done, &event) != 0 ||
         pthread_create(&thread, NULL, run, survey) != 0) {
-        atomic_store(&is_running, false);
+        (void)atomic_fetch_sub(&running_count, 1);
         (void)close(survey->done);
         free(survey);
         return NULL;
