@@ -44,9 +44,9 @@ void fifo_shrink(struct fifo *fifo)
 
 static void *map(size_t bytes, int flags)
 {
+    flags |= MAP_PRIVATE | MAP_ANONYMOUS;
     // cppcheck-suppress invalidFunctionArg ; an anonymous mapping has no file
-    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE,
-                        MAP_PRIVATE | MAP_ANONYMOUS | flags, -1, 0);
+    void *memory = mmap(NULL, bytes, PROT_READ | PROT_WRITE, flags, -1, 0);
     if (memory == MAP_FAILED) {
         alloc_fail();
     }

@@ -314,7 +314,9 @@ static void check_end(const struct mg_connection *conn,
     CHECK(conn->is_closing || (!conn->is_chunked && conn->content_left == 0));
     if (answered->is_kept) {
         CHECK(fake_find_end(bytes, &end));
-        CHECK(end == bytes.bytes - unread_bytes);
+        bool has_empty_line = view_begins_with(
+            view_of(bytes.data + end, bytes.bytes - end), view_of_text("\r\n"));
+        CHECK(end + (has_empty_line ? 2 : 0) == bytes.bytes - unread_bytes);
     }
 }
 
