@@ -15,6 +15,7 @@ import time
 
 FIRST, END = 3100, 9900
 TRIES_MAX = 10000
+BLOCKED = {3659, 4045, 4190, 5060, 5061, 6000, 6566, *range(6665, 6670), 6679, 6697}  # by browsers
 
 
 def reserve(port):
@@ -48,6 +49,8 @@ def hold_while_alive(pid):
 def main(pid, count, step=0):
     for _ in range(TRIES_MAX):
         ports = draw(count, step)
+        if BLOCKED.intersection(ports):
+            continue
         try:
             held = [reserve(port) for port in ports]
         except OSError:
