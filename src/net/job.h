@@ -24,7 +24,7 @@ enum job_outcome {
     JOB_STREAMS,     // has passed to a stream
 };
 
-struct job_host { // what the jobs of one worker share
+struct job_host { // the state that the jobs of one worker share
     struct http *http;
     void *sessions[2]; // of the handlers, by connection.is_etcd
     struct line lines[SERVER_POOLS];
