@@ -1,5 +1,6 @@
 /*
- * call.c - the life of a call: its credential, its requests to the engine, and its end.
+ * call.c - the life of a call: its credential, its requests to the engine, and its end. The engine
+ * responds to each request exactly once and within its timeout, so a link needs no timers.
  */
 #include "front/etcd/call.h"
 
@@ -11,7 +12,7 @@
 #include "base/memory.h"
 #include "base/recycler.h"
 #include "base/text.h"
-#include "front/etcd/link.h"
+#include "front/inproc/inproc.h"
 
 #include <stdalign.h>
 #include <stdarg.h>
@@ -22,6 +23,14 @@ enum {
     HELD_BYTES_MIN = 64 * 1024, // a call may hold this much even if the budget is spent
     SPARE_SHARE =
         8, // of the memory for transfers: large holders leave it to the other calls
+};
+
+struct etcd_link {
+    struct etcd *etcd;
+    struct inproc *inproc;
+    bool has_lane;
+    struct etcd_call
+        *last_call; // of the last response, until the link is drained; or NULL
 };
 
 struct call_block {
@@ -64,6 +73,61 @@ bool etcd_is_loading(const struct etcd *etcd)
 bool etcd_is_ending(const struct etcd *etcd)
 {
     return atomic_load(&etcd->progress->is_ending);
+}
+
+/* ---- links ---- */
+
+struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
+{
+    struct inproc *inproc = inproc_open(etcd->zmq_context, lane);
+    if (inproc == NULL) {
+        return NULL;
+    }
+    struct etcd_link *link = alloc_bytes(sizeof *link);
+    *link = (struct etcd_link){.etcd = etcd, .inproc = inproc, .has_lane = lane != NULL};
+    return link;
+}
+
+void etcd_link_close(struct etcd_link **link)
+{
+    if (*link != NULL) {
+        inproc_close(&(*link)->inproc);
+        free(*link);
+        *link = NULL;
+    }
+}
+
+int etcd_link_descriptor(const struct etcd_link *link)
+{
+    return inproc_descriptor(link->inproc);
+}
+
+// A shared link sends its requests together, when it is read next. Near the engine's end each goes
+// at once, so that its call learns of a failure. False: the engine has stopped.
+static bool maybe_flush(struct etcd_link *link)
+{
+    return (!link->has_lane && !etcd_is_ending(link->etcd)) || inproc_flush(link->inproc);
+}
+
+static void cancel(struct etcd_link *link, uint32_t ticket)
+{
+    inproc_cancel(link->inproc, ticket);
+    (void)maybe_flush(link); // an engine that has stopped has ended the request
+}
+
+// Cancels the call's requests. Their responses will name no call.
+static void abandon(struct etcd_call *call)
+{
+    struct etcd_link *link = call->link;
+    link->last_call = link->last_call == call ? NULL : link->last_call;
+    while (call->first_ticket != 0) {
+        // The end of a lane cancels all its watches with one message.
+        if (!link->has_lane ||
+            inproc_find(link->inproc, call->first_ticket)->operation != OP_WATCH) {
+            cancel(link, call->first_ticket);
+        }
+        inproc_abandon(link->inproc, call->first_ticket);
+    }
 }
 
 /* ---- output ---- */
@@ -208,7 +272,7 @@ static void maybe_release(struct etcd_call *call)
     }
     const struct etcd_handler *handler = call->method->handler;
     call->is_released = true;
-    etcd_link_abandon(call->link, call);
+    abandon(call);
     if (handler != NULL && handler->close != NULL) {
         handler->close(call);
     }
@@ -226,15 +290,6 @@ static void set_caller(const struct etcd_call *call, struct request *request)
     caller.undo_id = request->caller.undo_id;
     caller.scan = request->caller.scan;
     request->caller = caller;
-}
-
-static uint32_t
-send_request(struct etcd_call *call, struct request *request, struct pending pending)
-{
-    request->is_etcd = true;
-    set_caller(call, request);
-    pending.operation = request->command.op.number;
-    return etcd_link_send(call->link, request, pending);
 }
 
 uint32_t call_ask(struct etcd_call *call,
@@ -255,11 +310,17 @@ uint32_t call_ask(struct etcd_call *call,
     if (call->has_ended) {
         return 0;
     }
-    uint32_t ticket = send_request(
-        call, request,
-        (struct pending){.call = call, .callback = callback, .context = context});
-    if (ticket == 0) {
+    request->is_etcd = true;
+    set_caller(call, request);
+    const struct inproc_pending pending = {.owner = call,
+                                           .tickets = &call->first_ticket,
+                                           .callback = (void (*)(void))callback,
+                                           .context = context,
+                                           .operation = request->command.op.number};
+    uint32_t ticket = inproc_ask(call->link->inproc, request, &pending);
+    if (!maybe_flush(call->link)) {
         call_end(call, FAILURE_STOPPED);
+        return 0;
     }
     return ticket;
 }
@@ -267,7 +328,7 @@ uint32_t call_ask(struct etcd_call *call,
 void call_cancel(struct etcd_call *call, uint32_t ticket)
 {
     if (!call->has_ended) {
-        etcd_link_cancel(call->link, ticket);
+        cancel(call->link, ticket);
     }
 }
 
@@ -276,7 +337,8 @@ void call_tell(struct etcd_call *call, struct request *request)
     set_caller(call, request);
     request->ticket = 1;
     request->timeout_ms = 1;
-    (void)etcd_link_transmit(call->link, request); // a stopped engine needs no message
+    inproc_tell(call->link->inproc, request);
+    (void)maybe_flush(call->link); // a stopped engine needs no message
 }
 
 /* The service gives these responses only to a caller whom it knows. */
@@ -298,8 +360,10 @@ static void note_header(Pb__Header *header, const struct response *response)
 }
 
 /* True if the handler ran: it may have sent a request, after which the link must be read again. */
-static bool maybe_drain(struct etcd_call *call)
+static bool maybe_drain(struct etcd_link *link)
 {
+    struct etcd_call *call = link->last_call;
+    link->last_call = NULL;
     if (call == NULL || call->method->handler->drain == NULL) {
         return false;
     }
@@ -311,16 +375,21 @@ static bool maybe_drain(struct etcd_call *call)
 bool etcd_link_receive(struct etcd_link *link)
 {
     struct response response;
-    struct pending pending;
-    if (!etcd_link_take(link, &response, &pending)) {
-        return maybe_drain(etcd_link_take_last(link));
+    struct inproc_pending pending;
+    (void)inproc_flush(link->inproc);
+    if (!inproc_take(link->inproc, &response, &pending)) {
+        return maybe_drain(link);
     }
-    struct etcd_call *call = pending.call;
+    struct etcd_call *call = pending.owner;
     if (call != NULL) {
+        link->last_call = call;
+        if (call->sink->notice != NULL) {
+            call->sink->notice(call->sink);
+        }
         call->is_trusted = call->is_trusted ||
                            proves_credential(pending.operation, response.result.status);
         note_header(&call->header, &response);
-        pending.callback(call, pending.context, &response);
+        ((call_callback *)pending.callback)(call, pending.context, &response);
         maybe_release(call);
     }
     return true;
@@ -382,7 +451,7 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
                                  const struct etcd_caller *caller,
                                  struct etcd_sink *sink)
 {
-    struct etcd *etcd = etcd_link_front(link);
+    struct etcd *etcd = link->etcd;
     size_t state_bytes = method->handler != NULL ? method->handler->state_bytes : 0;
     struct call_block *block = recycler_alloc(sizeof *block + state_bytes);
     struct caller anonymous = {.address = view_of_text(caller->address)};

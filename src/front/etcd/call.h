@@ -57,7 +57,7 @@ struct etcd_call {
     bool has_ended;
     bool has_succeeded; // it has ended with ETCD_OK
 
-    // For call.c and link.c:
+    // For call.c:
     struct etcd_link *link;
     struct etcd_sink *sink;
     uint64_t deadline_ms;                                  // 0: none
