@@ -3,11 +3,9 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/socket.h"
-#include "base/tsan.h"
 
 #include <errno.h>
 #include <stdlib.h>
-#include <sys/epoll.h>
 
 enum { SLOTS_MIN = 64, TURN_MESSAGES = 4096, INDEX_AT = 1, GENERATION_AT = 5 };
 
@@ -27,44 +25,9 @@ void trunk_init(struct trunk *trunk, int poll, void *event_data)
     *trunk = (struct trunk){.poll = poll, .event_data = event_data};
 }
 
-static bool change_poll(const struct trunk *trunk, int operation)
-{
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET,
-                                .data.ptr = trunk->event_data};
-    int descriptor = -1;
-    size_t bytes = sizeof descriptor;
-    return trunk->poll < 0 ||
-           (zmq_getsockopt(trunk->socket, ZMQ_FD, &descriptor, &bytes) == 0 &&
-            epoll_ctl(trunk->poll, operation, descriptor, &event) == 0);
-}
-
-static void close_socket(struct trunk *trunk)
-{
-    if (trunk->socket != NULL) {
-        (void)change_poll(trunk, EPOLL_CTL_DEL); // libzmq closes the descriptor later
-        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
-        (void)zmq_close(trunk->socket);
-        trunk->socket = NULL;
-    }
-}
-
-static void open_socket(struct trunk *trunk, void *zmq_context, const char *endpoint)
-{
-    trunk->socket = zmq_socket(zmq_context, ZMQ_DEALER);
-    if (trunk->socket == NULL) {
-        return;
-    }
-    socket_set(trunk->socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
-    socket_set(trunk->socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
-    socket_set(trunk->socket, ZMQ_RCVHWM, 0);
-    if (zmq_connect(trunk->socket, endpoint) != 0 || !change_poll(trunk, EPOLL_CTL_ADD)) {
-        close_socket(trunk);
-    }
-}
-
 void trunk_fini(struct trunk *trunk)
 {
-    close_socket(trunk);
+    socket_dealer_close(trunk->socket, trunk->poll);
     free(trunk->slots);
     *trunk = (struct trunk){.poll = -1};
 }
@@ -155,7 +118,8 @@ bool lane_send(struct lane *lane,
                struct cs_view bytes)
 {
     if (lane->trunk != NULL && lane->trunk->socket == NULL) {
-        open_socket(lane->trunk, zmq_context, endpoint);
+        lane->trunk->socket = socket_dealer_open(zmq_context, endpoint, lane->trunk->poll,
+                                                 lane->trunk->event_data);
     }
     if (lane->trunk == NULL || lane->trunk->socket == NULL) {
         return false;

@@ -6,18 +6,50 @@
 #include <errno.h>
 #include <poll.h>
 #include <stdio.h>
+#include <sys/epoll.h>
 
 enum { ENDPOINT_BYTES = 64 };
 
-static void *open_socket(void *zmq_context)
+static void *open_socket(void *zmq_context, int type)
 {
-    void *socket = zmq_socket(zmq_context, ZMQ_PAIR);
+    void *socket = zmq_socket(zmq_context, type);
     if (socket != NULL) {
         socket_set(socket, ZMQ_SNDHWM, 0);
         socket_set(socket, ZMQ_RCVHWM, 0);
-        socket_set(socket, ZMQ_LINGER, 0);
+        socket_set(socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
     }
     return socket;
+}
+
+static bool change_poll(void *socket, int poll, int operation, void *event_data)
+{
+    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = event_data};
+    int descriptor = -1;
+    size_t bytes = sizeof descriptor;
+    return poll < 0 || (zmq_getsockopt(socket, ZMQ_FD, &descriptor, &bytes) == 0 &&
+                        epoll_ctl(poll, operation, descriptor, &event) == 0);
+}
+
+void *
+socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *event_data)
+{
+    void *socket = open_socket(zmq_context, ZMQ_DEALER);
+    if (socket != NULL && (zmq_connect(socket, endpoint) != 0 ||
+                           !change_poll(socket, poll, EPOLL_CTL_ADD, event_data))) {
+        socket_dealer_close(socket, poll);
+        return NULL;
+    }
+    return socket;
+}
+
+// libzmq closes the descriptor later, on its own thread.
+void socket_dealer_close(void *socket, int poll)
+{
+    if (socket != NULL) {
+        (void)change_poll(socket, poll, EPOLL_CTL_DEL, NULL);
+        TSAN_HAND_OVER(TSAN_DESCRIPTORS);
+        (void)zmq_close(socket);
+    }
 }
 
 /*
@@ -31,8 +63,8 @@ bool socket_pair_open(struct socket_pair *pair,
 {
     char endpoint[ENDPOINT_BYTES];
     (void)snprintf(endpoint, sizeof endpoint, "inproc://%s-%p", name, owner);
-    pair->near = open_socket(zmq_context);
-    pair->far = open_socket(zmq_context);
+    pair->near = open_socket(zmq_context, ZMQ_PAIR);
+    pair->far = open_socket(zmq_context, ZMQ_PAIR);
     return pair->near != NULL && pair->far != NULL &&
            zmq_bind(pair->near, endpoint) == 0 && zmq_connect(pair->far, endpoint) == 0 &&
            zmq_unbind(pair->near, endpoint) == 0;

@@ -38,6 +38,16 @@ static inline void socket_keep_alive(void *socket)
     socket_set(socket, ZMQ_TCP_KEEPALIVE_CNT, 3);   // and unanswered probes
 }
 
+/*
+ * Connects a DEALER without queue limits to an inproc endpoint, and adds it to the epoll instance
+ * `poll` (-1: to none). It is edge-triggered, and sending may consume an edge, so drain the socket
+ * after that. NULL: no socket is left.
+ */
+void *
+socket_dealer_open(void *zmq_context, const char *endpoint, int poll, void *event_data);
+/* Call it before closing `poll`. Accepts NULL. */
+void socket_dealer_close(void *socket, int poll);
+
 /* Two connected in-process sockets, one for each of two threads. */
 struct socket_pair {
     void *near;

@@ -10,11 +10,11 @@
 #include "front/inproc/inproc.h"
 #include "node/engine.h"
 
-#include <poll.h>
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 
 #include <cmocka.h>
 #include <dirent.h>
@@ -31,6 +31,7 @@ struct node {
     struct progress progress;
     pthread_t thread;
     struct inproc *client;
+    int poll; // of the client
     struct error error;
     int exit_code;
 };
@@ -131,7 +132,8 @@ static bool try_start(struct world *world, uint32_t seat, uint32_t node_count)
         node->context = NULL;
         return false;
     }
-    node->client = inproc_open(node->context, NULL);
+    node->poll = epoll_create1(EPOLL_CLOEXEC);
+    node->client = inproc_open(node->context, node->poll, NULL);
     assert_non_null(node->client);
     assert_int_equal(pthread_create(&node->thread, NULL, run, node), 0);
     return true;
@@ -150,6 +152,7 @@ static int finish(struct world *world, uint32_t seat)
     struct node *node = &world->nodes[seat];
     assert_int_equal(pthread_join(node->thread, NULL), 0);
     inproc_close(&node->client);
+    (void)close(node->poll);
     assert_int_equal(engine_close(&node->engine), 0);
     (void)zmq_ctx_term(node->context);
     node->context = NULL;
@@ -184,11 +187,12 @@ static struct response ask(struct world *world, uint32_t seat, struct request *r
     request->timeout_ms = WAIT_MS;
     struct inproc *client = world->nodes[seat].client;
     struct inproc_pending pending = {0};
-    struct pollfd polled = {.fd = inproc_descriptor(client), .events = POLLIN};
+    struct epoll_event event;
     (void)inproc_ask(client, request, &pending);
     assert_true(inproc_flush(client));
     while (!inproc_take(client, &reply, &pending)) {
-        assert_int_equal(poll(&polled, 1, WAIT_MS + 1000), 1);
+        assert_int_equal(epoll_wait(world->nodes[seat].poll, &event, 1, WAIT_MS + 1000),
+                         1);
     }
     return reply;
 }

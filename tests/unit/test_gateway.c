@@ -71,23 +71,24 @@ bool etcd_is_loading(const struct etcd *etcd)
     return loading_checks > 0;
 }
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
-    (void)etcd, (void)lane;
+    (void)etcd, (void)poll, (void)event_data;
     only_link.open_count++;
     return &only_link;
 }
 
-void etcd_link_close(struct etcd_link **link)
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
 {
-    (*link)->open_count--;
-    *link = NULL;
+    return etcd_link_open(etcd, -1, lane);
 }
 
-int etcd_link_descriptor(const struct etcd_link *link)
+void etcd_link_close(struct etcd_link **link)
 {
-    (void)link;
-    return -1;
+    if (*link != NULL) {
+        (*link)->open_count--;
+        *link = NULL;
+    }
 }
 
 bool etcd_link_receive(struct etcd_link *link)

@@ -9,7 +9,6 @@
 #include "front/zmq/router.h"
 #include "wire/client_request.h"
 
-#include <poll.h>
 #include <pthread.h>
 #include <setjmp.h>
 #include <stdarg.h>
@@ -17,6 +16,7 @@
 #include <stdint.h>
 #include <stdio.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
 #include <zmq.h>
 
 #include <cmocka.h>
@@ -117,6 +117,14 @@ static void *echo(void *port)
 
 /* ---- the worker's end -------------------------------------------------------------- */
 
+static _Thread_local int client_poll = -1; // stays open
+
+static struct inproc *open_client(void)
+{
+    client_poll = client_poll < 0 ? epoll_create1(EPOLL_CLOEXEC) : client_poll;
+    return inproc_open(context, client_poll, NULL);
+}
+
 static uint32_t ask(struct inproc *client, const char *key, uint32_t *tickets)
 {
     struct request request = {
@@ -131,10 +139,10 @@ static uint32_t ask(struct inproc *client, const char *key, uint32_t *tickets)
 static void *await(struct inproc *client, struct response *out_reply)
 {
     struct inproc_pending pending = {0};
-    struct pollfd polled = {.fd = inproc_descriptor(client), .events = POLLIN};
+    struct epoll_event event;
     (void)inproc_flush(client);
     while (!inproc_take(client, out_reply, &pending) &&
-           poll(&polled, 1, PATIENCE_MS) == 1) {
+           epoll_wait(client_poll, &event, 1, PATIENCE_MS) == 1) {
     }
     return pending.owner;
 }
@@ -155,7 +163,7 @@ static bool has_value(const struct response *reply, const char *value)
 static void *call_many(void *ignored)
 {
     (void)ignored;
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     uintptr_t wrong = client == NULL ? 1 : 0;
     for (int i = 0; i < ECHO_CALLS && wrong == 0; i++) {
         char key[KEY_BYTES];
@@ -184,7 +192,7 @@ static void answers_reach_the_worker_that_asked(void **state)
         pthread_join(crowd[i], &wrong);
         assert_null(wrong);
     }
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct response reply = {0};
     assert_true(call(client, "stop", &reply));
     assert_true(has_value(&reply, "stop"));
@@ -200,7 +208,7 @@ static void answers_reach_the_worker_that_asked(void **state)
 static void a_client_may_open_before_the_engine_listens(void **state)
 {
     (void)state;
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct taken taken = {0};
     (void)ask(client, "early", NULL);
     assert_true(inproc_flush(client));
@@ -217,7 +225,7 @@ static void a_late_answer_is_not_taken_for_that_of_the_next_call(void **state)
 {
     (void)state;
     struct router *port = open_port();
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct response reply = {0};
     struct taken first = {0};
     struct taken second = {0};
@@ -254,7 +262,7 @@ static void a_busy_link_has_bundles_both_ways_in_order(void **state)
     (void)state;
     static const uint8_t large[64 * 1024];
     struct router *port = open_port();
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct taken all[BUNDLED + 1] = {0};
     struct request get = {.command.op = {.number = OP_GET, .key = view_of("k", 1)},
                           .timeout_ms = 1000,
@@ -293,7 +301,7 @@ static void workers_have_no_shares(void **state)
     (void)state;
     static uint8_t value[LIMIT_VALUE_BYTES];
     struct router *port = open_port();
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct request put = {.command = {.op.number = OP_PUT,
                                       .op.key = view_of("k", 1),
                                       .op.value = view_of(value, sizeof value)},
@@ -314,7 +322,7 @@ static void a_kept_answer_outlasts_the_next_one(void **state)
     (void)state;
     static uint8_t value[LIMIT_VALUE_BYTES];
     struct router *port = open_port();
-    struct inproc *client = inproc_open(context, NULL);
+    struct inproc *client = open_client();
     struct response replies[2] = {0};
     struct inproc_message *kept[2] = {NULL};
     struct taken taken = {0};
@@ -364,7 +372,7 @@ static void a_client_is_refused_when_there_are_no_more_sockets(void **state)
     struct inproc *clients[4] = {NULL};
     int opened = 0;
     for (int i = 0; i < 4; i++) {
-        clients[i] = inproc_open(small, NULL);
+        clients[i] = inproc_open(small, -1, NULL);
         opened += clients[i] != NULL ? 1 : 0;
     }
     assert_in_range(opened, 1, 2);

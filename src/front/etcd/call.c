@@ -77,14 +77,23 @@ bool etcd_is_ending(const struct etcd *etcd)
 
 /* ---- links ---- */
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
-    struct inproc *inproc = inproc_open(etcd->zmq_context, lane);
+    struct inproc *inproc = inproc_open(etcd->zmq_context, poll, event_data);
     if (inproc == NULL) {
         return NULL;
     }
     struct etcd_link *link = alloc_bytes(sizeof *link);
-    *link = (struct etcd_link){.etcd = etcd, .inproc = inproc, .has_lane = lane != NULL};
+    *link = (struct etcd_link){.etcd = etcd, .inproc = inproc};
+    return link;
+}
+
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+{
+    struct etcd_link *link = alloc_bytes(sizeof *link);
+    *link = (struct etcd_link){.etcd = etcd,
+                               .inproc = inproc_open_lane(etcd->zmq_context, lane),
+                               .has_lane = true};
     return link;
 }
 
@@ -95,11 +104,6 @@ void etcd_link_close(struct etcd_link **link)
         free(*link);
         *link = NULL;
     }
-}
-
-int etcd_link_descriptor(const struct etcd_link *link)
-{
-    return inproc_descriptor(link->inproc);
 }
 
 // A shared link sends its requests together, when it is read next. Near the engine's end each goes

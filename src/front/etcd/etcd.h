@@ -76,14 +76,14 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path);
 /* ---- links ---- */
 
 /*
- * Without a lane, the link has a socket of its own; NULL: none is left. A lane must be open before
- * a call gets its first request, and the transport closes it after the link.
+ * Opens a socket, whose input is an edge-triggered event of the epoll instance `poll`. Sending may
+ * consume an edge, so drain the link after that. NULL: no socket is left.
  */
-struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane);
-/* Its calls must have been closed. */
+struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data);
+/* The lane must be open before a call gets its first request, and is closed after the link. */
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane);
+/* Its calls must have been closed. Accepts NULL. */
 void etcd_link_close(struct etcd_link **link);
-/* Of its own socket. Edge-triggered; sending may consume an edge, so drain the link after that. */
-int etcd_link_descriptor(const struct etcd_link *link);
 /* Sends the queued requests, and passes one response to its call. False: the link is drained. */
 bool etcd_link_receive(struct etcd_link *link);
 

@@ -18,7 +18,6 @@
 #include "proto/json.h"
 
 #include <stdlib.h>
-#include <sys/epoll.h>
 
 enum {
     BODY_BYTES_MAX = 2 * LIMIT_VALUE_BYTES, // base64 adds a third
@@ -88,35 +87,6 @@ static void *open_session(void *gateway, int poll, void *event_data)
     return session;
 }
 
-static bool
-change_poll(const struct session *session, const struct line *line, int operation)
-{
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET,
-                                .data.ptr = session->event_data};
-    return session->poll < 0 || epoll_ctl(session->poll, operation,
-                                          etcd_link_descriptor(line->link), &event) == 0;
-}
-
-static void close_line(const struct session *session, struct line *line)
-{
-    if (line->link != NULL) {
-        (void)change_poll(session, line,
-                          EPOLL_CTL_DEL); // libzmq closes the descriptor later
-        etcd_link_close(&line->link);
-    }
-}
-
-static bool open_line(const struct session *session, struct line *line)
-{
-    if (line->link == NULL) {
-        line->link = etcd_link_open(session->gateway->etcd, NULL);
-        if (line->link != NULL && !change_poll(session, line, EPOLL_CTL_ADD)) {
-            close_line(session, line);
-        }
-    }
-    return line->link != NULL;
-}
-
 // The responses become JSON here, so the time is limited. True: more may be left.
 static bool receive_some(struct line *line, bool has_event)
 {
@@ -141,8 +111,8 @@ static bool advance_session(void *state, bool has_event)
 static void close_session(void *state)
 {
     struct session *session = state;
-    close_line(session, &session->pooled);
-    close_line(session, &session->unpooled);
+    etcd_link_close(&session->pooled.link);
+    etcd_link_close(&session->unpooled.link);
     free(session);
 }
 
@@ -158,13 +128,18 @@ static void close_call(struct exchange *exchange)
 
 static bool open_call(struct exchange *exchange, struct line *line, uint64_t timeout_ms)
 {
+    const struct session *session = exchange->session;
     struct etcd_caller caller = exchange->caller;
     caller.timeout_ms = timeout_ms;
-    if (etcd_is_ending(exchange->session->gateway->etcd)) {
+    if (etcd_is_ending(session->gateway->etcd)) {
         // Later, the outcome would be unknown.
         return refuse(&exchange->refusal, CS_STOPPING, "%s", FAILURE_STOPPED.text);
     }
-    if (!open_line(exchange->session, line)) {
+    if (line->link == NULL) {
+        line->link =
+            etcd_link_open(session->gateway->etcd, session->poll, session->event_data);
+    }
+    if (line->link == NULL) {
         return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     close_call(exchange);

@@ -16,12 +16,12 @@ bool hub_init(struct hub *hub, const struct grpc_setup *setup)
 {
     *hub = (struct hub){.etcd = setup->etcd,
                         .poll = epoll_create1(EPOLL_CLOEXEC),
-                        .link = etcd_link_open(setup->etcd, NULL),
                         .polled = {SOURCE_SHARED_LINK, hub},
                         .trunk_polled = {SOURCE_TRUNK, hub},
                         .handler = setup->handler,
                         .gateway_polled = {SOURCE_GATEWAY, hub},
                         .pooled_max = setup->requests_max};
+    hub->link = etcd_link_open(setup->etcd, hub->poll, &hub->polled);
     hub->gateway =
         hub->handler->open(setup->handler_context, hub->poll, &hub->gateway_polled);
     trunk_init(&hub->trunk, hub->poll, &hub->trunk_polled);
@@ -29,17 +29,12 @@ bool hub_init(struct hub *hub, const struct grpc_setup *setup)
     TAILQ_INIT(&hub->due);
     TAILQ_INIT(&hub->waiting);
     TAILQ_INIT(&hub->dirty);
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET, .data.ptr = &hub->polled};
-    return hub->poll >= 0 && hub->link != NULL &&
-           epoll_ctl(hub->poll, EPOLL_CTL_ADD, etcd_link_descriptor(hub->link), &event) ==
-               0;
+    return hub->poll >= 0 && hub->link != NULL;
 }
 
 void hub_fini(struct hub *hub)
 {
-    if (hub->link != NULL) {
-        etcd_link_close(&hub->link);
-    }
+    etcd_link_close(&hub->link);
     hub->handler->close(hub->gateway);
     trunk_fini(&hub->trunk);
     if (hub->poll >= 0) {

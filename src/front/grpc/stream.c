@@ -80,7 +80,7 @@ static void open_link(struct stream *stream)
 {
     struct hub *hub = stream->session->hub;
     lane_open(&stream->lane, &hub->trunk, wake, stream);
-    stream->link = etcd_link_open(hub->etcd, &stream->lane);
+    stream->link = etcd_link_open_lane(hub->etcd, &stream->lane);
 }
 
 // False: the call cannot take requests yet, or has ended.

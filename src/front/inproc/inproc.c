@@ -39,6 +39,7 @@ struct inproc {
     void *zmq_context;
     struct lane *lane;
     void *socket;                    // if it has no lane
+    int poll;                        // has that socket
     struct inproc_message *received; // or NULL
     struct cs_buffer queued;         // a bundle
     uint32_t queued_count;
@@ -50,30 +51,22 @@ struct inproc {
     uint32_t abandoned_count;
 };
 
-static void *open_socket(void *zmq_context)
+struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
 {
-    void *socket = zmq_socket(zmq_context, ZMQ_DEALER);
+    void *socket =
+        socket_dealer_open(zmq_context, CLIENT_INNER_ENDPOINT, poll, event_data);
     if (socket == NULL) {
         return NULL;
     }
-    socket_set(socket, ZMQ_LINGER, 0); // inproc still delivers what was sent
-    socket_set(socket, ZMQ_SNDHWM, 0); // unlimited, as at the other end
-    socket_set(socket, ZMQ_RCVHWM, 0);
-    if (zmq_connect(socket, CLIENT_INNER_ENDPOINT) != 0) {
-        (void)zmq_close(socket);
-        return NULL;
-    }
-    return socket;
+    struct inproc *inproc = alloc_bytes(sizeof *inproc);
+    *inproc = (struct inproc){.socket = socket, .poll = poll};
+    return inproc;
 }
 
-struct inproc *inproc_open(void *zmq_context, struct lane *lane)
+struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane)
 {
-    void *socket = lane == NULL ? open_socket(zmq_context) : NULL;
-    if (lane == NULL && socket == NULL) {
-        return NULL;
-    }
     struct inproc *inproc = alloc_bytes(sizeof *inproc);
-    *inproc = (struct inproc){.zmq_context = zmq_context, .lane = lane, .socket = socket};
+    *inproc = (struct inproc){.zmq_context = zmq_context, .lane = lane};
     return inproc;
 }
 
@@ -86,22 +79,10 @@ void inproc_close(struct inproc **inproc)
     }
     (void)inproc_flush(closing);
     inproc_free(&closing->received);
-    if (closing->socket != NULL) {
-        TSAN_HAND_OVER(TSAN_DESCRIPTORS); // libzmq closes the descriptor later
-        (void)zmq_close(closing->socket);
-    }
+    socket_dealer_close(closing->socket, closing->poll);
     buffer_fini(&closing->queued);
     free(closing->entries);
     free(closing);
-}
-
-int inproc_descriptor(const struct inproc *inproc)
-{
-    int descriptor = -1;
-    size_t bytes = sizeof descriptor;
-    int got = zmq_getsockopt(inproc->socket, ZMQ_FD, &descriptor, &bytes);
-    CHECK(got == 0);
-    return descriptor;
 }
 
 /* ---- tickets ----------------------------------------------------------------------- */

@@ -26,14 +26,14 @@ struct inproc_pending { // the sender's note about a request
 };
 
 /*
- * Without a lane, it has a socket of its own; NULL: none is left. The engine need not run yet. A
- * lane must be open before the first request, and its owner closes it afterwards.
+ * Opens a socket, whose input is an event of the epoll instance `poll`: see socket_dealer_open().
+ * NULL: no socket is left. The engine need not run yet.
  */
-struct inproc *inproc_open(void *zmq_context, struct lane *lane);
+struct inproc *inproc_open(void *zmq_context, int poll, void *event_data);
+/* The lane must be open before the first request, and its owner closes it afterwards. */
+struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane);
 /* Sends what is queued. Accepts NULL. */
 void inproc_close(struct inproc **inproc);
-/* Of its own socket. Edge-triggered; sending may consume an edge, so drain it after that. */
-int inproc_descriptor(const struct inproc *inproc);
 
 /*
  * Queues a request, and returns its ticket. With a `request->descriptor`, the engine checks that

@@ -5,7 +5,6 @@
 
 #include <stddef.h>
 #include <stdlib.h>
-#include <sys/epoll.h>
 
 enum {
     // The engine responds by the timeout at the latest; this allows for the response to arrive.
@@ -23,15 +22,6 @@ void *rest_session_open(void *rest, int poll, void *event_data)
     return session;
 }
 
-static bool change_poll(const struct rest_session *session, int operation)
-{
-    struct epoll_event event = {.events = EPOLLIN | EPOLLET,
-                                .data.ptr = session->event_data};
-    return session->poll < 0 ||
-           epoll_ctl(session->poll, operation, inproc_descriptor(session->inproc),
-                     &event) == 0;
-}
-
 static void free_buffers(struct exchange *exchange, size_t kept_bytes)
 {
     struct cs_buffer *buffers[] = {&exchange->body, &exchange->notes, &exchange->fields};
@@ -45,10 +35,7 @@ static void free_buffers(struct exchange *exchange, size_t kept_bytes)
 void rest_session_close(void *state)
 {
     struct rest_session *session = state;
-    if (session->inproc != NULL) {
-        (void)change_poll(session, EPOLL_CTL_DEL); // libzmq closes the descriptor later
-        inproc_close(&session->inproc);
-    }
+    inproc_close(&session->inproc);
     while (session->spare != NULL) {
         struct exchange *exchange = session->spare;
         session->spare = exchange->next_spare;
@@ -92,8 +79,8 @@ bool rest_session_advance(void *state, bool has_event)
         wake(session->surveying);
     }
     if (session->inproc != NULL && (has_event || session->may_have_input)) {
-        (void)inproc_flush(
-            session->inproc); // if the engine has stopped, the calls time out
+        // If the engine has stopped, the calls time out.
+        (void)inproc_flush(session->inproc);
         receive_all(session);
         session->may_have_input = false;
     }
@@ -123,22 +110,15 @@ struct exchange *rest_session_begin(struct rest_session *session,
     return exchange;
 }
 
-static bool open_inproc(struct rest_session *session)
-{
-    if (session->inproc == NULL) {
-        session->inproc = inproc_open(session->shared->zmq_context, NULL);
-        if (session->inproc != NULL && !change_poll(session, EPOLL_CTL_ADD)) {
-            inproc_close(&session->inproc);
-        }
-    }
-    return session->inproc != NULL;
-}
-
 bool rest_session_send(struct exchange *exchange, struct request *request)
 {
     struct rest_session *session = exchange->session;
     struct call *call = &exchange->call;
-    if (!open_inproc(session)) {
+    if (session->inproc == NULL) {
+        session->inproc =
+            inproc_open(session->shared->zmq_context, session->poll, session->event_data);
+    }
+    if (session->inproc == NULL) {
         return refuse(&exchange->refusal, CS_OVERLOADED,
                       "this node has run out of sockets: try again, or use another node");
     }

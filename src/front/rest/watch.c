@@ -50,7 +50,7 @@ static bool maybe_subscribe(struct watch *watch)
     if (watch->client != NULL || !atomic_load(&watch->rest->progress->is_over)) {
         return true;
     }
-    watch->client = inproc_open(watch->rest->zmq_context, &watch->stream.lane);
+    watch->client = inproc_open_lane(watch->rest->zmq_context, &watch->stream.lane);
     (void)inproc_ask(watch->client, &watch->request, &(struct inproc_pending){0});
     return inproc_flush(watch->client);
 }

@@ -386,7 +386,8 @@ struct etcd_rig_call *etcd_rig_open(const char *path)
     if (method->is_lasting) {
         lane_open(&call->lane, &trunk, ignore_wake, NULL);
     }
-    call->link = etcd_link_open(etcd_rig.etcd, method->is_lasting ? &call->lane : NULL);
+    call->link = method->is_lasting ? etcd_link_open_lane(etcd_rig.etcd, &call->lane)
+                                    : etcd_link_open(etcd_rig.etcd, -1, NULL);
     assert_non_null(call->link);
     call->call = etcd_call_open(call->link, method, &etcd_rig.caller, &call->sink);
     return call;

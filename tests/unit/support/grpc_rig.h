@@ -14,7 +14,6 @@
 #include "unit/support/grpc_handler.h"
 
 #include <stdlib.h>
-#include <sys/eventfd.h>
 #include <unistd.h>
 
 #define PREFACE                                                                          \
@@ -39,7 +38,6 @@ struct etcd_call {
 };
 
 struct etcd_link {
-    int descriptor;
     bool is_lasting;
     TAILQ_HEAD(, etcd_call) calls;
 };
@@ -73,30 +71,29 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     return NULL;
 }
 
-struct etcd_link *etcd_link_open(struct etcd *etcd, struct lane *lane)
+struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
-    (void)etcd;
-    struct etcd_link *link = malloc(sizeof *link);
+    (void)etcd, (void)poll, (void)event_data;
+    struct etcd_link *link = calloc(1, sizeof *link);
     CHECK(link != NULL);
-    *link = (struct etcd_link){.descriptor = lane == NULL ? eventfd(0, EFD_CLOEXEC) : -1,
-                               .is_lasting = lane != NULL};
     TAILQ_INIT(&link->calls);
     fake.link_count++;
+    return link;
+}
+
+struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
+{
+    struct etcd_link *link = etcd_link_open(etcd, -1, lane);
+    link->is_lasting = true;
     return link;
 }
 
 void etcd_link_close(struct etcd_link **link)
 {
     CHECK(TAILQ_EMPTY(&(*link)->calls));
-    (void)close((*link)->descriptor);
     free(*link);
     *link = NULL;
     fake.link_count--;
-}
-
-int etcd_link_descriptor(const struct etcd_link *link)
-{
-    return link->descriptor;
 }
 
 static void fake_end(struct etcd_call *call, enum etcd_code code, const char *text)

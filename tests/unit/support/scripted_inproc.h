@@ -21,22 +21,22 @@ struct inproc { // has one request at a time
     bool is_pending;
 };
 
-struct inproc *inproc_open(void *zmq_context, struct lane *lane)
+struct inproc *inproc_open(void *zmq_context, int poll, void *event_data)
 {
-    (void)zmq_context;
-    return lane != NULL || script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
+    (void)zmq_context, (void)poll, (void)event_data;
+    return script_open() ? calloc(1, sizeof(struct inproc)) : NULL;
+}
+
+struct inproc *inproc_open_lane(void *zmq_context, struct lane *lane)
+{
+    (void)zmq_context, (void)lane;
+    return calloc(1, sizeof(struct inproc));
 }
 
 void inproc_close(struct inproc **inproc)
 {
     free(*inproc);
     *inproc = NULL;
-}
-
-int inproc_descriptor(const struct inproc *inproc)
-{
-    (void)inproc;
-    return -1;
 }
 
 uint32_t inproc_ask(struct inproc *inproc,
