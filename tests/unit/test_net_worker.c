@@ -1,5 +1,6 @@
 // also under: tsan
-// No job waits for a stranger. The handler takes every path but /member for a stranger's.
+// No job waits for a stranger, nor for all heavy jobs. The handler takes every path but /member
+// for a stranger's.
 #include "net/worker.h"
 
 #include "base/clock.h"
@@ -18,10 +19,13 @@
 
 enum { LARGE_BYTES = 8 * 1024 * 1024 }; // more than the kernel buffers
 
+enum { HEAVY_JOBS = 4 };
+
 struct exchange {
     const struct http_request *request;
     struct http_reply reply;
     char text[128];
+    uint32_t position; // among the parked ones, from 1; or 0
 };
 
 static struct rig rig;              // only its settings and its server
@@ -30,15 +34,30 @@ static struct rig_response response;
 static atomic_uint finished_count;
 static atomic_uint admitted_count;
 
+// The requests of respond_later() wait here, as if for the engine. The last one is the small one.
+static struct parked {
+    struct http_client *clients[HEAVY_JOBS + 1];
+    uint32_t count;
+    uint32_t woken_count;
+    uint32_t converted_count; // of the heavy ones
+} parked;                     // belongs to the only worker
+
 static void *open_session(void *context, int poll, void *event_data)
 {
     (void)poll, (void)event_data;
     return context;
 }
 
+// The large responses arrive together, and the small one while the first of them is converted.
 static bool advance(void *session, bool has_event)
 {
     (void)session, (void)has_event;
+    uint32_t due_count = parked.converted_count > 0 ? HEAVY_JOBS + 1 : HEAVY_JOBS;
+    while (parked.count > HEAVY_JOBS && parked.woken_count < due_count) {
+        struct http_client *client = parked.clients[parked.woken_count];
+        client->is_heavy = parked.woken_count++ < HEAVY_JOBS;
+        client->wake(client);
+    }
     return false;
 }
 
@@ -84,6 +103,27 @@ static const struct http_reply *respond(void *worker)
     return &exchange->reply;
 }
 
+// Each reply says how many heavy jobs came before it. A heavy job uses up a whole turn.
+static const struct http_reply *respond_later(void *worker)
+{
+    struct exchange *exchange = worker;
+    if (exchange->position == 0) {
+        parked.clients[parked.count] = exchange->request->client;
+        exchange->position = ++parked.count;
+    }
+    if (exchange->position > parked.woken_count) {
+        return NULL;
+    }
+    bool is_heavy = exchange->position <= HEAVY_JOBS;
+    (void)snprintf(exchange->text, sizeof exchange->text, "%s after %u",
+                   is_heavy ? "heavy" : "small", parked.converted_count);
+    uint64_t until_us = clock_now_us() + HTTP_TURN_US;
+    while (is_heavy && clock_now_us() < until_us) {
+    }
+    parked.converted_count += is_heavy ? 1 : 0;
+    return respond(exchange);
+}
+
 static void finish(void *worker)
 {
     free(worker);
@@ -92,21 +132,22 @@ static void finish(void *worker)
     (void)atomic_fetch_add(&finished_count, 1);
 }
 
-static int start(void **state)
+static int start_with(const struct http_reply *(*responder)(void *worker),
+                      uint32_t threads)
 {
-    (void)state;
-    static const struct http_handler handler = {.open = open_session,
-                                                .advance = advance,
-                                                .close = close_session,
-                                                .begin = begin,
-                                                .plan = plan,
-                                                .respond = respond,
-                                                .finish = finish};
+    static struct http_handler handler = {.open = open_session,
+                                          .advance = advance,
+                                          .close = close_session,
+                                          .begin = begin,
+                                          .plan = plan,
+                                          .finish = finish};
+    handler.respond = responder;
+    parked = (struct parked){0};
     int exit_code = 0;
     struct error error;
     rig.settings = (struct settings){.node_count = 1,
                                      .nodes[0].http = "127.0.0.1:0",
-                                     .http_threads = 2};
+                                     .http_threads = threads};
     atomic_store(&finished_count, 0);
     atomic_store(&admitted_count, 0);
     rig.http = http_start(&rig.settings,
@@ -114,6 +155,20 @@ static int start(void **state)
                           &exit_code, &error);
     atomic_store(&server, rig.http);
     return rig.http != NULL ? 0 : -1;
+}
+
+static int start(void **state)
+{
+    (void)state;
+    return start_with(respond, 2);
+}
+
+static int start_one_worker(void **state)
+{
+    (void)state;
+    // NOLINTNEXTLINE(concurrency-mt-unsafe): no other thread runs
+    (void)setenv("CONSENS_TEST_HTTP_WORKERS", "1", 1);
+    return start_with(respond_later, 2 * HEAVY_JOBS);
 }
 
 static int stop(void **state)
@@ -207,6 +262,23 @@ static void a_stranger_that_does_not_read_is_not_awaited(void **state)
     (void)close(client);
 }
 
+static void a_small_request_waits_for_one_heavy_job_not_for_all(void **state)
+{
+    (void)state;
+    int clients[HEAVY_JOBS + 1];
+    uint32_t prompt_count = 0;
+    for (size_t i = 0; i <= HEAVY_JOBS; i++) {
+        clients[i] = rig_connect(&rig);
+        rig_send_text(clients[i], "GET /member" HOST "\r\n");
+    }
+    for (size_t i = 0; i <= HEAVY_JOBS; i++) {
+        rig_receive(clients[i], &response, true);
+        prompt_count += strcmp(response_text(&response), "small after 1") == 0 ? 1 : 0;
+        (void)close(clients[i]);
+    }
+    assert_int_equal(prompt_count, 1);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, start, stop)
 
 int main(void)
@@ -218,6 +290,8 @@ int main(void)
         TEST(the_body_of_a_stranger_is_not_awaited),
         TEST(the_body_of_a_refused_stranger_is_not_awaited),
         TEST(a_stranger_that_does_not_read_is_not_awaited),
+        cmocka_unit_test_setup_teardown(
+            a_small_request_waits_for_one_heavy_job_not_for_all, start_one_worker, stop),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
