@@ -193,9 +193,8 @@ int cli_main(int argc, char **argv)
     }
     bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev;
     out_of_memory_install(runs_nodes);
-    int code = command->run != NULL
-                   ? command->run(argc - 1, argv + 1)
-                   : cli_run_operation(command->operation, argc - 1, argv + 1);
+    int code = command->run != NULL ? command->run(argc - 1, argv + 1)
+                                    : cli_run_client(command, argc - 1, argv + 1);
     if (code == CLI_SHOW_HELP) {
         cli_print_help(command);
         return console_flush(CLI_OK);

@@ -12,11 +12,11 @@
 // The commands that api/ops.h describes.
 // clang-format off
 #define COLUMN_CLI(command, arguments, summary, text)                                    \
-    .name = (command), .about = (summary), .notes = "\n" text, .is_client = true,        \
+    .name = (command), .about = (summary), .notes = "\n" text,                           \
     .usage = "usage: consens " command " " arguments " [OPTIONS]\n"
 #define X(NAME, name, number, level, kind, right, takes, returns, state, http, library,  \
           cli)                                                                           \
-    {.operation = (number), COLUMN_##cli},
+    {.operation = (number), .run_client = cli_run_operation, COLUMN_##cli},
 
 static const struct cli_command COMMANDS[] = {
     {.name = "server",
@@ -86,9 +86,8 @@ static const struct cli_command COMMANDS[] = {
       "order. With --json, each line is an object with the value, revisions, TTL and\n"
       "owner. All keys are from one revision, unless a warning says otherwise.\n"
       "--wait blocks until there is a key.\n",
-     .is_client = true,
      .operation = OP_LIST,
-     .run = cli_run_list},
+     .run_client = cli_run_list},
     {.name = "watch",
      .about = "print changes to keys, or run a command for each",
      .usage = "usage: consens watch [PREFIX] [OPTIONS] [-- COMMAND [ARGUMENT...]]\n",
@@ -102,9 +101,9 @@ static const struct cli_command COMMANDS[] = {
       "CONSENS_KEY, CONSENS_REASON, CONSENS_REVISION and CONSENS_SINCE (the revision\n"
       "to resume from) in its environment. Without --every, a slow COMMAND may miss\n"
       "intermediate values, but never the latest one. Signals are forwarded to it.\n",
-     .is_client = true,
      .operation = OP_WATCH,
-     .run = cli_run_watch},
+     .takes_job = true,
+     .run_client = cli_run_watch},
     {.name = "txn",
      .about = "run a transaction",
      .usage = "usage: consens txn [FILE] [OPTIONS]\n",
@@ -116,9 +115,8 @@ static const struct cli_command COMMANDS[] = {
       "   \"else\": [[\"get\", \"b\"], [\"list\", \"jobs/\", {\"limit\": 1}]]}\n"
       "Applies it atomically and prints one line per operation. If \"else\" ran, that\n"
       "is reported on stderr, or as \"branch\" with --json. Exit codes: see put.\n",
-     .is_client = true,
      .operation = OP_TXN,
-     .run = cli_run_txn},
+     .run_client = cli_run_txn},
     {.name = "edit",
      .about = "edit the value of a key in an editor",
      .usage = "usage: consens edit KEY [OPTIONS]\n",
@@ -127,9 +125,8 @@ static const struct cli_command COMMANDS[] = {
       "Opens the value in VISUAL, EDITOR or vi, and writes it back with a\n"
       "compare-and-swap. If the key has changed in the meantime, the exit code is 3\n"
       "and the error names the file that holds your text.\n",
-     .is_client = true,
      .takes = TAKES_GUARD,
-     .run = cli_run_edit},
+     .run_client = cli_run_edit},
     {.name = "lock",
      .about = "run a command while holding a distributed lock",
      .usage = "usage: consens lock NAME [OPTIONS] -- COMMAND [ARGUMENT...]\n",
@@ -144,9 +141,9 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Exit codes: that of COMMAND; 3 the lock is held by another process or was\n"
       "lost; 4 no node responded; 6 access denied; 126, 127 COMMAND cannot be run.\n",
-     .is_client = true,
      .options = cli_lock_options,
-     .run = cli_run_lock},
+     .takes_job = true,
+     .run_client = cli_run_lock},
     {.name = "export",
      .about = "export keys as JSON lines",
      .usage = "usage: consens export [PREFIX] [OPTIONS] >FILE\n",
@@ -156,9 +153,8 @@ static const struct cli_command COMMANDS[] = {
       "owners. All keys are from one revision. If the node's history loses it, the\n"
       "export continues with a warning; with --revision it fails. Keys with a lease of\n"
       "etcd's API are written without it, with a warning.\n",
-     .is_client = true,
      .takes = TAKES_PAST | TAKES_END,
-     .run = cli_run_export},
+     .run_client = cli_run_export},
     {.name = "import",
      .about = "import keys from consens, etcd or Consul",
      .usage = "usage: consens import [FILE] [OPTIONS]\n",
@@ -168,9 +164,8 @@ static const struct cli_command COMMANDS[] = {
       "etcdctl get -w json or consul kv export. Existing keys are overwritten, and\n"
       "TTLs restart. Keys whose owner is missing are skipped (exit code 3). A failed\n"
       "import reports how many keys it wrote, and is safe to repeat.\n",
-     .is_client = true,
      .takes = TAKES_GUARD,
-     .run = cli_run_import},
+     .run_client = cli_run_import},
     {.name = "status",
      .about = "show the status of a node",
      .usage = "usage: consens status [OPTIONS]\n",
@@ -179,9 +174,8 @@ static const struct cli_command COMMANDS[] = {
       "Shows the status of the first endpoint that responds. On a terminal it begins\n"
       "with the cluster's health in one sentence, the members and the warnings. The\n"
       "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
-     .is_client = true,
      .operation = OP_STATUS,
-     .run = cli_run_status},
+     .run_client = cli_run_status},
     {.name = "member",
      .about = "list, remove, promote or demote the members of the cluster",
      .usage =
@@ -201,10 +195,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Exit codes: 0 done (rm: or NAME is not a member), 1 no such member, 3 refused,\n"
       "4 nothing was changed, 5 the change may still happen.\n",
-     .is_client = true,
-     .operation = OP_MEMBERS,
      .subcommands = "ls rm promote demote ",
-     .run = cli_run_member},
+     .run_client = cli_run_member},
     {.name = "leader",
      .about = "transfer leadership to a node",
      .usage = "usage: consens leader NAME [OPTIONS]\n",
@@ -214,9 +206,8 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "Exit codes: 0 NAME is the leader, 2 no such node, 3 NAME is unreachable,\n"
       "4 nothing was changed, 5 NAME has not taken over in time.\n",
-     .is_client = true,
      .operation = OP_LEADER,
-     .run = cli_run_leader},
+     .run_client = cli_run_leader},
     {.name = "token",
      .about = "add, list or revoke the tokens of a secure cluster",
      .usage =
@@ -232,19 +223,17 @@ static const struct cli_command COMMANDS[] = {
       "with --admin. root prints the root token, and needs no running node.\n"
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
-     .is_client = true,
      .subcommands = "add ls rm root ",
      .options = cli_token_options,
-     .run = cli_run_token},
+     .run_client = cli_run_token},
     {.name = "whoami",
      .about = "show the name and the rights of the token in use",
      .usage = "usage: consens whoami [OPTIONS]\n",
      .notes =
       "\n"
       "The exit code is 6 if the cluster does not accept the token.\n",
-     .is_client = true,
      .operation = OP_WHOAMI,
-     .run = cli_run_whoami},
+     .run_client = cli_run_whoami},
     {.name = "snapshot",
      .about = "save, verify or restore a backup",
      .usage =
@@ -355,28 +344,22 @@ const struct cli_command *cli_find_command(const char *name)
     return NULL;
 }
 
-static uint32_t takes_of(const struct cli_command *command)
-{
-    return command->operation != 0 ? op_row_of(command->operation)->takes
-                                   : command->takes;
-}
-
 void cli_print_help(const struct cli_command *command)
 {
     struct cs_buffer out = {0};
     text_append(&out, command->usage);
-    if (command->is_client) {
+    if (command->run_client != NULL) {
         struct cli_option common[OPTIONS_MAX + 1];
-        (void)remote_list_options(takes_of(command), common);
+        (void)remote_list_options(command, common);
         text_append(&out, "\n");
         cli_append_option_help(&out, common);
     }
     cli_append_option_help(&out, command->options);
     text_append(&out, command->notes != NULL ? command->notes : "");
-    if ((takes_of(command) & TAKES_VALUE) != 0) {
+    if ((remote_takes_of(command) & TAKES_VALUE) != 0) {
         text_append(&out, "VALUE is a word, - for stdin, or @FILE for a file.\n");
     }
-    if (command->run == NULL) {
+    if (command->run_client == cli_run_operation) {
         text_append(&out,
                     "\nExit codes: 0 success, 1 no such key, 2 invalid request, 3 a\n"
                     "condition failed, 4 failed and not applied, 5 outcome unknown,\n"
@@ -390,9 +373,9 @@ void cli_append_words(struct cs_buffer *out, const struct cli_command *command)
 {
     text_append(out, command->subcommands != NULL ? command->subcommands : "");
     cli_append_option_words(out, command->options);
-    if (command->is_client) {
+    if (command->run_client != NULL) {
         struct cli_option common[OPTIONS_MAX + 1];
-        (void)remote_list_options(takes_of(command), common);
+        (void)remote_list_options(command, common);
         cli_append_option_words(out, common);
     }
     text_append(out, "--help");

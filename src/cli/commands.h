@@ -30,6 +30,8 @@ enum {
     CLI_SHOW_HELP = -2, // cli_main() prints the command's help and exits with CLI_OK
 };
 
+struct remote;
+
 struct cli_command {
     const char *name;
     const char *about;                // one line
@@ -37,10 +39,12 @@ struct cli_command {
     const char *notes;                // the help after them, or NULL
     const char *subcommands;          // for completion, each followed by a space; or NULL
     const struct cli_option *options; // besides those of remote.h; or NULL
-    int (*run)(int argc, char **argv); // argv[0] is the name; NULL: cli_run_operation()
-    uint32_t operation; // enum op, which determines the options of a client command
+    // A command has one of these. argv[0] is its name.
+    int (*run)(int argc, char **argv);
+    int (*run_client)(struct remote *remote); // called by cli_run_client()
+    uint32_t operation; // enum op, which determines a client's options and arguments
     uint32_t takes;     // enum op_takes, if it has no operation
-    bool is_client;     // it has the options of remote.h
+    bool takes_job;     // the arguments after "--" are a command to run
     bool takes_command; // its argument is the name of a command
 };
 
@@ -61,27 +65,28 @@ int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
 int cli_run_config(int argc, char **argv);
 int cli_run_dev(int argc, char **argv);
-int cli_run_edit(int argc, char **argv);
-int cli_run_export(int argc, char **argv);
 int cli_run_help(int argc, char **argv);
-int cli_run_import(int argc, char **argv);
 int cli_run_init(int argc, char **argv);
-int cli_run_operation(uint32_t operation, int argc, char **argv);
-int cli_run_leader(int argc, char **argv);
-int cli_run_list(int argc, char **argv);
-int cli_run_lock(int argc, char **argv);
-int cli_run_member(int argc, char **argv);
 int cli_run_recover(int argc, char **argv);
 int cli_run_server(int argc, char **argv);
 int cli_run_snapshot(int argc, char **argv);
-int cli_run_status(int argc, char **argv);
-int cli_run_token(int argc, char **argv);
-int cli_run_txn(int argc, char **argv);
 int cli_run_version(int argc, char **argv);
-int cli_run_watch(int argc, char **argv);
-int cli_run_whoami(int argc, char **argv);
 
-struct remote;
+/* Parses the options and arguments of a client command, and runs it. */
+int cli_run_client(const struct cli_command *command, int argc, char **argv);
+int cli_run_edit(struct remote *remote);
+int cli_run_export(struct remote *remote);
+int cli_run_import(struct remote *remote);
+int cli_run_leader(struct remote *remote);
+int cli_run_list(struct remote *remote);
+int cli_run_lock(struct remote *remote);
+int cli_run_member(struct remote *remote);
+int cli_run_operation(struct remote *remote);
+int cli_run_status(struct remote *remote);
+int cli_run_token(struct remote *remote);
+int cli_run_txn(struct remote *remote);
+int cli_run_watch(struct remote *remote);
+int cli_run_whoami(struct remote *remote);
 /* `snapshot save`, with its parsed options. */
 int cli_save_snapshot(const struct remote *given);
 

@@ -140,7 +140,7 @@ static void store(enum cli_kind kind, void *field, const char *value)
         optional->value = value != NULL ? value : optional->value;
     } else {
         struct cli_list *list = field;
-        if (list->count++ < list->capacity) {
+        if (list->count++ < LIMIT_USER_GRANTS) {
             list->values[list->count - 1] = value;
         }
     }
@@ -199,18 +199,6 @@ int cli_parse(int argc,
     *out_arguments =
         (struct cli_arguments){.count = argc - optind, .values = argv + optind};
     return CLI_CONTINUE;
-}
-
-char **cli_take_command(int *argc, char **argv)
-{
-    for (int i = 1; i < *argc; i++) {
-        if (strcmp(argv[i], "--") == 0) {
-            argv[i] = NULL;
-            *argc = i;
-            return &argv[i + 1];
-        }
-    }
-    return NULL;
 }
 
 char *cli_take_argument(int *argc, char **argv, int index)

@@ -8,6 +8,7 @@
 #define CONSENS_CLI_OPTIONS_H
 
 #include "base/bytes.h"
+#include "base/limits.h"
 
 #include <stdbool.h>
 #include <stddef.h>
@@ -15,9 +16,8 @@
 enum { OPTIONS_MAX = 24 };
 
 struct cli_list { // the values of an option that may be repeated
-    const char **values;
-    size_t capacity;
-    size_t count; // may exceed the capacity: further values are only counted
+    const char *values[LIMIT_USER_GRANTS];
+    size_t count; // may exceed that limit: further values are only counted
 };
 
 struct cli_optional { // an option that may have a value: --join, --join=URL
@@ -73,8 +73,6 @@ static inline bool cli_is_row(const struct cli_option *option)
 void cli_append_option_help(struct cs_buffer *out, const struct cli_option *options);
 void cli_append_option_words(struct cs_buffer *out, const struct cli_option *options);
 
-/* Removes "--" and all arguments after it. Returns those arguments, or NULL if there is no "--". */
-char **cli_take_command(int *argc, char **argv);
 /* Removes the argument at this index, and returns it. */
 char *cli_take_argument(int *argc, char **argv, int index);
 

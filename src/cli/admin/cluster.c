@@ -336,13 +336,11 @@ static void print_overview(consens_client_t *client, const struct consens_answer
 static int run_overview(const struct remote *remote, consens_request_t *request)
 {
     consens_client_t *client = NULL;
-    int code =
-        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
+    consens_future_t *future = NULL;
+    int code = remote_call(remote, request, &client, &future);
     if (code != CLI_OK) {
-        consens_request_destroy(&request);
         return code;
     }
-    consens_future_t *future = remote_call(remote, client, request);
     code = remote_check(remote, consens_future_get(future));
     if (code == CLI_OK) {
         print_overview(client, consens_future_get(future));
@@ -362,37 +360,30 @@ static void print_value(const struct remote *remote, const struct consens_answer
     (void)putchar('\n');
 }
 
-int cli_run_status(int argc, char **argv)
+int cli_run_status(struct remote *remote)
 {
-    struct remote remote;
-    int code = 0;
-    if (!remote_parse(&remote, OP_STATUS, argc, argv, &code)) {
-        return code;
-    }
-    return !remote.is_json && isatty(STDOUT_FILENO) != 0
-               ? run_overview(&remote, consens_request_status())
-               : remote_run(&remote, consens_request_status(), print_status, print_value);
+    return !remote->is_json && isatty(STDOUT_FILENO) != 0
+               ? run_overview(remote, consens_request_status())
+               : remote_run(remote, consens_request_status(), print_status, print_value);
 }
 
 /* Removing is idempotent: a retry whose first response was lost finds no such member. */
 static int change_member(struct remote *remote, const char *name)
 {
     consens_client_t *client = NULL;
-    int code = remote_connect(remote, &client);
+    consens_future_t *future = NULL;
+    consens_request_t *request =
+        request_of(remote->operation, name, strlen(name), NULL, 0);
+    int code = remote_call(remote, request, &client, &future);
     if (code != CLI_OK) {
         return code;
     }
-    consens_future_t *future = remote_call(
-        remote, client, request_of(remote->operation, name, strlen(name), NULL, 0));
     consens_client_destroy(&client);
-    if (future == NULL) {
-        return CLI_USAGE;
-    }
     const struct consens_answer *answer = consens_future_get(future);
     bool is_absent =
         remote->operation == OP_MEMBER_REMOVE && answer->code == CONSENS_NOT_FOUND;
     code = is_absent ? CLI_OK : remote_check(remote, answer);
-    if (code == CLI_OK && !remote->is_quiet) {
+    if (code == CLI_OK) {
         if (remote->is_json) {
             remote_print_json(remote, answer);
         } else if (is_absent) {
@@ -428,24 +419,19 @@ static uint32_t find_member_operation(const char *word)
     return 0;
 }
 
-int cli_run_member(int argc, char **argv)
+int cli_run_member(struct remote *remote)
 {
-    struct remote remote;
-    int code = remote_parse_options(&remote, TAKES_NOTHING, argc, argv);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    const struct cli_arguments arguments = remote.arguments;
-    remote.arguments.count = 0; // they must not be printed as a key
-    remote.operation =
+    const struct cli_arguments arguments = remote->arguments;
+    remote->arguments.count = 0; // they must not be printed as a key
+    remote->operation =
         arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
-    if (remote.operation == OP_MEMBERS && arguments.count == 1) {
-        return remote_run(&remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0),
-                          print_members, print_value);
+    if (remote->operation == OP_MEMBERS && arguments.count == 1) {
+        return remote_run(remote, request_of(OP_MEMBERS, NULL, 0, NULL, 0), print_members,
+                          print_value);
     }
-    if (op_changes_members(remote.operation) && arguments.count == 2 &&
+    if (op_changes_members(remote->operation) && arguments.count == 2 &&
         arguments.values[1][0] != '\0') {
-        return change_member(&remote, arguments.values[1]);
+        return change_member(remote, arguments.values[1]);
     }
     log_message(
         "consens member: expected ls, rm NAME, promote NAME or demote NAME. To add "
@@ -453,15 +439,10 @@ int cli_run_member(int argc, char **argv)
     return CLI_USAGE;
 }
 
-int cli_run_leader(int argc, char **argv)
+int cli_run_leader(struct remote *remote)
 {
-    struct remote remote;
-    int code = 0;
-    if (!remote_parse(&remote, OP_LEADER, argc, argv, &code)) {
-        return code;
-    }
-    const char *name = remote.arguments.values[0];
-    remote.arguments.count = 0; // the name must not be printed as a key
-    return remote_run(&remote, request_of(OP_LEADER, name, strlen(name), NULL, 0),
+    const char *name = remote->arguments.values[0];
+    remote->arguments.count = 0; // the name must not be printed as a key
+    return remote_run(remote, request_of(OP_LEADER, name, strlen(name), NULL, 0),
                       print_value, remote_print_json);
 }

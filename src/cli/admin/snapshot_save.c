@@ -340,10 +340,10 @@ int cli_save_snapshot(const struct remote *given)
                         .timeout_ms = CONSENS_TIMEOUT_MS,
                         .has_progress = isatty(STDERR_FILENO)};
     struct remote *remote = &save.remote;
+    const struct value_rule rule = {VALUE_DURATION, .min = 1,
+                                    .max = CONSENS_TIMEOUT_MAX_MS};
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
-        (remote->values[OPTION_TIMEOUT] != NULL &&
-         !remote_parse_duration(remote, "timeout", remote->values[OPTION_TIMEOUT], 1,
-                                CONSENS_TIMEOUT_MAX_MS, &save.timeout_ms))) {
+        !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms)) {
         return CLI_USAGE;
     }
     int code = target_read_token(remote->command, &remote->target);

@@ -25,15 +25,6 @@ enum {
     ADD_TIMEOUT_MS = 15 * 1000,
 };
 
-struct rights { // the options of `token add`
-    const char *prefixes[2][LIMIT_USER_GRANTS];
-    struct cli_list read;
-    struct cli_list write;
-    bool is_monitor;
-    bool is_admin;
-    bool is_https_only;
-};
-
 /* ---- printing users ---------------------------------------------------------------- */
 
 static void put_right(struct cs_buffer *rights, const char *word)
@@ -144,8 +135,9 @@ static void add_grants(struct user *user, const struct cli_list *prefixes, bool 
     }
 }
 
-static consens_request_t *
-request_add(const char *name, const struct rights *rights, const struct token *token)
+static consens_request_t *request_add(const char *name,
+                                      const struct token_rights *rights,
+                                      const struct token *token)
 {
     struct cs_buffer value = {0};
     struct user user = {.digests = token_digests_of(token),
@@ -162,17 +154,22 @@ request_add(const char *name, const struct rights *rights, const struct token *t
     return request;
 }
 
-static int send_add(const struct remote *remote,
-                    consens_client_t *client,
-                    const char *name,
-                    const struct rights *rights)
+static int add(const struct remote *remote, const char *name)
 {
+    const struct token_rights *rights = &remote->rights;
+    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
+        log_message(
+            "consens token: a token has at most %d prefixes; use shorter ones that "
+            "cover several",
+            LIMIT_USER_GRANTS);
+        return CLI_USAGE;
+    }
     const uint8_t unknown[CURVE_KEY_BYTES] = {0};
     struct token token = token_generate(unknown);
-    consens_future_t *future =
-        remote_call(remote, client, request_add(name, rights, &token));
-    int code =
-        future != NULL ? remote_check(remote, consens_future_get(future)) : CLI_USAGE;
+    consens_client_t *client = NULL;
+    consens_future_t *future = NULL;
+    int code = remote_call(remote, request_add(name, rights, &token), &client, &future);
+    code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
     consens_future_destroy(&future);
     if (code == CLI_OK) {
         client_copy_server_key(client, token.server_key);
@@ -191,21 +188,6 @@ static int send_add(const struct remote *remote,
             "run \"consens token rm %s\" and add it again",
             name, name);
     }
-    return code;
-}
-
-static int add(const struct remote *remote, const char *name, const struct rights *rights)
-{
-    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
-        log_message(
-            "consens token: a token has at most %d prefixes; use shorter ones that "
-            "cover several",
-            LIMIT_USER_GRANTS);
-        return CLI_USAGE;
-    }
-    consens_client_t *client = NULL;
-    int code = remote_connect(remote, &client);
-    code = code == CLI_OK ? send_add(remote, client, name, rights) : code;
     consens_client_destroy(&client);
     return code;
 }
@@ -228,7 +210,7 @@ enum subcommand { ADD, LS, RM, ROOT, SUBCOMMANDS };
 
 static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "root"};
 
-static bool has_rights(const struct rights *rights)
+static bool has_rights(const struct token_rights *rights)
 {
     return rights->read.count > 0 || rights->write.count > 0 || rights->is_monitor ||
            rights->is_admin || rights->is_https_only;
@@ -237,7 +219,7 @@ static bool has_rights(const struct rights *rights)
 /* `arguments` are those after the subcommand. False: an error was printed. */
 static bool check_arguments(enum subcommand subcommand,
                             const struct cli_arguments *arguments,
-                            const struct rights *rights)
+                            const struct token_rights *rights)
 {
     char command[32];
     struct error error = {0};
@@ -268,13 +250,7 @@ static bool check_arguments(enum subcommand subcommand,
     return true;
 }
 
-static void print_word(const struct remote *remote, const struct consens_answer *answer)
-{
-    (void)remote;
-    (void)puts(answer->word);
-}
-
-static int run(struct remote *remote, const struct rights *rights)
+int cli_run_token(struct remote *remote)
 {
     const struct cli_arguments all = remote->arguments;
     const char *given = all.count > 0 ? all.values[0] : "";
@@ -286,7 +262,7 @@ static int run(struct remote *remote, const struct rights *rights)
         return cli_reject_subcommand(remote->command, given, NAMES, SUBCOMMANDS);
     }
     const struct cli_arguments rest = {all.count - 1, all.values + 1};
-    if (!check_arguments(subcommand, &rest, rights)) {
+    if (!check_arguments(subcommand, &rest, &remote->rights)) {
         return CLI_USAGE;
     }
     remote->arguments.count = 0; // they must not be printed as a key
@@ -300,50 +276,29 @@ static int run(struct remote *remote, const struct rights *rights)
     }
     const char *name = rest.values[0];
     return subcommand == ADD
-               ? add(remote, name, rights)
+               ? add(remote, name)
                : remote_run(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0),
-                            print_word, remote_print_json);
+                            remote_print_word, remote_print_json);
 }
-
-struct given {
-    struct remote remote; // first, for remote_parse_more()
-    struct rights rights;
-};
 
 const struct cli_option cli_token_options[] = {
     {.help = "\n"
              "add prints a new token, which cannot be shown again. Its rights are:\n"},
-    {"read", "PREFIX", CLI_FIELD(struct given, rights.read),
+    {"read", "PREFIX", CLI_FIELD(struct remote, rights.read),
      .help = "read the keys that begin with PREFIX; \"\" is all keys"},
-    {"write", "PREFIX", CLI_FIELD(struct given, rights.write),
+    {"write", "PREFIX", CLI_FIELD(struct remote, rights.write),
      .help = "write and read them"},
-    {"monitor", NULL, CLI_FIELD(struct given, rights.is_monitor),
+    {"monitor", NULL, CLI_FIELD(struct remote, rights.is_monitor),
      .help = "read the status, the members and the metrics"},
-    {"admin", NULL, CLI_FIELD(struct given, rights.is_admin),
+    {"admin", NULL, CLI_FIELD(struct remote, rights.is_admin),
      .help = "everything, including tokens, backups and leadership"},
-    {"https-only", NULL, CLI_FIELD(struct given, rights.is_https_only),
+    {"https-only", NULL, CLI_FIELD(struct remote, rights.is_https_only),
      .help = "deny the token the client port, and thus this program"},
     {0},
 };
 
-int cli_run_token(int argc, char **argv)
+int cli_run_whoami(struct remote *remote)
 {
-    struct given given = {0};
-    struct rights *rights = &given.rights;
-    rights->read = (struct cli_list){rights->prefixes[0], .capacity = LIMIT_USER_GRANTS};
-    rights->write = (struct cli_list){rights->prefixes[1], .capacity = LIMIT_USER_GRANTS};
-    int code =
-        remote_parse_more(&given.remote, TAKES_NOTHING, cli_token_options, argc, argv);
-    return code == CLI_CONTINUE ? run(&given.remote, rights) : code;
-}
-
-int cli_run_whoami(int argc, char **argv)
-{
-    struct remote remote;
-    int code = 0;
-    if (!remote_parse(&remote, OP_WHOAMI, argc, argv, &code)) {
-        return code;
-    }
-    return remote_run(&remote, request_of(OP_WHOAMI, NULL, 0, NULL, 0), print_users,
+    return remote_run(remote, request_of(OP_WHOAMI, NULL, 0, NULL, 0), print_users,
                       print_json);
 }

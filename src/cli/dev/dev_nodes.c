@@ -116,7 +116,8 @@ pid_t dev_start_member_command(char *config, char *word, char *name)
     // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
     (void)unsetenv("CONSENS_TOKEN");
     (void)unsetenv("CONSENS_CA");
-    exit(console_flush(cli_run_member(name != NULL ? 5 : 4, words)));
+    int code = cli_run_client(cli_find_command(words[0]), name != NULL ? 5 : 4, words);
+    exit(console_flush(code));
     // NOLINTEND(concurrency-mt-unsafe)
 }
 

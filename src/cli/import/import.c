@@ -392,21 +392,17 @@ static void print_summary(const struct import *import)
     }
 }
 
-int cli_run_import(int argc, char **argv)
+int cli_run_import(struct remote *remote)
 {
     static struct import import; // too large for the stack
-    struct remote remote;
-    int code = remote_parse_options(&remote, TAKES_GUARD, argc, argv);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    if (!cli_allow_arguments(argv[0], &remote.arguments, 1, "it takes one file")) {
+    if (!cli_allow_arguments(remote->command, &remote->arguments, 1,
+                             "it takes one file")) {
         return CLI_USAGE;
     }
-    import = (struct import){.remote = &remote, .file.input = &import.input};
-    code = CLI_USAGE;
-    if (input_open(&import.input, &remote)) {
-        code = remote_connect(&remote, &import.client);
+    import = (struct import){.remote = remote, .file.input = &import.input};
+    int code = CLI_USAGE;
+    if (input_open(&import.input, remote)) {
+        code = remote_connect(remote, &import.client);
     }
     if (import.client != NULL) {
         catch_interrupts();

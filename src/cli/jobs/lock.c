@@ -418,7 +418,7 @@ static void put_variable(const struct lock *lock,
     buffer_append(out, "", 1);
 }
 
-static bool start(struct lock *lock, char *const *child_argv)
+static bool start(struct lock *lock)
 {
     struct cs_buffer own = {0};
     struct cs_buffer all = {0};
@@ -427,7 +427,7 @@ static bool start(struct lock *lock, char *const *child_argv)
     const char *const variables[] = {(const char *)own.data, (const char *)all.data,
                                      NULL};
     struct child child = {.command = lock->remote->command,
-                          .argv = child_argv,
+                          .argv = lock->remote->child_argv,
                           .variables = variables,
                           .input = -1};
     set_deadline(lock);
@@ -478,7 +478,7 @@ static bool may_start(const struct lock *lock)
 
 /* After a long wait, little of the TTL may be known to remain. The lock is then renewed before the
  * command starts. */
-static int run(struct lock *lock, char *const *child_argv)
+static int run(struct lock *lock)
 {
     uint64_t end_ms = clock_boot_ms() + lock->ttl_ms;
     // The first iteration does not block: it handles a signal that arrived with the grant.
@@ -501,25 +501,12 @@ static int run(struct lock *lock, char *const *child_argv)
     if (lock->job.signal != 0) {
         return CLI_SIGNALED + lock->job.signal;
     }
-    return start(lock, child_argv) ? hold(lock) : CLI_OS_ERROR;
+    return start(lock) ? hold(lock) : CLI_OS_ERROR;
 }
 
 /* ---- arguments --------------------------------------------------------------------- */
 
-static bool
-read_times(const struct remote *remote, uint64_t *out_ttl_ms, uint64_t *out_wait_ms)
-{
-    *out_ttl_ms = DEFAULT_TTL_MS;
-    *out_wait_ms = UINT64_MAX;
-    return (remote->values[OPTION_TTL] == NULL ||
-            remote_parse_duration(remote, "ttl", remote->values[OPTION_TTL], TTL_MS_MIN,
-                                  LIMIT_TTL_MS, out_ttl_ms)) &&
-           (remote->values[OPTION_WAIT] == NULL ||
-            remote_parse_duration(remote, "wait", remote->values[OPTION_WAIT], 0,
-                                  LIMIT_TTL_MS, out_wait_ms));
-}
-
-static bool check_arguments(const struct remote *remote, char *const *child_argv)
+static bool check_arguments(const struct remote *remote)
 {
     const struct cli_arguments *arguments = &remote->arguments;
     if (arguments->count == 0) {
@@ -528,7 +515,7 @@ static bool check_arguments(const struct remote *remote, char *const *child_argv
         log_message("consens lock: unexpected argument \"%s\"; put the command after "
                     "--: consens lock %s -- %s",
                     arguments->values[1], arguments->values[0], arguments->values[1]);
-    } else if (child_argv == NULL || child_argv[0] == NULL) {
+    } else if (remote->child_argv == NULL || remote->child_argv[0] == NULL) {
         log_message("consens lock: the command is missing: consens lock %s -- COMMAND",
                     arguments->values[0]);
     } else {
@@ -555,36 +542,34 @@ const struct cli_option cli_lock_options[] = {
              "Default: no limit"},
     {0}};
 
-int cli_run_lock(int argc, char **argv)
+int cli_run_lock(struct remote *remote)
 {
-    struct remote remote;
-    struct lock lock = {.remote = &remote};
-    uint64_t wait_ms = 0;
-    char *const *child_argv = cli_take_command(&argc, argv);
-    int code = remote_parse_more(&remote, TAKES_NOTHING, cli_lock_options, argc, argv);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    if (!check_arguments(&remote, child_argv) ||
-        !read_times(&remote, &lock.ttl_ms, &wait_ms)) {
+    const struct value_rule ttl = {VALUE_DURATION, .min = TTL_MS_MIN,
+                                   .max = LIMIT_TTL_MS};
+    const struct value_rule wait = {VALUE_DURATION, .max = LIMIT_TTL_MS};
+    struct lock lock = {.remote = remote, .ttl_ms = DEFAULT_TTL_MS};
+    uint64_t wait_ms = UINT64_MAX;
+    if (!check_arguments(remote) ||
+        !remote_read_number(remote, OPTION_TTL, ttl, &lock.ttl_ms) ||
+        !remote_read_number(remote, OPTION_WAIT, wait, &wait_ms)) {
         return CLI_USAGE;
     }
     name_holder(&lock);
-    lock.name = remote.arguments.values[0];
-    remote.values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
-    remote.values[OPTION_WAIT] = NULL;
+    lock.name = remote->arguments.values[0];
+    remote->values[OPTION_TTL] = NULL; // these apply to the lock, not to each request
+    remote->values[OPTION_WAIT] = NULL;
     bool may_be_foreign =
-        differs_from_variable(remote.target.endpoints, "CONSENS_ENDPOINTS") ||
-        differs_from_variable(remote.target.config, "CONSENS_CONFIG");
-    target_export(&remote.target);
-    code = remote_connect(&remote, &lock.client);
+        differs_from_variable(remote->target.endpoints, "CONSENS_ENDPOINTS") ||
+        differs_from_variable(remote->target.config, "CONSENS_CONFIG");
+    target_export(&remote->target);
+    int code = remote_connect(remote, &lock.client);
     if (code != CLI_OK) {
         return code;
     }
     job_open(&lock.job);
     code = inherit_fences(&lock, may_be_foreign);
     code = code == CLI_OK ? acquire(&lock, wait_ms) : code;
-    code = code == CLI_OK ? run(&lock, child_argv) : code;
+    code = code == CLI_OK ? run(&lock) : code;
     for (uint32_t i = 0; i < RENEWALS_MAX; i++) {
         consens_future_destroy(&lock.renewals[i].future);
     }

@@ -11,6 +11,7 @@
 #include "base/clock.h"
 #include "base/escape.h"
 #include "base/log.h"
+#include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/jobs/job.h"
@@ -18,7 +19,6 @@
 #include "cli/output.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
-#include "config/value.h"
 #include "wire/response_json.h"
 
 #include <fcntl.h>
@@ -186,11 +186,6 @@ static void queue_event(struct watch *watch, const struct response *event)
 
 /* ---- lines ------------------------------------------------------------------------------ */
 
-static void put(struct cs_buffer *out, const char *text)
-{
-    buffer_append(out, text, strlen(text));
-}
-
 /* Escapes spaces too, so that the key is a single field of the line. */
 static void put_key(struct cs_buffer *out, struct cs_view key)
 {
@@ -198,7 +193,7 @@ static void put_key(struct cs_buffer *out, struct cs_view key)
     while ((space = memchr(key.data, ' ', key.bytes)) != NULL) {
         size_t bytes = (size_t)(space - key.data);
         escape_append(out, view_of(key.data, bytes));
-        put(out, "\\x20");
+        text_append(out, "\\x20");
         key = view_of(space + 1, key.bytes - bytes - 1);
     }
     escape_append(out, key);
@@ -213,17 +208,17 @@ static void put_change(struct watch *watch, uint64_t since, const struct change 
     bool is_truncated = value.bytes > SHOWN_BYTES;
     (void)snprintf(text, sizeof text, "%llu %s ", (unsigned long long)since,
                    event_name(change->reason));
-    put(out, text);
+    text_append(out, text);
     put_key(out, change->key);
     if (change->reason == REASON_WRITTEN && !watch->remote->flags[OPTION_KEYS]) {
-        put(out, " ");
+        text_append(out, " ");
         escape_append(out, view_of(value.data, is_truncated ? SHOWN_BYTES : value.bytes));
     }
     if (is_truncated) {
         (void)snprintf(text, sizeof text, "... (%zu bytes)", value.bytes);
-        put(out, text);
+        text_append(out, text);
     }
-    put(out, "\n");
+    text_append(out, "\n");
 }
 
 /* A reader may stop after any line and resume from its revision (K7). Keys deleted with their owner
@@ -245,7 +240,7 @@ static void print_event(struct watch *watch, const struct response *event)
     struct cs_buffer *line = &watch->line;
     line->bytes = 0;
     if (watch->remote->is_json) {
-        put(line, response_json_put_event(line, event) ? "\n" : "");
+        text_append(line, response_json_put_event(line, event) ? "\n" : "");
     } else {
         queue_event(watch, event);
         put_changes(watch);
@@ -262,11 +257,12 @@ static void print_event(struct watch *watch, const struct response *event)
 static void warn_skipped(struct watch *watch, const struct change *change)
 {
     struct cs_buffer text = {0};
-    put(&text, "the command is not run for \"");
-    put(&text, event_name(change->reason));
-    put(&text, " ");
+    text_append(&text, "the command is not run for \"");
+    text_append(&text, event_name(change->reason));
+    text_append(&text, " ");
     put_key(&text, change->key);
-    put(&text, "\": CONSENS_KEY cannot hold a zero byte; read such keys with --json");
+    text_append(&text,
+                "\": CONSENS_KEY cannot hold a zero byte; read such keys with --json");
     buffer_append(&text, "", 1);
     warn(watch, (const char *)text.data);
     buffer_fini(&text);
@@ -278,7 +274,7 @@ static void start(struct watch *watch, const struct change *change)
     char number[64];
     char since[64];
     char reason[64];
-    put(&key, "CONSENS_KEY=");
+    text_append(&key, "CONSENS_KEY=");
     buffer_append(&key, change->key.data, change->key.bytes);
     buffer_append(&key, "", 1);
     (void)snprintf(number, sizeof number, "CONSENS_REVISION=%llu",
@@ -488,21 +484,6 @@ static int run(struct watch *watch)
     return code;
 }
 
-static bool read_since(const struct remote *remote, struct watch *watch)
-{
-    const struct value_rule rule = {.type = VALUE_COUNT, .max = INT64_MAX};
-    struct value value = {0};
-    struct error error = {0};
-    if (remote->values[OPTION_SINCE] != NULL &&
-        !value_parse(&rule, remote->values[OPTION_SINCE], &value, &error)) {
-        log_message("consens watch: --since: %s", error.text);
-        return false;
-    }
-    watch->has_since = remote->values[OPTION_SINCE] != NULL;
-    watch->since = value.number;
-    return true;
-}
-
 static void open_pipe(struct watch *watch)
 {
     bool is_open = pipe(watch->ends) == 0 &&
@@ -511,29 +492,28 @@ static void open_pipe(struct watch *watch)
     CHECK(is_open);
 }
 
-int cli_run_watch(int argc, char **argv)
+int cli_run_watch(struct remote *remote)
 {
-    struct remote remote;
-    struct watch watch = {.remote = &remote, .child_argv = cli_take_command(&argc, argv)};
-    int code = 0;
-    if (!remote_parse(&remote, OP_WATCH, argc, argv, &code)) {
-        return code;
-    }
+    const struct value_rule rule = {.type = VALUE_COUNT, .max = INT64_MAX};
+    struct watch watch = {.remote = remote,
+                          .has_since = remote->values[OPTION_SINCE] != NULL,
+                          .child_argv = remote->child_argv};
     if (watch.child_argv != NULL && watch.child_argv[0] == NULL) {
         log_message("consens watch: the command after -- is missing");
         return CLI_USAGE;
     }
-    if (remote.flags[OPTION_PREV_ITEM] && (!remote.is_json || watch.child_argv != NULL)) {
+    if (remote->flags[OPTION_PREV_ITEM] &&
+        (!remote->is_json || watch.child_argv != NULL)) {
         log_message("consens watch: --prev-item needs --json, and takes no command");
         return CLI_USAGE;
     }
-    if (!read_since(&remote, &watch)) {
+    if (!remote_read_number(remote, OPTION_SINCE, rule, &watch.since)) {
         return CLI_USAGE;
     }
-    target_export(&remote.target);
+    target_export(&remote->target);
     open_pipe(&watch);
     watch_queue_init(&watch.queue);
-    code = run(&watch);
+    int code = run(&watch);
     (void)close(watch.ends[1]);
     watch_queue_fini(&watch.queue);
     buffer_fini(&watch.read);

@@ -192,16 +192,13 @@ static int run_editor(const struct edit *edit)
 static int read_key(struct edit *edit)
 {
     consens_client_t *client = NULL;
-    int code = remote_connect(edit->remote, &client);
+    consens_future_t *future = NULL;
+    consens_request_t *request = consens_request_get(edit->key, strlen(edit->key));
+    int code = remote_call(edit->remote, request, &client, &future);
     if (code != CLI_OK) {
         return code;
     }
-    consens_future_t *future = remote_call(
-        edit->remote, client, consens_request_get(edit->key, strlen(edit->key)));
     consens_client_destroy(&client);
-    if (future == NULL) {
-        return CLI_USAGE;
-    }
     const struct consens_answer *answer = consens_future_get(future);
     code =
         answer->code == CONSENS_NOT_FOUND ? CLI_OK : remote_check(edit->remote, answer);
@@ -213,13 +210,6 @@ static int read_key(struct edit *edit)
     return code;
 }
 
-static void print_outcome(const struct remote *remote,
-                          const struct consens_answer *answer)
-{
-    (void)remote;
-    (void)puts(answer->word);
-}
-
 /* Keeps the key's TTL and owner. */
 static int write_key(const struct edit *edit)
 {
@@ -227,14 +217,7 @@ static int write_key(const struct edit *edit)
                                                      edit->after.data, edit->after.bytes);
     consens_request_set_condition(request, CONSENS_IF_REVISION, edit->revision);
     consens_request_set_keep(request);
-    return remote_run(edit->remote, request, print_outcome, remote_print_json);
-}
-
-static bool is_same(const struct edit *edit)
-{
-    return edit->before.bytes == edit->after.bytes &&
-           (edit->before.bytes == 0 ||
-            memcmp(edit->before.data, edit->after.data, edit->before.bytes) == 0);
+    return remote_run(edit->remote, request, remote_print_word, remote_print_json);
 }
 
 /* Returns the exit code. Keeps the file if it has changes that were not stored. */
@@ -242,7 +225,8 @@ static int change(struct edit *edit)
 {
     int code = run_editor(edit);
     int read_code = read_file(edit);
-    bool is_new = read_code != CLI_OK || !is_same(edit);
+    bool is_new = read_code != CLI_OK || view_compare(view_of_buffer(&edit->before),
+                                                      view_of_buffer(&edit->after)) != 0;
     if (code == CLI_OK && read_code == CLI_OK) {
         if (is_new) {
             code = write_key(edit);
@@ -258,19 +242,14 @@ static int change(struct edit *edit)
     return code == CLI_OK ? read_code : code;
 }
 
-int cli_run_edit(int argc, char **argv)
+int cli_run_edit(struct remote *remote)
 {
-    struct remote remote;
-    struct edit edit = {.remote = &remote};
-    int code = remote_parse_options(&remote, TAKES_GUARD, argc, argv);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    if (!cli_require_argument(argv[0], &remote.arguments, "key")) {
+    struct edit edit = {.remote = remote};
+    if (!cli_require_argument(remote->command, &remote->arguments, "key")) {
         return CLI_USAGE;
     }
-    edit.key = remote.arguments.values[0];
-    code = read_key(&edit);
+    edit.key = remote->arguments.values[0];
+    int code = read_key(&edit);
     code = code == CLI_OK ? write_file(&edit) : code;
     code = code == CLI_OK ? change(&edit) : code;
     buffer_fini(&edit.before);

@@ -80,17 +80,6 @@ static void print_items(const struct remote *remote, const struct consens_answer
     buffer_fini(&lines);
 }
 
-/* Removes a negative number, which would be parsed as an option. Returns it, or NULL. */
-static const char *take_negative(int *argc, char **argv)
-{
-    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
-        if (argv[i][0] == '-' && argv[i][1] >= '0' && argv[i][1] <= '9') {
-            return cli_take_argument(argc, argv, i);
-        }
-    }
-    return NULL;
-}
-
 static bool
 parse_amount(const struct remote *remote, const char *word, int64_t *out_amount)
 {
@@ -107,10 +96,9 @@ parse_amount(const struct remote *remote, const char *word, int64_t *out_amount)
     return is_number;
 }
 
-/* `negative` is the argument that take_negative() found, or NULL. */
-static bool
-read_amount(const struct remote *remote, const char *negative, int64_t *out_amount)
+static bool read_amount(const struct remote *remote, int64_t *out_amount)
 {
+    const char *negative = remote->negative;
     bool has_argument = remote->arguments.count > 1;
     const char *word = has_argument ? remote->arguments.values[1] : negative;
     if (has_argument && negative != NULL) {
@@ -122,28 +110,22 @@ read_amount(const struct remote *remote, const char *negative, int64_t *out_amou
     return word == NULL || parse_amount(remote, word, out_amount);
 }
 
-int cli_run_operation(uint32_t operation, int argc, char **argv)
+int cli_run_operation(struct remote *remote)
 {
-    struct remote remote;
+    uint32_t operation = remote->operation;
     struct cs_buffer value = {0};
     int64_t amount = 0;
-    int code = 0;
-    bool has_amount = op_takes(operation, TAKES_AMOUNT);
-    const char *negative = has_amount ? take_negative(&argc, argv) : NULL;
-    if (!remote_parse(&remote, operation, argc, argv, &code)) {
-        return code;
-    }
-    if ((has_amount && !read_amount(&remote, negative, &amount)) ||
-        (op_takes(operation, TAKES_VALUE) && !read_value(&remote, &value))) {
+    if ((op_takes(operation, TAKES_AMOUNT) && !read_amount(remote, &amount)) ||
+        (op_takes(operation, TAKES_VALUE) && !read_value(remote, &value))) {
         buffer_fini(&value);
         return CLI_USAGE;
     }
-    const char *key = remote.arguments.values[0];
+    const char *key = remote->arguments.values[0];
     struct consens_request *request =
         request_of(operation, key, strlen(key), value.data, value.bytes);
     request->base.command.op.amount = amount;
     buffer_fini(&value);
-    return remote_run(&remote, request,
-                      remote.flags[OPTION_PREV_ITEM] ? print_items : print,
+    return remote_run(remote, request,
+                      remote->flags[OPTION_PREV_ITEM] ? print_items : print,
                       remote_print_json);
 }

@@ -9,7 +9,6 @@
 #include "cli/console.h"
 #include "cli/remote/items.h"
 #include "cli/remote/key_scan.h"
-#include "config/value.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -123,11 +122,7 @@ static int print_keys(const struct remote *remote,
 static bool read_page_options(const struct remote *remote, uint64_t *out_limit)
 {
     const struct value_rule rule = {.type = VALUE_COUNT, .min = 1, .max = INT64_MAX};
-    struct value value = {0};
-    struct error error = {0};
-    if (remote->values[OPTION_LIMIT] != NULL &&
-        !value_parse(&rule, remote->values[OPTION_LIMIT], &value, &error)) {
-        log_message("consens %s: --limit: %s", remote->command, error.text);
+    if (!remote_read_number(remote, OPTION_LIMIT, rule, out_limit)) {
         return false;
     }
     if (remote->values[OPTION_DELIMITER] != NULL &&
@@ -137,39 +132,28 @@ static bool read_page_options(const struct remote *remote, uint64_t *out_limit)
                     remote->command, remote->values[OPTION_DELIMITER]);
         return false;
     }
-    *out_limit = value.number;
     return true;
 }
 
-int cli_run_list(int argc, char **argv)
+int cli_run_list(struct remote *remote)
 {
-    struct remote remote;
     struct key_scan scan = {0};
-    int code = 0;
-    if (!remote_parse(&remote, OP_LIST, argc, argv, &code)) {
-        return code;
-    }
-    if (!read_page_options(&remote, &scan.limit)) {
+    if (!read_page_options(remote, &scan.limit)) {
         return CLI_USAGE;
     }
-    scan.is_keys_only = !remote.is_json || remote.flags[OPTION_KEYS];
-    if (remote.flags[OPTION_COUNT_KEYS]) {
+    scan.is_keys_only = !remote->is_json || remote->flags[OPTION_KEYS];
+    if (remote->flags[OPTION_COUNT_KEYS]) {
         scan = (struct key_scan){.is_keys_only = true, .limit = 1};
     }
-    struct list_output listing = {.is_json = remote.is_json,
+    struct list_output listing = {.is_json = remote->is_json,
                                   .is_terminal = isatty(STDOUT_FILENO) != 0};
-    return print_keys(&remote, &scan, &listing);
+    return print_keys(remote, &scan, &listing);
 }
 
-int cli_run_export(int argc, char **argv)
+int cli_run_export(struct remote *remote)
 {
-    struct remote remote;
     struct key_scan scan = {0};
-    int code = remote_parse_options(&remote, TAKES_PAST | TAKES_END, argc, argv);
-    if (code != CLI_CONTINUE) {
-        return code;
-    }
-    if (!cli_allow_arguments(argv[0], &remote.arguments, 1,
+    if (!cli_allow_arguments(remote->command, &remote->arguments, 1,
                              "it takes one prefix and writes to stdout")) {
         return CLI_USAGE;
     }
@@ -177,7 +161,7 @@ int cli_run_export(int argc, char **argv)
                                   .warns_of_leases = true,
                                   .shows_progress = isatty(STDERR_FILENO) != 0 &&
                                                     isatty(STDOUT_FILENO) == 0};
-    code = print_keys(&remote, &scan, &listing);
+    int code = print_keys(remote, &scan, &listing);
     if (code == CLI_OK && listing.shows_progress) {
         (void)fprintf(stderr, "%s\n", plural_of(listing.keys, "key").text);
     }

@@ -146,24 +146,18 @@ static void print_text(const struct remote *remote, const struct consens_answer 
     buffer_fini(&out);
 }
 
-int cli_run_txn(int argc, char **argv)
+int cli_run_txn(struct remote *remote)
 {
-    struct remote remote;
     struct input input = {0};
     struct cs_buffer text = {0};
-    int code = 0;
-    if (!remote_parse(&remote, OP_TXN, argc, argv, &code)) {
-        return code;
-    }
-    bool is_read = input_open(&input, &remote) &&
-                   input_read_all(&input, &remote, TEXT_BYTES_MAX, &text);
+    bool is_read = input_open(&input, remote) &&
+                   input_read_all(&input, remote, TEXT_BYTES_MAX, &text);
     input_close(&input);
-    consens_request_t *request =
-        is_read ? read_txn(&remote, view_of_buffer(&text)) : NULL;
+    consens_request_t *request = is_read ? read_txn(remote, view_of_buffer(&text)) : NULL;
     buffer_fini(&text);
     if (request == NULL) {
         return CLI_USAGE;
     }
-    remote.arguments.count = 0; // the file name must not be printed as a key
-    return remote_run(&remote, request, print_text, print_json);
+    remote->arguments.count = 0; // the file name must not be printed as a key
+    return remote_run(remote, request, print_text, print_json);
 }

@@ -99,6 +99,12 @@ static void print_error(const struct remote *remote, const struct consens_answer
     log_message("consens %s: %s", remote->command, shown);
 }
 
+void remote_print_word(const struct remote *remote, const struct consens_answer *answer)
+{
+    (void)remote;
+    (void)puts(answer->word);
+}
+
 static void write_revisions(struct json *json, const struct consens_answer *answer)
 {
     json_put_u64(json, "revision", answer->revision);
@@ -178,17 +184,19 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 
 /* ---- requests ---------------------------------------------------------------------- */
 
-consens_future_t *remote_call(const struct remote *remote,
-                              consens_client_t *client,
-                              consens_request_t *request)
+int remote_call(const struct remote *remote,
+                consens_request_t *request,
+                consens_client_t **out_client,
+                consens_future_t **out_future)
 {
-    consens_future_t *future = NULL;
-    if (remote_set_options(remote, request)) {
-        future = fencing_send(remote->values[OPTION_FENCE], client, request);
-        fencing_wait(remote->values[OPTION_FENCE], future, request);
+    int code = remote_set_options(remote, request) ? remote_connect(remote, out_client)
+                                                   : CLI_USAGE;
+    if (code == CLI_OK) {
+        *out_future = fencing_send(remote->values[OPTION_FENCE], *out_client, request);
+        fencing_wait(remote->values[OPTION_FENCE], *out_future, request);
     }
     consens_request_destroy(&request);
-    return future;
+    return code;
 }
 
 int remote_run(const struct remote *remote,
@@ -197,13 +205,11 @@ int remote_run(const struct remote *remote,
                remote_printer *print_json)
 {
     consens_client_t *client = NULL;
-    int code =
-        remote_set_options(remote, request) ? remote_connect(remote, &client) : CLI_USAGE;
+    consens_future_t *future = NULL;
+    int code = remote_call(remote, request, &client, &future);
     if (code != CLI_OK) {
-        consens_request_destroy(&request);
         return code;
     }
-    consens_future_t *future = remote_call(remote, client, request);
     consens_client_destroy(&client);
     const struct consens_answer *answer = consens_future_get(future);
     code = remote_check(remote, answer);

@@ -12,12 +12,21 @@
 #include "cli/options.h"
 #include "cli/remote/target.h"
 #include "config/environment.h"
+#include "config/value.h"
 
 #include <consens/client.h>
 
+struct token_rights { // the options of `token add`
+    struct cli_list read;
+    struct cli_list write;
+    bool is_monitor;
+    bool is_admin;
+    bool is_https_only;
+};
+
 struct remote {
     const char *command; // argv[0]
-    uint32_t operation;  // enum op, set by remote_parse()
+    uint32_t operation;  // enum op; 0: the command has none
     struct target_options target;
     const char *text;  // --text: the value
     bool is_json;      // --json
@@ -27,44 +36,35 @@ struct remote {
     const char *values[OPTION_COUNT];
     bool flags[OPTION_COUNT];
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
+    struct token_rights rights;
     struct cli_arguments arguments;
+    const char *negative; // an amount such as -5, which is not among the arguments
+    char *const
+        *child_argv; // the arguments after "--" of a command that takes a job, or NULL
 };
 
-/* Parses the options and arguments of an operation (enum op). False: the command must return
- * *out_code, which is CLI_SHOW_HELP or the exit code of a printed error. */
-bool remote_parse(struct remote *remote,
-                  uint32_t operation,
-                  int argc,
-                  char **argv,
-                  int *out_code);
-/* Parses the options selected by `takes` (enum op_takes). Returns as cli_parse() does. */
-int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv);
-/* The same with further options, whose fields are in a struct that begins with *remote. */
-int remote_parse_more(struct remote *remote,
-                      uint32_t takes,
-                      const struct cli_option *own,
-                      int argc,
-                      char **argv);
-/* Writes the table of the options that `takes` selects, and returns their number. */
-size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1]);
+/* enum op_takes, which selects the command's options. */
+uint32_t remote_takes_of(const struct cli_command *command);
+/* Writes the table of those options, and returns their number. */
+size_t remote_list_options(const struct cli_command *command,
+                           struct cli_option out[OPTIONS_MAX + 1]);
 /* Sets the options that apply to the request. False: one is invalid, and an error was printed. */
 bool remote_set_options(const struct remote *remote, consens_request_t *request);
-/* False: the text is not a duration in this range, and an error was printed. */
-bool remote_parse_duration(const struct remote *remote,
-                           const char *option,
-                           const char *text,
-                           uint64_t min_ms,
-                           uint64_t max_ms,
-                           uint64_t *out_ms);
+/* Keeps *number if the option is not given. False: it is invalid, and an error was printed. */
+bool remote_read_number(const struct remote *remote,
+                        enum option_id id,
+                        struct value_rule rule,
+                        uint64_t *number);
 
 /* Creates a client (target.h). Returns CLI_OK, or the exit code of a printed error. */
 int remote_connect(const struct remote *remote, consens_client_t **out_client);
 
-/* Sets the options, sends the request, destroys it and waits for the response. The caller destroys
- * the future. NULL: an option is invalid, and an error was printed. */
-consens_future_t *remote_call(const struct remote *remote,
-                              consens_client_t *client,
-                              consens_request_t *request);
+/* Sets the options, connects, sends the request, destroys it and waits for the response. Returns
+ * the exit code of a printed error, or CLI_OK: then the caller destroys client and future. */
+int remote_call(const struct remote *remote,
+                consens_request_t *request,
+                consens_client_t **out_client,
+                consens_future_t **out_future);
 int remote_exit_code(const struct consens_answer *answer);
 /* Prints a failure to stderr or, with --json, to stdout. Returns the exit code. */
 int remote_check(const struct remote *remote, const struct consens_answer *answer);
@@ -72,6 +72,8 @@ int remote_check(const struct remote *remote, const struct consens_answer *answe
 /* Prints a response to stdout, without flushing. */
 typedef void remote_printer(const struct remote *remote,
                             const struct consens_answer *answer);
+/* Prints the outcome, such as "created". */
+void remote_print_word(const struct remote *remote, const struct consens_answer *answer);
 /* Prints one JSON object, with the key and the value if there are any. */
 void remote_print_json(const struct remote *remote, const struct consens_answer *answer);
 

@@ -8,7 +8,6 @@
 #include "cli/remote/fencing.h"
 #include "cli/remote/remote.h"
 #include "client/request.h"
-#include "config/value.h"
 
 #include <stdio.h>
 #include <string.h>
@@ -57,7 +56,7 @@ static const struct row ROWS[] = {
 #undef X
 };
 
-enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
+enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0], OWN_COUNT = ROW_COUNT - OPTION_COUNT };
 
 static uint32_t takes_of(const struct row *row)
 {
@@ -77,8 +76,16 @@ static size_t offset_of(const struct row *row)
                : offsetof(struct remote, values) + row->id * sizeof(const char *);
 }
 
-size_t remote_list_options(uint32_t takes, struct cli_option out[OPTIONS_MAX + 1])
+uint32_t remote_takes_of(const struct cli_command *command)
 {
+    return command->operation != 0 ? op_row_of(command->operation)->takes
+                                   : command->takes;
+}
+
+size_t remote_list_options(const struct cli_command *command,
+                           struct cli_option out[OPTIONS_MAX + 1])
+{
+    uint32_t takes = remote_takes_of(command);
     size_t count = 0;
     for (const struct row *row = ROWS; row < ROWS + ROW_COUNT; row++) {
         CHECK(count < OPTIONS_MAX || !is_offered(row, takes));
@@ -105,34 +112,28 @@ static const char *dash_advice_of(uint32_t takes)
     return (takes & TAKES_KEY) != 0 ? "pass a key that begins with \"-\" after --" : NULL;
 }
 
-int remote_parse_more(struct remote *remote,
-                      uint32_t takes,
-                      const struct cli_option *own,
-                      int argc,
-                      char **argv)
+/* Removes "--" and all arguments after it. Returns those arguments, or NULL if there is no "--". */
+static char **take_job(int *argc, char **argv)
 {
-    struct cli_option options[OPTIONS_MAX + 1] = {0};
-    size_t count = remote_list_options(takes, options);
-    *remote = (struct remote){.command = argv[0]};
-    for (; cli_is_row(own); own++) {
-        CHECK(count < OPTIONS_MAX);
-        options[count++] = *own;
+    for (int i = 1; i < *argc; i++) {
+        if (strcmp(argv[i], "--") == 0) {
+            argv[i] = NULL;
+            *argc = i;
+            return &argv[i + 1];
+        }
     }
-    int code =
-        cli_parse(argc, argv, options, remote, dash_advice_of(takes), &remote->arguments);
-    if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
-        remote->values[OPTION_FENCE] =
-            environment_read("CONSENS_FENCE", remote->fence_variable);
-    }
-    if (code == CLI_CONTINUE && target_read_token(argv[0], &remote->target) != CLI_OK) {
-        return CLI_DENIED;
-    }
-    return code;
+    return NULL;
 }
 
-int remote_parse_options(struct remote *remote, uint32_t takes, int argc, char **argv)
+/* Removes a negative number, which would be parsed as an option. Returns it, or NULL. */
+static const char *take_negative(int *argc, char **argv)
 {
-    return remote_parse_more(remote, takes, NULL, argc, argv);
+    for (int i = 1; i < *argc && strcmp(argv[i], "--") != 0; i++) {
+        if (argv[i][0] == '-' && argv[i][1] >= '0' && argv[i][1] <= '9') {
+            return cli_take_argument(argc, argv, i);
+        }
+    }
+    return NULL;
 }
 
 static const char *surplus_advice(const struct remote *remote, uint32_t operation)
@@ -199,63 +200,71 @@ static bool check_arguments(const struct remote *remote, uint32_t operation)
     return count >= least && count <= most;
 }
 
-bool remote_parse(struct remote *remote,
-                  uint32_t operation,
-                  int argc,
-                  char **argv,
-                  int *out_code)
+static bool check_combination(const struct remote *remote)
 {
-    *out_code = remote_parse_options(remote, op_row_of(operation)->takes, argc, argv);
-    if (*out_code != CLI_CONTINUE) {
-        return false;
-    }
-    *out_code = CLI_USAGE;
-    remote->operation = operation;
-    if (!check_arguments(remote, operation)) {
-        return false;
-    }
     int conditions = (remote->values[OPTION_IF_REVISION] != NULL) +
                      remote->flags[OPTION_IF_EXISTS] + remote->flags[OPTION_IF_ABSENT];
     if (conditions > 1) {
         log_message("consens %s: use at most one of --if-absent, --if-exists and "
                     "--if-revision",
-                    argv[0]);
+                    remote->command);
         return false;
     }
     if (remote->flags[OPTION_PREV] && remote->flags[OPTION_PREV_ITEM]) {
-        log_message("consens %s: use either --prev or --prev-item", argv[0]);
+        log_message("consens %s: use either --prev or --prev-item", remote->command);
         return false;
     }
     return true;
+}
+
+int cli_run_client(const struct cli_command *command, int argc, char **argv)
+{
+    struct remote given = {.command = argv[0], .operation = command->operation};
+    struct remote *remote = &given;
+    uint32_t takes = remote_takes_of(command);
+    struct cli_option options[OPTIONS_MAX + 1] = {0};
+    size_t count = remote_list_options(command, options);
+    for (const struct cli_option *own = command->options; cli_is_row(own); own++) {
+        CHECK(count < OPTIONS_MAX);
+        options[count++] = *own;
+    }
+    remote->child_argv = command->takes_job ? take_job(&argc, argv) : NULL;
+    remote->negative = (takes & TAKES_AMOUNT) != 0 ? take_negative(&argc, argv) : NULL;
+    int code =
+        cli_parse(argc, argv, options, remote, dash_advice_of(takes), &remote->arguments);
+    if (code != CLI_CONTINUE) {
+        return code;
+    }
+    if (remote->values[OPTION_FENCE] == NULL && (takes & TAKES_GUARD) != 0) {
+        remote->values[OPTION_FENCE] =
+            environment_read("CONSENS_FENCE", remote->fence_variable);
+    }
+    if (target_read_token(argv[0], &remote->target) != CLI_OK) {
+        return CLI_DENIED;
+    }
+    bool is_valid =
+        remote->operation == 0 ||
+        (check_arguments(remote, remote->operation) && check_combination(remote));
+    return is_valid ? command->run_client(remote) : CLI_USAGE;
 }
 
 /* ---- setting ------------------------------------------------------------------------ */
 
-static bool parse_number(const struct remote *remote,
-                         const char *option,
-                         const char *text,
-                         const struct value_rule *rule,
-                         uint64_t *out_number)
+bool remote_read_number(const struct remote *remote,
+                        enum option_id id,
+                        struct value_rule rule,
+                        uint64_t *number)
 {
-    struct value value = {0};
+    struct value value = {.number = *number};
     struct error error = {0};
-    if (!value_parse(rule, text, &value, &error)) {
-        log_message("consens %s: --%s: %s", remote->command, option, error.text);
+    if (remote->values[id] != NULL &&
+        !value_parse(&rule, remote->values[id], &value, &error)) {
+        log_message("consens %s: --%s: %s", remote->command, ROWS[OWN_COUNT + id].name,
+                    error.text);
         return false;
     }
-    *out_number = value.number;
+    *number = value.number;
     return true;
-}
-
-bool remote_parse_duration(const struct remote *remote,
-                           const char *option,
-                           const char *text,
-                           uint64_t min_ms,
-                           uint64_t max_ms,
-                           uint64_t *out_ms)
-{
-    const struct value_rule rule = {.type = VALUE_DURATION, .min = min_ms, .max = max_ms};
-    return parse_number(remote, option, text, &rule, out_ms);
 }
 
 /* Returns false after printing an error. The request itself rejects an invalid text. */
@@ -265,14 +274,14 @@ set_option(const struct remote *remote, const struct row *row, consens_request_t
     const struct option_row *option = option_row_of(row->id);
     const char *text = row->argument != NULL ? remote->values[row->id] : row->name;
     const struct value_rule count = {.type = VALUE_COUNT, .max = INT64_MAX};
+    const struct value_rule duration = {VALUE_DURATION, .min = 1, .max = option->max};
     struct option_value value = {.text = view_of_text(text)};
     struct fence fence;
     bool is_valid = true;
     if (option->form == FORM_NUMBER) {
-        is_valid = parse_number(remote, row->name, text, &count, &value.number);
+        is_valid = remote_read_number(remote, row->id, count, &value.number);
     } else if (option->form == FORM_DURATION) {
-        is_valid =
-            remote_parse_duration(remote, row->name, text, 1, option->max, &value.number);
+        is_valid = remote_read_number(remote, row->id, duration, &value.number);
     } else if (option->form == FORM_FENCE) {
         if (!fencing_parse(value.text, &fence)) {
             log_message("consens %s: invalid fencing token \"%.64s\": expected "
