@@ -38,6 +38,7 @@ struct cli_option {
     uint32_t subcommands; // for a command that filters its table
 };
 
+// Initializes `offset` and `kind`, so `help` may follow it.
 // clang-format off
 #define CLI_FIELD(type, field)                                                           \
     .offset = offsetof(type, field),                                                     \

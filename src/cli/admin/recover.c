@@ -410,19 +410,19 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
     return code;
 }
 
+#define FIELD(name) CLI_FIELD(struct recovery, name)
 const struct cli_option cli_recover_options[] = {
     {.help = "  --config, --node, --http, --data   see \"consens help server\"\n"},
-    {"config", "FILE", CLI_FIELD(struct recovery, source.file)},
-    {"node", "NAME", CLI_FIELD(struct recovery, source.node)},
-    {"http", "HOST:PORT", CLI_FIELD(struct recovery, source.http)},
-    {"data", "DIR", CLI_FIELD(struct recovery, source.data)},
-    {"force", NULL, CLI_FIELD(struct recovery, is_forced),
-     .help = "write no backup, but make this node a new cluster of one,\n"
-             "which the others join empty. Its old files are kept"},
-    {"partial", NULL, CLI_FIELD(struct recovery, is_partial),
-     .help = "if the log is damaged, save the state before the damage"},
-    {"json", NULL, CLI_FIELD(struct recovery, is_json),
-     .help = "print the report as one JSON object"},
+    {"config", "FILE", FIELD(source.file)},
+    {"node", "NAME", FIELD(source.node)},
+    {"http", "HOST:PORT", FIELD(source.http)},
+    {"data", "DIR", FIELD(source.data)},
+    {"force", NULL, FIELD(is_forced),
+     "write no backup, but make this node a new cluster of one,\n"
+     "which the others join empty. Its old files are kept"},
+    {"partial", NULL, FIELD(is_partial),
+     "if the log is damaged, save the state before the damage"},
+    {"json", NULL, FIELD(is_json), "print the report as one JSON object"},
     {0},
 };
 

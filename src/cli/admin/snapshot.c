@@ -221,23 +221,19 @@ struct given {
     const char *word;
 };
 
+#define FIELD(name) CLI_FIELD(struct given, name)
 const struct cli_option cli_snapshot_options[] = {
-    {"endpoints", "LIST", CLI_FIELD(struct given, remote.target.endpoints),
-     .subcommands = SAVE},
-    {"config", "FILE", CLI_FIELD(struct given, remote.target.config),
-     .subcommands = SAVE | RESTORE},
-    {"node", "NAME", CLI_FIELD(struct given, source.node), .subcommands = RESTORE},
-    {"data", "DIR", CLI_FIELD(struct given, source.data), .subcommands = RESTORE},
-    {"word", "WORD", CLI_FIELD(struct given, word), .subcommands = RESTORE},
-    {"http", "HOST:PORT", CLI_FIELD(struct given, source.http), .subcommands = RESTORE},
-    {"local", NULL, CLI_FIELD(struct given, remote.flags[OPTION_CONSISTENCY]),
-     .subcommands = SAVE},
-    {"timeout", "TIME", CLI_FIELD(struct given, remote.values[OPTION_TIMEOUT]),
-     .subcommands = SAVE},
-    {"json", NULL, CLI_FIELD(struct given, remote.is_json), .subcommands = VERIFY},
-    {"token-file", "FILE", CLI_FIELD(struct given, remote.target.token_file),
-     .subcommands = SAVE},
-    {"ca", "FILE", CLI_FIELD(struct given, remote.target.ca), .subcommands = SAVE},
+    {"endpoints", "LIST", FIELD(remote.target.endpoints), .subcommands = SAVE},
+    {"config", "FILE", FIELD(remote.target.config), .subcommands = SAVE | RESTORE},
+    {"node", "NAME", FIELD(source.node), .subcommands = RESTORE},
+    {"data", "DIR", FIELD(source.data), .subcommands = RESTORE},
+    {"word", "WORD", FIELD(word), .subcommands = RESTORE},
+    {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
+    {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
+    {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
+    {"json", NULL, FIELD(remote.is_json), .subcommands = VERIFY},
+    {"token-file", "FILE", FIELD(remote.target.token_file), .subcommands = SAVE},
+    {"ca", "FILE", FIELD(remote.target.ca), .subcommands = SAVE},
     {0},
 };
 

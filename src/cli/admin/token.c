@@ -281,19 +281,19 @@ int cli_run_token(struct remote *remote)
                             remote_print_word, remote_print_json);
 }
 
+#define FIELD(name) CLI_FIELD(struct remote, name)
 const struct cli_option cli_token_options[] = {
     {.help = "\n"
              "add prints a new token, which cannot be shown again. Its rights are:\n"},
-    {"read", "PREFIX", CLI_FIELD(struct remote, rights.read),
-     .help = "read the keys that begin with PREFIX; \"\" is all keys"},
-    {"write", "PREFIX", CLI_FIELD(struct remote, rights.write),
-     .help = "write and read them"},
-    {"monitor", NULL, CLI_FIELD(struct remote, rights.is_monitor),
-     .help = "read the status, the members and the metrics"},
-    {"admin", NULL, CLI_FIELD(struct remote, rights.is_admin),
-     .help = "everything, including tokens, backups and leadership"},
-    {"https-only", NULL, CLI_FIELD(struct remote, rights.is_https_only),
-     .help = "deny the token the client port, and thus this program"},
+    {"read", "PREFIX", FIELD(rights.read),
+     "read the keys that begin with PREFIX; \"\" is all keys"},
+    {"write", "PREFIX", FIELD(rights.write), "write and read them"},
+    {"monitor", NULL, FIELD(rights.is_monitor),
+     "read the status, the members and the metrics"},
+    {"admin", NULL, FIELD(rights.is_admin),
+     "everything, including tokens, backups and leadership"},
+    {"https-only", NULL, FIELD(rights.is_https_only),
+     "deny the token the client port, and thus this program"},
     {0},
 };
 

@@ -180,33 +180,28 @@ static int prepare(const struct dev_options *options,
     return dev_write_members(dev);
 }
 
+#define FIELD(name) CLI_FIELD(struct dev_options, name)
 const struct cli_option cli_dev_options[] = {
-    {"data", "DIR", CLI_FIELD(struct dev_options, data),
-     .help = "data directory. Default: ./consens-dev"},
-    {"port", "BASE", CLI_FIELD(struct dev_options, port),
-     .help = "HTTP port of n1; each further node adds 1000. A node's\n"
-             "peer port is 10000 higher, its client port 20000"},
-    {"etcd", NULL, CLI_FIELD(struct dev_options, has_etcd),
-     .help = "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
-             "so on. With another BASE, on each node's HTTP port + 1"},
-    {"log-level", "LEVEL", CLI_FIELD(struct dev_options, log_level),
-     .help = "error, warn, info (default) or debug"},
-    {"adopt", NULL, CLI_FIELD(struct dev_options, adopts),
-     .help = "accept data that was copied from elsewhere"},
+    {"data", "DIR", FIELD(data), "data directory. Default: ./consens-dev"},
+    {"port", "BASE", FIELD(port),
+     "HTTP port of n1; each further node adds 1000. A node's\n"
+     "peer port is 10000 higher, its client port 20000"},
+    {"etcd", NULL, FIELD(has_etcd),
+     "also serve etcd's v3 API: n1 on port 2379, n2 on 2479, and\n"
+     "so on. With another BASE, on each node's HTTP port + 1"},
+    {"log-level", "LEVEL", FIELD(log_level), "error, warn, info (default) or debug"},
+    {"adopt", NULL, FIELD(adopts), "accept data that was copied from elsewhere"},
     {.help =
          "\n"
          "Each fault affects one node (1 to N) during the second half of every period.\n"
          "The other nodes keep serving as long as they form a quorum.\n"},
-    {"kill", "NODE", CLI_FIELD(struct dev_options, faults[DEV_KILL]),
-     .help = "kill -9 the node, then restart it"},
-    {"pause", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PAUSE]),
-     .help = "pause the process (SIGSTOP, SIGCONT)"},
-    {"partition", "NODE", CLI_FIELD(struct dev_options, faults[DEV_PARTITION]),
-     .help = "isolate the node from its peers, but not from clients"},
-    {"slow-disk", "NODE", CLI_FIELD(struct dev_options, faults[DEV_SLOW_DISK]),
-     .help = "delay each sync of its log by 200 ms"},
-    {"every", "TIME", CLI_FIELD(struct dev_options, every),
-     .help = "the period, 1s to 1h. Default: 10s"},
+    {"kill", "NODE", FIELD(faults[DEV_KILL]), "kill -9 the node, then restart it"},
+    {"pause", "NODE", FIELD(faults[DEV_PAUSE]), "pause the process (SIGSTOP, SIGCONT)"},
+    {"partition", "NODE", FIELD(faults[DEV_PARTITION]),
+     "isolate the node from its peers, but not from clients"},
+    {"slow-disk", "NODE", FIELD(faults[DEV_SLOW_DISK]),
+     "delay each sync of its log by 200 ms"},
+    {"every", "TIME", FIELD(every), "the period, 1s to 1h. Default: 10s"},
     {0},
 };
 

@@ -535,11 +535,11 @@ static void name_holder(struct lock *lock)
 
 const struct cli_option cli_lock_options[] = {
     {"ttl", "TIME", CLI_FIELD(struct remote, values[OPTION_TTL]),
-     .help = "TTL of the lock's lease: how long others wait if this\n"
-             "machine fails. At least 1s. Default: 30s"},
+     "TTL of the lock's lease: how long others wait if this\n"
+     "machine fails. At least 1s. Default: 30s"},
     {"wait", "TIME", CLI_FIELD(struct remote, values[OPTION_WAIT]),
-     .help = "how long to wait for the lock; 0s: do not wait.\n"
-             "Default: no limit"},
+     "how long to wait for the lock; 0s: do not wait.\n"
+     "Default: no limit"},
     {0}};
 
 int cli_run_lock(struct remote *remote)

@@ -273,11 +273,11 @@ static int write_cluster(const struct plan *plan)
 
 const struct cli_option cli_init_options[] = {
     {"data", "DIR", CLI_FIELD(struct plan, data),
-     .help = "data directory of the nodes, such as /var/lib/consens.\n"
-             "Default: ./consens-data"},
+     "data directory of the nodes, such as /var/lib/consens.\n"
+     "Default: ./consens-data"},
     {"etcd", NULL, CLI_FIELD(struct plan, has_etcd),
-     .help = "also serve etcd's v3 API, on port 2379. Further nodes on\n"
-             "the same host get 2479, 2579, and so on"},
+     "also serve etcd's v3 API, on port 2379. Further nodes on\n"
+     "the same host get 2479, 2579, and so on"},
     {0},
 };
 
@@ -340,7 +340,7 @@ static bool load_secrets(const char *file, struct secrets *out, struct error *ou
 
 const struct cli_option cli_ca_options[] = {
     {"config", "FILE", CLI_FIELD(struct settings_source, file),
-     .help = "configuration file (or CONSENS_CONFIG)"},
+     "configuration file (or CONSENS_CONFIG)"},
     {0},
 };
 

@@ -13,41 +13,41 @@ struct given {
     struct cli_optional join;
 };
 
+#define FIELD(name) CLI_FIELD(struct given, name)
 const struct cli_option cli_server_options[] = {
-    {"config", "FILE", CLI_FIELD(struct given, source.file),
-     .help = "configuration file (or CONSENS_CONFIG)"},
-    {"node", "NAME", CLI_FIELD(struct given, source.node),
-     .help = "the name of this node in that file (or CONSENS_NODE).\n"
-             "Default: the node with this machine's name or address"},
-    {"http", "HOST:PORT", CLI_FIELD(struct given, source.http),
-     .help = "with --node: the address of a node that no file lists"},
-    {"secret", "FILE", CLI_FIELD(struct given, source.secret),
-     .help = "the cluster's secret, in place of cluster/secret"},
-    {"data", "DIR", CLI_FIELD(struct given, source.data),
-     .help = "data directory (or CONSENS_DATA); DIR/NAME if the node\n"
-             "has a name. Default: ./consens-data"},
-    {"etcd", "HOST:PORT", CLI_FIELD(struct given, source.etcd),
-     .help = "also serve etcd's v3 API, as gRPC and JSON, on this\n"
-             "address (or CONSENS_ETCD). Default: off"},
-    {"durability", "MODE", CLI_FIELD(struct given, source.durability),
-     .help = "sync (default), interval:10ms or none; the last two\n"
-             "can lose acknowledged writes"},
-    {"log-level", "LEVEL", CLI_FIELD(struct given, source.log_level),
-     .help = "error, warn, info (default) or debug"},
-    {"join", "URL", CLI_FIELD(struct given, join),
-     .help = "join the cluster of the member at this HTTP address. The\n"
-             "node catches up, and then gets a vote. Under a member's\n"
-             "name it replaces that member, unless that one runs.\n"
-             "Keep it, and give it to a cluster's first node, too: a\n"
-             "node that knows no other founds anew on a lost disk"},
+    {"config", "FILE", FIELD(source.file), "configuration file (or CONSENS_CONFIG)"},
+    {"node", "NAME", FIELD(source.node),
+     "the name of this node in that file (or CONSENS_NODE).\n"
+     "Default: the node with this machine's name or address"},
+    {"http", "HOST:PORT", FIELD(source.http),
+     "with --node: the address of a node that no file lists"},
+    {"secret", "FILE", FIELD(source.secret),
+     "the cluster's secret, in place of cluster/secret"},
+    {"data", "DIR", FIELD(source.data),
+     "data directory (or CONSENS_DATA); DIR/NAME if the node\n"
+     "has a name. Default: ./consens-data"},
+    {"etcd", "HOST:PORT", FIELD(source.etcd),
+     "also serve etcd's v3 API, as gRPC and JSON, on this\n"
+     "address (or CONSENS_ETCD). Default: off"},
+    {"durability", "MODE", FIELD(source.durability),
+     "sync (default), interval:10ms or none; the last two\n"
+     "can lose acknowledged writes"},
+    {"log-level", "LEVEL", FIELD(source.log_level),
+     "error, warn, info (default) or debug"},
+    {"join", "URL", FIELD(join),
+     "join the cluster of the member at this HTTP address. The\n"
+     "node catches up, and then gets a vote. Under a member's\n"
+     "name it replaces that member, unless that one runs.\n"
+     "Keep it, and give it to a cluster's first node, too: a\n"
+     "node that knows no other founds anew on a lost disk"},
     {.help =
          "  --join              the same, through the nodes in the file or in CLUSTER\n"},
-    {"replica", NULL, CLI_FIELD(struct given, source.is_replica),
-     .help = "with --join: serve requests, but never vote"},
-    {"adopt", NULL, CLI_FIELD(struct given, source.is_adopt),
-     .help = "accept a copied data directory. Use it on all nodes at\n"
-             "once, if most directories are copies. It has no further\n"
-             "effect until the node has been started without it"},
+    {"replica", NULL, FIELD(source.is_replica),
+     "with --join: serve requests, but never vote"},
+    {"adopt", NULL, FIELD(source.is_adopt),
+     "accept a copied data directory. Use it on all nodes at\n"
+     "once, if most directories are copies. It has no further\n"
+     "effect until the node has been started without it"},
     {0},
 };
 
