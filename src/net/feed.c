@@ -1,3 +1,4 @@
+#define _GNU_SOURCE 1 // NOLINT(bugprone-reserved-identifier): memmem
 #include "net/feed.h"
 
 #define TEST_HEAD "PUT /a%2Fb?c HTTP/1.1\r\nHost: d\te\r\nContent-Length: 0\r\n\r\n"
@@ -8,18 +9,32 @@ static const char *const known_methods[] = {
     "PATCH", "PROPFIND", "MKCOL", "LOCK",   "UNLOCK", "PROPPATCH", "REPORT",
 };
 
+// civetweb calls poll() before each read, so the filler for a body that has arrived follows the
+// head at once. If the input is not one body after all, skip_body() notices it.
+static size_t guess_body(const struct feed *feed, struct cs_view unread)
+{
+    bool may_be_body = unread.bytes <= sizeof feed->filler &&
+                       memmem(unread.data, unread.bytes, "\r\n\r\n", 4) == NULL;
+    return may_be_body ? unread.bytes : 0;
+}
+
 static size_t put_head(struct feed *feed, struct cs_view head, void *out, size_t bytes)
 {
-    // parse.c looks beyond a head that ends in LF LF, and must not find an earlier request there.
     size_t left_bytes = head.bytes - feed->fed_bytes;
-    size_t cleared_bytes = left_bytes + strlen("\r\n");
-    if (left_bytes > 0) {
-        memset(out, 0, bytes < cleared_bytes ? bytes : cleared_bytes);
+    if (left_bytes == 0) {
+        return 0;
     }
+    // parse.c looks beyond a head that ends in LF LF, and must not find an earlier request there.
+    size_t cleared_bytes = left_bytes + feed->early_bytes + strlen("\r\n");
+    if (cleared_bytes > bytes) {
+        cleared_bytes = bytes;
+        feed->early_bytes = 0;
+    }
+    memset(out, 0, cleared_bytes);
     bytes = bytes < left_bytes ? bytes : left_bytes;
     memcpy(out, head.data + feed->fed_bytes, bytes);
     feed->fed_bytes += bytes;
-    return bytes;
+    return bytes + feed->early_bytes;
 }
 
 size_t feed_read(void *feed_pointer, void *out, size_t bytes)
@@ -39,6 +54,8 @@ size_t feed_read(void *feed_pointer, void *out, size_t bytes)
         feed->is_dismissed = feed->serving == NULL;
         feed->parser.base = out;
         feed->fed_bytes = 0;
+        feed->early_bytes =
+            feed->is_dismissed ? 0 : guess_body(feed, connection_unread(feed->serving));
     }
     const struct connection *serving = feed->serving;
     return serving == NULL
@@ -74,7 +91,8 @@ static bool
 skip_body(struct feed *feed, struct mg_connection *conn, const struct framing *framing)
 {
     size_t bytes = (size_t)framing->content_bytes;
-    if (framing->is_chunked || framing->offers_upgrade || bytes > sizeof feed->filler) {
+    if (framing->is_chunked || framing->offers_upgrade || bytes > sizeof feed->filler ||
+        bytes < feed->early_bytes) {
         return false;
     }
     feed->is_skipping = true;

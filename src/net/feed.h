@@ -21,6 +21,7 @@ struct feed { // starts zeroed, except `worker`
     _Atomic int test;           // enum feed_test: the first head is a fixed one
     struct connection *serving; // has the head that civetweb is parsing; or NULL
     size_t fed_bytes;           // of that head
+    size_t early_bytes;         // of filler, which follows that head in the same read
     bool is_skipping;           // civetweb gets filler
     bool is_at_end;             // until civetweb closes its connection
     bool is_dismissed;          // no further request will come

@@ -34,6 +34,8 @@ static void the_rest_of_a_request_never_precedes_another_clients(void **state)
     } rows[] = {
         {VERSION "DELETE /stolen HTTP/1.1\r\nIgnored: ", 200},
         {PUT "Content-Length: 1\r\n\r\nvDELETE /stolen HTTP/1.1\r\nIgnored: ", 200},
+        {PUT "Content-Length: 4\r\n\r\n\r\n\r\nDELETE /stolen HTTP/1.1\r\nIgnored: ",
+         200},
         {PUT "Transfer-Encoding: chunked\r\n\r\n1\r\nv\r\n0\r\n\r\nDELETE /", 200},
         {PUT "Upgrade: h2c\r\nConnection: Upgrade\r\n\r\nDELETE /", 200},
         {PUT "Content-Length: 999999\r\n\r\nDELETE /", 413},
