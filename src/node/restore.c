@@ -1,5 +1,7 @@
 #include "node/restore.h"
 
+#include "etcdfile/import.h"
+#include "etcdfile/snapshot.h"
 #include "kv/record.h"
 #include "node/boot.h"
 #include "node/state_file.h"
@@ -8,6 +10,40 @@
 #include "wal/restored.h"
 
 #include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+/* False: the file is not in etcd's format. Otherwise *out_kv is set, or NULL with out_error. */
+static bool read_etcd(const char *path,
+                      struct snapshot_head *out_head,
+                      struct kv **out_kv,
+                      struct error *out_error)
+{
+    struct stat status;
+    struct bolt bolt;
+    struct meter meter = {0};
+    bool has_hash = false;
+    int descriptor = open(path, O_RDONLY | O_CLOEXEC);
+    if (descriptor < 0) {
+        return false;
+    }
+    bool is_etcd = fstat(descriptor, &status) == 0 && etcd_snapshot_is_one(descriptor);
+    if (is_etcd &&
+        etcd_snapshot_open(&bolt, descriptor, (uint64_t)status.st_size, &meter,
+                           &has_hash) &&
+        (has_hash || bolt_fail(&bolt, "has no SHA-256"))) {
+        *out_head = (struct snapshot_head){.slot = 1,
+                                           .time_ms = ETCD_IMPORT_TIME_MS,
+                                           .level = LEVEL_OWN};
+        *out_kv = etcd_import(&bolt, &meter, &out_head->digest);
+    }
+    if (is_etcd && *out_kv == NULL) {
+        (void)error_set(out_error, "%s %s", path, bolt.why.text);
+    }
+    (void)close(descriptor);
+    return is_etcd;
+}
 
 static enum engine_exit read_backup(const char *path,
                                     struct snapshot_head *out_head,
@@ -16,6 +52,9 @@ static enum engine_exit read_backup(const char *path,
 {
     struct snapshot_file file;
     struct snapshot_reader reader;
+    if (read_etcd(path, out_head, out_kv, out_error)) {
+        return *out_kv != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_DAMAGED;
+    }
     snapshot_file_init(&file, path);
     if (snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK) {
         *out_kv = state_file_read(&reader, out_error);

@@ -1,0 +1,27 @@
+/*
+ * meter.h - the progress of a long command, as one line that is rewritten on a terminal.
+ *
+ * Thread: its owner's.
+ */
+#ifndef CONSENS_BASE_METER_H
+#define CONSENS_BASE_METER_H
+
+#include <stdbool.h>
+#include <stdint.h>
+
+struct meter { // all zero: it shows nothing
+    bool is_on;
+    bool has_line;
+    const char *step;
+    uint64_t next_ms; // of the next update
+};
+
+/* A meter that is on if stderr is a terminal. */
+struct meter meter_of_stderr(void);
+
+/* Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. */
+void meter_show(struct meter *meter, const char *step, uint64_t done, uint64_t total);
+/* Erases the line. Call it before any other output. */
+void meter_clear(struct meter *meter);
+
+#endif

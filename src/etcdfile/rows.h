@@ -1,0 +1,32 @@
+/*
+ * rows.h - decodes the rows of etcd's buckets (layout.h). Views point into the row.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_ETCDFILE_ROWS_H
+#define CONSENS_ETCDFILE_ROWS_H
+
+#include "etcdfile/bolt.h"
+#include "kv/kv.h"
+
+struct etcd_change {
+    uint64_t revision;
+    bool is_deletion;
+    // Of a deletion, only the key. No key: the row only marks a revision, as after etcd's
+    // --bump-revision.
+    struct kv_item item;
+};
+
+struct etcd_lease {
+    uint64_t id;
+    int64_t ttl_s;
+    int64_t left_s; // at the last checkpoint; 0: there was none
+};
+
+/* These return false if the bytes are malformed. */
+bool etcd_unpack_revision(struct cs_view bytes, uint64_t *out_revision);
+bool etcd_unpack_change(const struct bolt_row *row, struct etcd_change *out_change);
+bool etcd_unpack_lease(const struct bolt_row *row, struct etcd_lease *out_lease);
+bool etcd_unpack_alarm(const struct bolt_row *row, uint64_t *out_kind);
+
+#endif
