@@ -22,7 +22,8 @@ struct cluster_report {    // views are borrowed
     uint64_t decided;      // slots
     uint64_t applied;
     uint64_t state_bytes;
-    bool is_full; // writes that need space are refused
+    uint64_t state_bytes_max; // the quota; UINT64_MAX: none
+    bool is_full;             // writes that need space are refused
     uint32_t member_count;
     struct cluster_member members[PAXOS_MEMBERS_MAX];
 };

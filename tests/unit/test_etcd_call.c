@@ -85,6 +85,7 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
                  "r* token:" ANN " | ok", true);
     etcd_rig.caller.token = view_of_text(WRONG);
     ASK("/maintenance/status", "", BAD_TOKEN);
+    ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
     expect_trust("/kv/put", NULL, BAD_TOKEN, false);
     expect_trust("/kv/put", "{'key':<a/x>}", BAD_TOKEN, false);
     ASK("/auth/authenticate", "'name':'ann','password':'" WRONG "'", BAD_PASSWORD);
@@ -97,7 +98,9 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     ASK("/kv/range", "'key':<a/>,'range_end':<a0>,'count_only':true", "r2 count:1");
     ASK("/kv/range", "'key':<a/>,'range_end':<b>", DENIED);
     ASK("/kv/compaction", "'revision':1", DENIED);
-    ASK("/maintenance/status", "", "r2 version:3.5.21 *");
+    ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
+    ASK("/maintenance/status", "",
+        "r2 version:3.6.14 dbSize:1 * dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:*");
     etcd_rig.caller.is_tls = false;
     ASK("/kv/put", "'key':<a/x>", "error 16: consens: the token was sent without TLS*");
     ASK("/auth/authenticate", "'name':'ann','password':'" ANN "'",
@@ -244,8 +247,12 @@ static void calls_wait_for_a_leader_unless_they_demand_one(void **state)
     struct etcd_rig_call *range = begin_call("/kv/range", "{'key':<b>}");
     struct etcd_rig_call *renewal = begin_call("/lease/keepalive", "{'ID':7}");
     struct etcd_rig_call *watch = begin_call("/watch", "{'create_request':{'key':<c>}}");
+    struct etcd_rig_call *members =
+        begin_call("/cluster/member/list", "{'linearizable':true}");
     etcd_rig.caller.needs_leader = true;
     uint64_t began_ms = etcd_rig.nodes->now_ms;
+    ASK("/cluster/member/list", "", "r0 members{*");
+    ASK("/cluster/member/list", "'linearizable':true", "error 14: etcdserver: no leader");
     ASK("/kv/put", "'key':<b>", "error 14: etcdserver: no leader");
     ASK("/kv/range", "'key':<b>", "error 14: etcdserver: no leader");
     ASK("/watch", "'create_request':{'key':<c>}", "error 14: etcdserver: no leader");
@@ -256,6 +263,7 @@ static void calls_wait_for_a_leader_unless_they_demand_one(void **state)
     etcd_rig_expect(range, "r? | ok");
     etcd_rig_expect(renewal, "r? ID:7 TTL:60");
     etcd_rig_expect(watch, "r? created");
+    etcd_rig_expect(members, "r0 members{*} | ok");
 }
 
 static void streams_share_the_renewals_in_flight(void **state)
@@ -366,7 +374,9 @@ static void members_have_the_ids_that_status_and_move_leader_use(void **state)
     (void)snprintf(text, sizeof text, "{'targetID':%lld}", id);
     etcd_rig_ask("/maintenance/transfer-leadership", text, "r1");
     (void)snprintf(text, sizeof text,
-                   "r1 version:3.5.21 *leader:%lld raftIndex:* raftTerm:*", id);
+                   "r1 version:3.6.14 dbSize:1 leader:%lld raftIndex:* raftTerm:* "
+                   "dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:* downgradeInfo{}",
+                   id);
     ASK("/maintenance/status", "", text);
     ASK("/maintenance/defragment", "", "r1");
     ASK("/maintenance/alarm", "", "r1");

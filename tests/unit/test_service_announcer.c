@@ -308,6 +308,7 @@ static void a_stranger_learns_only_names_and_urls(void **state)
         assert_int_equal(
             own->peer.bytes + report.state_bytes + report.applied + report.decided > 0,
             i == 3);
+        assert_int_equal(report.state_bytes_max > 0, i >= 2);
         assert_false(report.is_full);
     }
     replica_on_space(replica_of(secure.leader), "the disk is full");

@@ -101,9 +101,30 @@ static void finish_members(struct etcd_call *call, const struct cluster_report *
     call_reply(call, &reply.base);
 }
 
+/* The list is public, so a bad credential only makes it a local one. */
+static void
+take_barrier(struct etcd_call *call, void *context, const struct response *response)
+{
+    (void)context;
+    if (response->result.status == CS_UNAUTHORIZED || call_check(call, response)) {
+        begin(call, (struct query){.finish = finish_members});
+    }
+}
+
+/*
+ * A linearizable list follows a read that any user may make, and that finds nothing. Strangers get
+ * the local list, because they must not occupy the places of waiting requests.
+ */
 static void receive_members(struct etcd_call *call, const ProtobufCMessage *message)
 {
-    begin(call, (struct query){.request = message, .finish = finish_members});
+    bool is_stranger = call->etcd->security == SETTINGS_SECURE &&
+                       call->credential.kind == CREDENTIAL_NONE;
+    if (((const Pb__MemberListRequest *)message)->linearizable && !is_stranger) {
+        struct request read = {.command.op = {.number = OP_LEASES, .lease = UINT64_MAX}};
+        (void)call_ask(call, &read, take_barrier, NULL);
+    } else {
+        begin(call, (struct query){.finish = finish_members});
+    }
 }
 
 const struct etcd_handler etcd_members_handler = {.state_bytes = sizeof(struct query),
@@ -195,12 +216,19 @@ const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
 static void finish_status(struct etcd_call *call, const struct cluster_report *report)
 {
     char *errors[2];
+    Pb__Empty no_downgrade = PB__EMPTY__INIT;
     Pb__StatusResponse reply;
     pb__status_response__init(&reply);
     reply.header = &call->header;
     reply.version = copy_text(call, view_of_text(ETCD_VERSION));
-    reply.dbsize = (int64_t)report->state_bytes;
+    reply.storageversion = copy_text(call, view_of_text(ETCD_CLUSTER_VERSION));
+    reply.downgradeinfo = &no_downgrade;
+    // etcdctl divides by the size, also if the store is empty or the caller may not see it.
+    reply.dbsize = report->state_bytes > 0 ? (int64_t)report->state_bytes : 1;
     reply.dbsizeinuse = reply.dbsize;
+    reply.dbsizequota = report->state_bytes_max < INT64_MAX
+                            ? (int64_t)report->state_bytes_max
+                            : INT64_MAX;
     reply.leader = report->leader.bytes > 0 ? call_member_id(report->leader) : 0;
     reply.raftindex = report->decided;
     reply.raftappliedindex = report->applied;

@@ -17,9 +17,14 @@
 #include "config/settings.h"
 #include "proto/parts.h"
 
-/* The release of etcd whose behavior clients may rely on. */
-#define ETCD_VERSION         "3.5.21"
-#define ETCD_CLUSTER_VERSION "3.5.0"
+/*
+ * The release of etcd whose behavior clients may rely on. They check only lower bounds: Go's client
+ * 3.7 needs 3.6, kubeadm 3.5.24, kube-apiserver 3.5.13 for progress requests, and APISIX and
+ * Patroni 3.4 for the paths under /v3. kube-apiserver finds RangeStream by calling it. Patroni
+ * parses three plain numbers, so there is no suffix.
+ */
+#define ETCD_VERSION         "3.6.14"
+#define ETCD_CLUSTER_VERSION "3.6.0" // also the storage version
 
 enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request
 

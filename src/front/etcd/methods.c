@@ -53,7 +53,7 @@ static const struct etcd_method METHODS[] = {
             time_to_live)},
     {METHOD(LEASE "LeaseLeases", "/lease/leases", empty, leases)},
     {METHOD(LEASE "LeaseLeases", "/kv/lease/leases", empty, leases)},
-    {METHOD(CLUSTER "MemberList", "/cluster/member/list", empty, members),
+    {METHOD(CLUSTER "MemberList", "/cluster/member/list", member_list_request, members),
      .is_public = true},
     {METHOD(CLUSTER "MemberRemove", "/cluster/member/remove", member_request,
             member_remove)},

@@ -8,7 +8,8 @@
 
 static const struct page pages[] = {
     {"/version", GATEWAY_JSON_FIELDS,
-     "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION "\"}",
+     "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION
+     "\",\"storage\":\"" ETCD_CLUSTER_VERSION "\"}",
      NULL},
     {"/health", GATEWAY_JSON_FIELDS, "{\"health\":\"true\",\"reason\":\"\"}",
      "{\"health\":\"false\",\"reason\":\"RAFT NO LEADER\"}"},

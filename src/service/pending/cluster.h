@@ -21,8 +21,8 @@ bool cluster_is_full(const struct replica *replica);
 
 /*
  * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
- * the leader, the members without a vote and is_full; the right monitor adds peer addresses,
- * slots and bytes.
+ * the leader, the members without a vote, the quota and is_full; the right monitor adds peer
+ * addresses, slots and bytes.
  */
 void cluster_write_report(const struct replica *replica,
                           enum sight sight,
