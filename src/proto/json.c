@@ -35,6 +35,9 @@ static size_t bytes_of(const ProtobufCFieldDescriptor *field)
     if (type == PROTOBUF_C_TYPE_BOOL || type == PROTOBUF_C_TYPE_ENUM) {
         return sizeof(int);
     }
+    if (type == PROTOBUF_C_TYPE_UINT32) { // only in responses
+        return sizeof(uint32_t);
+    }
     if (type == PROTOBUF_C_TYPE_INT64 || type == PROTOBUF_C_TYPE_UINT64) {
         return sizeof(int64_t);
     }
@@ -347,6 +350,8 @@ static void put_value(struct json *json,
         json_put_string(json, name, view_of_text(value.text));
     } else if (type == PROTOBUF_C_TYPE_MESSAGE) {
         json_put_message(json, name, value.message);
+    } else if (type == PROTOBUF_C_TYPE_UINT32) {
+        json_put_u64(json, name, (uint32_t)value.number);
     } else if (type == PROTOBUF_C_TYPE_INT64) {
         (void)snprintf(digits, sizeof digits, "\"%" PRId64 "\"", value.signed_number);
         json_put_raw(json, name, view_of_text(digits));

@@ -64,6 +64,11 @@ bool announcer_is_current(const struct announcer *announcer)
            (shown_slot != 0 && replica_applied(announcer->replica) >= shown_slot);
 }
 
+bool announcer_serves(const struct announcer *announcer)
+{
+    return is_announced(announcer) && announcer_is_current(announcer);
+}
+
 static bool is_leaderless(const struct announcer *announcer)
 {
     return announcer->led_ms != 0 && replica_now_ms(announcer->replica) >=

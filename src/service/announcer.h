@@ -37,6 +37,8 @@ static inline bool announcer_awaits_leader(const struct request *request)
 
 /* True once the state has all that earlier runs of this node can have shown. */
 bool announcer_is_current(const struct announcer *announcer);
+/* True if a local read of etcd's API is not postponed. */
+bool announcer_serves(const struct announcer *announcer);
 /* See service_is_catching_up(). */
 bool announcer_is_catching_up(const struct announcer *announcer);
 

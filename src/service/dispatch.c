@@ -42,7 +42,8 @@ static void serve_local(struct service *service,
 static void serve_cluster(struct service *service, const struct requester *from)
 {
     struct cs_buffer report = {0};
-    cluster_write_report(service->replica, from->identity.sight, &report);
+    cluster_write_report(service->replica, from->identity.sight,
+                         announcer_serves(&service->announcer), &report);
     responder_send_public(&service->responder, from, view_of_buffer(&report));
     buffer_fini(&report);
 }

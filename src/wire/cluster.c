@@ -1,7 +1,8 @@
 /*
  * cluster.c - a cluster report as bytes. Only fronts of the same process read it.
  *
- *   report  97 leader decided applied state_bytes state_bytes_max is_full [member...]
+ *   report  99 leader decided applied state_bytes state_bytes_max is_full troubles
+ *              compaction_mark [member...]
  *   member  94 name peer url is_learner
  */
 #include "wire/cluster.h"
@@ -10,7 +11,7 @@
 #include "wire/reader.h"
 #include "wire/writer.h"
 
-enum { REPORT_FIELDS = 7, MEMBER_FIELDS = 4 };
+enum { REPORT_FIELDS = 9, MEMBER_FIELDS = 4 };
 
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report)
 {
@@ -23,6 +24,8 @@ void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *rep
     writer_put_u64(&packer, report->state_bytes);
     writer_put_u64(&packer, report->state_bytes_max);
     writer_put_u64(&packer, report->is_full);
+    writer_put_u64(&packer, report->troubles);
+    writer_put_u64(&packer, report->compaction_mark);
     writer_put_array(&packer, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *member = &report->members[i];
@@ -45,6 +48,8 @@ bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_repo
     out_report->state_bytes = reader_take_u64(&reader, UINT64_MAX);
     out_report->state_bytes_max = reader_take_u64(&reader, UINT64_MAX);
     out_report->is_full = reader_take_u64(&reader, 1) == 1;
+    out_report->troubles = (uint32_t)reader_take_u64(&reader, TROUBLES_ALL);
+    out_report->compaction_mark = reader_take_u64(&reader, UINT64_MAX);
     out_report->member_count = reader_take_array(&reader, 0, PAXOS_MEMBERS_MAX);
     for (uint32_t i = 0; i < out_report->member_count; i++) {
         struct cluster_member *member = &out_report->members[i];

@@ -17,6 +17,15 @@ struct cluster_member {
     bool is_learner;     // or a replica, as far as this node knows
 };
 
+enum cluster_trouble { // of this node; health checks tell them to anybody
+    TROUBLE_FULL = 1 << 0,
+    TROUBLE_NO_VOTE = 1 << 1,    // it is a learner or a replica
+    TROUBLE_JOINING = 1 << 2,    // it is a learner that is not ready for that reason
+    TROUBLE_UNREADABLE = 1 << 3, // it serves no serializable read
+    TROUBLE_UNREADY = 1 << 4,    // it serves no linearizable read; never in a report
+    TROUBLES_ALL = (1 << 5) - 1,
+};
+
 struct cluster_report {    // views are borrowed
     struct cs_view leader; // its name; empty: unknown, or this node has no quorum
     uint64_t decided;      // slots
@@ -24,6 +33,8 @@ struct cluster_report {    // views are borrowed
     uint64_t state_bytes;
     uint64_t state_bytes_max; // the quota; UINT64_MAX: none
     bool is_full;             // writes that need space are refused
+    uint32_t troubles;
+    uint64_t compaction_mark;
     uint32_t member_count;
     struct cluster_member members[PAXOS_MEMBERS_MAX];
 };

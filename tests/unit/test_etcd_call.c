@@ -98,6 +98,8 @@ static void a_secure_node_refuses_with_the_errors_that_clients_know(void **state
     ASK("/kv/range", "'key':<a/>,'range_end':<a0>,'count_only':true", "r2 count:1");
     ASK("/kv/range", "'key':<a/>,'range_end':<b>", DENIED);
     ASK("/kv/compaction", "'revision':1", DENIED);
+    ASK("/maintenance/hashkv", "", DENIED);
+    ASK("/maintenance/hash", "", DENIED);
     ASK("/cluster/member/list", "'linearizable':true", "r0 members{*");
     ASK("/maintenance/status", "",
         "r2 version:3.6.14 dbSize:1 * dbSizeInUse:1 storageVersion:3.6.0 dbSizeQuota:*");
@@ -221,8 +223,8 @@ static void a_call_may_end_at_any_time(void **state)
     etcd_rig_expect(call, "error 13: *no request*");
     ASK("/auth/user/add", "",
         "error 12: consens does not offer UserAdd: *`consens token add`*");
-    ASK("/etcdserverpb.Maintenance/HashKV", "",
-        "error 12: consens does not offer HashKV: *");
+    ASK("/etcdserverpb.Auth/RoleList", "",
+        "error 12: consens does not offer RoleList: *");
     assert_non_null(etcd_method_of_json(view_of_text("/v3beta/kv/lease/revoke")));
     assert_null(etcd_method_of_json(view_of_text("/v2/kv/put")));
     assert_null(etcd_method_of_json(view_of_text("/v3")));

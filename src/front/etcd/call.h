@@ -28,6 +28,9 @@ struct etcd {
     // The streams with more than their own share of renewals in flight, and those further renewals.
     _Atomic uint32_t renewing_count;
     _Atomic uint32_t renewal_count;
+    // The streams of gRPC's health service share the engine's last response.
+    _Atomic uint64_t next_health_poll_ms;
+    atomic_bool was_ready;
 };
 
 struct etcd_handler {

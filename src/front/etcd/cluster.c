@@ -1,5 +1,5 @@
 /*
- * cluster.c - the members, the Maintenance service, and gRPC's health check.
+ * cluster.c - the members, and the Maintenance service.
  */
 #include "wire/cluster.h"
 
@@ -332,25 +332,3 @@ static void receive_move_leader(struct etcd_call *call, const ProtobufCMessage *
 
 const struct etcd_handler etcd_move_leader_handler = {.state_bytes = sizeof(struct query),
                                                       .receive = receive_move_leader};
-
-/* ---- Health ---- */
-
-static void
-finish_health(struct etcd_call *call, void *context, const struct response *response)
-{
-    (void)context;
-    Pb__HealthResponse reply = PB__HEALTH_RESPONSE__INIT;
-    reply.status = response->result.status == CS_OK
-                       ? PB__HEALTH_RESPONSE__STATUS__SERVING
-                       : PB__HEALTH_RESPONSE__STATUS__NOT_SERVING;
-    call_reply(call, &reply.base);
-}
-
-static void receive_health(struct etcd_call *call, const ProtobufCMessage *message)
-{
-    (void)message;
-    struct request request = {.command.op.number = OP_READY};
-    (void)call_ask(call, &request, finish_health, NULL);
-}
-
-const struct etcd_handler etcd_health_handler = {.receive = receive_health};

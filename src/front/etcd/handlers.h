@@ -29,7 +29,13 @@ extern const struct etcd_handler etcd_status_handler;
 extern const struct etcd_handler etcd_alarm_handler;
 extern const struct etcd_handler etcd_defragment_handler;
 extern const struct etcd_handler etcd_move_leader_handler;
+// hash.c
+extern const struct etcd_handler etcd_hash_handler;
+extern const struct etcd_handler etcd_hash_kv_handler;
+// health.c
 extern const struct etcd_handler etcd_health_handler;
+extern const struct etcd_handler etcd_health_list_handler;
+extern const struct etcd_handler etcd_health_watch_handler;
 // auth.c
 extern const struct etcd_handler etcd_authenticate_handler;
 extern const struct etcd_handler etcd_auth_status_handler;

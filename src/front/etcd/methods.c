@@ -8,6 +8,7 @@
 #define CLUSTER     "/etcdserverpb.Cluster/"
 #define MAINTENANCE "/etcdserverpb.Maintenance/"
 #define AUTH        "/etcdserverpb.Auth/"
+#define HEALTH      "/grpc.health.v1.Health/"
 #define LOCK        "/v3lockpb.Lock/"
 #define ELECTION    "/v3electionpb.Election/"
 
@@ -29,9 +30,6 @@ static const char USERS[] =
 static const char SECURITY[] =
     "a cluster with a secret always authenticates. `consens init` creates one; "
     "security.md explains how to secure a running cluster";
-static const char HASHES[] =
-    "the nodes compare the digests of their states by themselves, and a node that "
-    "differs halts. `consens member ls` shows all nodes";
 
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
@@ -64,7 +62,12 @@ static const struct etcd_method METHODS[] = {
     {METHOD(MAINTENANCE "Defragment", "/maintenance/defragment", empty, defragment)},
     {METHOD(MAINTENANCE "MoveLeader", "/maintenance/transfer-leadership",
             move_leader_request, move_leader)},
-    {METHOD("/grpc.health.v1.Health/Check", NULL, empty, health), .is_public = true},
+    {METHOD(MAINTENANCE "Hash", "/maintenance/hash", empty, hash)},
+    {METHOD(MAINTENANCE "HashKV", "/maintenance/hashkv", hash_kv_request, hash_kv)},
+    {METHOD(HEALTH "Check", NULL, health_request, health), .is_public = true},
+    {METHOD(HEALTH "List", NULL, empty, health_list), .is_public = true},
+    {METHOD(HEALTH "Watch", NULL, health_request, health_watch), .is_public = true,
+     .gives_stream = true},
     {METHOD(AUTH "Authenticate", "/auth/authenticate", authenticate_request,
             authenticate), .is_public = true},
     {METHOD(AUTH "AuthStatus", "/auth/status", empty, auth_status), .is_public = true},
@@ -81,13 +84,10 @@ static const struct etcd_method METHODS[] = {
      .gives_stream = true, .is_lasting = true},
     {METHOD(ELECTION "Resign", "/election/resign", resign_request, resign)},
 
-    {REFUSED("/grpc.health.v1.Health/Watch", NULL, "use Check, or `consens status`")},
     {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", JOINING)},
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},
     {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot",
              "use `consens snapshot save`")},
-    {REFUSED(MAINTENANCE "Hash", "/maintenance/hash", HASHES)},
-    {REFUSED(MAINTENANCE "HashKV", "/maintenance/hashkv", HASHES)},
     {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade",
              "it concerns releases of etcd; `consens export` saves the keys")},
     {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},

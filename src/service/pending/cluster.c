@@ -1,6 +1,7 @@
 #include "service/pending/cluster.h"
 
 #include "kv/etcd.h"
+#include "service/members/obstacles.h"
 #include "service/members/seats.h"
 #include "wire/cluster.h"
 
@@ -40,12 +41,29 @@ bool cluster_is_full(const struct replica *replica)
            replica_storage_of(replica).space_error != NULL;
 }
 
+bool cluster_is_learner(const struct replica *replica)
+{
+    uint32_t own = replica_settings_of(replica)->core.seat;
+    return obstacles_find(replica, OBSTACLE_LEARNER) != 0 ||
+           seats_membership(replica, own) != MEMBERSHIP_VOTER;
+}
+
+static uint32_t find_troubles(const struct replica *replica, bool serves_etcd)
+{
+    bool is_joining = obstacles_find(replica, OBSTACLE_LEARNER | OBSTACLE_NO_VOTE) != 0;
+    return (cluster_is_full(replica) ? TROUBLE_FULL : 0u) |
+           (cluster_is_learner(replica) ? TROUBLE_NO_VOTE : 0u) |
+           (is_joining ? TROUBLE_JOINING : 0u) |
+           (serves_etcd && replica_has_state(replica) ? 0u : TROUBLE_UNREADABLE);
+}
+
 void cluster_write_report(const struct replica *replica,
                           enum sight sight,
+                          bool serves_etcd,
                           struct cs_buffer *out)
 {
     const struct kv *kv = replica_state(replica);
-    struct cluster_report report = {0};
+    struct cluster_report report = {.troubles = find_troubles(replica, serves_etcd)};
     SEATS_FOREACH(seat, seats_of_members(replica))
     {
         struct cluster_member *member = &report.members[report.member_count++];
@@ -62,6 +80,7 @@ void cluster_write_report(const struct replica *replica,
         report.leader = view_of_text(replica_hears_quorum(replica) ? leader : NULL);
         report.state_bytes_max = replica_state_limit(replica).bytes_max;
         report.is_full = cluster_is_full(replica);
+        report.compaction_mark = kv_compaction_mark(kv);
     }
     if (sight == SEES_ALL) {
         report.decided = replica_view(replica)->decided;

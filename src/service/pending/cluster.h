@@ -18,6 +18,8 @@ uint64_t cluster_term_of(struct paxos_ballot ballot);
 
 /* Whether this node rejects new values, at the quota or for lack of disk space. */
 bool cluster_is_full(const struct replica *replica);
+/* True for a replica too. */
+bool cluster_is_learner(const struct replica *replica);
 
 /*
  * Appends a packed report (wire/cluster.h). A stranger gets only the names and URLs, a user also
@@ -26,6 +28,7 @@ bool cluster_is_full(const struct replica *replica);
  */
 void cluster_write_report(const struct replica *replica,
                           enum sight sight,
+                          bool serves_etcd, // announcer_serves()
                           struct cs_buffer *out);
 
 #endif

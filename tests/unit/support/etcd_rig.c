@@ -261,6 +261,9 @@ put_element(struct cs_buffer *out, const ProtobufCFieldDescriptor *field, const 
     case PROTOBUF_C_TYPE_ENUM:
         put(out, "%s:%d", field->name, *(const int *)at);
         return sizeof(int);
+    case PROTOBUF_C_TYPE_UINT32:
+        put(out, "%s:%u", field->name, *(const uint32_t *)at);
+        return sizeof(uint32_t);
     default:
         put(out, "%s:%lld", field->name, (long long)*(const int64_t *)at);
         return sizeof(int64_t);
@@ -282,8 +285,9 @@ static size_t count_elements(const ProtobufCMessage *message,
     if (field->type == PROTOBUF_C_TYPE_STRING) {
         return view_of_text(*(const char *const *)at).bytes > 0;
     }
-    bool is_int =
-        field->type == PROTOBUF_C_TYPE_BOOL || field->type == PROTOBUF_C_TYPE_ENUM;
+    bool is_int = field->type == PROTOBUF_C_TYPE_BOOL ||
+                  field->type == PROTOBUF_C_TYPE_ENUM ||
+                  field->type == PROTOBUF_C_TYPE_UINT32;
     return memcmp(at, ZEROS, is_int ? sizeof(int) : sizeof ZEROS) != 0;
 }
 
