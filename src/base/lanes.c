@@ -6,6 +6,8 @@
 
 #include <errno.h>
 #include <stdlib.h>
+#include <sys/epoll.h>
+#include <sys/eventfd.h>
 
 enum { SLOTS_MIN = 64, TURN_MESSAGES = 4096, INDEX_AT = 1, GENERATION_AT = 5 };
 
@@ -82,9 +84,25 @@ static bool receive_message(const struct trunk *trunk, zmq_msg_t *frame)
     return true;
 }
 
+static void receive_signals(const struct trunk *trunk)
+{
+    struct lane *lane = NULL;
+    struct lane *next = NULL;
+    LIST_FOREACH_SAFE(lane, &trunk->signaled, signaled_links, next)
+    {
+        eventfd_t ignored = 0;
+        if (eventfd_read(lane->signal, &ignored) == 0) {
+            lane->wake(lane->owner);
+        }
+    }
+}
+
 void trunk_receive(struct trunk *trunk)
 {
     zmq_msg_t frame;
+    if (trunk->may_have_input) {
+        receive_signals(trunk);
+    }
     (void)zmq_msg_init(&frame);
     for (uint32_t i = 0; i < TURN_MESSAGES && trunk->may_have_input; i++) {
         trunk->may_have_input = receive_message(trunk, &frame);
@@ -178,6 +196,27 @@ void lane_open(struct lane *lane,
     STAILQ_INIT(&lane->messages);
     trunk->first_free = trunk->slots[lane->index].next_free;
     trunk->slots[lane->index].lane = lane;
+}
+
+bool lane_watch_signal(struct lane *lane, int signal)
+{
+    struct trunk *trunk = lane->trunk;
+    if (lane->has_signal) {
+        (void)epoll_ctl(trunk->poll, EPOLL_CTL_DEL, lane->signal, NULL);
+        LIST_REMOVE(lane, signaled_links);
+        lane->has_signal = false;
+    }
+    if (signal < 0) {
+        return true;
+    }
+    struct epoll_event event = {.events = EPOLLIN, .data.ptr = trunk->event_data};
+    if (trunk->poll >= 0 && epoll_ctl(trunk->poll, EPOLL_CTL_ADD, signal, &event) != 0) {
+        return false;
+    }
+    lane->has_signal = true;
+    lane->signal = signal;
+    LIST_INSERT_HEAD(&trunk->signaled, lane, signaled_links);
+    return true;
 }
 
 void lane_close(struct lane *lane)

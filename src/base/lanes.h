@@ -34,6 +34,7 @@ struct trunk {
     struct lane_slot *slots;
     uint32_t slot_count;
     uint32_t first_free; // 0: none
+    LIST_HEAD(signaled_lanes, lane) signaled;
 };
 
 struct lane { // zeroed while it is closed
@@ -43,6 +44,9 @@ struct lane { // zeroed while it is closed
     void (*wake)(void *owner);
     void *owner;
     STAILQ_HEAD(lane_messages, lane_message) messages;
+    bool has_signal;
+    int signal;
+    LIST_ENTRY(lane) signaled_links;
 };
 
 /* The trunk adds its socket to the epoll instance `poll`, with `event_data`. -1: to none. */
@@ -57,6 +61,11 @@ void lane_open(struct lane *lane,
                struct trunk *trunk,
                void (*wake)(void *owner),
                void *owner);
+/*
+ * Makes trunk_receive() also call `wake` when another thread has written to this eventfd, which
+ * must not block. -1 ends that, and must precede the closing of both. False: epoll has failed.
+ */
+bool lane_watch_signal(struct lane *lane, int signal);
 /* The engine cancels the lane's watches and blocking requests. Accepts a closed lane. */
 void lane_close(struct lane *lane);
 /*

@@ -235,7 +235,7 @@ static const struct cli_command COMMANDS[] = {
      .operation = OP_WHOAMI,
      .run_client = cli_run_whoami},
     {.name = "snapshot",
-     .about = "save, verify or restore a backup",
+     .about = "save, verify, restore or convert a backup",
      .usage =
       "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
       "                                  [--token-file FILE] [--ca FILE]\n"
@@ -244,6 +244,7 @@ static const struct cli_command COMMANDS[] = {
       "       consens snapshot restore FILE [--config FILE] [--node NAME]\n"
       "                                     [--http HOST:PORT] [--data DIR]\n"
       "                                     [--word WORD]\n"
+      "       consens snapshot convert BACKUP FILE\n"
       "\n"
       "save writes a consistent backup to FILE while the cluster keeps serving. It\n"
       "includes every write acknowledged before the command began. Nodes that hang or\n"
@@ -261,10 +262,13 @@ static const struct cli_command COMMANDS[] = {
       "the old ones, and sessions end. It takes --config, --node, --http, --data and:\n"
       "  --word WORD         cluster token: only nodes with the same WORD connect\n"
       "\n"
+      "convert writes BACKUP to FILE as a snapshot of etcd, and needs no running node.\n"
+      "etcd restores its keys, revisions and leases, and consens restores all of it.\n"
+      "\n"
       "Exit codes: 0 success, 2 usage error, 4 no node responded, 6 access denied,\n"
       "65 FILE is damaged, 73 the data directory is not empty or unusable, 74 a file\n"
       "cannot be written.\n",
-     .subcommands = "save verify restore ",
+     .subcommands = "save verify restore convert ",
      .options = cli_snapshot_options,
      .run = cli_run_snapshot},
     {.name = "recover",

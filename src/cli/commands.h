@@ -89,5 +89,6 @@ int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
 /* `snapshot save`, with its parsed options. */
 int cli_save_snapshot(const struct remote *given);
+int cli_convert_snapshot(const char *backup, const char *target);
 
 #endif

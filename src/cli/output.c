@@ -296,7 +296,7 @@ static int copy_to_stream(const struct output *output)
 static void copy_permissions(const struct output *output)
 {
     struct stat older;
-    if (stat(output->target, &older) != 0) {
+    if (output->is_private || stat(output->target, &older) != 0) {
         return;
     }
     bool has_group = fchown(output->staging, older.st_uid, older.st_gid) == 0 ||

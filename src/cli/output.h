@@ -31,7 +31,8 @@ struct output {
     int staging;                    // -1: none
     char target[OUTPUT_PATH_BYTES]; // `path` with its symbolic links followed
     char staged[OUTPUT_PATH_BYTES]; // a path that opens the staging file; "": none
-    uint64_t bytes;                 // written since output_begin()
+    bool is_private; // set by the caller: an old file passes on neither mode nor owner
+    uint64_t bytes;  // written since output_begin()
 };
 
 /*

@@ -77,6 +77,7 @@ bool bolt_open(struct bolt *bolt, int descriptor, uint64_t file_bytes)
     }
     const uint8_t *meta = metas[load_u64(metas[1] + BOLT_AT_TRANSACTION) >
                                 load_u64(metas[0] + BOLT_AT_TRANSACTION)];
+    bolt->transaction = load_u64(meta + BOLT_AT_TRANSACTION);
     bolt->root = load_u64(meta + BOLT_AT_ROOT);
     bolt->page_count = load_u64(meta + BOLT_AT_PAGE_COUNT);
     if (bolt->page_count > file_bytes / bolt->page_bytes) {

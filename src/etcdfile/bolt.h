@@ -26,6 +26,7 @@ struct bolt {
     uint32_t page_bytes;
     uint64_t page_count; // in use; the file may be longer
     uint64_t root;
+    uint64_t transaction;
     bool has_failed;
     struct error why; // completes "FILE ...", as in "is damaged: page 7 ..."
 };

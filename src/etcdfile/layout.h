@@ -38,7 +38,8 @@ enum {
     BOLT_HEAD_BYTES = 16, // of a page
     BOLT_ELEMENT_BYTES = 16,
     BOLT_BUCKET_BYTES = 16,
-    BOLT_LEAF_IS_BUCKET = 1, // a flag of a leaf element
+    BOLT_FIRST_TRANSACTION = 1, // of a new file, before bbolt stores any bucket
+    BOLT_LEAF_IS_BUCKET = 1,    // a flag of a leaf element
 };
 
 enum bolt_kind { BOLT_BRANCH = 1, BOLT_LEAF = 2, BOLT_META = 4, BOLT_FREE_LIST = 16 };

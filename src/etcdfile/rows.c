@@ -115,3 +115,60 @@ bool etcd_unpack_alarm(const struct bolt_row *row, uint64_t *out_kind)
     *out_kind = fields.numbers[KIND];
     return is_valid;
 }
+
+/* ---- encoding ---- */
+
+void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number)
+{
+    store_big_u64(out, revision);
+    out[8] = ETCD_REVISION_SEPARATOR;
+    store_big_u64(out + 9, number);
+}
+
+static size_t put_varint(uint8_t *out, size_t at, uint64_t number)
+{
+    do {
+        if (out != NULL) {
+            out[at] = (uint8_t)((number & 0x7f) | (number > 0x7f ? 0x80 : 0));
+        }
+        at++;
+        number >>= 7;
+    } while (number != 0);
+    return at;
+}
+
+static size_t pack_fields(const struct fields *fields, uint8_t *out)
+{
+    size_t at = 0;
+    for (uint64_t i = 1; i <= FIELDS_MAX; i++) {
+        struct cs_view text = fields->texts[i];
+        if (text.bytes > 0) {
+            at = put_varint(out, put_varint(out, at, i << 3 | WIRE_BYTES), text.bytes);
+            if (out != NULL) {
+                memcpy(out + at, text.data, text.bytes);
+            }
+            at += text.bytes;
+        } else if (fields->numbers[i] != 0) {
+            at = put_varint(out, put_varint(out, at, i << 3 | WIRE_NUMBER),
+                            fields->numbers[i]);
+        }
+    }
+    return at;
+}
+
+size_t etcd_pack_item(const struct kv_item *item, uint8_t *out)
+{
+    const struct fields fields = {.numbers = {[2] = item->created_revision,
+                                              [3] = item->modified_revision,
+                                              [4] = item->version,
+                                              [6] = item->lease},
+                                  .texts = {[1] = item->key, [5] = item->value}};
+    return pack_fields(&fields, out);
+}
+
+size_t etcd_pack_lease(const struct etcd_lease *lease, uint8_t *out)
+{
+    const struct fields fields = {
+        .numbers = {0, lease->id, (uint64_t)lease->ttl_s, (uint64_t)lease->left_s}};
+    return pack_fields(&fields, out);
+}

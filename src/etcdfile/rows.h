@@ -1,5 +1,5 @@
 /*
- * rows.h - decodes the rows of etcd's buckets (layout.h). Views point into the row.
+ * rows.h - decodes and encodes the rows of etcd's buckets (layout.h). Views point into the row.
  *
  * Thread: any.
  */
@@ -28,5 +28,11 @@ bool etcd_unpack_revision(struct cs_view bytes, uint64_t *out_revision);
 bool etcd_unpack_change(const struct bolt_row *row, struct etcd_change *out_change);
 bool etcd_unpack_lease(const struct bolt_row *row, struct etcd_lease *out_lease);
 bool etcd_unpack_alarm(const struct bolt_row *row, uint64_t *out_kind);
+
+/* Writes ETCD_REVISION_BYTES. */
+void etcd_pack_revision(uint8_t *out, uint64_t revision, uint64_t number);
+/* These return the size of a row's value, and write it unless `out` is NULL. */
+size_t etcd_pack_item(const struct kv_item *item, uint8_t *out);
+size_t etcd_pack_lease(const struct etcd_lease *lease, uint8_t *out);
 
 #endif

@@ -1,6 +1,7 @@
 #include "node/restore.h"
 
 #include "etcdfile/import.h"
+#include "etcdfile/native.h"
 #include "etcdfile/snapshot.h"
 #include "kv/record.h"
 #include "node/boot.h"
@@ -36,7 +37,8 @@ static bool read_etcd(const char *path,
         *out_head = (struct snapshot_head){.slot = 1,
                                            .time_ms = ETCD_IMPORT_TIME_MS,
                                            .level = LEVEL_OWN};
-        *out_kv = etcd_import(&bolt, &meter, &out_head->digest);
+        *out_kv = native_is_valid(&bolt) ? native_load(&bolt, &meter, out_head)
+                                         : etcd_import(&bolt, &meter, &out_head->digest);
     }
     if (is_etcd && *out_kv == NULL) {
         (void)error_set(out_error, "%s %s", path, bolt.why.text);

@@ -82,7 +82,7 @@ curl -sf -o /dev/null -XPOST "$(url 0)/-/members/$(get 0 -/members | jq -r .node
 replica=$(all=$(etcd_address 0) ctl member list | grep -oE '[0-9a-f]+, started(, [^,]+){3}, true' | cut -d, -f1)
 like 'member promote' 'promoted in cluster' "$(all=$(etcd_address 0) ctl member promote "$replica")"
 like 'member remove' 'member not found' "$(ctl member remove 1)"
-like 'snapshot save names our command' 'consens snapshot save' "$(all=$(etcd_address 0) ctl snapshot save saved)"
+like 'snapshot save' 'Snapshot saved at saved' "$(all=$(etcd_address 0) ctl snapshot save saved)"
 like 'member add does' 'consens server --join' "$(ctl member add n4 --peer-urls "$(url 0)")"
 like 'user add does' 'consens token add' "$(ctl user add ann:secret)"
 like 'auth enable does' 'consens init' "$(ctl auth enable)"

@@ -23,9 +23,8 @@ static void wrong_usage_is_explained(void **state)
     (void)state;
     RUN(NULL);
     assert_int_equal(run.code, 2);
-    assert_string_equal(
-        run.err,
-        "consens snapshot: the subcommand is missing; use save, verify or restore\n");
+    assert_string_equal(run.err, "consens snapshot: the subcommand is missing; "
+                                 "use save, verify, restore or convert\n");
     RUN("resore", "f", NULL);
     assert_int_equal(run.code, 2);
     assert_non_null(strstr(run.err, "did you mean \"restore\"?"));

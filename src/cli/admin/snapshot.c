@@ -213,7 +213,20 @@ restore_file(const struct settings_source *source, const char *path, const char 
 
 /* ---- the command ---- */
 
-enum { SAVE = 1 << 0, VERIFY = 1 << 1, RESTORE = 1 << 2 };
+static int convert_file(const struct cli_arguments *arguments)
+{
+    const struct cli_arguments backup = {.count = 1, .values = arguments->values};
+    if (arguments->count != 2) {
+        log_message("consens snapshot convert: it takes two files: consens snapshot "
+                    "convert BACKUP FILE");
+        return CLI_USAGE;
+    }
+    return check_file("snapshot convert", &backup)
+               ? cli_convert_snapshot(arguments->values[0], arguments->values[1])
+               : CLI_USAGE;
+}
+
+enum { SAVE = 1 << 0, VERIFY = 1 << 1, RESTORE = 1 << 2, CONVERT = 1 << 3 };
 
 struct given {
     struct remote remote;
@@ -257,6 +270,9 @@ static int run(uint32_t subcommand, int argc, char **argv)
     if (subcommand == SAVE) {
         return cli_save_snapshot(&given.remote);
     }
+    if (subcommand == CONVERT) {
+        return convert_file(arguments);
+    }
     if (!check_file(subcommand == VERIFY ? "snapshot verify" : "snapshot restore",
                     arguments)) {
         return CLI_USAGE;
@@ -274,8 +290,8 @@ static int run(uint32_t subcommand, int argc, char **argv)
 
 int cli_run_snapshot(int argc, char **argv)
 {
-    static const char *const NAMES[] = {"save", "verify",
-                                        "restore"}; // in the order of the bits
+    // In the order of the bits.
+    static const char *const NAMES[] = {"save", "verify", "restore", "convert"};
     enum { COUNT = sizeof NAMES / sizeof NAMES[0] };
     const char *name = argc > 1 ? cli_take_argument(&argc, argv, 1) : "";
     for (size_t i = 0; i < COUNT; i++) {

@@ -12,6 +12,7 @@
 #include "base/memory.h"
 #include "base/recycler.h"
 #include "base/text.h"
+#include "etcdfile/feed.h"
 #include "front/inproc/inproc.h"
 
 #include <stdalign.h>
@@ -28,7 +29,7 @@ enum {
 struct etcd_link {
     struct etcd *etcd;
     struct inproc *inproc;
-    bool has_lane;
+    struct lane *lane; // or NULL
     struct etcd_call
         *last_call; // of the last response, until the link is drained; or NULL
 };
@@ -61,6 +62,7 @@ struct etcd *etcd_new(void *zmq_context,
 
 void etcd_destroy(struct etcd **etcd)
 {
+    feed_await_all();
     free(*etcd);
     *etcd = NULL;
 }
@@ -93,7 +95,7 @@ struct etcd_link *etcd_link_open_lane(struct etcd *etcd, struct lane *lane)
     struct etcd_link *link = alloc_bytes(sizeof *link);
     *link = (struct etcd_link){.etcd = etcd,
                                .inproc = inproc_open_lane(etcd->zmq_context, lane),
-                               .has_lane = true};
+                               .lane = lane};
     return link;
 }
 
@@ -110,7 +112,8 @@ void etcd_link_close(struct etcd_link **link)
 // at once, so that its call learns of a failure. False: the engine has stopped.
 static bool maybe_flush(struct etcd_link *link)
 {
-    return (!link->has_lane && !etcd_is_ending(link->etcd)) || inproc_flush(link->inproc);
+    return (link->lane == NULL && !etcd_is_ending(link->etcd)) ||
+           inproc_flush(link->inproc);
 }
 
 static void cancel(struct etcd_link *link, uint32_t ticket)
@@ -126,7 +129,7 @@ static void abandon(struct etcd_call *call)
     link->last_call = link->last_call == call ? NULL : link->last_call;
     while (call->first_ticket != 0) {
         // The end of a lane cancels all its watches with one message.
-        if (!link->has_lane ||
+        if (link->lane == NULL ||
             inproc_find(link->inproc, call->first_ticket)->operation != OP_WATCH) {
             cancel(link, call->first_ticket);
         }
@@ -235,6 +238,11 @@ void call_pause(struct etcd_call *call,
 {
     call->resume = resume;
     call->resume_context = context;
+}
+
+bool call_watch_signal(struct etcd_call *call, int signal)
+{
+    return call->link->lane != NULL && lane_watch_signal(call->link->lane, signal);
 }
 
 void call_count(struct etcd_call *call, uint64_t bytes)

@@ -96,6 +96,9 @@ void call_pause(struct etcd_call *call,
                 void (*resume)(struct etcd_call *call, void *context),
                 void *context);
 
+/* Of a lasting call: lets another thread cause etcd_call_resume(). See lane_watch_signal(). */
+bool call_watch_signal(struct etcd_call *call, int signal);
+
 /* Declares that the call holds this much memory in total. */
 void call_count(struct etcd_call *call, uint64_t bytes);
 /* Likewise, if the budget (base/memory.h) has room for it. */

@@ -36,6 +36,8 @@ extern const struct etcd_handler etcd_hash_kv_handler;
 extern const struct etcd_handler etcd_health_handler;
 extern const struct etcd_handler etcd_health_list_handler;
 extern const struct etcd_handler etcd_health_watch_handler;
+// snapshot.c
+extern const struct etcd_handler etcd_snapshot_handler;
 // auth.c
 extern const struct etcd_handler etcd_authenticate_handler;
 extern const struct etcd_handler etcd_auth_status_handler;

@@ -83,11 +83,11 @@ static const struct etcd_method METHODS[] = {
     {METHOD(ELECTION "Observe", "/election/observe", leader_request, observe),
      .gives_stream = true, .is_lasting = true},
     {METHOD(ELECTION "Resign", "/election/resign", resign_request, resign)},
+    {METHOD(MAINTENANCE "Snapshot", "/maintenance/snapshot", empty, snapshot),
+     .gives_stream = true, .is_lasting = true},
 
     {REFUSED(CLUSTER "MemberAdd", "/cluster/member/add", JOINING)},
     {REFUSED(CLUSTER "MemberUpdate", "/cluster/member/update", MOVING)},
-    {REFUSED(MAINTENANCE "Snapshot", "/maintenance/snapshot",
-             "use `consens snapshot save`")},
     {REFUSED(MAINTENANCE "Downgrade", "/maintenance/downgrade",
              "it concerns releases of etcd; `consens export` saves the keys")},
     {REFUSED(AUTH "AuthEnable", "/auth/enable", SECURITY)},

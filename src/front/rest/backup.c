@@ -2,6 +2,7 @@
  * backup.c - GET /-/snapshot. Each part is sent before the next one is fetched from the engine, so
  * a backup of any size needs little memory.
  */
+#include "base/backup_limit.h"
 #include "base/clock.h"
 #include "front/rest/endpoints.h"
 
@@ -38,9 +39,8 @@ bool backup_serve(struct exchange *exchange)
     struct labels *labels = &exchange->labels;
     struct backup *backup = &exchange->backup;
     struct response response;
-    bool is_new = !backup->is_counted;
-    backup->is_counted = true;
-    if (is_new && atomic_fetch_add(&exchange->shared->backup_count, 1) >= LIMIT_BACKUPS) {
+    backup->is_counted = backup->is_counted || backup_limit_enter();
+    if (!backup->is_counted) {
         return refuse(&exchange->refusal, CS_OVERLOADED,
                       "%s is already sending %d backups: try again later, or use another "
                       "node",
@@ -89,6 +89,6 @@ enum http_step backup_read_more(struct exchange *exchange, struct cs_view *out_p
 void backup_finish(struct exchange *exchange)
 {
     if (exchange->backup.is_counted) {
-        (void)atomic_fetch_sub(&exchange->shared->backup_count, 1);
+        backup_limit_leave();
     }
 }

@@ -22,8 +22,7 @@ struct rest { // shared by all threads
     const struct settings *settings;
     const char *version;
     const struct progress
-        *progress; // of replaying the log; the engine responds afterwards
-    atomic_uint backup_count;
+        *progress;            // of replaying the log; the engine responds afterwards
     atomic_uint whoami_count; // of auth.c, in progress
     _Atomic uint64_t next_refusal_line_ms;
     // For /-/metrics:
@@ -76,7 +75,7 @@ struct exchange { // one request and its reply
     struct labels labels;
     struct http_reply reply;
     struct backup {
-        bool is_counted; // in rest.backup_count
+        bool is_counted; // by backup_limit_enter()
         uint64_t slot;   // of the snapshot
         uint64_t offset; // of the next part
         uint32_t tries;  // of that part
