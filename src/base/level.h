@@ -52,6 +52,8 @@ enum {
     LEVEL_GUARDS = 6,
     // A lease of etcd's API may have any number of keys.
     LEVEL_LARGE_LEASES = 6,
+    // A state that came from etcd, or was restored with a chosen jump (C10); its protection (U7).
+    LEVEL_IMPORTS = 6,
 };
 
 /*

@@ -15,7 +15,8 @@ struct meter meter_of_stderr(void)
 /* Spaces erase the old line, because not every terminal knows escape sequences. */
 void meter_show(struct meter *meter, const char *step, uint64_t done, uint64_t total)
 {
-    if (!meter->is_on || (step == meter->step && clock_now_ms() < meter->next_ms)) {
+    if (meter == NULL || !meter->is_on ||
+        (step == meter->step && clock_now_ms() < meter->next_ms)) {
         return;
     }
     char line[LINE_BYTES];

@@ -19,7 +19,10 @@ struct meter { // all zero: it shows nothing
 /* A meter that is on if stderr is a terminal. */
 struct meter meter_of_stderr(void);
 
-/* Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. */
+/*
+ * Reports `done` of `total` bytes of a step, such as "reading". A total of 0 is unknown. The meter
+ * may be NULL.
+ */
 void meter_show(struct meter *meter, const char *step, uint64_t done, uint64_t total);
 /* Erases the line. Call it before any other output. */
 void meter_clear(struct meter *meter);

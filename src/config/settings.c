@@ -280,17 +280,21 @@ static void choose_memory(struct settings *settings)
 }
 
 // Any node's etcd port counts, so that all nodes of one file accept the same writes.
-static void
-choose_limits(uint64_t value_bytes, uint64_t history_bytes, struct settings *settings)
+static void choose_limits(const struct settings_source *source,
+                          uint64_t value_bytes,
+                          uint64_t history_bytes,
+                          struct settings *settings)
 {
     uint64_t key_bytes = LIMIT_SHORT_KEY_BYTES;
     for (uint32_t i = 0; i < settings->node_count; i++) {
         if (settings->nodes[i].etcd[0] != '\0') {
             settings->has_etcd = true;
-            key_bytes = LIMIT_KEY_BYTES;
-            value_bytes = LIMIT_VALUE_BYTES;
             history_bytes = ETCD_HISTORY_BYTES;
         }
+    }
+    if (settings->has_etcd || source->has_etcd_data) {
+        key_bytes = LIMIT_KEY_BYTES;
+        value_bytes = LIMIT_VALUE_BYTES;
     }
     if (settings->limit_key_bytes == 0) {
         settings->limit_key_bytes = key_bytes;
@@ -333,7 +337,7 @@ static bool load(const struct settings_source *source,
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_directory(source, settings);
     choose_memory(settings);
-    choose_limits(value_bytes, history_bytes, settings);
+    choose_limits(source, value_bytes, history_bytes, settings);
     CHECK(settings->node_index < settings->node_count);
     return true;
 }

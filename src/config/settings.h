@@ -117,6 +117,7 @@ struct settings_source {
     const char *log_level;  // --log-level, or NULL
     const char *step_trace; // CONSENS_TRACE, or NULL
     bool is_any_node;       // no node is started: `node` may be NULL
+    bool has_etcd_data;     // keys and values have the default limits of an etcd port
 };
 
 enum { SETTINGS_VARIABLES = 8 };

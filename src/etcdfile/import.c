@@ -1,13 +1,78 @@
 #include "etcdfile/import.h"
 
+#include "base/escape.h"
 #include "base/limits.h"
 #include "etcdfile/newest.h"
 #include "kv/import.h"
 
+enum {
+    MS_PER_S = 1000,
+    LEASE_S_MIN = 2, // etcd raises a shorter TTL to its own minimum when it starts
+    ALARM_NOSPACE = 1,
+};
+
 struct import {
     struct bolt *bolt;
+    const struct etcd_limits *limits;
+    struct survey *survey;
     struct kv *kv;
+    bool keeps_items; // otherwise they are only counted
 };
+
+static uint64_t max_of(uint64_t left, uint64_t right)
+{
+    return left > right ? left : right;
+}
+
+static struct excerpt excerpt_of(struct cs_view whole)
+{
+    struct excerpt excerpt = {.bytes = whole.bytes};
+    memcpy(excerpt.head, whole.data, excerpt_view(&excerpt).bytes);
+    return excerpt;
+}
+
+static void add_misfit(struct import *import, struct misfit misfit)
+{
+    struct survey *survey = import->survey;
+    import->keeps_items = false;
+    survey->misfit_count++;
+    if (survey->listed_count < SURVEY_ROW_MISFITS_MAX || misfit.kind >= MISFIT_MEMORY) {
+        survey->misfits[survey->listed_count++] = misfit;
+    }
+}
+
+/* ---- the small buckets ---- */
+
+/* Other programs use bbolt, too. */
+static void require_keys(struct bolt *bolt)
+{
+    struct bolt_cursor cursor;
+    if (!bolt_cursor_open(&cursor, bolt, "key")) {
+        (void)bolt_fail(bolt,
+                        "is a bbolt database, but not etcd's: it has no bucket key");
+    }
+    bolt_cursor_close(&cursor);
+}
+
+static void read_version(struct import *import)
+{
+    struct cs_buffer value = {0};
+    char *version = import->survey->storage_version;
+    if (bolt_get(import->bolt, "meta", "storageVersion", &value) && value.bytes > 0) {
+        size_t bytes =
+            value.bytes < SURVEY_VERSION_BYTES ? value.bytes : SURVEY_VERSION_BYTES - 1;
+        memcpy(version, value.data, bytes);
+        escape_mask(version, bytes);
+        if (strncmp(version, "3.", 2) != 0 || version[2] < '4' || version[2] > '7' ||
+            version[3] != '.') {
+            (void)bolt_fail(import->bolt,
+                            "has the storage version %s, but this release reads the "
+                            "files of etcd 3.4 to 3.7",
+                            version);
+        }
+    }
+    buffer_fini(&value);
+}
 
 static uint64_t read_mark(struct bolt *bolt, const char *name)
 {
@@ -21,6 +86,65 @@ static uint64_t read_mark(struct bolt *bolt, const char *name)
     return mark;
 }
 
+/* Any value but a plain "off" counts as "on". */
+static bool read_protection(struct bolt *bolt)
+{
+    struct cs_buffer value = {0};
+    bool is_on = bolt_get(bolt, "auth", "authEnabled", &value) &&
+                 (value.bytes != 1 || value.data[0] != 0);
+    buffer_fini(&value);
+    return is_on;
+}
+
+static void read_names(struct bolt *bolt, const char *bucket, struct survey_names *names)
+{
+    struct bolt_cursor cursor;
+    struct bolt_row row;
+    (void)bolt_cursor_open(&cursor, bolt, bucket);
+    for (; bolt_cursor_next(&cursor, &row); names->count++) {
+        if (names->count < SURVEY_NAMES_MAX) {
+            names->listed[names->count] = excerpt_of(row.key);
+        }
+    }
+    bolt_cursor_close(&cursor);
+}
+
+static void read_alarms(struct import *import)
+{
+    struct bolt_cursor cursor;
+    struct bolt_row row;
+    (void)bolt_cursor_open(&cursor, import->bolt, "alarm");
+    while (bolt_cursor_next(&cursor, &row)) {
+        uint64_t kind = 0;
+        bool is_space = etcd_unpack_alarm(&row, &kind) && kind == ALARM_NOSPACE;
+        import->survey->space_alarms += is_space;
+        import->survey->other_alarms += !is_space;
+    }
+    bolt_cursor_close(&cursor);
+}
+
+/* ---- leases and keys ---- */
+
+/* As in etcd, a lease starts again with the TTL of its last checkpoint, or with all of it. */
+static void import_lease(struct import *import, const struct etcd_lease *lease)
+{
+    const uint64_t limit_s = LIMIT_LEASE_MS / MS_PER_S;
+    uint64_t ttl_s = lease->ttl_s > 0 ? (uint64_t)lease->ttl_s : LEASE_S_MIN;
+    if (ttl_s > limit_s) {
+        add_misfit(import,
+                   (struct misfit){MISFIT_LEASE, ttl_s, limit_s, .lease = lease->id});
+        ttl_s = limit_s;
+    }
+    bool has_checkpoint = lease->left_s > 0 && (uint64_t)lease->left_s < ttl_s;
+    uint64_t left_s = has_checkpoint ? (uint64_t)lease->left_s : ttl_s;
+    const struct kv_lease terms = {.id = lease->id,
+                                   .ttl_ms = ttl_s * MS_PER_S,
+                                   .deadline_ms =
+                                       ETCD_IMPORT_TIME_MS + left_s * MS_PER_S};
+    kv_import_lease(import->kv, &terms);
+    import->survey->leases++;
+}
+
 static void import_leases(struct import *import)
 {
     struct bolt_cursor cursor;
@@ -28,60 +152,134 @@ static void import_leases(struct import *import)
     struct etcd_lease lease;
     (void)bolt_cursor_open(&cursor, import->bolt, "lease");
     while (bolt_cursor_next(&cursor, &row)) {
-        if (!etcd_unpack_lease(&row, &lease) || lease.ttl_s < 1 ||
-            (uint64_t)lease.ttl_s > LIMIT_LEASE_MS / 1000) {
+        if (etcd_unpack_lease(&row, &lease)) {
+            import_lease(import, &lease);
+        } else {
             (void)bolt_fail(import->bolt, "is damaged: a lease is malformed");
-            break;
         }
-        uint64_t ttl_ms = (uint64_t)lease.ttl_s * 1000;
-        kv_import_lease(import->kv,
-                        &(struct kv_lease){.id = lease.id,
-                                           .ttl_ms = ttl_ms,
-                                           .deadline_ms = ETCD_IMPORT_TIME_MS + ttl_ms});
     }
     bolt_cursor_close(&cursor);
+    import->survey->state_bytes = kv_bytes(import->kv);
+}
+
+static bool exceeds_memory(const struct import *import)
+{
+    uint64_t limit = import->limits->memory_bytes;
+    return limit > 0 && import->survey->state_bytes > limit;
+}
+
+static void import_item(struct import *import, struct kv_item item)
+{
+    const struct etcd_limits *limits = import->limits;
+    struct survey *survey = import->survey;
+    if (item.lease != 0 && !kv_import_has_lease(import->kv, item.lease)) {
+        item.lease = 0;
+        survey->missing_leases++;
+    }
+    if (item.key.bytes > limits->key_bytes) {
+        add_misfit(import, (struct misfit){MISFIT_KEY, item.key.bytes, limits->key_bytes,
+                                           .key = excerpt_of(item.key)});
+    }
+    if (item.value.bytes > limits->value_bytes) {
+        add_misfit(import,
+                   (struct misfit){MISFIT_VALUE, item.value.bytes, limits->value_bytes,
+                                   .key = excerpt_of(item.key)});
+    }
+    survey->keys++;
+    survey->state_bytes += kv_import_item_bytes(&item);
+    if (import->keeps_items && !exceeds_memory(import) &&
+        !kv_import_item(import->kv, &item)) {
+        (void)bolt_fail(import->bolt, "was changed while it was read");
+    }
 }
 
 static void import_change(void *context, const struct etcd_change *change)
 {
     struct import *import = context;
-    struct kv_item item = change->item;
-    item.lease = kv_import_has_lease(import->kv, item.lease) ? item.lease : 0;
-    if (item.key.bytes > LIMIT_KEY_BYTES || item.value.bytes > LIMIT_VALUE_BYTES) {
-        (void)bolt_fail(import->bolt, "has a key or a value that is too large");
-    } else if (change->is_deletion) {
-        kv_import_deletion(import->kv, item.key, change->revision);
-    } else if (!kv_import_item(import->kv, &item)) {
-        (void)bolt_fail(import->bolt, "was changed while it was read");
+    if (change->is_deletion) {
+        kv_import_deletion(import->kv, change->item.key, change->revision);
+    } else {
+        import_item(import, change->item);
     }
 }
 
-static uint64_t max_of(uint64_t left, uint64_t right)
+/* Compaction can remove the last rows, and an empty etcd has the revision 1. */
+static void import_keys(struct import *import, struct meter *meter)
 {
-    return left > right ? left : right;
-}
-
-struct kv *
-etcd_import(struct bolt *bolt, struct meter *meter, struct cs_digest *out_digest)
-{
-    struct import import = {.bolt = bolt, .kv = kv_new()};
+    struct survey *survey = import->survey;
     struct newest newest;
-    struct cs_buffer auth = {0};
-    if (bolt_get(bolt, "auth", "authEnabled", &auth) && auth.bytes > 0 &&
-        auth.data[0] != 0) {
-        (void)bolt_fail(bolt, "is protected by passwords");
+    if (newest_find(&newest, import->bolt, NEWEST_DELETIONS_PER_PASS, meter)) {
+        newest_walk(&newest, import->bolt, meter, import_change, import);
     }
-    buffer_fini(&auth);
-    uint64_t mark = max_of(read_mark(bolt, "scheduledCompactRev"),
-                           read_mark(bolt, "finishedCompactRev"));
-    import_leases(&import);
-    if (newest_find(&newest, bolt, NEWEST_DELETIONS_PER_PASS, meter)) {
-        newest_walk(&newest, bolt, meter, import_change, &import);
-    }
+    survey->old_revisions = newest.change_count - survey->keys;
+    survey->revision = max_of(max_of(1, survey->compaction_mark), newest.last_revision);
     newest_fini(&newest);
-    *out_digest =
-        kv_import_finish(import.kv, max_of(max_of(1, mark), newest.last_revision), mark);
-    if (bolt->has_failed) {
+}
+
+/* ---- the whole ---- */
+
+static struct cs_digest run(struct import *import, struct meter *meter)
+{
+    struct bolt *bolt = import->bolt;
+    struct survey *survey = import->survey;
+    const struct etcd_limits *limits = import->limits;
+    import->kv = kv_new();
+    require_keys(bolt);
+    read_version(import);
+    // A compaction that has only begun has removed some rows already.
+    survey->compaction_mark = max_of(read_mark(bolt, "scheduledCompactRev"),
+                                     read_mark(bolt, "finishedCompactRev"));
+    survey->is_protected = read_protection(bolt);
+    if (survey->is_protected) {
+        kv_protect(import->kv);
+    }
+    if (survey->is_protected && !limits->is_secure) {
+        add_misfit(import, (struct misfit){.kind = MISFIT_PROTECTION});
+    }
+    read_names(bolt, "authUsers", &survey->users);
+    read_names(bolt, "authRoles", &survey->roles);
+    read_alarms(import);
+    import_leases(import);
+    import_keys(import, meter);
+    if (exceeds_memory(import)) {
+        add_misfit(import, (struct misfit){.kind = MISFIT_MEMORY,
+                                           .amount = survey->state_bytes,
+                                           .limit = limits->memory_bytes});
+    }
+    if (survey->revision > limits->revision) {
+        add_misfit(import, (struct misfit){.kind = MISFIT_REVISION,
+                                           .amount = survey->revision,
+                                           .limit = limits->revision});
+    }
+    struct cs_digest digest =
+        kv_import_finish(import->kv, survey->revision, survey->compaction_mark);
+    survey->forgotten_revision = kv_forgotten_revision(import->kv);
+    return digest;
+}
+
+bool etcd_survey(struct bolt *bolt,
+                 const struct etcd_limits *limits,
+                 struct meter *meter,
+                 struct survey *survey)
+{
+    struct import import = {.bolt = bolt, .limits = limits, .survey = survey};
+    (void)run(&import, meter);
+    kv_destroy(&import.kv);
+    return !bolt->has_failed;
+}
+
+struct kv *etcd_import(struct bolt *bolt,
+                       const struct etcd_limits *limits,
+                       struct meter *meter,
+                       struct survey *survey,
+                       struct cs_digest *out_digest)
+{
+    struct import import = {.bolt = bolt,
+                            .limits = limits,
+                            .survey = survey,
+                            .keeps_items = true};
+    *out_digest = run(&import, meter);
+    if (bolt->has_failed || survey->misfit_count > 0) {
         kv_destroy(&import.kv);
     }
     return import.kv;

@@ -28,7 +28,9 @@ void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision)
 {
     enum change_reason ignored = REASON_DELETED;
     (void)deletions_drop(&kv->deletions, key, &ignored);
-    if (revision > kv->deletions.forgotten) {
+    if (key.bytes > LIMIT_KEY_BYTES) {
+        deletions_forget(&kv->deletions, revision);
+    } else if (revision > kv->deletions.forgotten) {
         deletions_add(&kv->deletions, key, revision, REASON_DELETED);
     }
 }
@@ -38,7 +40,7 @@ struct cs_digest kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mar
     items_finish_load(&kv->items);
     kv->revision = revision;
     kv->compacted_revisions = mark > 0 ? mark + 1 : 0;
-    kv_raise_level(kv, LEVEL_OWN);
+    kv_raise_level(kv, LEVEL_IMPORTS);
     history_forget(&kv->history, revision);
     if (mark > kv->deletions.forgotten) {
         deletions_forget(&kv->deletions, mark);
@@ -49,4 +51,15 @@ struct cs_digest kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mar
     digest_add(&digest, digest_128(records.data, records.bytes, kv->deletions.forgotten));
     buffer_fini(&records);
     return digest;
+}
+
+void kv_protect(struct kv *kv)
+{
+    kv->is_protected = true;
+    kv_raise_level(kv, LEVEL_IMPORTS);
+}
+
+bool kv_is_protected(const struct kv *kv)
+{
+    return kv->is_protected;
 }

@@ -19,7 +19,7 @@ bool kv_import_has_lease(const struct kv *kv, uint64_t id);
 bool kv_import_item(struct kv *kv, const struct kv_item *item);
 /* The share of kv_bytes() of such an item. */
 uint64_t kv_import_item_bytes(const struct kv_item *item);
-/* Adds a tombstone. The oldest ones are discarded at LIMIT_DELETIONS_BYTES. */
+/* Adds a tombstone, for a key of any length. If it does not fit, the oldest ones are discarded. */
 void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision);
 
 /*
@@ -27,5 +27,9 @@ void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision);
  * the state with its tombstones.
  */
 struct cs_digest kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark);
+
+/* Marks any state, for good, as one that only callers with a credential may be served (U7). */
+void kv_protect(struct kv *kv);
+bool kv_is_protected(const struct kv *kv);
 
 #endif

@@ -90,8 +90,11 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
 {
     kv->revision += revision_gap;
     // Watchers of the old cluster may know keys that this state does not have. No key has
-    // changed at the new revision itself, so a watch may start there.
-    deletions_forget(&kv->deletions, kv->revision - (revision_gap > 0 ? 1 : 0));
+    // changed at the new revision itself, so a watch may start there. Without a gap, the new
+    // cluster continues the old one, and its watchers resume.
+    if (revision_gap > 0) {
+        deletions_forget(&kv->deletions, kv->revision - 1);
+    }
     history_forget(&kv->history, kv->revision);
     sessions_end_all(&kv->sessions, session_gap);
     urls_fini(&kv->urls);

@@ -54,6 +54,7 @@ struct kv {
     struct deletions deletions;
     struct urls urls;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
+    bool is_protected; // it may only be served to callers with a credential (U7)
     struct history history;
     uint64_t time_ms; // of the last command or expiry, for the history
     struct scratch *scratch;

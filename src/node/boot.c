@@ -9,6 +9,7 @@
 #include "config/outgoing.h"
 #include "fs/owner.h"
 #include "kv/record.h"
+#include "node/backup.h"
 #include "node/explain.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
@@ -361,6 +362,15 @@ static enum engine_exit load_snapshot(struct engine *engine,
              (unsigned long long)file.repaired_count,
              (unsigned long long)(clock_now_ms() - started_ms));
     *out_file_bytes = file.head.file_bytes;
+    // A node that receives a peer's snapshot restarts, so it passes here as well (U7).
+    if (!backup_may_serve(engine->settings, *out_kv)) {
+        (void)error_set(
+            out_error,
+            "the data directory %s holds data that etcd's passwords protected, "
+            "but this node would serve clients without a token. %s",
+            engine->settings->data_directory, BACKUP_PROTECTION_ADVICE);
+        return ENGINE_EXIT_SETTINGS;
+    }
     return ENGINE_EXIT_OK;
 }
 
@@ -441,9 +451,12 @@ static void create_replica(struct engine *engine, const struct kv *kv)
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
-    // Later snapshots have no origin, but only a restore makes revisions this large (C10).
-    settings.core.is_restored = origin_is_one(engine->recovery.base.origin) ||
-                                (kv != NULL && kv_revision(kv) >= ORIGIN_REVISION_GAP);
+    // Later snapshots have no origin. But a restore marks the cluster id, or else makes revisions
+    // larger than any other cluster has (C10).
+    settings.core.is_restored =
+        origin_is_one(engine->recovery.base.origin) ||
+        origin_has_chosen_jump(engine->recovery.core.config.cluster_id) ||
+        (kv != NULL && kv_revision(kv) >= ORIGIN_REVISION_GAP);
     engine->replica = replica_new(&settings, &callbacks, &engine->recovery);
 }
 

@@ -163,7 +163,7 @@ static int write_cluster(const struct refound *refound,
     struct snapshot_head head = survivor->head;
     head.digest =
         head.state; // there is no backup file from which the origin could follow
-    restore_prepare(survivor->kv, &head, "");
+    restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
     const struct paxos_config config = draw_config(refound->settings, base.origin);

@@ -9,10 +9,15 @@
 #ifndef CONSENS_NODE_RESTORE_H
 #define CONSENS_NODE_RESTORE_H
 
-#include "base/error.h"
-#include "config/settings.h"
-#include "kv/kv.h"
-#include "snapshot/head.h"
+#include "node/backup.h"
+#include "replica/origin.h"
+
+struct restore_order { // only directories with the same word and jump form a cluster
+    const char *word;
+    bool has_jump; // otherwise the backup's writer decides it
+    uint64_t jump;
+    struct meter *meter;
+};
 
 struct restored {
     struct paxos_id origin; // the same on all nodes that can form a cluster
@@ -22,19 +27,22 @@ struct restored {
 
 /*
  * Writes the data directory of the configured node, which must be missing, empty, or left by an
- * interrupted restore. Only directories with the same `word` form a cluster. Returns 0, or sets
- * out_error and returns 65 (damaged backup), 73 (unusable directory) or 74 (write error).
+ * interrupted restore. It changes the backup's state. Returns 0, or sets out_error and returns 2
+ * (the jump is too large), 73 (unusable directory) or 74 (write error).
  */
 int restore_directory(const struct settings *settings,
-                      const char *backup,
-                      const char *word,
+                      struct backup *backup,
+                      const struct restore_order *order,
                       struct restored *out_restored,
                       struct error *out_error);
 
 /* ---- the individual steps, for the simulator ---- */
 
-/* Converts the state and header of a backup to those of a restored directory. */
-void restore_prepare(struct kv *kv, struct snapshot_head *head, const char *word);
+/* Converts the state and header of a backup to those of a restored directory (origin_of()). */
+void restore_prepare(struct kv *kv,
+                     struct snapshot_head *head,
+                     const char *word,
+                     uint64_t jump);
 
 /*
  * Writes the prepared state. `incarnation` must be random. Returns 0 or an exit code. The caller
@@ -44,6 +52,7 @@ int restore_write(const struct files *files,
                   struct kv *kv,
                   const struct snapshot_head *head,
                   struct paxos_id incarnation,
+                  struct meter *meter,
                   struct error *out_error);
 
 #endif

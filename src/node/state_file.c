@@ -87,9 +87,11 @@ static bool submit(struct snapshot_worker *worker,
 static bool write_records(struct snapshot_worker *worker,
                           struct kv *kv,
                           const struct snapshot_head *head,
+                          struct meter *meter,
                           struct snapshot_notice *notice)
 {
     struct cs_buffer records = {0};
+    uint64_t done_bytes = 0;
     enum kv_save_step step = KV_SAVE_MORE;
     bool is_written = true;
     kv_save_begin(kv, &records);
@@ -99,6 +101,8 @@ static bool write_records(struct snapshot_worker *worker,
                                             .slot = head->slot,
                                             .data = view_of_buffer(&records)};
         is_written = records.bytes == 0 || submit(worker, &next, notice);
+        done_bytes += records.bytes;
+        meter_show(meter, "writing", done_bytes, kv_bytes(kv));
         records.bytes = 0;
     }
     kv_save_abandon(kv);
@@ -111,6 +115,15 @@ bool state_file_write(const struct files *files,
                       const struct snapshot_head *head,
                       struct error *out_error)
 {
+    return state_file_write_shown(files, kv, head, NULL, out_error);
+}
+
+bool state_file_write_shown(const struct files *files,
+                            struct kv *kv,
+                            const struct snapshot_head *head,
+                            struct meter *meter,
+                            struct error *out_error)
+{
     struct snapshot_notice notice = {0};
     struct snapshot_worker *worker = snapshot_worker_new(files, KV_RECORD_NEWEST);
     const struct snapshot_order begin = {.kind = ORDER_BEGIN,
@@ -120,7 +133,7 @@ bool state_file_write(const struct files *files,
                                           .slot = head->slot,
                                           .head = *head};
     bool is_written = submit(worker, &begin, &notice) &&
-                      write_records(worker, kv, head, &notice) &&
+                      write_records(worker, kv, head, meter, &notice) &&
                       submit(worker, &finish, &notice);
     snapshot_worker_destroy(&worker);
     if (!is_written) {

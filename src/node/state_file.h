@@ -7,6 +7,7 @@
 #define CONSENS_NODE_STATE_FILE_H
 
 #include "base/error.h"
+#include "base/meter.h"
 #include "kv/kv.h"
 #include "snapshot/reader.h"
 
@@ -33,5 +34,11 @@ bool state_file_write(const struct files *files,
                       struct kv *kv,
                       const struct snapshot_head *head,
                       struct error *out_error);
+/* The same, with progress. */
+bool state_file_write_shown(const struct files *files,
+                            struct kv *kv,
+                            const struct snapshot_head *head,
+                            struct meter *meter,
+                            struct error *out_error);
 
 #endif

@@ -6,6 +6,8 @@
 
 enum {
     MARK = 0x6f726967,
+    MARK_CHOSEN = 0x6f726968,
+    MARK_CHOSEN_CLUSTER = 0x6f726969,
     // Half of the range that JSON holds exactly: 71 years of the clock. The rest is for wraps.
     START_BITS = 52,
     // A start below the state's revision is raised by a multiple of 2^43. So each restore uses at
@@ -22,15 +24,27 @@ static uint64_t low_bits(uint64_t value, unsigned count)
     return value & (((uint64_t)1 << count) - 1);
 }
 
-struct paxos_id origin_of(struct cs_digest file, const char *word)
+static uint64_t marked(uint64_t mark, uint64_t bits)
 {
-    uint64_t word_bits = low_bits(digest_128(word, strlen(word), 0).low, 32);
-    return (struct paxos_id){.high = file.high, .low = (uint64_t)MARK << 32 | word_bits};
+    return mark << 32 | low_bits(bits, 32);
+}
+
+struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump)
+{
+    bool is_chosen = jump != ORIGIN_JUMP_BY_CLOCK;
+    uint64_t bits = digest_128(word, strlen(word), is_chosen ? jump : 0).low;
+    return (struct paxos_id){.high = file.high,
+                             .low = marked(is_chosen ? MARK_CHOSEN : MARK, bits)};
 }
 
 bool origin_is_one(struct paxos_id id)
 {
-    return id.low >> 32 == MARK;
+    return id.low >> 32 == MARK || id.low >> 32 == MARK_CHOSEN;
+}
+
+bool origin_has_chosen_jump(struct paxos_id id)
+{
+    return id.low >> 32 == MARK_CHOSEN || id.low >> 32 == MARK_CHOSEN_CLUSTER;
 }
 
 struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
@@ -38,6 +52,10 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
                                        uint64_t wall_us,
                                        struct paxos_id random)
 {
+    if (origin_has_chosen_jump(origin)) {
+        return (struct paxos_id){.high = random.high,
+                                 .low = marked(MARK_CHOSEN_CLUSTER, random.low)};
+    }
     // Successive clusters are ordered by the clock. Clusters that can run side by side have
     // different addresses or words, which puts them far apart.
     const uint64_t words[] = {origin.low, site};
@@ -55,5 +73,8 @@ void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id)
     uint64_t revision = kv_revision(kv);
     uint64_t gap =
         start >= revision ? start - revision : low_bits(start - revision, WRAP_BITS);
+    if (origin_has_chosen_jump(cluster_id)) {
+        gap = 0;
+    }
     kv_leave_cluster(kv, gap, cluster_id.high >> (64 - SESSION_GAP_BITS) | 1);
 }

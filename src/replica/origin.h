@@ -1,11 +1,15 @@
 /*
  * origin.h - the identity and the revisions of a cluster that begins with a backup (C9, C10).
  *
- * An origin names a backup file and a --word. Restored directories form a cluster only with others
- * of the same origin. The id of that cluster says where its revisions and session numbers begin.
+ * An origin names a backup, a --word and a jump. Restored directories form a cluster only with
+ * others of the same origin. The id of that cluster says where its revisions and session numbers
+ * begin. After a chosen jump (--bump-revision), the revisions stay where the restore has put them.
  *
- *   origin      high: digest of the file      low: 32 bits of a mark, 32 of the word's digest
+ *   origin      high: digest of the backup    low: 32 bits of a mark, 32 of the word's digest
  *   cluster id  high: random                  low: 52 bits of the start revision, 12 random
+ *
+ * With a chosen jump, the origin has a second mark, and the jump seeds the word's digest. The low
+ * half of the cluster id is then 32 bits of a third mark, and 32 random ones.
  *
  * Thread: any. Time and randomness are passed in.
  */
@@ -20,10 +24,17 @@
 // the backup must not find another value under that number.
 #define ORIGIN_REVISION_GAP ((uint64_t)1000 * 1000 * 1000 * 1000)
 
-struct paxos_id origin_of(struct cs_digest file, const char *word);
+// A chosen jump ends at or below this revision, which leaves 7 * 10^12 that are exact in JSON.
+#define ORIGIN_REVISION_MAX ((uint64_t)9000 * ORIGIN_REVISION_GAP)
+// In place of a chosen jump: ORIGIN_REVISION_GAP, and then on to the start that the clock gives.
+#define ORIGIN_JUMP_BY_CLOCK UINT64_MAX
+
+struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump);
 
 /* True for an origin. False for none, and for all but one in 2^32 cluster ids. */
 bool origin_is_one(struct paxos_id id);
+/* True for an origin with a chosen jump, and for the id of its cluster. */
+bool origin_has_chosen_jump(struct paxos_id id);
 
 /*
  * The id that seat 0 gives the cluster when it forms. `site` is a digest of the nodes' addresses,

@@ -24,11 +24,28 @@ static int close_file(void *context, int handle)
     return close(handle) == 0 ? 0 : -errno;
 }
 
+static int64_t size_of(void *context, int handle)
+{
+    (void)context;
+    struct stat status;
+    if (fstat(handle, &status) != 0) {
+        return -errno;
+    }
+    // A pipe has no size, and parts of the file are read more than once.
+    return S_ISREG(status.st_mode) ? status.st_size : -ESPIPE;
+}
+
 static int64_t
 read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
 {
-    (void)context;
+    struct snapshot_file *file = context;
     size_t done = 0;
+    if (file->meter != NULL && file->meter->is_on) {
+        int64_t total = size_of(context, handle);
+        meter_show(file->meter, file->step, file->read_bytes,
+                   total > 0 ? (uint64_t)total : 0);
+        file->read_bytes += bytes;
+    }
     while (done < bytes) {
         ssize_t got =
             pread(handle, (uint8_t *)data + done, bytes - done, (off_t)(offset + done));
@@ -43,17 +60,6 @@ read_at(void *context, int handle, void *data, size_t bytes, uint64_t offset)
     return (int64_t)done;
 }
 
-static int64_t size_of(void *context, int handle)
-{
-    (void)context;
-    struct stat status;
-    if (fstat(handle, &status) != 0) {
-        return -errno;
-    }
-    // A pipe has no size, and parts of the file are read more than once.
-    return S_ISREG(status.st_mode) ? status.st_size : -ESPIPE;
-}
-
 void snapshot_file_init(struct snapshot_file *file, const char *path)
 {
     *file = (struct snapshot_file){
@@ -64,6 +70,12 @@ void snapshot_file_init(struct snapshot_file *file, const char *path)
                   .read_at = read_at,
                   .size_of = size_of},
     };
+}
+
+void snapshot_file_show(struct snapshot_file *file, struct meter *meter, const char *step)
+{
+    file->meter = meter;
+    file->step = step;
 }
 
 static const char *name_of(const char *path)

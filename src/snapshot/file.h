@@ -6,15 +6,23 @@
 #ifndef CONSENS_SNAPSHOT_FILE_H
 #define CONSENS_SNAPSHOT_FILE_H
 
+#include "base/meter.h"
 #include "snapshot/reader.h"
 
 struct snapshot_file {
     const char *path;
-    struct files files; // opens this file for any name
+    struct files files;  // opens this file for any name
+    struct meter *meter; // NULL: none
+    const char *step;
+    uint64_t read_bytes;
 };
 
 /* `path` must outlive the file. */
 void snapshot_file_init(struct snapshot_file *file, const char *path);
+/* Reports the progress of the following reads as this step. */
+void snapshot_file_show(struct snapshot_file *file,
+                        struct meter *meter,
+                        const char *step);
 
 /*
  * Like snapshot_reader_open() and snapshot_verify(), for any slot. Error messages use the last

@@ -29,7 +29,16 @@ enum {
 #define SETTLE_US                                                                        \
     (9 * SECOND) // time to form, to name a learner and to bring it up to date
 
-static const char *const WORDS[] = {"", "other"};
+// The options of a restore. A `word` below is an index of this table.
+static const struct {
+    const char *word;
+    uint64_t jump;
+} OPTIONS[] = {{"", ORIGIN_JUMP_BY_CLOCK},
+               {"other", ORIGIN_JUMP_BY_CLOCK},
+               {"", 0},
+               {"", 1000000}};
+
+enum { OPTION_COUNT = sizeof OPTIONS / sizeof OPTIONS[0] };
 
 struct source {    // of a directory's first data
     uint32_t file; // from 1; 0: the directory began empty
@@ -156,12 +165,24 @@ static void judge_kept(struct restores *self,
     }
 }
 
-/* C10: a restored cluster is far above its file, and has no revision of another cluster. */
+/*
+ * C10: a restored cluster is far above its file, and has no revision of another cluster. After a
+ * chosen jump it is just that far above.
+ */
 static void
 judge_revision(struct restores *self, const struct cluster *cluster, uint64_t revision)
 {
     uint32_t file = cluster->first.source.file;
     if (file == 0) {
+        return;
+    }
+    uint64_t jump = OPTIONS[cluster->first.source.word].jump;
+    if (jump != ORIGIN_JUMP_BY_CLOCK) {
+        uint64_t start = self->files[file].head.revision + jump;
+        if (revision <= start || revision > start + WRITES_MAX) {
+            FAIL(self, "C10", "revision %llu does not follow the chosen jump",
+                 (unsigned long long)revision);
+        }
         return;
     }
     if (revision <= self->files[file].head.revision + ORIGIN_REVISION_GAP) {
@@ -272,6 +293,9 @@ static void write_file(struct restores *self, const struct survivor *survivor)
     file->head = report.head;
     file->keys = kv_item_count(survivor->kv);
     self->plan = (struct source){.file = self->file_count};
+    if (random_permille(&self->random, 300)) {
+        self->plan.word = (uint32_t)random_below(&self->random, OPTION_COUNT);
+    }
 }
 
 /* M7: the best file of a quorum of stopped voters has all that their cluster acknowledged. */
@@ -348,9 +372,9 @@ write_directory(struct restores *self, struct machine *machine, struct source so
     struct snapshot_head head = reader.head;
     snapshot_reader_close(&reader);
     CHECK(kv != NULL);
-    restore_prepare(kv, &head, WORDS[source.word]);
+    restore_prepare(kv, &head, OPTIONS[source.word].word, OPTIONS[source.word].jump);
     int code = restore_write(&machine->files, kv, &head,
-                             machines_draw_id(&self->machines), &error);
+                             machines_draw_id(&self->machines), NULL, &error);
     kv_destroy(&kv);
     return code;
 }
@@ -402,7 +426,7 @@ static void act(struct restores *self)
     struct machine *machine = draw_machine(self);
     struct source mistake = {
         .file = (uint32_t)random_between(&self->random, 1, self->file_count)};
-    mistake.word = (uint32_t)random_below(&self->random, 2);
+    mistake.word = (uint32_t)random_below(&self->random, OPTION_COUNT);
     uint64_t action = random_below(&self->random, 12);
     if (action < 4) {
         restore_all(self);

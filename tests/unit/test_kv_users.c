@@ -467,7 +467,7 @@ static void a_restore_keeps_the_users_and_skips_the_later_ids(void **state)
     struct snapshot_head head = {0};
     uint64_t later = add("eve");
     assert_true(load(view_of_buffer(&backup)));
-    restore_prepare(kv, &head, "");
+    restore_prepare(kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     assert_int_equal(apply(bob, putting("b")), CS_CREATED);
     assert_true(add("joe") > later);
     buffer_fini(&backup);

@@ -33,7 +33,8 @@ static struct start begin(struct attempt attempt)
     const struct paxos_id random = {.high = attempt.chance * 0x9e3779b97f4a7c15u,
                                     .low = attempt.chance * 0xc2b2ae3d27d4eb4fu};
     const struct command open = {.op.number = OP_SESSION};
-    struct paxos_id origin = origin_of(file, attempt.word != NULL ? attempt.word : "");
+    struct paxos_id origin =
+        origin_of(file, attempt.word != NULL ? attempt.word : "", ORIGIN_JUMP_BY_CLOCK);
     struct paxos_id id =
         origin_draw_cluster_id(origin, attempt.site, attempt.wall_us, random);
     struct response response;

@@ -8,6 +8,7 @@
  */
 #include "api/txn.h"
 #include "base/hex.h"
+#include "kv/import.h"
 #include "kv/load.h"
 #include "kv/record.h"
 #include "kv/save.h"
@@ -455,6 +456,8 @@ static int make_samples(void **state)
     save();
     raise_level(LEVEL_GUARDS);
     write_guards();
+    kv_protect(samples.kv);
+    save();
     kv_destroy(&samples.kv);
     return 0;
 }

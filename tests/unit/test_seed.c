@@ -40,7 +40,15 @@ restore(const char *config, const char *node, const char *data, const char *word
     const struct settings_source source = {.file = "c.cfg", .node = node, .data = data};
     error = (struct error){0};
     assert_int_equal(settings_load(&source, &settings, error.text, sizeof error.text), 0);
-    return restore_directory(&settings, BACKUP_NAME, word, &seed, &error);
+    const struct backup_source file = {.path = BACKUP_NAME, .settings = &settings};
+    const struct restore_order order = {.word = word};
+    struct backup backup;
+    int code = backup_read(&file, &backup, &error);
+    if (code == 0) {
+        code = restore_directory(&settings, &backup, &order, &seed, &error);
+    }
+    backup_fini(&backup);
+    return code;
 }
 
 struct opened {

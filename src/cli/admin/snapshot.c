@@ -4,10 +4,12 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/state_record.h"
+#include "cli/admin/snapshot_survey.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
 #include "config/settings.h"
+#include "config/value.h"
 #include "kv/record.h"
 #include "node/restore.h"
 #include "snapshot/file.h"
@@ -20,6 +22,14 @@
 #include <unistd.h>
 
 enum { ID_BYTES = 33, TIME_BYTES = 32 };
+
+struct given {
+    struct remote remote;
+    struct settings_source source;
+    const char *word;
+    const char *jump;
+    bool accepts_database;
+};
 
 static void format_id(struct paxos_id id, char out[ID_BYTES])
 {
@@ -157,7 +167,11 @@ static int verify_file(const char *path, bool is_json)
     struct snapshot_file file;
     struct snapshot_report report;
     snapshot_file_init(&file, path);
+    struct meter meter = meter_of_stderr();
+    snapshot_file_show(&file, &meter, "verifying");
     enum wal_status status = snapshot_file_verify(&file, KV_RECORD_NEWEST, &report);
+    snapshot_file_show(&file, NULL, NULL);
+    meter_clear(&meter);
     struct summary summary = {.report = &report,
                               .healed = report.repaired_count + report.bad_spares};
     bool is_snapshot = status == WAL_OK || report.lost_count > 0;
@@ -177,38 +191,107 @@ static int verify_file(const char *path, bool is_json)
     return CLI_OK;
 }
 
-/* ---- restore ---- */
-
-static int
-restore_file(const struct settings_source *source, const char *path, const char *word)
+/* The settings' limits decide what fits, so the node that is to serve the file matters. */
+static int verify_etcd_file(const struct given *given, const char *path)
 {
     struct settings settings = {0};
     struct error error = {0};
-    struct restored seed = {0};
-    char origin[ID_BYTES];
-    int code = settings_load(source, &settings, error.text, sizeof error.text);
+    struct backup backup = {0};
+    struct meter meter = meter_of_stderr();
+    const struct backup_source source = {.path = path,
+                                         .settings = &settings,
+                                         .accepts_database = given->accepts_database,
+                                         .meter = &meter,
+                                         .is_only_checked = true};
+    int code = settings_load(&given->source, &settings, error.text, sizeof error.text);
     if (code == 0) {
-        code = restore_directory(&settings, path, word, &seed, &error);
+        code = backup_read(&source, &backup, &error);
+    }
+    meter_clear(&meter);
+    int output = CLI_OK;
+    if (backup.survey != NULL) {
+        (given->remote.is_json ? survey_print_json : survey_print_text)(backup.survey);
+        output = console_flush(CLI_OK);
     }
     if (code != 0) {
         log_message("consens snapshot: %s", error.text);
-        return code;
     }
-    format_id(seed.origin, origin);
+    backup_fini(&backup);
+    return output != CLI_OK ? output : code;
+}
+
+/* ---- restore ---- */
+
+static bool read_jump(const char *text, struct restore_order *order)
+{
+    static const struct value_rule RULE = {VALUE_COUNT, .max = ORIGIN_REVISION_MAX};
+    struct value value = {0};
+    struct error error;
+    if (text != NULL && !value_parse(&RULE, text, &value, &error)) {
+        log_message("consens snapshot: --bump-revision: %s", error.text);
+        return false;
+    }
+    order->has_jump = text != NULL;
+    order->jump = value.number;
+    return true;
+}
+
+static void print_restored(const struct settings *settings, const struct restored *seed)
+{
+    char origin[ID_BYTES];
+    format_id(seed->origin, origin);
     (void)printf("%s: revision %llu, %llu keys, origin %s, data in %s\n",
-                 settings.nodes[settings.node_index].name,
-                 (unsigned long long)seed.revision, (unsigned long long)seed.keys, origin,
-                 settings.data_directory);
-    if (settings.node_count > 1) {
+                 settings->nodes[settings->node_index].name,
+                 (unsigned long long)seed->revision, (unsigned long long)seed->keys,
+                 origin, settings->data_directory);
+    if (settings->node_count > 1) {
         (void)printf("Restore the same file for each of the %u nodes, then start them "
                      "all. They form a new cluster once all nodes with this origin have "
                      "connected\n",
-                     settings.node_count);
+                     settings->node_count);
     } else {
         (void)puts("The settings list only this node, so it begins a cluster of one. Do "
                    "not restore on other nodes: join them to it with empty directories");
     }
-    return CLI_OK;
+}
+
+static int restore_file(const struct given *given, const char *path)
+{
+    struct settings settings = {0};
+    struct error error = {0};
+    struct backup backup = {0};
+    struct restored seed = {0};
+    struct meter meter = meter_of_stderr();
+    struct restore_order order = {.word = given->word, .meter = &meter};
+    const struct backup_source source = {.path = path,
+                                         .settings = &settings,
+                                         .accepts_database = given->accepts_database,
+                                         .meter = &meter};
+    if (!read_jump(given->jump, &order)) {
+        return CLI_USAGE;
+    }
+    int code = settings_load(&given->source, &settings, error.text, sizeof error.text);
+    if (code == 0) {
+        code = backup_read(&source, &backup, &error);
+    }
+    if (code == 0) {
+        code = restore_directory(&settings, &backup, &order, &seed, &error);
+    }
+    meter_clear(&meter);
+    if (code == 0) {
+        print_restored(&settings, &seed);
+    }
+    if (backup.survey != NULL && code == 0) {
+        survey_print_omissions(backup.survey, stdout);
+    } else if (backup.survey != NULL) {
+        survey_print_misfits(backup.survey, stderr);
+    }
+    if (code != 0) {
+        log_message("consens snapshot: %s%s", error.text,
+                    code == BACKUP_UNFIT ? ". Nothing was changed" : "");
+    }
+    backup_fini(&backup);
+    return code;
 }
 
 /* ---- the command ---- */
@@ -228,19 +311,17 @@ static int convert_file(const struct cli_arguments *arguments)
 
 enum { SAVE = 1 << 0, VERIFY = 1 << 1, RESTORE = 1 << 2, CONVERT = 1 << 3 };
 
-struct given {
-    struct remote remote;
-    struct settings_source source;
-    const char *word;
-};
-
 #define FIELD(name) CLI_FIELD(struct given, name)
 const struct cli_option cli_snapshot_options[] = {
     {"endpoints", "LIST", FIELD(remote.target.endpoints), .subcommands = SAVE},
-    {"config", "FILE", FIELD(remote.target.config), .subcommands = SAVE | RESTORE},
+    {"config", "FILE", FIELD(remote.target.config),
+     .subcommands = SAVE | VERIFY | RESTORE},
     {"node", "NAME", FIELD(source.node), .subcommands = RESTORE},
     {"data", "DIR", FIELD(source.data), .subcommands = RESTORE},
     {"word", "WORD", FIELD(word), .subcommands = RESTORE},
+    {"bump-revision", "N", FIELD(jump), .subcommands = RESTORE},
+    {"skip-hash-check", NULL, FIELD(accepts_database), .subcommands = VERIFY | RESTORE},
+    {"secret", "FILE", FIELD(source.secret), .subcommands = VERIFY | RESTORE},
     {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
     {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
@@ -277,15 +358,23 @@ static int run(uint32_t subcommand, int argc, char **argv)
                     arguments)) {
         return CLI_USAGE;
     }
-    if (subcommand == VERIFY) {
-        return verify_file(arguments->values[0], given.remote.is_json);
+    const char *path = arguments->values[0];
+    struct error error;
+    if (!backup_check_wrapping(path, &error)) {
+        log_message("consens snapshot: %s", error.text);
+        return CLI_DAMAGED;
     }
     if (given.remote.target.config != NULL) {
         given.source.file = given.remote.target.config;
     }
+    given.source.has_etcd_data = backup_is_etcd(path);
     // Nothing listens, so no host name is needed.
-    given.source.is_any_node = given.source.node != NULL;
-    return restore_file(&given.source, arguments->values[0], given.word);
+    given.source.is_any_node = given.source.node != NULL || subcommand == VERIFY;
+    if (subcommand == RESTORE) {
+        return restore_file(&given, path);
+    }
+    return given.source.has_etcd_data ? verify_etcd_file(&given, path)
+                                      : verify_file(path, given.remote.is_json);
 }
 
 int cli_run_snapshot(int argc, char **argv)

@@ -15,6 +15,7 @@ enum kind { // of the data directory at a member's address
     RESTORED,     // has no Config, and cannot form a cluster with this node
     OTHER_BACKUP, // likewise, and both were restored
     OTHER_WORD,
+    OTHER_JUMP,
     OTHER_CLUSTER,
     KINDS,
 };
@@ -52,7 +53,11 @@ static enum kind find_kind_of_restored(const struct replica *replica,
     if (origin.high != own.high) {
         return OTHER_BACKUP;
     }
-    return origin.low == own.low ? MEMBER : OTHER_WORD;
+    if (origin.low == own.low) {
+        return MEMBER;
+    }
+    return origin_has_chosen_jump(origin) || origin_has_chosen_jump(own) ? OTHER_JUMP
+                                                                         : OTHER_WORD;
 }
 
 static enum kind
@@ -136,6 +141,7 @@ static void add_findings(const struct replica *replica,
         [RESTORED] = ": restored from a backup",
         [OTHER_BACKUP] = ": different backup",
         [OTHER_WORD] = ": different --word",
+        [OTHER_JUMP] = ": different --bump-revision or --word",
         [OTHER_CLUSTER] = ": data of another cluster",
     };
     bool has_some = false;
@@ -152,7 +158,7 @@ static void add_findings(const struct replica *replica,
 static uint32_t find_foreign(const struct survey *survey)
 {
     const uint32_t *seats = survey->seats;
-    return seats[RESTORED] | seats[OTHER_BACKUP] | seats[OTHER_WORD] |
+    return seats[RESTORED] | seats[OTHER_BACKUP] | seats[OTHER_WORD] | seats[OTHER_JUMP] |
            seats[OTHER_CLUSTER];
 }
 
