@@ -1,0 +1,14 @@
+/*
+ * process_metrics.h - the process_* metrics, as Prometheus's client libraries name them.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_WIRE_PROCESS_METRICS_H
+#define CONSENS_WIRE_PROCESS_METRICS_H
+
+#include "base/bytes.h"
+
+/* Omits those that the system cannot provide. `started_s` is Unix time. */
+void process_metrics_write(struct cs_buffer *out, int64_t started_s);
+
+#endif
