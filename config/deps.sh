@@ -13,7 +13,7 @@ check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-util
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
     git systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
-    postgresql promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy'
+    postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.

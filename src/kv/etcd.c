@@ -56,3 +56,8 @@ uint64_t kv_compaction_mark(const struct kv *kv)
 {
     return kv->compacted_revisions > 0 ? kv->compacted_revisions - 1 : 0;
 }
+
+const struct kv_counts *kv_counts_of(const struct kv *kv)
+{
+    return &kv->counts;
+}

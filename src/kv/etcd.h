@@ -36,4 +36,14 @@ void kv_walk_lease(const struct kv *kv,
 /* The URL that the node has announced, valid until the next apply; empty: none. */
 struct cs_view kv_url_of(const struct kv *kv, struct cs_view node);
 
+struct kv_counts { // for metrics, since the state was created or loaded; no part of it
+    uint64_t puts; // of keys
+    uint64_t deletes;
+    uint64_t leases_granted;
+    uint64_t leases_ended; // revoked or expired
+    uint64_t leases_expired;
+};
+
+const struct kv_counts *kv_counts_of(const struct kv *kv);
+
 #endif

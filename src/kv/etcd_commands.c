@@ -9,6 +9,7 @@ static uint64_t end_lease(struct kv *kv, struct lease *lease, uint64_t revision)
 {
     uint64_t count = lease->key_count;
     kv->revision = count > 0 ? revision : kv->revision;
+    kv->counts.leases_ended++;
     state_end_lease(kv, lease);
     return count;
 }
@@ -25,6 +26,7 @@ void etcd_commands_expire(struct kv *kv,
             return;
         }
         keys += end_lease(kv, lease, revision);
+        kv->counts.leases_expired++;
     }
 }
 
@@ -50,6 +52,7 @@ static void grant(struct kv *kv,
     } else {
         // A save that is running began without it.
         leases_add(&kv->items.leases, &terms)->saved = kv->save_count;
+        kv->counts.leases_granted++;
         out_response->result.status = CS_CREATED;
         out_response->result.ttl_ms = terms.ttl_ms;
     }

@@ -83,6 +83,7 @@ struct item *state_put(struct kv *kv, struct item *item, const struct kv_item *t
                                               .old_item = item});
         item = overwrite(kv, item, to);
     }
+    kv->counts.puts++;
     notify(kv, item_view(item), REASON_WRITTEN);
     return item;
 }
@@ -115,6 +116,7 @@ static void free_item(struct kv *kv, struct item *item, enum change_reason reaso
                                           .old = &old,
                                           .old_item = item});
     deletions_add(&kv->deletions, deleted.key, kv->revision, reason);
+    kv->counts.deletes++;
     notify(kv, deleted, reason);
     items_remove(&kv->items, item);
 }

@@ -8,6 +8,7 @@
 #define CONSENS_KV_STATE_H
 
 #include "kv/deletions.h"
+#include "kv/etcd.h"
 #include "kv/guards.h"
 #include "kv/history.h"
 #include "kv/idempotency.h"
@@ -55,6 +56,7 @@ struct kv {
     struct urls urls;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     bool is_protected; // it may only be served to callers with a credential (U7)
+    struct kv_counts counts;
     struct history history;
     uint64_t time_ms; // of the last command or expiry, for the history
     struct scratch *scratch;

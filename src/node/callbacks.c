@@ -162,6 +162,7 @@ struct replica_callbacks callbacks_of_replica(struct engine *engine)
     bool is_traced = engine->step_trace != NULL;
     return (struct replica_callbacks){
         .context = engine,
+        .clock_us = clock_now_us,
         .send_peer = send_peer,
         .send_urgent = send_urgent,
         .reply_peer = reply_peer,
@@ -185,6 +186,11 @@ static void describe(void *engine, struct security_figures *out)
     const struct engine *own = engine;
     realm_explain(&own->realm, clock_now_ms(), &out->warnings[FIGURES_WARNING_REALM]);
     descriptors_explain(&out->warnings[FIGURES_WARNING_FILES]);
+    for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
+        const struct peers_sent sent = peers_sent_to(own->peers, seat);
+        out->peer_sent_bytes[seat] = sent.bytes;
+        out->peer_dropped_frames[seat] = sent.dropped_frames;
+    }
 }
 
 struct service_callbacks callbacks_of_service(struct engine *engine)

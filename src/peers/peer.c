@@ -264,9 +264,9 @@ const struct address *peer_address(const struct peer *peer)
     return peer->address.port == 0 ? NULL : &peer->address;
 }
 
-static void peer_send(struct peer *peer, struct cs_view frame)
+static bool peer_send(struct peer *peer, struct cs_view frame)
 {
-    (void)zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT);
+    return zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0;
 }
 
 /* Runs on any thread. */
@@ -277,26 +277,26 @@ static void free_frame(void *data, void *hint)
     free(data);
 }
 
-void peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
+bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
 {
     if (frame->bytes < PEER_LARGE_FRAME_BYTES) {
-        peer_send(peer, view_of_buffer(frame));
-        return;
+        return peer_send(peer, view_of_buffer(frame));
     }
     zmq_msg_t message;
     CHECK(zmq_msg_init_data(&message, frame->data, frame->bytes, free_frame, NULL) == 0);
     TSAN_HAND_OVER(frame->data);
     *frame = (struct cs_buffer){0};
-    if (zmq_msg_send(&message, peer->dealer, ZMQ_DONTWAIT) < 0) {
+    bool is_sent = zmq_msg_send(&message, peer->dealer, ZMQ_DONTWAIT) >= 0;
+    if (!is_sent) {
         CHECK(zmq_msg_close(&message) == 0);
     }
+    return is_sent;
 }
 
-void peer_send_urgent(struct peer *peer, struct cs_view frame)
+bool peer_send_urgent(struct peer *peer, struct cs_view frame)
 {
-    if (zmq_send(peer->urgent, frame.data, frame.bytes, ZMQ_DONTWAIT) < 0) {
-        peer_send(peer, frame);
-    }
+    return zmq_send(peer->urgent, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0 ||
+           peer_send(peer, frame);
 }
 
 /* An event has two parts: number and value, then the address. */

@@ -55,12 +55,12 @@ void peer_close(struct peer **peer);
 void peer_descriptors(const struct peer *peer, int out_descriptors[PEER_SOCKETS]);
 
 /*
- * Drops the frame if there is no connection, or if its queue is full. Takes the memory of a large
- * frame, and leaves its buffer zeroed.
+ * False: it has dropped the frame, because there is no connection or its queue is full. Takes the
+ * memory of a large frame, and leaves its buffer zeroed.
  */
-void peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
+bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame);
 /* Sends on the second connection, which bypasses the first one's queue; falls back to the first. */
-void peer_send_urgent(struct peer *peer, struct cs_view frame);
+bool peer_send_urgent(struct peer *peer, struct cs_view frame);
 
 /* Drains all sockets. Returns true if a connection has closed. */
 bool peer_receive_lost(struct peer *peer);

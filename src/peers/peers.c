@@ -21,6 +21,7 @@ struct route {
     char name[PEERS_NAME_BYTES];
     char address[ADDRESS_NAMED_TEXT_BYTES]; // "": the seat has no route
     bool is_failure_logged;
+    struct peers_sent sent;
 };
 
 struct peers {
@@ -254,18 +255,31 @@ static bool may_send(const struct peers *peers, uint32_t seat, struct cs_view fr
     return peers->others[seat] != NULL && !is_isolated(peers);
 }
 
+static void count(struct peers *peers, uint32_t seat, size_t bytes, bool is_sent)
+{
+    struct peers_sent *sent = &peers->routes[seat].sent;
+    sent->bytes += is_sent ? bytes : 0;
+    sent->dropped_frames += is_sent ? 0 : 1;
+}
+
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame)
 {
-    if (may_send(peers, seat, view_of_buffer(frame))) {
-        peer_send_buffer(peers->others[seat], frame);
-    }
+    size_t bytes = frame->bytes;
+    bool is_sent = may_send(peers, seat, view_of_buffer(frame)) &&
+                   peer_send_buffer(peers->others[seat], frame);
+    count(peers, seat, bytes, is_sent);
 }
 
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame)
 {
-    if (may_send(peers, seat, frame)) {
-        peer_send_urgent(peers->others[seat], frame);
-    }
+    bool is_sent =
+        may_send(peers, seat, frame) && peer_send_urgent(peers->others[seat], frame);
+    count(peers, seat, frame.bytes, is_sent);
+}
+
+struct peers_sent peers_sent_to(const struct peers *peers, uint32_t seat)
+{
+    return peers->routes[seat].sent;
 }
 
 bool peers_receive(struct peers *peers, struct cs_view *out_frame)

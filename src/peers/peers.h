@@ -67,6 +67,14 @@ int peers_descriptor(const struct peers *peers);
 void peers_send_buffer(struct peers *peers, uint32_t seat, struct cs_buffer *frame);
 /* For a small frame that must not queue behind large ones: it uses a separate connection. */
 void peers_send_urgent(struct peers *peers, uint32_t seat, struct cs_view frame);
+
+struct peers_sent { // since the seat's route last changed
+    uint64_t bytes;
+    uint64_t dropped_frames;
+};
+
+struct peers_sent peers_sent_to(const struct peers *peers, uint32_t seat);
+
 /* Returns false if no frame is pending. The frame is valid until the next call. */
 bool peers_receive(struct peers *peers, struct cs_view *out_frame);
 /* A reference that keeps that frame valid for longer, or NULL if it is small enough to copy. */

@@ -86,6 +86,7 @@ static void forget_seats(struct replica *replica, uint32_t seats)
     for (uint32_t seat = 0; seats >> seat != 0; seat++) {
         if (mask_has(seats, seat)) {
             replica->saving.fetching_until_ms[seat] = 0;
+            replica->stats.peers[seat] = (struct peer_stats){0};
             reports_forget(replica, seat);
             receiver_forget(replica, seat);
         }
@@ -144,6 +145,7 @@ void effects_step(struct replica *replica,
     }
     payloads_drop(&replica->payloads, replica->view.base);
     liveness_note_freshness(replica);
+    figures_note_leader(replica);
     const struct read_barriers barriers = {
         .asked_id = event->type == PAXOS_EVENT_READ ? effects->read_id : 0,
         .ready_id = effects->read_ready_id,

@@ -134,6 +134,13 @@ struct state_limit replica_state_limit(const struct replica *replica);
 
 /* ---- figures ---- */
 
+struct peer_stats {
+    uint64_t received_bytes;
+    struct timings round_trips; // of heartbeats
+    uint64_t timed_round;       // its reply gives the next one; 0: none
+    uint64_t timed_us;          // when it was sent
+};
+
 struct replica_stats {
     uint64_t writes_applied;
     uint64_t batches_applied;
@@ -142,11 +149,17 @@ struct replica_stats {
     uint64_t entries_replaced; // undecided entries that a new leader did not have
     cs_slot replaced_first;    // the range that was replaced last
     cs_slot replaced_last;
-    uint64_t snapshots;   // taken of this node's state
-    struct timings syncs; // of the log
+    uint64_t snapshots;      // taken of this node's state
+    struct timings syncs;    // of the log
+    uint64_t log_bytes;      // written
+    uint64_t leader_changes; // the first leader counts
+    uint32_t leader_seat;    // of the last one
+    struct peer_stats peers[PAXOS_MEMBERS_MAX];
 };
 
 const struct replica_stats *replica_stats_of(const struct replica *replica);
+/* This node's own writes that are submitted, and have no outcome yet. */
+uint32_t replica_count_pending(const struct replica *replica);
 
 struct replica_storage {
     const char *space_error;    // why the log cannot grow; NULL: it can

@@ -344,6 +344,13 @@ bool space_ends_holds(const struct replica *replica);
 /* True if the log cannot be compacted and has begun its last segment. */
 bool space_is_for_deletes(const struct replica *replica);
 
+/* ---- figures.c ---- */
+
+void figures_note_sent(struct replica *replica, const struct paxos_message *message);
+/* Of replica.frame. */
+void figures_note_received(struct replica *replica, size_t frame_bytes);
+void figures_note_leader(struct replica *replica);
+
 /* ---- reports.c: digests and size limits of the nodes' states (S8, S9) ---- */
 
 struct reports {

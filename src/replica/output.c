@@ -92,6 +92,7 @@ void output_send(struct replica *replica, const struct paxos_message *message)
     } else {
         pack(replica, message, frame);
     }
+    figures_note_sent(replica, message);
     if (paxos_is_reply(message)) {
         if (callbacks->reply_peer != NULL) {
             callbacks->reply_peer(callbacks->context, view_of_buffer(frame));

@@ -241,6 +241,7 @@ void replica_on_frame(struct replica *replica,
         }
         return;
     }
+    figures_note_received(replica, bytes.bytes);
     if (frame->kind == WIRE_CORE) {
         receive_core(replica, owner);
         return;
@@ -299,6 +300,7 @@ void replica_on_durable(struct replica *replica,
 {
     struct saving *saving = &replica->saving;
     timings_add(&replica->stats.syncs, sync_us);
+    replica->stats.log_bytes += done->bytes;
     saving->log_bytes += done->bytes;
     saving->sync = (struct paxos_event){.type = PAXOS_EVENT_PERSISTED,
                                         .token = done->token,

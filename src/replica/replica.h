@@ -32,6 +32,8 @@ struct replica_callbacks {
                     const struct paxos_event *event,
                     const struct paxos_effects *effects,
                     const struct paxos_view *view);
+    // A finer clock than that of the events, only for metrics. Optional.
+    uint64_t (*clock_us)(void);
     // The frame may be lost. The callee may take its memory and leave the buffer zeroed.
     void (*send_peer)(void *context, uint32_t seat, struct cs_buffer *frame);
     // Sends a heartbeat, which should overtake other frames (E9). NULL: send_peer is used.

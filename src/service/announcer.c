@@ -197,6 +197,9 @@ bool announcer_check(struct announcer *announcer,
                      uint64_t client,
                      const struct request *request)
 {
+    if (request->command.op.number == OP_METRICS) {
+        return true; // they matter most when the node cannot serve
+    }
     // Postponed requests go first once they can: `progress` must not overtake a watch.
     if (!must_wait(announcer, request) && !has_ready(announcer)) {
         return true;

@@ -1,7 +1,7 @@
 /* dispatch.c - the way of a new request: postponed, checked, and passed on by its kind. */
 #include "service/members/obstacles.h"
 #include "service/pending/cluster.h"
-#include "service/reports/status.h"
+#include "service/reports/etcd_metrics.h"
 #include "service/state.h"
 
 static void serve_local(struct service *service,
@@ -31,9 +31,16 @@ static void serve_local(struct service *service,
             service->responder.waiters.anonymous_count + service->watches.anonymous_count,
         .reads_answered = service->reads.answered_count,
         .requests_refused = service->responder.refused_count,
+        .writes_pending = replica_count_pending(service->replica),
+        .writes_failed = service->responder.failed_write_count,
     };
     struct cs_buffer text = {0};
-    enum cs_status status = status_write(&facts, request->command.op.number, &text);
+    enum cs_status status = CS_OK;
+    if (request->command.op.number == OP_METRICS && request->is_etcd) {
+        etcd_metrics_write(&facts, &text);
+    } else {
+        status = status_write(&facts, request->command.op.number, &text);
+    }
     struct response response = response_of(status, view_of_buffer(&text));
     responder_send(&service->responder, from, &response);
     buffer_fini(&text);

@@ -8,10 +8,16 @@
 #include "wire/cluster.h"
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
 enum { REPORT_FIELDS = 9, MEMBER_FIELDS = 4 };
+
+uint64_t cluster_member_id(struct cs_view name)
+{
+    return digest_64(name.data, name.bytes, 0) >> 1 | 1;
+}
 
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report)
 {

@@ -39,6 +39,9 @@ struct cluster_report {    // views are borrowed
     struct cluster_member members[PAXOS_MEMBERS_MAX];
 };
 
+/* The id of the member with that name: positive, and the same on every node. */
+uint64_t cluster_member_id(struct cs_view name);
+
 void cluster_report_pack(struct cs_buffer *out, const struct cluster_report *report);
 bool cluster_report_unpack(struct cs_view bytes, struct cluster_report *out_report);
 

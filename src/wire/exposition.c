@@ -7,14 +7,26 @@ struct bound {
     const char *seconds;
 };
 
+enum { ALERT_US = 150000 };
+
 static const struct bound BOUNDS[TIMINGS_BOUNDS] = {
-    {100, "0.0001"},  {250, "0.00025"}, {500, "0.0005"},  {1000, "0.001"},
-    {2500, "0.0025"}, {5000, "0.005"},  {10000, "0.01"},  {25000, "0.025"},
-    {50000, "0.05"},  {100000, "0.1"},  {250000, "0.25"}, {500000, "0.5"},
-    {1000000, "1"},   {2500000, "2.5"}, {5000000, "5"},   {10000000, "10"},
+    {100, "0.0001"},  {250, "0.00025"}, {500, "0.0005"},    {1000, "0.001"},
+    {2500, "0.0025"}, {5000, "0.005"},  {10000, "0.01"},    {25000, "0.025"},
+    {50000, "0.05"},  {100000, "0.1"},  {ALERT_US, "0.15"}, {250000, "0.25"},
+    {500000, "0.5"},  {1000000, "1"},   {2500000, "2.5"},   {5000000, "5"},
+    {10000000, "10"},
 };
 
 enum { NUMBER_BYTES = 32 };
+
+uint32_t timings_index_of(uint64_t took_us)
+{
+    uint32_t index = 0;
+    while (index < TIMINGS_BOUNDS && took_us > BOUNDS[index].us) {
+        index++;
+    }
+    return index;
+}
 
 void timings_add(struct timings *timings, uint64_t took_us)
 {
@@ -23,11 +35,7 @@ void timings_add(struct timings *timings, uint64_t took_us)
 
 void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count)
 {
-    uint32_t index = 0;
-    while (index < TIMINGS_BOUNDS && took_us > BOUNDS[index].us) {
-        index++;
-    }
-    timings->counts[index] += count;
+    timings->counts[timings_index_of(took_us)] += count;
     timings->sum_us += took_us * count;
 }
 
@@ -139,6 +147,9 @@ void metric_add_timings(struct metric *metric,
     uint64_t count = 0;
     for (uint32_t i = 0; i <= TIMINGS_BOUNDS; i++) {
         count += timings->counts[i];
+        if (i < TIMINGS_BOUNDS && BOUNDS[i].us == ALERT_US && !metric->has_alert_bound) {
+            continue;
+        }
         add_sample(metric, "_bucket", labels,
                    i < TIMINGS_BOUNDS ? BOUNDS[i].seconds : "+Inf",
                    format(count, number));
@@ -153,5 +164,23 @@ void metric_write_gauge(struct cs_buffer *out,
                         uint64_t value)
 {
     struct metric metric = metric_of(out, "gauge", name, help);
+    metric_add(&metric, NULL, value);
+}
+
+void metric_write_counter(struct cs_buffer *out,
+                          const char *name,
+                          const char *help,
+                          uint64_t value)
+{
+    struct metric metric = metric_of(out, "counter", name, help);
+    metric_add(&metric, NULL, value);
+}
+
+void metric_write_untyped(struct cs_buffer *out,
+                          const char *name,
+                          const char *help,
+                          uint64_t value)
+{
+    struct metric metric = metric_of(out, "untyped", name, help);
     metric_add(&metric, NULL, value);
 }

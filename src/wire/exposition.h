@@ -11,13 +11,15 @@
 
 #include "base/bytes.h"
 
-enum { TIMINGS_BOUNDS = 16 }; // from 100 us to 10 s
+enum { TIMINGS_BOUNDS = 17 }; // from 100 us to 10 s
 
 struct timings { // a histogram of durations
     uint64_t counts[TIMINGS_BOUNDS + 1];
     uint64_t sum_us;
 };
 
+/* The index in `counts` for a duration. */
+uint32_t timings_index_of(uint64_t took_us);
 void timings_add(struct timings *timings, uint64_t took_us);
 /* Adds `count` equal durations. */
 void timings_add_many(struct timings *timings, uint64_t took_us, uint64_t count);
@@ -28,6 +30,9 @@ struct metric {
     const char *name;
     const char *help;
     bool has_samples;
+    // A histogram also shows the bound 0.15 s. etcd's alerts on slow calls and peers have that
+    // threshold, and would fire at 0.11 s if they had to interpolate.
+    bool has_alert_bound;
 };
 
 /* `type` is "gauge", "counter" or "histogram". A metric without samples is omitted. */
@@ -53,5 +58,15 @@ void metric_write_gauge(struct cs_buffer *out,
                         const char *name,
                         const char *help,
                         uint64_t value);
+/* A counter with one sample. */
+void metric_write_counter(struct cs_buffer *out,
+                          const char *name,
+                          const char *help,
+                          uint64_t value);
+/* For a name of etcd whose suffix contradicts its type, which promtool would refuse. */
+void metric_write_untyped(struct cs_buffer *out,
+                          const char *name,
+                          const char *help,
+                          uint64_t value);
 
 #endif

@@ -28,7 +28,7 @@ is '/health' '{"health":"true","reason":""} 200' "$(fetch /health)"
 is "HAProxy's checks with OPTIONS" '{"health":"true","reason":""} 200ok 200' \
     "$({ fetch /health -XOPTIONS && fetch / -XOPTIONS; } | tr -d '\n')"
 is '/livez and /readyz' 'ok 200ok 200' "$({ fetch /livez && fetch /readyz; } | tr -d '\n')"
-like '/metrics says where ours are' '/-/metrics.* 404$' "$(fetch /metrics)"
+like '/metrics needs a credential' ' 401$' "$(fetch /metrics)"
 like 'v2 is refused in words' 'v2 API.* 404$' "$(fetch /v2/keys/a)"
 like 'Patroni lists the members before it logs in' "\"clientURLs\":\[\"$base\"\].* 200$" \
     "$(fetch /v3beta/cluster/member/list -d '{}')"

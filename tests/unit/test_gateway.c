@@ -54,6 +54,38 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     return &methods[1];
 }
 
+const struct etcd_method etcd_metrics_page = {.request = &pb__empty__descriptor};
+const struct etcd_method etcd_local_probe = {.request = &pb__empty__descriptor};
+const struct etcd_method etcd_full_probe = {.request = &pb__empty__descriptor};
+
+void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
+{
+    (void)etcd, (void)method;
+}
+
+void etcd_count_end(struct etcd *etcd,
+                    const struct etcd_method *method,
+                    enum etcd_code code,
+                    uint64_t took_us)
+{
+    (void)etcd, (void)method, (void)code, (void)took_us;
+}
+
+void etcd_count_received(struct etcd *etcd, uint64_t bytes)
+{
+    (void)etcd, (void)bytes;
+}
+
+void etcd_count_sent(struct etcd *etcd, uint64_t bytes)
+{
+    (void)etcd, (void)bytes;
+}
+
+void etcd_count_health(struct etcd *etcd, bool is_healthy)
+{
+    (void)etcd, (void)is_healthy;
+}
+
 static int loading_checks; // after this many, the node has loaded its data
 
 static bool is_ending;

@@ -8,12 +8,13 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/clock.h"
-#include "base/digest.h"
 #include "base/memory.h"
 #include "base/recycler.h"
 #include "base/text.h"
 #include "etcdfile/feed.h"
+#include "front/etcd/counters.h"
 #include "front/inproc/inproc.h"
+#include "wire/cluster.h"
 
 #include <stdalign.h>
 #include <stdarg.h>
@@ -41,7 +42,7 @@ struct call_block {
 
 uint64_t call_member_id(struct cs_view name)
 {
-    return digest_64(name.data, name.bytes, 0) >> 1 | 1;
+    return cluster_member_id(name);
 }
 
 struct etcd *etcd_new(void *zmq_context,
@@ -54,6 +55,8 @@ struct etcd *etcd_new(void *zmq_context,
         .settings = settings,
         .progress = progress,
         .security = settings_security(settings),
+        .counters = counters_new(),
+        .started_s = clock_wall_s(),
         .member_id =
             call_member_id(view_of_text(settings->nodes[settings->node_index].name)),
     };
@@ -63,6 +66,9 @@ struct etcd *etcd_new(void *zmq_context,
 void etcd_destroy(struct etcd **etcd)
 {
     feed_await_all();
+    if (*etcd != NULL) {
+        free((*etcd)->counters);
+    }
     free(*etcd);
     *etcd = NULL;
 }
@@ -304,10 +310,10 @@ static void set_caller(const struct etcd_call *call, struct request *request)
     request->caller = caller;
 }
 
-uint32_t call_ask(struct etcd_call *call,
-                  struct request *request,
-                  call_callback *callback,
-                  void *context)
+uint32_t call_ask_now(struct etcd_call *call,
+                      struct request *request,
+                      call_callback *callback,
+                      void *context)
 {
     request->timeout_ms = ETCD_TIMEOUT_MS;
     request->wants_leader = call->needs_leader;
@@ -322,7 +328,6 @@ uint32_t call_ask(struct etcd_call *call,
     if (call->has_ended) {
         return 0;
     }
-    request->is_etcd = true;
     set_caller(call, request);
     const struct inproc_pending pending = {.owner = call,
                                            .tickets = &call->first_ticket,
@@ -335,6 +340,15 @@ uint32_t call_ask(struct etcd_call *call,
         return 0;
     }
     return ticket;
+}
+
+uint32_t call_ask(struct etcd_call *call,
+                  struct request *request,
+                  call_callback *callback,
+                  void *context)
+{
+    request->is_etcd = true;
+    return call_ask_now(call, request, callback, context);
 }
 
 void call_cancel(struct etcd_call *call, uint32_t ticket)
@@ -453,7 +467,7 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
                                  : read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
-    } else if (etcd_is_loading(call->etcd)) {
+    } else if (etcd_is_loading(call->etcd) && method != &etcd_metrics_page) {
         call_end(call, FAILURE_TIMED_OUT);
     }
 }

@@ -22,6 +22,8 @@ struct etcd {
     const struct progress *progress;
     enum settings_security security;
     uint64_t member_id;
+    int64_t started_s; // Unix time
+    struct counters *counters;
     _Atomic uint32_t scan_count; // of calls that read large ranges
     _Atomic uint64_t last_scan_id;
     _Atomic uint64_t last_undo_id;
@@ -86,6 +88,11 @@ uint32_t call_ask(struct etcd_call *call,
                   struct request *request,
                   call_callback *callback,
                   void *context);
+/* The same without the option `etcd`, so it does not wait for the node to catch up. */
+uint32_t call_ask_now(struct etcd_call *call,
+                      struct request *request,
+                      call_callback *callback,
+                      void *context);
 /* Cancels a watch or a blocking request. Its callback still runs, up to the final response. */
 void call_cancel(struct etcd_call *call, uint32_t ticket);
 /* Sends a request that has no response, also from `close`. */

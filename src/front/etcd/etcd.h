@@ -78,6 +78,24 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path);
 /* The path begins with /v3, /v3beta or /v3alpha. */
 const struct etcd_method *etcd_method_of_json(struct cs_view path);
 
+/* Calls for pages. They have no paths, take an empty request, and respond through extend(). */
+extern const struct etcd_method etcd_metrics_page; // Prometheus's text format
+// One byte of enum cluster_trouble (wire/cluster.h). Only the full probe finds TROUBLE_UNREADY.
+extern const struct etcd_method etcd_local_probe;
+extern const struct etcd_method etcd_full_probe;
+
+/* ---- metrics; any thread ---- */
+
+/* Each call of a method with a path is counted once at its start, and once at its end. */
+void etcd_count_start(struct etcd *etcd, const struct etcd_method *method);
+void etcd_count_end(struct etcd *etcd,
+                    const struct etcd_method *method,
+                    enum etcd_code code,
+                    uint64_t took_us);
+void etcd_count_received(struct etcd *etcd, uint64_t bytes);
+void etcd_count_sent(struct etcd *etcd, uint64_t bytes);
+void etcd_count_health(struct etcd *etcd, bool is_healthy);
+
 /* ---- links ---- */
 
 /*

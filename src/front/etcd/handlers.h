@@ -8,6 +8,10 @@
 
 #include "front/etcd/call.h"
 
+// methods.c. The rows of one method are adjacent.
+extern const struct etcd_method ETCD_METHODS[];
+extern const size_t ETCD_METHOD_COUNT;
+
 // kv.c
 extern const struct etcd_handler etcd_range_handler;
 extern const struct etcd_handler etcd_put_handler;

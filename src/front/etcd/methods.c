@@ -33,7 +33,7 @@ static const char SECURITY[] =
 
 // A method with two JSON paths has two rows. The frequent methods come first.
 // clang-format off
-static const struct etcd_method METHODS[] = {
+const struct etcd_method ETCD_METHODS[] = {
     {METHOD(KV "Put", "/kv/put", put_request, put)},
     {METHOD(KV "Range", "/kv/range", range_request, range)},
     {METHOD(KV "Txn", "/kv/txn", txn_request, txn)},
@@ -108,13 +108,13 @@ static const struct etcd_method METHODS[] = {
 };
 // clang-format on
 
-enum { METHOD_COUNT = sizeof METHODS / sizeof METHODS[0] };
+const size_t ETCD_METHOD_COUNT = sizeof ETCD_METHODS / sizeof ETCD_METHODS[0];
 
 const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
 {
-    for (size_t i = 0; i < METHOD_COUNT; i++) {
-        if (view_is_text(path, METHODS[i].grpc_path)) {
-            return &METHODS[i];
+    for (size_t i = 0; i < ETCD_METHOD_COUNT; i++) {
+        if (view_is_text(path, ETCD_METHODS[i].grpc_path)) {
+            return &ETCD_METHODS[i];
         }
     }
     return NULL;
@@ -133,9 +133,10 @@ const struct etcd_method *etcd_method_of_json(struct cs_view path)
         !view_is_text(version, "/v3alpha")) {
         return NULL;
     }
-    for (size_t i = 0; i < METHOD_COUNT; i++) {
-        if (METHODS[i].json_path != NULL && view_is_text(rest, METHODS[i].json_path)) {
-            return &METHODS[i];
+    for (size_t i = 0; i < ETCD_METHOD_COUNT; i++) {
+        if (ETCD_METHODS[i].json_path != NULL &&
+            view_is_text(rest, ETCD_METHODS[i].json_path)) {
+            return &ETCD_METHODS[i];
         }
     }
     return NULL;

@@ -13,9 +13,11 @@
 #include "front/gateway/errors.h"
 #include "front/gateway/paths.h"
 #include "front/gateway/relay.h"
+#include "front/gateway/scrape.h"
 #include "front/gateway/stream.h"
 #include "net/host.h"
 #include "proto/json.h"
+#include "wire/cluster.h"
 
 #include <stdlib.h>
 
@@ -51,6 +53,7 @@ struct exchange { // one request
     const struct http_request *request;
     struct target target;
     struct etcd_caller caller;
+    struct cs_buffer password; // holds its token, if that came as Basic credentials
     struct relay relay;
     struct line *line;    // of the relay
     uint64_t deadline_ms; // of the current wait; 0: none has begun
@@ -143,7 +146,8 @@ static bool open_call(struct exchange *exchange, struct line *line, uint64_t tim
         return refuse(&exchange->refusal, CS_OVERLOADED, "%s", FAILURE_OVERLOADED.text);
     }
     close_call(exchange);
-    relay_open(&exchange->relay, line->link, exchange->target.method, &caller);
+    relay_open(&exchange->relay, session->gateway->etcd, line->link,
+               exchange->target.method, &caller);
     exchange->relay.client = exchange->request->client;
     exchange->line = line;
     exchange->is_running = true;
@@ -256,7 +260,7 @@ static bool check_head(struct exchange *exchange)
     struct refusal *refusal = &exchange->refusal;
     return request->refusal == NULL && host_check(&head, settings->http_names, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
-           (exchange->target.page != NULL || host_check_origin(&head, refusal));
+           (exchange->target.page != PAGE_NONE || host_check_origin(&head, refusal));
 }
 
 // True if the call goes straight to the engine, and follows one of a known caller.
@@ -307,6 +311,10 @@ static void *begin(void *state, const struct http_request *request)
         .caller = caller_of(request),
         .is_trusted = settings_security(session->gateway->settings) != SETTINGS_SECURE};
     exchange->is_refused = !check_head(exchange);
+    if (exchange->target.page == PAGE_METRICS) {
+        exchange->caller.token =
+            scrape_token_of(exchange->caller.token, &exchange->password);
+    }
     return exchange;
 }
 
@@ -317,12 +325,13 @@ static enum http_step plan(void *state, struct http_plan *out)
     if (exchange->is_refused) {
         return HTTP_STEP_FAILED;
     }
-    if (exchange->target.page == NULL && !exchange->is_running &&
+    if (exchange->target.page == PAGE_NONE && !exchange->is_running &&
         awaits_engine(exchange)) {
         return HTTP_STEP_LATER;
     }
     out->body_name = "request"; // Patroni sends one even with GET /version
-    if (exchange->target.page != NULL || (!exchange->is_trusted && method->is_public)) {
+    if (exchange->target.page != PAGE_NONE ||
+        (!exchange->is_trusted && method->is_public)) {
         out->is_stranger = true;
         out->body_bytes_max = STRANGER_BODY_BYTES_MAX;
         return HTTP_STEP_DONE;
@@ -368,23 +377,42 @@ static enum http_step serve_call(struct exchange *exchange)
     return HTTP_STEP_DONE;
 }
 
+static void put_probe(struct exchange *exchange)
+{
+    const struct probe *probe = &exchange->target.probe;
+    const struct relay *relay = &exchange->relay;
+    bool has_result = relay->has_ended && relay->code == ETCD_OK;
+    uint32_t troubles =
+        has_result ? relay->output.data[0] : TROUBLE_UNREADABLE | TROUBLE_UNREADY;
+    exchange->reply = probes_reply(probe, troubles, &exchange->body);
+    if (probe->is_json) {
+        etcd_count_health(exchange->session->gateway->etcd,
+                          exchange->reply.status == 200);
+    }
+}
+
 static enum http_step serve_page(struct exchange *exchange)
 {
-    const struct page *page = exchange->target.page;
-    struct relay *relay = &exchange->relay;
-    bool is_fixed = exchange->target.method == NULL;
-    if (!is_fixed && !exchange->is_running && open_unpooled_call(exchange)) {
-        relay_read_body(relay, view_of(NULL, 0));
+    const struct target *target = &exchange->target;
+    if (target->method != NULL && !exchange->is_running) {
+        if (open_unpooled_call(exchange)) {
+            relay_read_body(&exchange->relay, view_of(NULL, 0));
+        } else if (target->page == PAGE_METRICS) {
+            return HTTP_STEP_FAILED;
+        }
     }
     if (exchange->is_running && !run_until(exchange, has_ended)) {
         return HTTP_STEP_LATER;
     }
-    bool is_ready = is_fixed || view_is_text(view_of_buffer(&relay->output),
-                                             "{\"status\":\"SERVING\"}");
-    exchange->reply = (struct http_reply){
-        .status = is_ready ? 200 : 503,
-        .content_fields = page->content_fields,
-        .body = view_of_text(is_ready ? page->body : page->body_if_unready)};
+    if (target->page == PAGE_PROBE) {
+        put_probe(exchange);
+    } else if (target->page == PAGE_METRICS) {
+        exchange->reply = scrape_reply(&exchange->relay);
+    } else {
+        exchange->reply = (struct http_reply){.status = 200,
+                                              .content_fields = GATEWAY_JSON_FIELDS,
+                                              .body = view_of_text(PATHS_VERSION)};
+    }
     return HTTP_STEP_DONE;
 }
 
@@ -401,7 +429,7 @@ static bool needs_stream(const struct etcd_method *method, struct cs_view body)
 static enum http_step serve(struct exchange *exchange)
 {
     const struct etcd_method *method = exchange->target.method;
-    if (exchange->target.page != NULL) {
+    if (exchange->target.page != PAGE_NONE) {
         return serve_page(exchange);
     }
     if (exchange->is_running || !needs_stream(method, exchange->request->body)) {
@@ -470,6 +498,7 @@ static void finish(void *state)
     struct exchange *exchange = state;
     leave_unpooled(exchange);
     close_call(exchange);
+    buffer_fini(&exchange->password);
     buffer_fini(&exchange->body);
     buffer_fini(&exchange->fields);
     free(exchange);

@@ -1,27 +1,29 @@
 /*
- * paths.h - the target of a request: a call, a health check, or a fixed page.
+ * paths.h - the target of a request: a call, or a page.
  *
  * Thread: any.
  */
 #ifndef CONSENS_FRONT_GATEWAY_PATHS_H
 #define CONSENS_FRONT_GATEWAY_PATHS_H
 
-#include "front/etcd/etcd.h"
+#include "front/gateway/probes.h"
 #include "net/refusal.h"
 
-struct http_request;
+#define PATHS_VERSION                                                                    \
+    "{\"etcdserver\":\"" ETCD_VERSION "\",\"etcdcluster\":\"" ETCD_CLUSTER_VERSION       \
+    "\",\"storage\":\"" ETCD_CLUSTER_VERSION "\"}"
 
-struct page {
-    const char *path;
-    const char *content_fields;
-    const char *body;
-    const char
-        *body_if_unready; // sent with 503; NULL: the page does not depend on the cluster
+enum page {
+    PAGE_NONE, // the reply is the call's response
+    PAGE_VERSION,
+    PAGE_PROBE,
+    PAGE_METRICS,
 };
 
 struct target {
     const struct etcd_method *method; // to call; NULL for a fixed page
-    const struct page *page;          // NULL: the reply is the call's response
+    enum page page;
+    struct probe probe; // of PAGE_PROBE
 };
 
 /* False: 404 or 405. */

@@ -1,5 +1,6 @@
 #include "front/gateway/relay.h"
 
+#include "base/clock.h"
 #include "base/memory.h"
 #include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
@@ -15,6 +16,31 @@ static void count_bytes(struct relay *relay, uint64_t bytes)
         // The difference may wrap around.
         (void)atomic_fetch_add(&all_counted_bytes, bytes - relay->counted_bytes);
         memory_count(MEMORY_TRANSFERS, &relay->counted_bytes, bytes);
+    }
+}
+
+static void count_start(struct relay *relay)
+{
+    if (relay->etcd != NULL && relay->began_us == 0) {
+        relay->began_us = clock_now_us();
+        etcd_count_start(relay->etcd, relay->method);
+    }
+}
+
+static void count_end(struct relay *relay, enum etcd_code code)
+{
+    if (relay->etcd != NULL) {
+        count_start(relay); // if it was refused before its body
+        etcd_count_end(relay->etcd, relay->method, code,
+                       clock_now_us() - relay->began_us);
+        relay->etcd = NULL;
+    }
+}
+
+static void count_sent(const struct relay *relay, uint64_t bytes)
+{
+    if (relay->etcd != NULL) {
+        etcd_count_sent(relay->etcd, bytes);
     }
 }
 
@@ -50,6 +76,7 @@ void relay_fail(struct relay *relay, enum etcd_code code, const char *text)
     }
     relay->has_ended = true;
     relay->code = code;
+    count_end(relay, code);
     if (relay->method->gives_stream) {
         errors_put_in_stream(&relay->output, code, text);
     } else {
@@ -78,6 +105,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     if (relay->has_ended || !admit(relay, message)) {
         return;
     }
+    size_t start = relay->output.bytes;
     relay->has_response = true;
     if (relay->method->gives_stream) {
         json_open_object(&json, NULL);
@@ -87,6 +115,7 @@ static void send_response(struct etcd_sink *sink, const ProtobufCMessage *messag
     } else {
         json_put_message(&json, NULL, message);
     }
+    count_sent(relay, relay->output.bytes - start);
 }
 
 static void announce(struct etcd_sink *sink, uint64_t bytes)
@@ -95,6 +124,7 @@ static void announce(struct etcd_sink *sink, uint64_t bytes)
     if (!relay->has_ended) {
         relay->has_response = true;
         relay->announced_bytes = bytes;
+        count_sent(relay, bytes);
     }
 }
 
@@ -117,6 +147,7 @@ static void end(struct etcd_sink *sink, enum etcd_code code, const char *text)
     if (code != ETCD_OK) {
         relay_fail(relay, code, text);
     }
+    count_end(relay, ETCD_OK);
     relay->has_ended = true;
 }
 
@@ -136,6 +167,7 @@ static void notice(struct etcd_sink *sink)
 }
 
 void relay_open(struct relay *relay,
+                struct etcd *etcd,
                 struct etcd_link *link,
                 const struct etcd_method *method,
                 const struct etcd_caller *caller)
@@ -148,6 +180,7 @@ void relay_open(struct relay *relay,
                                      .end = end,
                                      .has_left = has_left,
                                      .notice = notice},
+                            .etcd = method->grpc_path != NULL ? etcd : NULL,
                             .method = method,
                             .link = link};
     relay->call = etcd_call_open(link, method, caller, &relay->sink);
@@ -166,6 +199,10 @@ static void decode_request(struct relay *relay, struct cs_view *text)
 void relay_read_body(struct relay *relay, struct cs_view body)
 {
     bool is_stream = relay->method->takes_stream;
+    count_start(relay);
+    if (relay->etcd != NULL) {
+        etcd_count_received(relay->etcd, body.bytes);
+    }
     if (is_stream && !json_has_message(body)) {
         etcd_call_end_input(relay->call);
         return;
@@ -242,6 +279,9 @@ struct http_reply relay_head(const struct relay *relay)
 
 void relay_close(struct relay *relay)
 {
+    if (relay->began_us != 0) { // otherwise it has only checked a credential
+        count_end(relay, relay->has_ended ? ETCD_OK : ETCD_CANCELED);
+    }
     if (relay->call != NULL) {
         etcd_call_close(&relay->call);
     }

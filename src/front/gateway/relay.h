@@ -13,6 +13,8 @@
 
 struct relay {             // must not move while it is open
     struct etcd_sink sink; // must come first
+    struct etcd *etcd;     // for the metrics; NULL: a page, or its end is counted
+    uint64_t began_us;     // 0 until its start is counted
     const struct etcd_method *method;
     struct etcd_link *link;
     struct etcd_call *call;
@@ -36,6 +38,7 @@ struct relay {             // must not move while it is open
 
 /* The call may end at once. */
 void relay_open(struct relay *relay,
+                struct etcd *etcd,
                 struct etcd_link *link,
                 const struct etcd_method *method,
                 const struct etcd_caller *caller);

@@ -121,7 +121,7 @@ struct http_stream *stream_open(struct etcd *etcd,
                               .needs_leader = caller->needs_leader,
                               .is_stopping = request->is_stopping};
     stream->link = etcd_link_open_lane(etcd, &stream->http.lane);
-    relay_open(&stream->relay, stream->link, method, caller);
+    relay_open(&stream->relay, etcd, stream->link, method, caller);
     relay_read_body(&stream->relay, request->body);
     return &stream->http;
 }

@@ -285,6 +285,9 @@ static ssize_t read_data(nghttp2_session *http2,
     stream->owed_bytes -= stream->is_in_parts ? bytes : 0;
     stream->unread_ticks = 0;
     session->has_sent_data = true;
+    if (!stream->is_json) { // the gateway counts its own
+        etcd_count_sent(session->hub->etcd, bytes);
+    }
     if (stream->has_ended && count_ready(stream) == 0) {
         *flags |= NGHTTP2_DATA_FLAG_EOF;
         stream->is_complete = true;

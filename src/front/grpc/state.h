@@ -152,6 +152,7 @@ struct stream {
     uint64_t awaited_ms;   // since when the client owes input; 0: it does not
     uint64_t deadline_ms;  // 0: none
     // The call:
+    uint64_t began_us;         // while the metrics count it as open; else 0
     bool is_json;              // or anything else but gRPC
     struct exchange *exchange; // then, instead of `call`
     struct etcd_call *call;

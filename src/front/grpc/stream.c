@@ -1,5 +1,6 @@
 #include "front/grpc/stream.h"
 
+#include "base/clock.h"
 #include "base/limits.h"
 #include "base/recycler.h"
 #include "base/starvation.h"
@@ -114,8 +115,20 @@ static bool start_call(struct stream *stream)
     return !stream->has_ended;
 }
 
+// A call without a status was cancelled by its client, or has lost its connection.
+static void count_end(struct stream *stream)
+{
+    if (stream->began_us != 0) {
+        etcd_count_end(stream->session->hub->etcd, stream->fields.method,
+                       stream->has_ended ? stream->code : ETCD_CANCELED,
+                       clock_now_us() - stream->began_us);
+        stream->began_us = 0;
+    }
+}
+
 static void close_call(struct stream *stream)
 {
+    count_end(stream);
     (void)is_trusted(stream);
     if (stream->exchange != NULL) {
         exchange_close(stream);
@@ -159,6 +172,10 @@ void stream_begin(struct stream *stream)
     struct session *session = stream->session;
     stream->has_fields = true;
     stream->is_lasting = fields->method != NULL && fields->method->is_lasting;
+    if (fields->method != NULL) {
+        stream->began_us = clock_now_us();
+        etcd_count_start(session->hub->etcd, fields->method);
+    }
     if (fields->method == NULL && !fields->is_like_grpc) {
         // Health checks must get their answer, and JSON waits in the gateway.
         state_greet(session);
@@ -269,6 +286,7 @@ static void deliver(struct stream *stream, struct cs_view bytes)
     struct arena arena = {0};
     struct error error = {0};
     ProtobufCMessage *request = message_unpack(method->request, bytes, &arena, &error);
+    etcd_count_received(stream->session->hub->etcd, bytes.bytes);
     if (method->takes_stream || method->is_lasting) { // others keep it until they respond
         grants_release(stream);
     }

@@ -214,6 +214,9 @@ void responder_finish_error(struct responder *responder,
 {
     struct error why;
     errors_set_status(responder->replica, status, waiter, &why);
+    responder->failed_write_count +=
+        waiter->item != NULL && (status == CS_UNKNOWN || status == CS_TIMED_OUT ||
+                                 status == CS_NO_LEADER || status == CS_NO_QUORUM);
     responder_finish_text(responder, waiter, for_client(responder->replica, status),
                           why.text);
 }

@@ -50,6 +50,7 @@ struct responder {
     struct service_callbacks callbacks;
     struct waiters waiters;
     uint64_t refused_count;
+    uint64_t failed_write_count; // submitted, and not committed in time
     struct misses misses;
 };
 

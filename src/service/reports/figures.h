@@ -1,6 +1,6 @@
 /*
- * figures.h - the state of the node's secrets, certificates, handshakes and data directory, for
- * /-/status and /-/metrics. The service asks for it with each such request
+ * figures.h - the state of the node's secrets, certificates, handshakes, peers and data directory,
+ * for /-/status and the metrics. The service asks for it with each such request
  * (service_callbacks.describe).
  *
  * Thread: engine only.
@@ -34,6 +34,8 @@ struct security_figures { // all 0 before the node fills it in
     uint64_t client_ca_expiry_s;   // likewise, of server/tls/client-ca
     uint64_t client_handshakes_refused;
     uint64_t peer_handshakes_refused;
+    uint64_t peer_sent_bytes[PAXOS_MEMBERS_MAX]; // by seat
+    uint64_t peer_dropped_frames[PAXOS_MEMBERS_MAX];
     struct error warnings[FIGURES_WARNINGS]; // "": none
 };
 

@@ -22,6 +22,8 @@ struct status_facts {
     uint32_t anonymous_open; // the waiting requests and watches without a credential
     uint64_t reads_answered;
     uint64_t requests_refused;
+    uint32_t writes_pending;
+    uint64_t writes_failed;
 };
 
 /* `operation` is of the kind OP_IS_LOCAL. Returns the status of the response. */

@@ -71,6 +71,29 @@ const struct etcd_method *etcd_method_of_grpc(struct cs_view path)
     return NULL;
 }
 
+void etcd_count_start(struct etcd *etcd, const struct etcd_method *method)
+{
+    (void)etcd, (void)method;
+}
+
+void etcd_count_end(struct etcd *etcd,
+                    const struct etcd_method *method,
+                    enum etcd_code code,
+                    uint64_t took_us)
+{
+    (void)etcd, (void)method, (void)code, (void)took_us;
+}
+
+void etcd_count_received(struct etcd *etcd, uint64_t bytes)
+{
+    (void)etcd, (void)bytes;
+}
+
+void etcd_count_sent(struct etcd *etcd, uint64_t bytes)
+{
+    (void)etcd, (void)bytes;
+}
+
 struct etcd_link *etcd_link_open(struct etcd *etcd, int poll, void *event_data)
 {
     (void)etcd, (void)poll, (void)event_data;

@@ -1,0 +1,84 @@
+/* figures.c - counts the traffic with each peer, and the changes of leader, for metrics. */
+#include "replica/internal.h"
+
+static uint64_t read_clock_us(const struct replica *replica)
+{
+    const struct replica_callbacks *callbacks = &replica->callbacks;
+    return callbacks->clock_us != NULL ? callbacks->clock_us() : replica->now_ms * 1000;
+}
+
+/* One heartbeat for each peer is timed at once. A marker queues behind other frames (A11). */
+void figures_note_sent(struct replica *replica, const struct paxos_message *message)
+{
+    struct peer_stats *peer = &replica->stats.peers[message->to];
+    if (message->type == PAXOS_HEARTBEAT && paxos_is_urgent(message) &&
+        peer->timed_round == 0) {
+        peer->timed_round = message->heartbeat.round;
+        peer->timed_us = read_clock_us(replica);
+    }
+}
+
+static void note_reply(struct replica *replica, struct peer_stats *peer, uint64_t round)
+{
+    if (round != 0 && round == peer->timed_round) {
+        timings_add(&peer->round_trips, read_clock_us(replica) - peer->timed_us);
+    }
+    if (round >= peer->timed_round) {
+        peer->timed_round = 0;
+    }
+}
+
+static uint32_t sender_of(const struct wire_frame *frame)
+{
+    switch (frame->kind) {
+    case WIRE_CORE:
+        return frame->core.from;
+    case WIRE_FORWARD:
+        return frame->forward.from;
+    case WIRE_REFUSED:
+        return frame->refused.from;
+    case WIRE_RENEWED:
+        return frame->renewed.from;
+    case WIRE_SNAPSHOT_ASK:
+        return frame->snapshot_ask.from;
+    case WIRE_SNAPSHOT_PART:
+        return frame->snapshot_part.from;
+    case WIRE_REPORT:
+        return frame->report.from;
+    default:
+        return NO_SEAT;
+    }
+}
+
+void figures_note_received(struct replica *replica, size_t frame_bytes)
+{
+    const struct wire_frame *frame = &replica->frame;
+    uint32_t seat = sender_of(frame);
+    if (seat >= NO_SEAT) {
+        return;
+    }
+    struct peer_stats *peer = &replica->stats.peers[seat];
+    peer->received_bytes += frame_bytes;
+    if (frame->kind == WIRE_CORE && frame->core.type == PAXOS_HEARTBEAT_REPLY &&
+        paxos_is_urgent(&frame->core)) {
+        note_reply(replica, peer, frame->core.heartbeat_reply.round);
+    }
+}
+
+/* A candidate is no leader yet, and a new ballot of the same node is no change. */
+void figures_note_leader(struct replica *replica)
+{
+    const struct paxos_view *view = &replica->view;
+    struct replica_stats *stats = &replica->stats;
+    bool is_new = stats->leader_changes == 0 || view->leader_seat != stats->leader_seat;
+    if (is_new && view->leader_seat != NO_SEAT &&
+        ballot_is(view->accepted, view->leader)) {
+        stats->leader_changes++;
+        stats->leader_seat = view->leader_seat;
+    }
+}
+
+uint32_t replica_count_pending(const struct replica *replica)
+{
+    return replica->writes.own_count + replica->settling.count;
+}

@@ -1,0 +1,91 @@
+/* The health paths: which troubles fail which of them. */
+#include "front/gateway/probes.h"
+
+#include "base/text.h"
+#include "wire/cluster.h"
+
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stddef.h>
+
+#include <cmocka.h>
+
+#define HEALTHY      "{\"health\":\"true\",\"reason\":\"\"}"
+#define SICK(reason) "{\"health\":\"false\",\"reason\":\"" reason "\"}"
+#define LEARNER      "[-]non_learner failed: not supported for learner\n\n"
+
+static bool find(const char *target, struct probe *out)
+{
+    struct cs_view query = view_of_text(target);
+    struct cs_view path = {0};
+    (void)text_take_part(&query, '?', &path);
+    return probes_find(path, query, out);
+}
+
+static void expect(const char *target, uint32_t troubles, int status, const char *text)
+{
+    struct probe probe;
+    struct cs_buffer body = {0};
+    assert_true(find(target, &probe));
+    assert_int_equal(probes_reply(&probe, troubles, &body).status, status);
+    buffer_append(&body, "", 1);
+    assert_string_equal((const char *)body.data, text);
+    buffer_fini(&body);
+}
+
+static void health_reports_the_alarm_and_then_the_leader(void **state)
+{
+    (void)state;
+    expect("/health", TROUBLE_NO_VOTE, 200, HEALTHY);
+    expect("/health", TROUBLES_ALL, 503, SICK("ALARM NOSPACE"));
+    expect("/health?serializable=true", TROUBLES_ALL, 503, SICK("ALARM NOSPACE"));
+    expect("/health?exclude=CORRUPT&exclude=%4EOSPACE&serializable=false", TROUBLES_ALL,
+           503, SICK("RAFT NO LEADER"));
+    expect("/health?exclude=NOSPACE&serializable=true", TROUBLES_ALL, 200, HEALTHY);
+}
+
+static void a_check_can_be_excluded_unless_the_path_names_it(void **state)
+{
+    (void)state;
+    expect("/readyz", TROUBLE_FULL, 200, "ok\n");
+    expect("/readyz?exclude=linearizable_read&exclude=&exclude=x&exclude=non_learner"
+           "&verbose",
+           TROUBLE_UNREADY, 200, "[+]data_corruption ok\n[+]serializable_read ok\nok\n");
+    expect("/readyz/linearizable_read?exclude=linearizable_read", TROUBLE_UNREADY, 503,
+           "[-]linearizable_read failed: no leader\n\n");
+    expect("/livez/serializable_read?verbose=1", TROUBLES_ALL, 200,
+           "[+]serializable_read ok\nok\n");
+}
+
+static void a_replica_is_ready_and_a_joining_node_is_not(void **state)
+{
+    (void)state;
+    expect("/readyz", TROUBLE_NO_VOTE, 200, "ok\n");
+    expect("/readyz/non_learner", TROUBLE_NO_VOTE, 503, LEARNER);
+    expect("/readyz?serializable=true", TROUBLE_NO_VOTE | TROUBLE_JOINING, 503,
+           "[+]data_corruption ok\n[+]serializable_read ok\n" LEARNER);
+}
+
+static void liveness_does_not_ask_the_engine(void **state)
+{
+    (void)state;
+    struct probe probe;
+    assert_true(find("/livez", &probe) && probes_method_of(&probe) == NULL);
+    assert_true(find("/health?exclude=NOSPACE&serializable=true", &probe) &&
+                probes_method_of(&probe) == NULL);
+    assert_true(find("/readyz?exclude=linearizable_read", &probe) &&
+                probes_method_of(&probe) == &etcd_local_probe);
+    assert_false(find("/readyz/", &probe) || find("/livez/non_learner", &probe) ||
+                 find("/health/NOSPACE", &probe) || find("/readyz-non_learner", &probe));
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(health_reports_the_alarm_and_then_the_leader),
+        cmocka_unit_test(a_check_can_be_excluded_unless_the_path_names_it),
+        cmocka_unit_test(a_replica_is_ready_and_a_joining_node_is_not),
+        cmocka_unit_test(liveness_does_not_ask_the_engine),
+    };
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
