@@ -88,8 +88,8 @@ has 'gRPC and JSON count alike' "$(handled OK Put KV unary 2)"
 has 'under each path of a method' "$(handled NotFound LeaseRevoke Lease unary 2)"
 has 'a refusal counts, and the check of a credential does not' 'grpc_server_started_total\{grpc_method="Put".* 3'
 has 'the threshold of slow calls is a bound' 'grpc_server_handling_seconds_bucket\{grpc_method="Put".*le="0.15"\} [0-3]'
-for series in client_grpc_{sent,received}_bytes_total peer_sent_bytes_total\\{To=.* peer_received_bytes_total\\{From=.*; do
-    has "${series%%\\*}" "etcd_network_$series [1-9][0-9]*"
+for series in client_grpc_sent client_grpc_received peer_sent peer_received; do
+    has "bytes: $series" "etcd_network_${series}_bytes_total(.(To|From)=.*)? [1-9][0-9]*"
 done
 is 'peers have their member IDs' "$(ctl member list | cut -d, -f1 | sed 's/^0*//' | sort)" \
     "$(scrape | sed -nE 's/^(etcd_server_id|etcd_network_peer_sent_bytes_total)[^"]*"([0-9a-f]+)".*/\2/p' | sort)"

@@ -34,9 +34,9 @@ static void run_command(struct operation operation)
 static void fill(void)
 {
     static const uint8_t VALUE[400000];
-    for (uint8_t key = 'a'; key < 'h'; key++) {
+    for (const char *key = "abcdefg"; *key != '\0'; key++) {
         run_command((struct operation){.number = OP_PUT,
-                                       .key = view_of(&key, 1),
+                                       .key = view_of(key, 1),
                                        .value = view_of(VALUE, sizeof VALUE)});
     }
 }

@@ -1,6 +1,9 @@
 /* etcd's series of the engine: they follow faults, and not the routine work of an operator. */
 #include "unit/support/nodes.h"
 
+#include "replica/internal.h"
+#include "wire/cluster.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stdio.h>
@@ -129,6 +132,26 @@ static void every_node_counts_keys_and_leases(void **state)
     assert_int_equal(sum_of(third, "etcd_debugging_server_lease_expired_total"), 1);
 }
 
+static uint32_t troubles_of(uint32_t seat)
+{
+    struct cluster_report report;
+    const struct nodes_answer *answer =
+        nodes_answer_to(nodes, submit(seat, (struct operation){.number = OP_CLUSTER}));
+    assert_true(cluster_report_unpack(answer->reply.result.value, &report));
+    return report.troubles & (TROUBLE_FULL | TROUBLE_NO_VOTE | TROUBLE_JOINING);
+}
+
+static void health_checks_learn_of_replicas_and_of_the_quota(void **state)
+{
+    (void)state;
+    run(leader, (struct operation){.number = OP_MEMBER_DEMOTE,
+                                   .key = view_of_text(NAMES[third])});
+    assert_int_equal(troubles_of(third), TROUBLE_NO_VOTE);
+    assert_int_equal(troubles_of(leader), 0);
+    nodes->node[leader].replica->reports.limits[leader].bytes_max = 1;
+    assert_int_equal(troubles_of(leader), TROUBLE_FULL);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
 
 int main(void)
@@ -137,6 +160,7 @@ int main(void)
         TEST(a_change_of_members_is_no_change_of_leader),
         TEST(a_leader_without_a_quorum_is_none_and_its_writes_fail),
         TEST(every_node_counts_keys_and_leases),
+        TEST(health_checks_learn_of_replicas_and_of_the_quota),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
