@@ -1,5 +1,6 @@
 #include "etcdfile/bolt.h"
 
+#include "base/check.h"
 #include "etcdfile/layout.h"
 #include "fs/files.h"
 
@@ -121,6 +122,7 @@ static bool descend(struct bolt_cursor *cursor, uint64_t page)
     }
     struct cs_buffer *node = &cursor->levels[cursor->depth].node;
     uint64_t offset = page * bolt->page_bytes;
+    CHECK(bolt->page_bytes >= BOLT_PAGE_BYTES_MIN); // bolt_open()
     node->bytes = 0;
     if (!bolt_read(bolt, offset, buffer_extend(node, bolt->page_bytes),
                    bolt->page_bytes)) {

@@ -4,12 +4,12 @@
 #include "base/json.h"
 #include "base/log.h"
 #include "base/state_record.h"
+#include "base/text.h"
 #include "cli/admin/snapshot_survey.h"
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/remote/remote.h"
 #include "config/settings.h"
-#include "config/value.h"
 #include "kv/record.h"
 #include "node/restore.h"
 #include "snapshot/file.h"
@@ -222,17 +222,19 @@ static int verify_etcd_file(const struct given *given, const char *path)
 
 /* ---- restore ---- */
 
+/* The upper bound depends on the backup, so the restore checks it. */
 static bool read_jump(const char *text, struct restore_order *order)
 {
-    static const struct value_rule RULE = {VALUE_COUNT, .max = ORIGIN_REVISION_MAX};
-    struct value value = {0};
-    struct error error;
-    if (text != NULL && !value_parse(&RULE, text, &value, &error)) {
-        log_message("consens snapshot: --bump-revision: %s", error.text);
+    order->has_jump = text != NULL;
+    if (order->has_jump && !text_parse_u64(view_of_text(text), &order->jump)) {
+        char shown[TEXT_SHOWN_BYTES];
+        text_show(view_of_text(text), shown);
+        log_message(
+            "consens snapshot: --bump-revision: \"%s\" is invalid: expected a whole "
+            "number from 0 to %llu",
+            shown, (unsigned long long)ORIGIN_REVISION_MAX);
         return false;
     }
-    order->has_jump = text != NULL;
-    order->jump = value.number;
     return true;
 }
 

@@ -1,0 +1,432 @@
+/*
+ * Reading etcd's files: what is carried over, what does not fit, and what is refused as damaged.
+ */
+#include "etcdfile/import.h"
+#include "etcdfile/layout.h"
+#include "etcdfile/newest.h"
+#include "kv/import.h"
+#include "node/restore.h"
+#include "node/state_file.h"
+#include "snapshot/file.h"
+#include "unit/support/bolt_file.h"
+#include "unit/support/scratch.h"
+
+#include <fcntl.h>
+#include <setjmp.h>
+#include <stdarg.h>
+#include <stdio.h>
+#include <sys/file.h>
+#include <unistd.h>
+
+#include <cmocka.h>
+
+#define PATH "etcd.db"
+
+static struct settings settings;
+static struct backup backup;
+static struct error error;
+static struct bolt_file file;
+
+static int set_up(void **state)
+{
+    (void)state;
+    settings = (struct settings){.limit_key_bytes = LIMIT_KEY_BYTES,
+                                 .limit_value_bytes = LIMIT_VALUE_BYTES};
+    file = bolt_file_begin(open(PATH, O_RDWR | O_CREAT | O_TRUNC, 0600), 512);
+    return file.descriptor < 0;
+}
+
+static int tear_down(void **state)
+{
+    (void)state;
+    backup_fini(&backup);
+    return close(file.descriptor);
+}
+
+static void begin_again(uint32_t page_bytes)
+{
+    assert_int_equal(ftruncate(file.descriptor, 0), 0);
+    file = bolt_file_begin(file.descriptor, page_bytes);
+}
+
+static uint64_t write_sample(bool has_auth)
+{
+    (void)bolt_file_write_sample(&file, has_auth);
+    return bolt_file_append_hash(&file);
+}
+
+static void end_file(void)
+{
+    (void)bolt_file_end(&file);
+    (void)bolt_file_append_hash(&file);
+}
+
+static int read_source(struct backup_source source)
+{
+    backup_fini(&backup);
+    source.settings = &settings;
+    return backup_read(&source, &backup, &error);
+}
+
+/* As verify and as restore read it; they must agree. */
+static int read_file(void)
+{
+    static struct survey checked;
+    int code = read_source((struct backup_source){PATH, .is_only_checked = true});
+    if (backup.survey != NULL) {
+        memcpy(&checked, backup.survey, sizeof checked);
+    }
+    assert_int_equal(read_source((struct backup_source){.path = PATH}), code);
+    assert_int_equal(backup.kv != NULL, code == 0);
+    if (backup.survey != NULL) {
+        assert_int_equal(backup.survey->misfit_count, checked.misfit_count);
+        assert_int_equal(backup.survey->state_bytes, checked.state_bytes);
+    }
+    return code;
+}
+
+static void expect_damage(const char *cause)
+{
+    assert_int_equal(read_file(), 65);
+    if (strstr(error.text, cause) == NULL) {
+        fail_msg("%s", error.text);
+    }
+}
+
+static struct kv_item get(const char *key)
+{
+    struct kv_item item;
+    assert_int_equal(kv_get(backup.kv, view_of_text(key), &item), CS_OK);
+    return item;
+}
+
+/* ---- contents ---- */
+
+static void keys_keep_revisions_versions_and_leases_with_any_page_size(void **state)
+{
+    (void)state;
+    struct cs_digest first = {0};
+    for (uint32_t page_bytes = 512; page_bytes <= 65536; page_bytes *= 2) {
+        begin_again(page_bytes);
+        (void)write_sample(false);
+        assert_int_equal(read_file(), 0);
+        assert_int_equal(kv_revision(backup.kv), 12);
+        assert_int_equal(kv_item_count(backup.kv), 5);
+        assert_true(view_is_text(get("a").value, "3"));
+        assert_int_equal(get("a").created_revision, 3);
+        assert_int_equal(get("a").modified_revision, 11);
+        assert_int_equal(get("a").version, 3);
+        assert_int_equal(get("again").created_revision, 10);
+        assert_int_equal(get("large").value.bytes, 1100);
+        assert_int_equal(get("held").lease, (uint64_t)-5);
+        assert_int_equal(get("orphan").lease, 0);
+        assert_int_equal(backup.survey->state_bytes, kv_bytes(backup.kv));
+        first = page_bytes == 512 ? backup.head.digest : first;
+        assert_memory_equal(&backup.head.digest, &first, sizeof first);
+    }
+}
+
+static void a_lease_starts_again_at_its_checkpoint_or_with_its_whole_ttl(void **state)
+{
+    (void)state;
+    struct kv_lease lease;
+    (void)write_sample(false);
+    assert_int_equal(read_file(), 0);
+    assert_int_equal(kv_find_lease(backup.kv, 0, (uint64_t)-5, &lease), CAUSE_NONE);
+    assert_int_equal(lease.deadline_ms - backup.head.time_ms, 60000);
+    assert_int_equal(kv_find_lease(backup.kv, 0, 7, &lease), CAUSE_NONE);
+    assert_int_equal(lease.deadline_ms - backup.head.time_ms, 40000);
+    assert_int_equal(lease.ttl_ms, 600000);
+}
+
+static void the_survey_counts_what_is_left_behind(void **state)
+{
+    (void)state;
+    (void)write_sample(false);
+    assert_int_equal(read_file(), 0);
+    const struct survey *survey = backup.survey;
+    assert_int_equal(survey->old_revisions, 8);
+    assert_int_equal(survey->missing_leases, 1);
+    assert_int_equal(survey->space_alarms, 1);
+    assert_int_equal(survey->roles.count, 1);
+    assert_int_equal(survey->users.count, 2);
+    assert_true(view_is_text(excerpt_view(&survey->users.listed[0]), "app"));
+    assert_false(kv_is_protected(backup.kv));
+}
+
+static void the_revision_is_the_highest_of_one_the_rows_and_the_marks(void **state)
+{
+    (void)state;
+    bolt_file_open_bucket(&file, "key");
+    end_file();
+    assert_int_equal(read_file(), 0);
+    assert_int_equal(kv_revision(backup.kv), 1);
+    assert_int_equal(kv_forgotten_revision(backup.kv), 0);
+    for (uint64_t mark = 1000; mark <= 3000; mark += 2000) {
+        begin_again(4096);
+        bolt_file_open_bucket(&file, "key");
+        file.revision = 2000;
+        bolt_file_bump(&file);
+        bolt_file_open_bucket(&file, "meta");
+        bolt_file_mark(&file, "finishedCompactRev", mark);
+        end_file();
+        assert_int_equal(read_file(), 0);
+        assert_int_equal(kv_revision(backup.kv), mark > 2000 ? mark : 2000);
+        assert_int_equal(kv_compaction_mark(backup.kv), mark);
+        assert_int_equal(kv_item_count(backup.kv), 0);
+    }
+}
+
+static void count_change(void *context, const struct etcd_change *change)
+{
+    *(uint64_t *)context += change->revision * (change->is_deletion ? 1000 : 1);
+}
+
+static void several_passes_find_the_same_rows_as_one(void **state)
+{
+    (void)state;
+    struct bolt bolt;
+    assert_true(bolt_open(&bolt, file.descriptor, write_sample(false)));
+    for (uint64_t deletions_per_pass = 1; deletions_per_pass <= 4; deletions_per_pass++) {
+        struct newest newest;
+        uint64_t sum = 0;
+        assert_true(newest_find(&newest, &bolt, deletions_per_pass, NULL));
+        newest_walk(&newest, &bolt, NULL, count_change, &sum);
+        newest_fini(&newest);
+        assert_int_equal(sum, 4000 + 9000 + 10 + 11 + 3 * 12);
+    }
+}
+
+/* ---- watchers and the jump ---- */
+
+static void enter_cluster(uint64_t jump)
+{
+    assert_int_equal(read_file(), 0);
+    restore_prepare(backup.kv, &backup.head, "", jump);
+    struct paxos_id id = origin_draw_cluster_id(backup.head.cluster_id, 1, UINT64_MAX / 2,
+                                                (struct paxos_id){UINT64_MAX, 5});
+    assert_false(origin_is_one(id));
+    assert_int_equal(origin_has_chosen_jump(id), jump != ORIGIN_JUMP_BY_CLOCK);
+    origin_enter_cluster(backup.kv, id);
+}
+
+static void deletions_after_the_mark_survive_only_a_jump_of_zero(void **state)
+{
+    (void)state;
+    struct kv_deletion deletion;
+    (void)write_sample(false);
+    enter_cluster(0);
+    assert_int_equal(kv_revision(backup.kv), 12);
+    assert_int_equal(kv_forgotten_revision(backup.kv), 4);
+    assert_true(kv_next_deletion(backup.kv, view_of_text("a"), &deletion));
+    assert_true(view_is_text(deletion.key, "gone"));
+    assert_int_equal(deletion.revision, 9);
+    enter_cluster(100);
+    assert_int_equal(kv_revision(backup.kv), 112);
+    assert_int_equal(kv_forgotten_revision(backup.kv), 111);
+    enter_cluster(ORIGIN_JUMP_BY_CLOCK);
+    assert_true(kv_revision(backup.kv) >= 12 + ORIGIN_REVISION_GAP);
+}
+
+static void a_deletion_that_cannot_be_kept_is_counted_as_forgotten(void **state)
+{
+    (void)state;
+    static char key[LIMIT_KEY_BYTES + 2];
+    struct kv_deletion deletion;
+    memset(key, 'k', LIMIT_KEY_BYTES + 1);
+    bolt_file_open_bucket(&file, "key");
+    bolt_file_delete(&file, key);
+    end_file();
+    assert_int_equal(read_file(), 0);
+    assert_int_equal(kv_forgotten_revision(backup.kv), 2);
+
+    begin_again(4096);
+    bolt_file_open_bucket(&file, "key");
+    for (uint32_t i = 0; i < 1200; i++) { // more than the limit, seven in each revision
+        file.revision = 2 + i / 7;
+        (void)snprintf(key, sizeof key, "%08000u", i);
+        bolt_file_delete(&file, key);
+    }
+    end_file();
+    assert_int_equal(read_file(), 0);
+    assert_true(kv_next_deletion(backup.kv, view_of_text("0"), &deletion));
+    assert_int_equal(deletion.revision, kv_forgotten_revision(backup.kv) + 1);
+    (void)snprintf(key, sizeof key, "%08000u", (unsigned)(deletion.revision - 2) * 7);
+    assert_true(view_is_text(deletion.key, key));
+}
+
+static void each_jump_has_its_own_origin(void **state)
+{
+    (void)state;
+    const uint64_t jumps[] = {0, 1, ORIGIN_REVISION_GAP, ORIGIN_JUMP_BY_CLOCK};
+    for (size_t i = 0; i < 4; i++) {
+        struct paxos_id origin = origin_of((struct cs_digest){1, 2}, "", jumps[i]);
+        assert_true(origin_is_one(origin));
+        for (size_t k = 0; k < i; k++) {
+            assert_int_not_equal(origin.low,
+                                 origin_of((struct cs_digest){1, 2}, "", jumps[k]).low);
+        }
+    }
+}
+
+static void a_file_of_etcd_makes_no_jump_unless_it_is_told_to(void **state)
+{
+    (void)state;
+    struct restored restored;
+    struct restore_order order = {.word = "", true, ORIGIN_REVISION_MAX - 11};
+    (void)snprintf(settings.data_directory, sizeof settings.data_directory, "plain");
+    (void)write_sample(false);
+    assert_int_equal(read_file(), 0);
+    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 2);
+    assert_int_equal(access("plain", F_OK), -1);
+    order.has_jump = false;
+    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 0);
+    assert_int_equal(restored.revision, 12);
+}
+
+/* ---- obstacles ---- */
+
+static void only_current_keys_can_be_obstacles_and_all_are_counted(void **state)
+{
+    (void)state;
+    char key[16];
+    const struct cs_view large = view_of_text("12345");
+    settings.limit_key_bytes = 8;
+    settings.limit_value_bytes = 4;
+    settings.limit_memory_bytes = 1000;
+    bolt_file_open_bucket(&file, "key");
+    bolt_file_put(&file, (struct bolt_put){.key = "deleted-key", large});
+    bolt_file_put(&file, (struct bolt_put){.key = "12345678", large});
+    file.revision = ORIGIN_REVISION_MAX + 1;
+    bolt_file_delete(&file, "deleted-key");
+    bolt_file_put(&file, (struct bolt_put){.key = "12345678", view_of_text("1234")});
+    bolt_file_put(&file, (struct bolt_put){.key = "123456789"});
+    for (uint32_t i = 0; i < SURVEY_ROW_MISFITS_MAX; i++) {
+        (void)snprintf(key, sizeof key, "k%u", i);
+        bolt_file_put(&file, (struct bolt_put){.key = key, large});
+    }
+    bolt_file_open_bucket(&file, "lease");
+    bolt_file_lease(&file, 1, LIMIT_LEASE_MS / 1000, 0);
+    bolt_file_lease(&file, 2, INT64_MAX, 0);
+    end_file();
+    assert_int_equal(read_file(), BACKUP_UNFIT);
+    const struct misfit *misfits = backup.survey->misfits;
+    assert_int_equal(backup.survey->misfit_count, SURVEY_ROW_MISFITS_MAX + 4);
+    assert_int_equal(backup.survey->listed_count, SURVEY_ROW_MISFITS_MAX + 2);
+    assert_int_equal(misfits[0].lease, 2);
+    assert_int_equal(misfits[1].kind, MISFIT_KEY);
+    assert_int_equal(misfits[2].kind, MISFIT_VALUE);
+    assert_true(view_is_text(excerpt_view(&misfits[2].key), "k0"));
+    assert_int_equal(misfits[SURVEY_ROW_MISFITS_MAX].kind, MISFIT_MEMORY);
+    assert_int_equal(misfits[SURVEY_ROW_MISFITS_MAX + 1].kind, MISFIT_REVISION);
+}
+
+static void protected_data_needs_a_secure_node_also_after_a_backup(void **state)
+{
+    (void)state;
+    struct restored restored;
+    const struct restore_order order = {.word = ""};
+    const struct backup_source own = {.path = "secure/snapshot-0000000001"};
+    (void)write_sample(true);
+    assert_int_equal(read_file(), BACKUP_UNFIT);
+    (void)snprintf(settings.secret, sizeof settings.secret, "secret");
+    settings.is_insecure = true;
+    assert_int_equal(read_file(), BACKUP_UNFIT);
+    settings.is_insecure = false;
+    assert_int_equal(read_file(), 0);
+    (void)snprintf(settings.data_directory, sizeof settings.data_directory, "secure");
+    assert_int_equal(restore_directory(&settings, &backup, &order, &restored, &error), 0);
+    assert_int_equal(read_source(own), 0);
+    settings.is_insecure = true;
+    assert_int_equal(read_source(own), BACKUP_UNFIT);
+}
+
+/* ---- damage ---- */
+
+static void flip(uint64_t offset)
+{
+    uint8_t byte = 0;
+    assert_int_equal(pread(file.descriptor, &byte, 1, (off_t)offset), 1);
+    byte ^= 0x10;
+    assert_int_equal(pwrite(file.descriptor, &byte, 1, (off_t)offset), 1);
+}
+
+static void damage_and_truncation_are_refused_anywhere(void **state)
+{
+    (void)state;
+    uint64_t bytes = write_sample(false);
+    for (uint64_t at = BOLT_AT_VERSION; at < bytes; at += 29) {
+        flip(at);
+        expect_damage("is damaged");
+        flip(at);
+    }
+    for (uint64_t left = bytes - 16; left >= 32; left -= 16) {
+        assert_int_equal(ftruncate(file.descriptor, (off_t)left), 0);
+        expect_damage("truncated");
+    }
+}
+
+static void a_bare_database_needs_the_flag_and_must_not_be_in_use(void **state)
+{
+    (void)state;
+    const struct backup_source source = {PATH, .accepts_database = true};
+    (void)bolt_file_write_sample(&file, false);
+    expect_damage("--skip-hash-check");
+    assert_int_equal(read_source(source), 0);
+    assert_int_equal(flock(file.descriptor, LOCK_EX), 0);
+    assert_int_equal(read_source(source), 65);
+    assert_non_null(strstr(error.text, "in use"));
+}
+
+static void a_later_storage_version_and_other_programs_files_are_refused(void **state)
+{
+    (void)state;
+    bolt_file_open_bucket(&file, "logs");
+    end_file();
+    expect_damage("not etcd's");
+    const char *const versions[] = {"3.8.0", "3.40.0", "4.4.0", "3"};
+    for (size_t i = 0; i < 4; i++) {
+        begin_again(4096);
+        bolt_file_open_bucket(&file, "key");
+        bolt_file_open_bucket(&file, "meta");
+        bolt_file_add(&file, view_of_text("storageVersion"), view_of_text(versions[i]));
+        end_file();
+        expect_damage(versions[i]);
+    }
+}
+
+static void rows_out_of_order_are_refused_despite_a_valid_hash(void **state)
+{
+    (void)state;
+    bolt_file_open_bucket(&file, "key");
+    file.revision = 5;
+    bolt_file_put(&file, (struct bolt_put){.key = "a"});
+    file.revision = 4;
+    bolt_file_put(&file, (struct bolt_put){.key = "a"});
+    end_file();
+    expect_damage("out of order");
+}
+
+#define TEST(name) cmocka_unit_test_setup_teardown(name, set_up, tear_down)
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        TEST(keys_keep_revisions_versions_and_leases_with_any_page_size),
+        TEST(a_lease_starts_again_at_its_checkpoint_or_with_its_whole_ttl),
+        TEST(the_survey_counts_what_is_left_behind),
+        TEST(the_revision_is_the_highest_of_one_the_rows_and_the_marks),
+        TEST(several_passes_find_the_same_rows_as_one),
+        TEST(deletions_after_the_mark_survive_only_a_jump_of_zero),
+        TEST(a_deletion_that_cannot_be_kept_is_counted_as_forgotten),
+        TEST(each_jump_has_its_own_origin),
+        TEST(a_file_of_etcd_makes_no_jump_unless_it_is_told_to),
+        TEST(only_current_keys_can_be_obstacles_and_all_are_counted),
+        TEST(protected_data_needs_a_secure_node_also_after_a_backup),
+        TEST(damage_and_truncation_are_refused_anywhere),
+        TEST(a_bare_database_needs_the_flag_and_must_not_be_in_use),
+        TEST(a_later_storage_version_and_other_programs_files_are_refused),
+        TEST(rows_out_of_order_are_refused_despite_a_valid_hash),
+    };
+    return cmocka_run_group_tests(tests, scratch_enter, scratch_leave);
+}
