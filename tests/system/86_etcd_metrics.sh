@@ -69,7 +69,7 @@ fires() { # WHAT ALERT
 }
 
 # ---- a healthy cluster ----
-/usr/bin/python3 "$here/etcd_health.py" "$(etcd_address "$last")" ca.pem >health 2>&1 &
+/usr/bin/python3 "$here/etcd_health.py" "$(etcd_address "$last")" ca.pem "$monitor" >health 2>&1 &
 helpers+=($!)
 etcdctl --endpoints "$base" --cacert ca.pem --user "root:$root_token" watch a >/dev/null &
 watcher=$!

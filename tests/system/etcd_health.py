@@ -1,4 +1,4 @@
-"""etcd_health.py ADDRESS CA: prints the responses of gRPC's health service, and then each change."""
+"""etcd_health.py ADDRESS CA TOKEN: prints the responses of gRPC's health service, then each change."""
 import sys
 
 import grpc
@@ -14,5 +14,7 @@ watch = channel.unary_stream("/grpc.health.v1.Health/Watch")
 print(STATUSES[check(b"", timeout=10)], check.future(NAMED, timeout=10).code().name,
       channel.unary_unary("/grpc.health.v1.Health/List")(b"", timeout=10).hex(),
       STATUSES[next(watch(NAMED, timeout=10))])
+# A connection that has shown no credential would end after 30 s.
+channel.unary_unary("/etcdserverpb.Maintenance/Status")(b"", timeout=10, metadata=[("token", sys.argv[3])])
 for response in watch(b"", timeout=120):
     print(STATUSES[response], flush=True)
