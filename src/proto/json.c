@@ -8,6 +8,7 @@
 #include "base/check.h"
 #include "base/limits.h"
 #include "base/text.h"
+#include "proto/number.h"
 
 #include <inttypes.h>
 #include <jansson.h>
@@ -72,61 +73,112 @@ static struct cs_view text_of(const json_t *string)
     return view_of(json_string_value(string), json_string_length(string));
 }
 
-// Splits a number, or a string of digits, into its sign and magnitude.
-static bool read_integer(const json_t *from, bool *out_is_negative, uint64_t *out_size)
+// See quote_numbers().
+static bool is_quoted_number(const json_t *from)
+{
+    return json_string_length(from) > 0 && json_string_value(from)[0] == '\0';
+}
+
+// A zero byte would end the text early.
+static bool is_text(const json_t *from)
+{
+    return json_is_string(from) &&
+           strlen(json_string_value(from)) == json_string_length(from);
+}
+
+static enum number_form read_number(const json_t *from, struct number *out)
 {
     if (json_is_integer(from)) {
         json_int_t number = json_integer_value(from);
-        *out_is_negative = number < 0;
-        *out_size = number < 0 ? 0 - (uint64_t)number : (uint64_t)number;
-        return true;
+        *out = (struct number){number < 0,
+                               number < 0 ? 0 - (uint64_t)number : (uint64_t)number};
+        return NUMBER_EXACT;
     }
     struct cs_view text = text_of(from);
-    *out_is_negative = view_begins_with(text, view_of_text("-"));
-    return text_parse_u64(
-        *out_is_negative ? view_of(text.data + 1, text.bytes - 1) : text, out_size);
+    return number_parse(
+        is_quoted_number(from) ? view_of(text.data + 1, text.bytes - 1) : text, out);
 }
 
-static bool read_number(const json_t *from, bool is_signed, uint64_t *out)
+// A signed type has one more negative number than `max`.
+static bool fits_signed(struct number number, uint64_t max)
 {
-    bool is_negative = false;
-    uint64_t size = 0;
-    if (!read_integer(from, &is_negative, &size)) {
-        return false;
+    return number.magnitude <= max + (number.is_negative ? 1 : 0);
+}
+
+static bool read_integer(const struct reader *reader,
+                         const ProtobufCFieldDescriptor *field,
+                         const json_t *from,
+                         uint64_t *out)
+{
+    struct number number;
+    enum number_form form = read_number(from, &number);
+    if (form == NUMBER_ROUNDED) {
+        return expect(reader, field,
+                      "written with digits only, best as a string: a number of this size "
+                      "with a point or an exponent may have been rounded");
     }
-    *out = is_negative ? 0 - size : size;
-    return is_signed ? size <= (uint64_t)INT64_MAX + (is_negative ? 1 : 0) : !is_negative;
+    *out = number.is_negative ? 0 - number.magnitude : number.magnitude;
+    bool fits = field->type == PROTOBUF_C_TYPE_INT64 ? fits_signed(number, INT64_MAX)
+                                                     : !number.is_negative;
+    return (form == NUMBER_EXACT && fits) ||
+           expect(reader, field, "an integer of 64 bits");
 }
 
 // As on the wire, a number need not have a name.
 static bool read_enum(const json_t *from, const ProtobufCEnumDescriptor *type, int *out)
 {
-    if (json_is_string(from)) {
+    if (is_text(from)) {
         const ProtobufCEnumValue *named =
             protobuf_c_enum_descriptor_get_value_by_name(type, json_string_value(from));
         *out = named != NULL ? named->value : 0;
         return named != NULL;
     }
-    json_int_t number = json_integer_value(from);
-    *out = (int)number;
-    return json_is_integer(from) && number >= INT32_MIN && number <= INT32_MAX;
+    struct number number;
+    if (read_number(from, &number) != NUMBER_EXACT || !fits_signed(number, INT32_MAX)) {
+        return false;
+    }
+    *out = (int)(number.is_negative ? -(int64_t)number.magnitude
+                                    : (int64_t)number.magnitude);
+    return true;
 }
 
-static bool read_bytes(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
+// Go's decoder skips line breaks, which tools such as `base64` insert.
+static bool read_base64(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
 {
     struct cs_view text = text_of(from);
     struct cs_buffer decoded = {0};
     uint8_t *digits = arena_copy(arena, text);
+    size_t count = 0;
     for (size_t i = 0; i < text.bytes; i++) {
-        digits[i] = digits[i] == '-' ? '+' : digits[i] == '_' ? '/' : digits[i];
+        uint8_t digit = text.data[i];
+        digits[count] = digit == '-' ? '+' : digit == '_' ? '/' : digit;
+        count += digit != '\r' && digit != '\n' ? 1 : 0;
     }
-    bool is_valid = json_decode_base64(view_of(digits, text.bytes), &decoded);
+    bool is_valid = json_decode_base64(view_of(digits, count), &decoded);
     if (decoded.bytes > 0) {
         memcpy(digits, decoded.data, decoded.bytes);
     }
     *out = (ProtobufCBinaryData){.len = decoded.bytes, .data = digits};
     buffer_fini(&decoded);
     return is_valid;
+}
+
+static bool read_bytes(const json_t *from, struct arena *arena, ProtobufCBinaryData *out)
+{
+    if (!json_is_array(from)) {
+        return json_is_string(from) && read_base64(from, arena, out);
+    }
+    out->len = json_array_size(from);
+    out->data = arena_alloc(arena, out->len + 1);
+    for (size_t i = 0; i < out->len; i++) {
+        const json_t *element = json_array_get(from, i);
+        json_int_t byte = json_is_integer(element) ? json_integer_value(element) : -1;
+        if (byte < 0 || byte > UINT8_MAX) {
+            return false;
+        }
+        out->data[i] = (uint8_t)byte;
+    }
+    return true;
 }
 
 static bool is_camel_case_of(const char *given, const char *name)
@@ -170,20 +222,19 @@ static bool read_value(const struct reader *reader,
                expect(reader, field, "one of its names, in upper case, or a number");
     }
     if (type == PROTOBUF_C_TYPE_BYTES) {
-        return (json_is_string(from) && read_bytes(from, reader->arena, &out->bytes)) ||
+        return read_bytes(from, reader->arena, &out->bytes) ||
                expect(reader, field, "a string in base64");
     }
     if (type == PROTOBUF_C_TYPE_STRING) {
         out->text = (char *)arena_copy(reader->arena, text_of(from));
-        return json_is_string(from) || expect(reader, field, "a string");
+        return is_text(from) || expect(reader, field, "a string without zero bytes");
     }
     if (type == PROTOBUF_C_TYPE_MESSAGE) {
         out->message = message_new(field->descriptor, reader->arena);
         return json_is_object(from) ? read_fields(reader, from, out->message)
                                     : expect(reader, field, "an object");
     }
-    return read_number(from, type == PROTOBUF_C_TYPE_INT64, &out->unsigned_number) ||
-           expect(reader, field, "an integer of 64 bits");
+    return read_integer(reader, field, from, &out->unsigned_number);
 }
 
 static bool read_into(const struct reader *reader,
@@ -247,6 +298,49 @@ bool json_has_message(struct cs_view text)
     return false;
 }
 
+// The offset after the string whose first byte is at `at`.
+static size_t skip_string(struct cs_view text, size_t at)
+{
+    while (at < text.bytes && text.data[at] != '"') {
+        at += text.data[at] == '\\' ? 2 : 1;
+    }
+    return at + 1;
+}
+
+static bool is_part_of_number(uint8_t byte)
+{
+    return (byte >= '0' && byte <= '9') || byte == '-' || byte == '+' || byte == '.' ||
+           byte == 'e' || byte == 'E';
+}
+
+/*
+ * jansson rounds fractions, and refuses integers from 2^63 on. Such a number therefore becomes a
+ * string that begins with a zero byte, which no other type accepts. Otherwise `out` stays empty.
+ */
+static void quote_numbers(struct cs_view text, struct cs_buffer *out)
+{
+    size_t copied = 0;
+    for (size_t at = 0; at < text.bytes;) {
+        size_t end = at;
+        while (end < text.bytes && is_part_of_number(text.data[end])) {
+            end++;
+        }
+        if (end == at) {
+            end = text.data[at] == '"' ? skip_string(text, at + 1) : at + 1;
+        } else if (number_is_unusual(view_of(text.data + at, end - at))) {
+            buffer_append(out, text.data + copied, at - copied);
+            text_append(out, "\"\\u0000");
+            buffer_append(out, text.data + at, end - at);
+            text_append(out, "\"");
+            copied = end;
+        }
+        at = end;
+    }
+    if (copied > 0) {
+        buffer_append(out, text.data + copied, text.bytes - copied);
+    }
+}
+
 static json_t *parse(struct cs_view text, struct error *out_error)
 {
     struct json_shape shape = json_measure(text);
@@ -256,17 +350,21 @@ static json_t *parse(struct cs_view text, struct error *out_error)
                         DEPTH_MAX, PARTS_MAX);
         return NULL;
     }
-    json_t *tree =
-        json_loadb((const char *)text.data, text.bytes, JSON_DECODE_ANY, &error);
+    struct cs_buffer quoted = {0};
+    quote_numbers(text, &quoted);
+    const bool is_quoted = quoted.bytes > 0;
+    text = is_quoted ? view_of_buffer(&quoted) : text;
+    json_t *tree = json_loadb((const char *)text.data, text.bytes,
+                              JSON_DECODE_ANY | JSON_ALLOW_NUL, &error);
+    buffer_fini(&quoted);
     if (json_is_object(tree) || json_is_null(tree)) {
         return tree;
     }
     // jansson's text quotes the input, which may hold a password.
-    if (tree == NULL) {
-        (void)error_set(out_error,
-                        "the JSON is malformed, or has a number too large "
-                        "to be written without quotes, at byte %d",
-                        error.position);
+    if (tree == NULL && is_quoted) {
+        (void)error_set(out_error, "the JSON is malformed"); // the position has shifted
+    } else if (tree == NULL) {
+        (void)error_set(out_error, "the JSON is malformed at byte %d", error.position);
     } else {
         (void)error_set(out_error, "a request must be a JSON object");
     }

@@ -3,9 +3,9 @@
  * its input.
  *
  *   type       output                  also accepted as input
- *   64 bits    a decimal string        a number below 2^63
+ *   64 bits    a decimal string        a number; 1.0 or 1e3, quoted or not (number.h)
  *   enum       the name                the number
- *   bytes      base64 with padding     URL-safe base64; no padding
+ *   bytes      base64 with padding     URL-safe; no padding; line breaks; an array of numbers
  *   a name     as in etcd.proto        in camelCase
  *
  * Output omits empty and zero fields, unless they are the chosen field of a oneof. Input may have

@@ -345,7 +345,7 @@ static void check_chunk(struct http_stream *stream, enum http_flow flow, const c
 #define CANCELED "{\"result\":{\"canceled\":true}}\n"
 #define LATE                                                                             \
     "{\"error\":{\"grpc_code\":14,\"http_code\":503,\"message\":\"late\","               \
-    "\"http_status\":\"Service Unavailable\"}}"
+    "\"http_status\":\"Service Unavailable\",\"code\":14}}"
 
 static void
 a_watch_has_one_object_in_each_chunk_and_ends_with_its_last_watch(void **state)
@@ -415,7 +415,7 @@ static void a_client_whose_certificate_expires_gets_no_further_event(void **stat
     stream->refuse(stream, &refusal);
     check_chunk(stream, HTTP_FLOW_END,
                 "{\"error\":{\"grpc_code\":16,\"http_code\":401,"
-                "\"message\":\"expired\",\"http_status\":\"Unauthorized\"}}");
+                "\"message\":\"expired\",\"http_status\":\"Unauthorized\",\"code\":16}}");
     stream->destroy(stream);
 }
 

@@ -65,6 +65,7 @@ void errors_put_in_stream(struct cs_buffer *out, enum etcd_code code, const char
     json_put_u64(&json, "http_code", (uint64_t)status);
     json_put_text(&json, "message", text);
     json_put_text(&json, "http_status", http_reason(status));
+    json_put_u64(&json, "code", code); // its name from etcd 3.6 on
     json_close_object(&json);
     json_close_object(&json);
 }
