@@ -95,6 +95,7 @@ struct settings {
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
     uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise
     uint32_t heartbeat_ms;
+    uint32_t progress_interval_ms;     // of etcd's progress notifications; 0: not set
     uint32_t log_level;                // enum log_level
     char step_trace[1024];             // file that traces the steps of the core, or ""
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`

@@ -320,7 +320,12 @@ void value_format(const struct value_rule *rule,
         format_memory(value->number, out_text, text_bytes);
         break;
     case VALUE_DURATION:
-        format_number(value->number, TIME_UNITS, TIME_UNIT_COUNT, out_text, text_bytes);
+        if (value->number < rule->min) { // an optional key that is not set
+            (void)snprintf(out_text, text_bytes, "\"\"");
+        } else {
+            format_number(value->number, TIME_UNITS, TIME_UNIT_COUNT, out_text,
+                          text_bytes);
+        }
         break;
     case VALUE_DURABILITY:
         format_durability(value, out_text, text_bytes);

@@ -487,6 +487,7 @@ static void create_service(struct engine *engine, const char *version)
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
         .etcd_url = engine->etcd_url,
+        .progress_interval_ms = engine->settings->progress_interval_ms,
         .shown_slot = shown_read(&engine->files, &engine->recovery.core),
     };
     const struct service_callbacks callbacks = callbacks_of_service(engine);

@@ -67,6 +67,8 @@ struct service_settings {
     bool audits_writes;
     const char
         *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off
+    // Between the syncs of etcd's watches; 0: as the revision rises.
+    uint32_t progress_interval_ms;
     // The last slot that earlier runs can have shown to etcd's clients (N4); 0: unknown.
     cs_slot shown_slot;
 };

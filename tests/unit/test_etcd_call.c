@@ -268,6 +268,39 @@ static void calls_wait_for_a_leader_unless_they_demand_one(void **state)
     etcd_rig_expect(members, "r0 members{*} | ok");
 }
 
+static void
+progress_is_notified_after_each_configured_interval_without_events(void **state)
+{
+    (void)state;
+    static const uint32_t INTERVALS_MS[] = {100, 2500, 20000};
+    for (size_t i = 0; i < sizeof INTERVALS_MS / sizeof *INTERVALS_MS; i++) {
+        const uint32_t ms = INTERVALS_MS[i];
+        etcd_rig_set_progress_interval(ms);
+        struct etcd_rig_call *plain =
+            begin_call("/watch", "{'create_request':{'key':<c>}}");
+        etcd_rig_expect(plain, "r? created");
+        struct etcd_rig_call *watch =
+            begin_call("/watch", "{'create_request':{'key':<a>,'progress_notify':true}}");
+        etcd_rig_expect(watch, "r? created");
+        for (int round = 0; round < 2; round++) { // the revision stays, and then rises
+            etcd_rig_run(ms - 30);
+            assert_int_equal(watch->output.bytes, 0);
+            etcd_rig_run(35);
+            assert_int_not_equal(watch->output.bytes, 0);
+            etcd_rig_expect(watch, "r?");
+            ASK("/kv/put", "'key':<b>", "r?");
+        }
+        ASK("/kv/put", "'key':<a>", "r*");
+        etcd_rig_expect(watch, "r* events*");
+        etcd_rig_run(ms * 3 / 2);
+        assert_int_equal(watch->output.bytes + plain->output.bytes, 0);
+        etcd_rig_run(ms);
+        assert_int_not_equal(watch->output.bytes, 0);
+        etcd_rig_close(watch);
+        etcd_rig_close(plain);
+    }
+}
+
 static void streams_share_the_renewals_in_flight(void **state)
 {
     (void)state;
@@ -426,6 +459,7 @@ int main(void)
         ETCD_TEST(a_waiter_goes_with_its_token),
         ETCD_TEST(a_call_may_end_at_any_time),
         ETCD_TEST(calls_wait_for_a_leader_unless_they_demand_one),
+        ETCD_TEST(progress_is_notified_after_each_configured_interval_without_events),
         ETCD_TEST(streams_share_the_renewals_in_flight),
         ETCD_TEST(a_full_disk_stops_leases_and_keeps_their_streams),
         ETCD_TEST(a_lease_holds_its_keys_and_takes_no_revision),

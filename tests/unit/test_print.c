@@ -88,6 +88,7 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "    data = \"./consens-data\"\n"
               "    join = 0\n"
               "    heartbeat = 50ms\n"
+              "    watch-progress-notify-interval = \"\"\n"
               "    http\n"
               "        threads = 256\n"
               "        names = \"localhost\"\n"

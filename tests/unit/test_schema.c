@@ -73,6 +73,7 @@ static void every_key_reaches_its_field(void **state)
                               "    data = \"/var/lib/consens\"\n"
                               "    join = 1\n"
                               "    heartbeat = 1s\n"
+                              "    watch-progress-notify-interval = 10m\n"
                               "    http\n"
                               "        threads = 17\n"
                               "        names = \"kv.example.org kv\"\n"
@@ -100,6 +101,7 @@ static void every_key_reaches_its_field(void **state)
     assert_string_equal(settings.data, "/var/lib/consens");
     assert_true(settings.is_join);
     assert_int_equal(settings.heartbeat_ms, 1000);
+    assert_int_equal(settings.progress_interval_ms, 600000);
     assert_int_equal(settings.http_threads, 17);
     assert_string_equal(settings.http_names, "kv.example.org kv");
     assert_int_equal(settings.log_durability, SETTINGS_INTERVAL);
@@ -141,7 +143,7 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
     assert_refused(
         "server\n    frobnicate\n",
         "three.cfg:2: unknown key \"frobnicate\" in server; valid keys: data, join, "
-        "heartbeat, http, tls, log, limits");
+        "heartbeat, watch-progress-notify-interval, http, tls, log, limits");
 }
 
 static void a_key_under_the_wrong_parent_is_sent_home(void **state)

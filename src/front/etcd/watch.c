@@ -3,7 +3,8 @@
  *
  * The stream handles one request at a time, so responses have the order of the requests. The engine
  * confirms a watch with a first sync, and its further syncs drive `progress_notify`: they come
- * every 5 s while the revision rises. Without that option, the watch is quiet.
+ * every 5 s while the revision rises, or at the configured interval. Without that option, the watch
+ * is quiet.
  *
  * Go's client loses responses that come between the fragments of a revision. The engine sends no
  * events of other watches there (V7), and responses without events wait in the stream.
@@ -38,6 +39,7 @@ struct watch {
     uint32_t ticket;
     bool is_created;
     bool notifies;
+    bool has_sent_events;   // since its last sync
     uint64_t sent_revision; // this and the next: of its last response
     uint64_t sent_ms;
     struct watch_events events;
@@ -112,6 +114,7 @@ static void send_batch(struct etcd_call *call)
     stream->held_bytes -= watch->events.items.bytes;
     uint64_t revision = watch_events_send(&watch->events, call, watch->id);
     if (revision != 0 && watch->notifies) {
+        watch->has_sent_events = true;
         watch->sent_revision = revision;
         watch->sent_ms = clock_now_ms();
     }
@@ -242,11 +245,17 @@ take_changes(struct etcd_call *call, struct watch *watch, const struct response 
     (void)call_hold(call, stream->held_bytes);
 }
 
+/* With a configured interval, as in etcd: after each interval without events. */
 static void maybe_notify(struct etcd_call *call, struct watch *watch, uint64_t revision)
 {
     send_batch(call);
     uint64_t now_ms = clock_now_ms();
-    if (revision > watch->sent_revision || now_ms - watch->sent_ms >= QUIET_NOTIFY_MS) {
+    bool is_due = call->etcd->settings->progress_interval_ms > 0
+                      ? !watch->has_sent_events
+                      : revision > watch->sent_revision ||
+                            now_ms - watch->sent_ms >= QUIET_NOTIFY_MS;
+    watch->has_sent_events = false;
+    if (is_due) {
         watch->sent_revision = revision;
         watch->sent_ms = now_ms;
         send_progress(call, watch->id, revision);

@@ -240,19 +240,33 @@ static bool send_events(struct watches *watches, struct watcher *watcher)
 static uint64_t idle_ms_of(const struct watches *watches)
 {
     uint64_t idle_ms = (watches->count - watches->quiet.count) / SYNCS_PER_MS;
-    idle_ms = idle_ms > SYNC_MS ? idle_ms : SYNC_MS;
+    uint64_t least_ms = SYNC_MS;
+    if (watches->etcd_sync_ms > 0) { // divides it into equal steps of at most SYNC_MS
+        uint64_t steps = (watches->etcd_sync_ms + SYNC_MS - 1) / SYNC_MS;
+        least_ms = (watches->etcd_sync_ms + steps - 1) / steps;
+    }
+    idle_ms = idle_ms > least_ms ? idle_ms : least_ms;
     return idle_ms < QUIET_SYNC_MS ? idle_ms : QUIET_SYNC_MS;
+}
+
+static bool is_time_for_sync(const struct watches *watches,
+                             const struct watcher *watcher,
+                             uint64_t revision)
+{
+    uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
+    if (watcher->is_etcd && watches->etcd_sync_ms > 0) {
+        return age_ms >= watches->etcd_sync_ms;
+    }
+    uint64_t period_ms = watcher->is_etcd ? ETCD_SYNC_MS : SYNC_MS;
+    return age_ms + idle_ms_of(watches) >= QUIET_SYNC_MS + SYNC_MS ||
+           (age_ms >= period_ms && revision > watcher->synced);
 }
 
 /* False: the client reads too slowly. */
 static bool maybe_send_sync(struct watches *watches, struct watcher *watcher)
 {
     uint64_t revision = kv_revision(replica_state(watches->replica));
-    uint64_t age_ms = replica_now_ms(watches->replica) - watcher->synced_ms;
-    uint64_t period_ms = watcher->is_etcd ? ETCD_SYNC_MS : SYNC_MS;
-    bool is_due = watcher->owes_sync ||
-                  age_ms + idle_ms_of(watches) >= QUIET_SYNC_MS + SYNC_MS ||
-                  (age_ms >= period_ms && revision > watcher->synced);
+    bool is_due = watcher->owes_sync || is_time_for_sync(watches, watcher, revision);
     // A client that resumed from another node may be ahead of this one.
     if (!is_due || revision < watcher->sent_revision ||
         !replica_hears_quorum(watches->replica)) {

@@ -81,6 +81,8 @@ struct burst {
 struct watches {
     const struct replica *replica;
     struct responder *responder;
+    uint32_t
+        etcd_sync_ms; // a fixed interval between the syncs of etcd's watches; 0: none
     uint32_t count;
     uint32_t anonymous_count; // of those, the ones without a credential
     struct watcher_list all;  // by all_links, the newest last; revocation.c rotates it

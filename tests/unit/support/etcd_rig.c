@@ -82,6 +82,12 @@ static void receive_requests(void)
     }
 }
 
+void etcd_rig_set_progress_interval(uint32_t ms)
+{
+    etcd_rig.settings.progress_interval_ms = ms;
+    etcd_rig.nodes->node[etcd_rig.seat].service->watches.etcd_sync_ms = ms;
+}
+
 void etcd_rig_run(uint64_t ms)
 {
     for (uint64_t i = 0; i < ms; i++) {

@@ -53,6 +53,7 @@ int etcd_rig_teardown(void **state);
 /* The following calls go to that node, instead of the one in `seat`. */
 void etcd_rig_use_node(uint32_t seat);
 void etcd_rig_set_security(enum settings_security security);
+void etcd_rig_set_progress_interval(uint32_t ms);
 void etcd_rig_run(uint64_t ms);
 /* True if no node has a pending request or a write to undo. */
 bool etcd_rig_is_idle(void);
