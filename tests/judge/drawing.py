@@ -44,8 +44,9 @@ def hides_a_double_write(txn):
 class Drawer:
     """`seen` has the last known item of each key; conditions drawn from it often hold."""
 
-    def __init__(self, chance):
+    def __init__(self, chance, release):
         self.chance = chance
+        self.release = release  # of etcd, such as (3, 5)
         self.revision = 1
         self.compacted = 0
         self.seen = {}
@@ -93,6 +94,8 @@ class Drawer:
             request.sort_order = self.chance.randrange(3)
             # Without the values, ties between them could not be recognized.
             request.sort_target = self.chance.randrange(4 if request.keys_only else 5)
+        if self.release >= (3, 6) and self.once_in(200):  # earlier ones do not check them
+            setattr(request, self.chance.choice(["sort_order", "sort_target"]), self.chance.choice([-1, 5]))
         for bound in ("min_mod_revision", "max_mod_revision", "min_create_revision", "max_create_revision"):
             if self.once_in(14):
                 setattr(request, bound, self.revision - self.chance.randrange(60))
@@ -216,11 +219,18 @@ class Drawer:
         if not self.once_in(3):
             request.start_revision = max(0, self.some_revision() + (20 if self.once_in(10) else 0))
         if self.once_in(4):
-            request.filters.extend(self.chance.sample([0, 1], self.chance.choice([1, 1, 1, 2])))
+            request.filters.extend(self.chance.sample([0, 1, 7], self.chance.choice([1, 1, 1, 2])))
+        if self.release >= (3, 6) and self.once_in(30):
+            request.start_revision = -1
         return request
 
+    def cluster_call(self):
+        linearizable = pb.MemberListRequest.FromString(b"\x08\x01")  # the library does not know that field
+        return self.chance.choice([("Status", pb.StatusRequest()), ("MemberList", pb.MemberListRequest()),
+                                   ("MemberList", linearizable)])
+
     def compaction(self):
-        return pb.CompactionRequest(revision=self.some_revision(), physical=True)
+        return pb.CompactionRequest(revision=self.some_revision(), physical=self.once_in(2))
 
     def call(self):
         """The name of a method, and its request."""
@@ -230,4 +240,4 @@ class Drawer:
             kind -= share
             if kind < 0:
                 return method, draw()
-        return self.lease_call()
+        return self.cluster_call() if self.once_in(8) else self.lease_call()

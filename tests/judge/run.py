@@ -10,7 +10,7 @@ import re
 
 from etcd3.etcdrpc import rpc_pb2 as pb
 
-from drawing import Drawer, covers
+from drawing import Drawer, covers, list_writes
 from store import Store
 
 ROUND_REQUESTS = 400
@@ -37,11 +37,17 @@ def settle_ties(request, response):
         response.kvs.add().ParseFromString(item)
 
 
+def has_two_faults(request):
+    """Whether a put may lack both its key and its lease."""
+    if isinstance(request, pb.TxnRequest):
+        return any(has_two_faults(step.request_put) for step, _ in list_writes(request))
+    return isinstance(request, pb.PutRequest) and request.ignore_value and request.lease
+
+
 def normalize(request, response):
     """Removes what two etcd clusters would not agree on either."""
     if isinstance(response, tuple):
-        has_two_faults = isinstance(request, pb.PutRequest) and request.ignore_value and request.lease
-        return "one is missing" if has_two_faults and response[1].endswith(" not found") else response
+        return "one is missing" if has_two_faults(request) and response[1].endswith(" not found") else response
     if response.HasField("header"):
         for field in ("cluster_id", "member_id", "raft_term"):
             response.header.ClearField(field)
@@ -54,6 +60,10 @@ def normalize(request, response):
         response.keys.sort()
     elif isinstance(response, pb.LeaseLeasesResponse):
         response.leases.sort(key=lambda lease: lease.ID)
+    elif isinstance(response, pb.StatusResponse):
+        return response.header, response.dbSize > 0, response.leader != 0
+    elif isinstance(response, pb.MemberListResponse):
+        return response.header, all(member.ID and member.name and member.clientURLs for member in response.members)
     elif isinstance(response, pb.WatchResponse) and not response.canceled:
         response.watch_id = 0  # each node of the cluster has a stream of its own
     return response
@@ -65,8 +75,10 @@ def is_watched(request, first_revision, event):
 
 class Trial:
     def __init__(self, seed, etcd, nodes):
-        self.drawer = Drawer(random.Random(seed))
         self.etcd, self.nodes = Store(etcd), [Store(node) for node in nodes]
+        version = self.etcd.start("Status", pb.StatusRequest())().version
+        print("etcd", version)
+        self.drawer = Drawer(random.Random(seed), tuple(map(int, version.split(".")[:2])))
         self.ours = self.nodes[0]
         self.counts = collections.Counter()
         self.watches = []  # of this round: request, first revision, etcd's id, ours
@@ -86,7 +98,7 @@ class Trial:
         if isinstance(theirs, tuple):
             self.counts[theirs[1]] += 1
             return None
-        self.drawer.revision = theirs.header.revision
+        self.drawer.revision = theirs.header.revision or self.drawer.revision  # a member list has none
         if method == "Range" and not request.sort_target:
             self.drawer.seen.update((item.key, item) for item in theirs.kvs)
         if method == "Watch" and not theirs.canceled:
@@ -95,7 +107,8 @@ class Trial:
 
     def is_kept(self, event):
         """etcd 3.4 loses the deletions of the revision at which it compacts."""
-        return event.type != event.DELETE or event.kv.mod_revision != self.drawer.compacted
+        return (self.drawer.release >= (3, 5) or event.type != event.DELETE or
+                event.kv.mod_revision != self.drawer.compacted)
 
     def compare_watches(self):
         """A watch on all keys of etcd tells how many events each of the others must wait for."""

@@ -12,7 +12,8 @@ class Store:
     def __init__(self, address):
         channel = grpc.insecure_channel(address, options=[("grpc.enable_http_proxy", 0),
                                                           ("grpc.max_receive_message_length", -1)])
-        self.methods = {**vars(stubs.KVStub(channel)), **vars(stubs.LeaseStub(channel))}
+        self.methods = {**vars(stubs.KVStub(channel)), **vars(stubs.LeaseStub(channel)),
+                        **vars(stubs.ClusterStub(channel)), **vars(stubs.MaintenanceStub(channel))}
         self.changed = threading.Condition()
         self.events = {}  # by watch id
         self.endings = {}

@@ -83,6 +83,7 @@ tier_check_release() {
     step models counts "${make[@]}" models
     step model counts env REQUESTS=100000 bash tests/system/94_model.sh
     step judge counts env REQUESTS=100000 bash tests/system/94_etcd_judge.sh
+    step judge-newer counts env ETCD=testing SEED=2 REQUESTS=100000 bash tests/system/94_etcd_judge.sh
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000
