@@ -149,7 +149,7 @@ static size_t pack_fields(const struct fields *fields, uint8_t *out)
             }
             at += text.bytes;
         } else if (fields->numbers[i] != 0) {
-            at = put_varint(out, put_varint(out, at, i << 3 | WIRE_NUMBER),
+            at = put_varint(out, put_varint(out, at, i * 8 + WIRE_NUMBER),
                             fields->numbers[i]);
         }
     }
