@@ -182,7 +182,8 @@ void builder_end(struct builder *builder,
                  size_t count)
 {
     for (size_t i = 0; i < count; i++) {
-        uint8_t *bucket = add_to_leaf(builder, view_of_text(names[i]), BOLT_BUCKET_BYTES);
+        uint8_t *bucket =
+            add_to_leaf(builder, view_of(names[i], strlen(names[i])), BOLT_BUCKET_BYTES);
         store_u64(memset(bucket, 0, BOLT_BUCKET_BYTES), roots[i]);
     }
     uint64_t root = write_leaf(builder, BOLT_LEAF_IS_BUCKET);

@@ -1,12 +1,13 @@
 #!/usr/bin/env bash
 # `etcdctl snapshot save` and `consens snapshot convert`: etcd and consens restore their files.
 # ETCD_DIRECTORY has the programs of another release of etcd; `testing` fetches Debian's.
-# RELEASES='*' converts the data of all our releases. With KEYS and VALUE_BYTES, it saves only one large store.
+# FAULTS=all also waits for a quorum in vain, and converts the data of all our releases.
+# With KEYS and VALUE_BYTES, it saves only one large store.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 [ "${ETCD_DIRECTORY:-}" != testing ] || ETCD_DIRECTORY=$("$here/../tools/etcd.sh") || exit 1
-export ETCDCTL_API=3 no_proxy='*' PATH=${ETCD_DIRECTORY:+$ETCD_DIRECTORY:}$PATH
+export no_proxy='*' PATH=${ETCD_DIRECTORY:+$ETCD_DIRECTORY:}$PATH
 utl=etcdctl
 [ -x "${ETCD_DIRECTORY:-}/etcdutl" ] && utl=etcdutl
 client=$here/etcd_snapshots.py
@@ -127,11 +128,14 @@ touch stalled.go && wait "$stalled"
 like 'that client gets no hash' '^(cut off|etcdserver: server stopped)$' "$(cat stalled.out)"
 kill_nine $(((leader + 2) % 3))
 like 'a node without a quorum delivers nothing' 'no leader' "$(post "$leader" -H 'Grpc-Metadata-Hasleader: true')"
+[ "${FAULTS:-}" != all ] ||
+    like 'with an error that etcdctl does not retry' 'this node has no quorum' "$(save "$leader" alone.db --command-timeout 60s)"
 kill_nine "$leader"
 
 # ---- convert ----
 convert() { "$consens" snapshot convert "$@" 2>&1; echo "exit $?"; }
-for release in "$here"/../released/${RELEASES:-ab99a58}/single.tar.xz; do
+for release in "$here"/../released/*/single.tar.xz; do
+    [[ ${FAULTS:-} = all || $release = */ab99a58/* ]] || continue
     rm -rf single && tar -xf "$release"
     PORT=6400 "$consens" recover recovered --data single >/dev/null 2>&1
     convert recovered old.db >/dev/null

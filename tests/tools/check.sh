@@ -87,7 +87,7 @@ tier_check_release() {
     step lock-orders counts build/release/tests/unit/test_etcd_lock_orders 1 3000
     step robust counts "${make[@]}" ROBUST_SECONDS=300 SEED=2 SECURE=1 robust
     step etcd-files counts build/release/tests/unit/test_etcdfile_writer 1 2000
-    step etcd-snapshots counts env ETCD_DIRECTORY=testing RELEASES='*' bash tests/system/86_etcd_snapshots.sh
+    step etcd-snapshots counts env ETCD_DIRECTORY=testing FAULTS=all bash tests/system/86_etcd_snapshots.sh
     step etcd-snapshots-large counts env KEYS=150000 VALUE_BYTES=7000 bash tests/system/86_etcd_snapshots.sh
     step etcd-snapshots-many counts env KEYS=10000000 VALUE_BYTES=16 bash tests/system/86_etcd_snapshots.sh
     step patroni counts env FAULTS=all bash tests/system/87_patroni.sh

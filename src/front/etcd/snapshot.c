@@ -108,6 +108,30 @@ static void advance(struct etcd_call *call, void *context)
 
 /* ---- the native backup ---- */
 
+/* Go's client repeats this call without end after UNAVAILABLE, so a backup job would hang. */
+static void refuse(struct etcd_call *call, const struct response *response)
+{
+    enum cs_status status = response->result.status;
+    struct cs_view detail =
+        response->detail.bytes > 0 ? response->detail : view_of_text(status_text(status));
+    bool lacks_quorum = status == CS_NO_QUORUM || status == CS_NO_LEADER;
+    if (lacks_quorum && !call->needs_leader) {
+        call_end(call,
+                 OWN_FAILURE(FAILED_PRECONDITION,
+                             "this node has no quorum, so its snapshot could lack "
+                             "acknowledged writes. Use another node, or `consens "
+                             "snapshot save --local` and `consens snapshot convert`"));
+    } else if (status == CS_DISK_FULL || status == CS_STARTING ||
+               status == CS_TIMED_OUT) {
+        call_fail(call,
+                  status == CS_DISK_FULL ? ETCD_RESOURCE_EXHAUSTED
+                                         : ETCD_FAILED_PRECONDITION,
+                  "consens: %.*s", (int)detail.bytes, (const char *)detail.data);
+    } else {
+        call_refuse(call, response);
+    }
+}
+
 static void
 take_snapshot(struct etcd_call *call, void *context, const struct response *response)
 {
@@ -117,16 +141,15 @@ take_snapshot(struct etcd_call *call, void *context, const struct response *resp
         // With a minimum revision, the request continues the same backup.
         struct request request = {.command.op.number = OP_SNAPSHOT,
                                   .min_revision = response->revision > 0 ? 1 : 0};
+        // It also times out while it waits for a leader, which it must not do again.
+        bool needs_leader = call->needs_leader;
+        call->needs_leader = true;
         (void)call_ask(call, &request, take_snapshot, transfer);
+        call->needs_leader = needs_leader;
         return;
     }
-    if (status == CS_DISK_FULL) { // etcd's own error would suggest a compaction
-        call_fail(call, ETCD_RESOURCE_EXHAUSTED, "consens: %.*s",
-                  (int)response->detail.bytes, (const char *)response->detail.data);
-    } else if (status != CS_OK) {
-        call_refuse(call, response);
-    }
-    if (call->has_ended) {
+    if (status != CS_OK) {
+        refuse(call, response);
         return;
     }
     transfer->slot = response->snapshot_slot;
