@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # `etcdctl snapshot save` and `consens snapshot convert`: etcd and consens restore their files.
 # ETCD_DIRECTORY has the programs of another release of etcd; `testing` fetches Debian's.
-# FAULTS=all also waits for a quorum in vain, and converts the data of all our releases.
+# FAULTS=all adds the slower cases, and converts the data of all our releases.
 # With KEYS and VALUE_BYTES, it saves only one large store.
 # needs: tools
 # shellcheck source=tests/system/lib.sh
@@ -15,12 +15,13 @@ cd "$work" || exit 1
 
 free_ports 2
 etcd=127.0.0.1:${ports[0]} peer=http://127.0.0.1:${ports[1]} etcd_pid=
+is_long() { [ "${FAULTS:-}" = all ]; }
 ctl() { timeout 600 etcdctl --endpoints "$1" "${@:2}" 2>&1; }
 json() { timeout 60 etcdctl --endpoints "$1" "${@:2}" -w json; }
 save() { ctl "$(etcd_address "$1")" snapshot save "${@:2}" | grep -v '^{' | grep -E 'saved|Error'; }
 revision_of() { "$utl" snapshot status "$1" -w fields 2>&1 | sed -n 's/^"Revision" : //p; /rror/p'; }
 answers() { ctl "$etcd" get x --command-timeout 1s >/dev/null; }
-stop_etcd() { [ -z "$etcd_pid" ] || { kill -KILL "$etcd_pid" && wait "$etcd_pid"; } 2>/dev/null; }
+stop_etcd() { [ -z "$etcd_pid" ] || { kill -KILL "$etcd_pid" && wait "$etcd_pid"; } 2>/dev/null; etcd_pid=; }
 serve_in_etcd() { # FILE
     local member=(--name e --data-dir etcd --initial-advertise-peer-urls "$peer" --initial-cluster "e=$peer")
     stop_etcd
@@ -63,9 +64,11 @@ fi
 # ---- etcd serves the same ----
 etcd_cluster 3
 leader=$(find_leader) && node=$(((leader + 1) % 3)) && ours=$(etcd_address "$node")
-is 'an empty store is saved' 'Snapshot saved at empty.db' "$(save "$node" empty.db)"
-serve_in_etcd empty.db
-is 'etcd restores it, and writes' OK "$(ctl "$etcd" put a 1)"
+if is_long; then
+    is 'an empty store is saved' 'Snapshot saved at empty.db' "$(save "$node" empty.db)"
+    serve_in_etcd empty.db
+    is 'etcd restores it, and writes' OK "$(ctl "$etcd" put a 1)"
+fi
 
 lease=$(ctl "$ours" lease grant 600 | cut -d' ' -f2)
 {
@@ -95,15 +98,18 @@ like 'etcd compacts and defragments' 'compacted revision.*Finished defragmenting
     "$({ ctl "$etcd" compact $((last + 1)) --physical && ctl "$etcd" defrag; } | paste -s)"
 ctl "$etcd" snapshot save second.db >/dev/null
 like 'and its own snapshot is sound' '^[0-9]+$' "$(revision_of second.db)"
+stop_etcd
 
 # ---- consens restores the same ----
 "$consens" snapshot convert backup converted.db >/dev/null 2>&1
 is 'a converted backup restores as the backup does' "$(restored backup)" "$(restored converted.db)"
 like 'the saved file makes the jump too' "revision $((last + 10 ** 12))," "$(restored first.db)"
-serve_in_etcd first.db
-ctl "$etcd" defrag >/dev/null && ctl "$etcd" snapshot save unchanged.db >/dev/null
-stop_etcd
-like 'a file that etcd has saved again is its own, even at the same revision' "revision $last," "$(restored unchanged.db)"
+if is_long; then
+    serve_in_etcd first.db
+    ctl "$etcd" defrag >/dev/null && ctl "$etcd" snapshot save unchanged.db >/dev/null
+    stop_etcd
+    like 'a file that etcd has saved again is its own, even at the same revision' "revision $last," "$(restored unchanged.db)"
+fi
 
 # ---- JSON, and clients that do not read ----
 post() { curl -sS -m 60 -d '{}' "${@:2}" "http://$(etcd_address "$1")/v3/maintenance/snapshot"; }
@@ -128,14 +134,14 @@ touch stalled.go && wait "$stalled"
 like 'that client gets no hash' '^(cut off|etcdserver: server stopped)$' "$(cat stalled.out)"
 kill_nine $(((leader + 2) % 3))
 like 'a node without a quorum delivers nothing' 'no leader' "$(post "$leader" -H 'Grpc-Metadata-Hasleader: true')"
-[ "${FAULTS:-}" != all ] ||
+! is_long ||
     like 'with an error that etcdctl does not retry' 'this node has no quorum' "$(save "$leader" alone.db --command-timeout 60s)"
 kill_nine "$leader"
 
 # ---- convert ----
 convert() { "$consens" snapshot convert "$@" 2>&1; echo "exit $?"; }
 for release in "$here"/../released/*/single.tar.xz; do
-    [[ ${FAULTS:-} = all || $release = */ab99a58/* ]] || continue
+    is_long || break
     rm -rf single && tar -xf "$release"
     PORT=6400 "$consens" recover recovered --data single >/dev/null 2>&1
     convert recovered old.db >/dev/null
@@ -164,13 +170,15 @@ add() { as_root -f -XPUT "$(url 0)/-/tokens/$1" -d "$2"; }
 add_first() { web=$(add web '{"write":[""]}'); }
 until_true 30 add_first
 admin=$(add admin '{"admin":true}')
-for i in 1 2 3 4 5 6; do head -c 1500000 /dev/zero | as_root -T - "$(url 0)/large$i"; done >writes
 save_as() { ctl "https://$(etcd_address 0)" --cacert ca.pem --user "$1" snapshot save "$2" | tail -n 1; }
 like 'a user needs the admin right' 'permission denied' "$(save_as "web:$web" denied.db)"
 like 'with which it saves' 'saved at|Server version' "$(save_as "admin:$admin" allowed.db)"
-hold 0 revoked "$admin"
-began=$(now_ms)
-as_root -XDELETE "$(url 0)/-/tokens/admin" >/dev/null
-is_due() { [ "$(now_ms)" -gt $((began + 1000)) ]; } # the token is checked once a second
-until_true 10 is_due && touch revoked.go && wait "$held"
-is 'a revoked token ends the transfer' 'etcdserver: invalid auth token' "$(cat revoked.out)"
+if is_long; then
+    for i in 1 2 3 4 5 6; do head -c 1500000 /dev/zero | as_root -T - "$(url 0)/large$i"; done >writes
+    hold 0 revoked "$admin"
+    began=$(now_ms)
+    as_root -XDELETE "$(url 0)/-/tokens/admin" >/dev/null
+    is_due() { [ "$(now_ms)" -gt $((began + 1000)) ]; } # the token is checked once a second
+    until_true 10 is_due && touch revoked.go && wait "$held"
+    is 'a revoked token ends the transfer' 'etcdserver: invalid auth token' "$(cat revoked.out)"
+fi
