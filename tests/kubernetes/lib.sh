@@ -40,16 +40,16 @@ status() { ask "$@" -o /dev/null -w '%{http_code}'; }
 has_status() { [ "$(status "${@:2}")" = "$1" ] || ! sleep 0.5; }
 
 # This server passes every list and watch on to the store.
-start_direct() {
-    start_api $DIRECT --watch-cache=false --etcd-compaction-interval=0
+start_direct() { # further options
+    start_api $DIRECT --watch-cache=false --etcd-compaction-interval=0 "$@"
     until_true 180 has_status 200 $DIRECT /readyz &&
         until_true 30 has_status 200 $DIRECT /api/v1/namespaces/default
     is 'the API server without a cache is ready' 0 $?
 }
 
 # This one has its watch cache, and compacts.
-start_cached() {
-    start_api $CACHED --etcd-compaction-interval=10s
+start_cached() { # further options
+    start_api $CACHED --etcd-compaction-interval=10s "$@"
     until_true 180 has_status 200 $CACHED /readyz
     is 'the API server with a cache is ready' 0 $?
 }

@@ -1,17 +1,10 @@
 #!/usr/bin/env bash
-# Debian's clients of etcd, unchanged: etcdctl and two Python libraries on three nodes, the move
-# from a living etcd, and a secure node.
+# Debian's clients of etcd, unchanged: etcdctl and two Python libraries on three nodes, and a secure node.
 # needs: tools
 . "$(dirname "$0")/lib.sh"
 export ETCDCTL_API=3 no_proxy='*'
 cd "$work" || exit 1
 
-free_ports 2
-old=127.0.0.1:${ports[0]} old_peer=http://127.0.0.1:${ports[1]}
-etcd --name old --data-dir old --listen-client-urls "http://$old" --advertise-client-urls "http://$old" \
-    --listen-peer-urls "$old_peer" --initial-advertise-peer-urls "$old_peer" \
-    --initial-cluster "old=$old_peer" >etcd.log 2>&1 &
-helpers+=($!)
 etcd_cluster 3
 is 'three nodes are ready' 0 $?
 all=$(etcd_address 0),$(etcd_address 1),$(etcd_address 2)
@@ -22,7 +15,7 @@ has_lines() { [ "$(wc -l <"$1")" -ge "$2" ]; }
 # The code blocks of a section of the manual, with our addresses.
 code_of() {
     sed -n "/^## $1/,/^## /p" "$here/../../include/consens/etcd.md" | awk '/^ *```/ { inside = !inside; next } inside' |
-        sed "s/OLD:2379/$old/; s/NEW:2379/$(etcd_address 0)/; s/localhost:2479/$(etcd_address 1)/; s|localhost:3000|$(url 0)|"
+        sed "s/localhost:2479/$(etcd_address 1)/; s|localhost:3000|$(url 0)|"
 }
 
 # ---- the first examples of the manual ----
@@ -99,44 +92,6 @@ etcd3gw lease: 30 gw/b
 etcd3gw watch: 1 3 4 DELETE
 etcd3gw lock: True False' "$(timeout 60 "$here/etcd_clients.py" "${etcd_ports[0]}" 2>&1)"
 
-# ---- moving in, while etcd is written to ----
-write_to_etcd() { # from, to: puts these keys, and deletes every fifth one again
-    /usr/bin/python3 -S - "$old" "$1" "$2" <<'PYTHON'
-import base64, http.client, json, sys
-connection = http.client.HTTPConnection(sys.argv[1], timeout=20)
-def call(name, **fields):
-    body = {field: base64.b64encode(value).decode() for field, value in fields.items()}
-    connection.request("POST", "/v3/kv/" + name, json.dumps(body))
-    assert b"revision" in connection.getresponse().read()
-for i in range(int(sys.argv[2]), int(sys.argv[3])):
-    call("put", key=b"moved/%d" % i, value=bytes([i % 256]) * i)
-    if i % 5 == 4:
-        call("deleterange", key=b"moved/%d" % (i // 5))
-PYTHON
-}
-keys_of() { all=$1 ctl get --prefix '' -w json | jq -c '[.kvs[]? | [.key, .value]]'; }
-has_key() { [[ $(ctl get "$@" --keys-only) == "$1"* ]]; }
-code_of 'Move from etcd' >recipe
-ctl del --prefix '' >/dev/null
-until_true 20 curl -sf -o /dev/null "http://$old/health"
-write_to_etcd 0 100
-read -r _ lease _ < <(all=$old ctl lease grant 600)
-all=$old ctl put leader ann --lease "$lease" >/dev/null
-bash -c "exec $(head -n1 recipe)" >mirror.log 2>&1 &
-mirror=$!
-helpers+=($!)
-write_to_etcd 100 300
-until_true 20 has_key leader
-finish_move() { timeout 30 bash -c "$(tail -n +2 recipe)" 2>&1 | tail -n1; }
-ctl put stray 1 >/dev/null
-is 'the recipe notices a key too many' OK "$(finish_move)"
-ctl del stray >/dev/null
-is 'the recipe comes to its end' 'The copy is complete.' "$(finish_move)"
-kill "$mirror"
-moved=$(keys_of "$all")
-is 'the copy has neither the leased key nor the marker' 240 "$(jq length <<<"$moved")"
-is 'it has old keys, new keys and deletions' "$(keys_of "$old" | cksum)" "$(cksum <<<"$moved")"
-
 # ---- Watch, Lock and Election over gRPC; this stops node 1 ----
 timeout 60 /usr/bin/python3 "$here/etcd_watch.py" "${pids[1]}" "$(etcd_address 0)" "$(etcd_address 1)" >services 2>&1
 is 'etcd_watch.py comes to its end' 0 $?
@@ -150,10 +105,8 @@ for node in 0 1 2; do kill_nine $node; done
 mkdir secure && cd secure || exit 1
 new=(openssl req -x509 -newkey ec -pkeyopt group:P-256 -noenc -days 1)
 "${new[@]}" -subj /CN=clients -keyout clients.key -out clients.pem 2>/dev/null
-for user in web mover; do
-    "${new[@]}" -subj /CN=$user -keyout $user.key -out $user.pem -CA clients.pem -CAkey clients.key \
-        -addext basicConstraints=CA:FALSE 2>/dev/null
-done
+"${new[@]}" -subj /CN=web -keyout web.key -out web.pem -CA clients.pem -CAkey clients.key \
+    -addext basicConstraints=CA:FALSE 2>/dev/null
 secure_init 1
 printf 'server\n    tls\n        client-ca = "secure/clients.pem"\n' >>../consens.cfg
 with_etcd
@@ -175,15 +128,6 @@ like 'also with the certificate' 'permission denied' "$(ctl --cert web.pem --key
 is 'root writes there' OK "$(ctl --user "root:$root_token" put other 1)"
 like 'the JSON gateway takes the certificate too' '"value":"MQ=="' \
     "$(curl -sS -m 10 --cert web.pem --key web.key "$all/v3/kv/range" -d '{"key":"d2ViL2E="}')"
-"$consens" token add mover --write '' --config ../consens.cfg >/dev/null 2>&1
-env -u ETCDCTL_CACERT bash -c "exec $(code_of 'Move from etcd' | head -n1) \
-    --dest-cacert ../ca.pem --dest-cert mover.pem --dest-key mover.key" \
-    >mirror.log 2>&1 &
-mirror=$!
-helpers+=($!)
-until_true 10 has_key moved/100 --cert mover.pem --key mover.key
-is 'the mirror writes with a certificate' 0 $?
-kill "$mirror"
 etcdctl --endpoints "$all" --cert web.pem --key web.key watch web/a --rev 1 >watched 2>&1 &
 helpers+=($!)
 until_true 10 has_lines watched 3

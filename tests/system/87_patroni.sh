@@ -11,6 +11,7 @@
 faulty_cluster
 is 'three nodes are ready' 0 $?
 start_databases
+is 'the native API shows the lock' pg0 "$(lock 1)"
 
 api 0 /config -XPATCH -d '{"postgresql": {"parameters": {"work_mem": "5MB"}}}' >/dev/null
 soon 'a setting reaches pg1 through its watch' 5MB sql 1 'show work_mem'
