@@ -138,6 +138,7 @@ static void import_lease(struct import *import, const struct etcd_lease *lease)
     bool has_checkpoint = lease->left_s > 0 && (uint64_t)lease->left_s < ttl_s;
     uint64_t left_s = has_checkpoint ? (uint64_t)lease->left_s : ttl_s;
     const struct kv_lease terms = {.id = lease->id,
+                                   .user = KV_LEASE_SHARED,
                                    .ttl_ms = ttl_s * MS_PER_S,
                                    .deadline_ms =
                                        ETCD_IMPORT_TIME_MS + left_s * MS_PER_S};

@@ -8,6 +8,14 @@ static bool is_admin(const struct kv *kv, uint64_t id)
     return id == 0 || (user != NULL && user->is_admin);
 }
 
+static bool may_share(const struct kv *kv, uint64_t id, const struct lease *lease)
+{
+    const struct user *user = users_find_id(&kv->users, id);
+    struct cs_view prefix = {0};
+    return lease->terms.user == KV_LEASE_SHARED && user != NULL &&
+           (!lease_find_prefix(lease, &prefix) || user_is_granted(user, prefix, true));
+}
+
 enum kv_cause
 kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *out_lease)
 {
@@ -15,7 +23,7 @@ kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *
     if (lease == NULL) {
         return CAUSE_LEASE_MISSING;
     }
-    if (lease->terms.user != user && !is_admin(kv, user)) {
+    if (lease->terms.user != user && !is_admin(kv, user) && !may_share(kv, user, lease)) {
         return CAUSE_LEASE_FOREIGN;
     }
     *out_lease = lease->terms;

@@ -9,6 +9,9 @@
 
 #include "kv/kv.h"
 
+// The user of a lease that came from etcd, where leases have none (N2).
+#define KV_LEASE_SHARED UINT64_MAX
+
 struct kv_lease {
     uint64_t id;   // not 0
     uint64_t user; // that was granted it; 0: root, or a caller without a credential
@@ -18,13 +21,13 @@ struct kv_lease {
 
 /*
  * Finds a lease for this user (command.user). Returns CAUSE_NONE, CAUSE_LEASE_MISSING, or
- * CAUSE_LEASE_FOREIGN if it is another's and the user is no admin (N2).
+ * CAUSE_LEASE_FOREIGN if the user may not name it (N2).
  */
 enum kv_cause kv_find_lease(const struct kv *kv,
                             uint64_t user,
                             uint64_t id,
                             struct kv_lease *out_lease);
-/* The next greater id among the leases that this user may name. 0: there is none. */
+/* The next greater id among the user's own leases, or among all for an admin. 0: none. */
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id);
 /* Visits the lease's items that follow the key, in key order, until `visit` returns false. */
 void kv_walk_lease(const struct kv *kv,

@@ -193,3 +193,22 @@ struct item *lease_find_key_after(const struct lease *lease, struct cs_view key)
     struct item *item = item_of_expiry(first);
     return view_compare(item_key(item), key) == 0 ? lease_next_key(item) : item;
 }
+
+bool lease_find_prefix(const struct lease *lease, struct cs_view *out_prefix)
+{
+    struct lease_keys keys = lease->keys;
+    struct expiry *first = RB_MIN(lease_keys, &keys);
+    struct expiry *last = RB_MAX(lease_keys, &keys);
+    if (first == NULL || last == NULL) {
+        return false;
+    }
+    const struct cs_view low = item_key(item_of_expiry(first));
+    const struct cs_view high = item_key(item_of_expiry(last));
+    size_t bytes = 0;
+    while (bytes < low.bytes && bytes < high.bytes &&
+           low.data[bytes] == high.data[bytes]) {
+        bytes++;
+    }
+    *out_prefix = view_of(low.data, bytes);
+    return true;
+}

@@ -1,6 +1,7 @@
 /* Leases (N1, N2), the compaction mark and the nodes' URLs (N3) in the state and in its records. */
 #include "kv/etcd.h"
 
+#include "kv/import.h"
 #include "kv/load.h"
 #include "kv/pace.h"
 #include "kv/record.h"
@@ -214,9 +215,13 @@ static void a_key_with_a_lease_owns_no_keys(void **state)
     expect(both[0], CS_UPDATED);
 }
 
+/* It may read all keys, and write those that begin with its name. */
 static uint64_t add_user(const char *name, bool is_admin)
 {
-    struct user user = {.name = view_of_text(name), .is_admin = is_admin};
+    struct user user = {.name = view_of_text(name),
+                        .is_admin = is_admin,
+                        .grant_count = 2};
+    user.grants[1] = (struct grant){user.name, true};
     struct cs_buffer value = {0};
     user.digests.hash[0] = user.digests.key[0] = (uint8_t)name[0];
     user_pack(&value, &user);
@@ -254,6 +259,35 @@ static void only_its_user_and_admins_name_a_lease(void **state)
         }
         assert_int_equal(kv_lease_after(kv, caller, listed), 0);
     }
+}
+
+static void a_shared_lease_serves_those_who_may_write_its_keys(void **state)
+{
+    (void)state;
+    const uint64_t ann = add_user("ann", false);
+    const uint64_t bob = add_user("bob", false);
+    const struct operation renewal = op(OP_LEASE_RENEW, "", 1);
+    kv_import_lease(kv, &(struct kv_lease){1, KV_LEASE_SHARED, 500, now_ms + 500});
+    caller = bob;
+    expect(renewal, CS_OK);
+    caller = ann;
+    expect(op(OP_PUT, "ann/1", 1), CS_CREATED);
+    expect(op(OP_PUT, "ann/2", 1), CS_CREATED);
+    caller = bob;
+    expect(renewal, CS_FORBIDDEN);
+    expect(op(OP_PUT, "bob", 1), CS_FORBIDDEN);
+    expect(op(OP_LEASE_REVOKE, "", 1), CS_FORBIDDEN);
+
+    const char *const others[] = {"a", "z"}; // before and after hers
+    for (size_t i = 0; i < 2; i++) {
+        caller = 0;
+        expect(op(OP_PUT, others[i], 1), CS_CREATED);
+        caller = ann;
+        expect(renewal, CS_FORBIDDEN);
+        expect(op(OP_DELETE, others[i], 0), CS_DELETED);
+        expect(renewal, CS_OK);
+    }
+    expect(op(OP_LEASE_REVOKE, "", 1), CS_DELETED);
 }
 
 static void a_full_lease_takes_no_key_and_ends_in_slices(void **state)
@@ -475,6 +509,7 @@ int main(void)
         TEST(a_put_replaces_the_lease_and_other_writes_keep_it),
         TEST(a_key_with_a_lease_owns_no_keys),
         TEST(only_its_user_and_admins_name_a_lease),
+        TEST(a_shared_lease_serves_those_who_may_write_its_keys),
         TEST(a_full_lease_takes_no_key_and_ends_in_slices),
         TEST(only_a_grant_needs_space),
         TEST(the_compaction_mark_only_rises),

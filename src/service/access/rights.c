@@ -7,32 +7,17 @@ struct inquiry {
     struct missing_right *missing;
 };
 
-/*
- * One test serves for keys and prefixes: if a prefix begins with a grant, so does each of its keys.
- * That includes the keys that `add` generates.
- */
-static bool is_granted(const struct user *user, struct cs_view key, bool is_write)
-{
-    for (uint32_t i = 0; i < user->grant_count; i++) {
-        const struct grant *grant = &user->grants[i];
-        if ((grant->may_write || !is_write) && view_begins_with(key, grant->prefix)) {
-            return true;
-        }
-    }
-    return false;
-}
-
 static bool may_read(const struct inquiry *inquiry, struct cs_view key, const char *role)
 {
     *inquiry->missing = (struct missing_right){.right = "read", .role = role, .key = key};
-    return is_granted(inquiry->user, key, false);
+    return user_is_granted(inquiry->user, key, false);
 }
 
 static bool may_write(const struct inquiry *inquiry, struct cs_view key, const char *role)
 {
     *inquiry->missing =
         (struct missing_right){.right = "write", .role = role, .key = key};
-    return is_granted(inquiry->user, key, true);
+    return user_is_granted(inquiry->user, key, true);
 }
 
 /* A range must lie within one grant, so it counts as the prefix that all its keys have. */
