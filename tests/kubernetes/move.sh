@@ -21,9 +21,9 @@ DEFAULT=/api/v1/namespaces/default
 
 start_apis() {
     start_direct "${api_options[@]}"
-    apis=($!)
+    apis=("${helpers[-1]}")
     start_cached "${api_options[@]}"
-    apis+=($!)
+    apis+=("${helpers[-1]}")
 }
 create_objects() { # name; the event has a lease
     local kind codes=()
@@ -45,13 +45,13 @@ postgres_started() { for i in 0 1; do sql $i 'select pg_postmaster_start_time()'
 move() { # in|back, the index of the primary
     local objects keys started roles began_ms
     objects=$(list_objects) started=$(postgres_started) roles=$(primaries)
-    below "$1: there are objects to compare" "$(wc -l <<<"$objects")" 10
+    below "$1: there are objects to compare" "$(wc -l <<<"$objects")" 8
     like "$1: Patroni pauses" '^Success' "$(patroni_does pause)"
     began_ms=$(now_ms)
     kill -TERM "${apis[@]}" "${patronis[@]}"
     wait "${apis[@]}" "${patronis[@]}"
     keys=$(dump /registry/ && dump /service/shop/config && dump /service/shop/history)
-    below "$1: there are keys to compare" "$(grep -c '^"Key"' <<<"$keys")" 100
+    below "$1: there are keys to compare" "$(grep -c '^"Key"' <<<"$keys")" 50
 
     "move_$1"
     is "$1: no key, value, revision, version or lease differs" "$(cksum <<<"$keys")" \

@@ -21,7 +21,7 @@ check() { # STORE, the state before the move, the first revision that a watcher 
     helpers+=($!)
     etcdctl put /watched/next "$1" >/dev/null
     until_true 20 has_event
-    kill $!
+    kill "${helpers[-1]}"
     is "$1 resumes a watch" "PUT /watched/next $1" "$(paste -sd ' ' events)"
 }
 
