@@ -306,6 +306,12 @@ static void maybe_take_leave(struct service *service)
     }
 }
 
+/* Background work yields to requests, but a snapshot not to the backups that wait for it. */
+static bool is_busy(const struct service *service)
+{
+    return service->responder.waiters.count > backups_count_new(&service->backups);
+}
+
 void service_flush(struct service *service, uint64_t now_ms)
 {
     struct replica *replica = service->replica;
@@ -333,7 +339,7 @@ void service_flush(struct service *service, uint64_t now_ms)
     replica_flush_writes(replica);
     handover_flush(&service->handovers);
     member_changes_flush(&service->changes);
-    replica_flush_background(replica, service->responder.waiters.count > 0);
+    replica_flush_background(replica, is_busy(service));
     if (is_revision_complete(replica)) {
         watches_flush(&service->watches);
         bursts_flush(&service->watches);
@@ -353,7 +359,7 @@ uint64_t service_next_tick_ms(const struct service *service)
         revocation_has_work(&service->revocation)) {
         return now_ms;
     }
-    uint64_t next_ms = replica_next_tick_ms(service->replica, waiters->count > 0);
+    uint64_t next_ms = replica_next_tick_ms(service->replica, is_busy(service));
     next_ms = earlier(next_ms, watches_next_ms(&service->watches));
     next_ms = earlier(next_ms, admission_next_ms(&service->admission));
     next_ms = earlier(next_ms, dispatch_next_ms(service, now_ms));

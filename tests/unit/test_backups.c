@@ -99,6 +99,22 @@ static void a_backup_has_all_that_was_acknowledged(void **state)
     nodes_free(&nodes);
 }
 
+static void a_backup_does_not_slow_down_its_own_snapshot(void **state)
+{
+    (void)state;
+    struct nodes *nodes = begin();
+    put(nodes, "1");
+    const uint64_t began_ms = nodes->now_ms;
+    (void)ask_part(nodes, 0, 0);
+    for (int turn = 0; turn < 3;
+         turn++) { // a paced walk would wait for the next millisecond
+        service_flush(nodes->node[0].service, began_ms);
+    }
+    assert_true(nodes->node[0].replica->saving.walked_bytes > 0);
+    assert_int_equal(nodes->now_ms, began_ms);
+    nodes_free(&nodes);
+}
+
 static void the_last_snapshot_will_do_if_nothing_was_written_since(void **state)
 {
     (void)state;
@@ -376,6 +392,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_backup_has_all_that_was_acknowledged),
+        cmocka_unit_test(a_backup_does_not_slow_down_its_own_snapshot),
         cmocka_unit_test(the_last_snapshot_will_do_if_nothing_was_written_since),
         cmocka_unit_test(a_snapshot_that_was_begun_before_a_write_is_too_old),
         cmocka_unit_test(a_write_without_a_revision_is_in_the_backup),

@@ -25,6 +25,11 @@ static uint32_t count_waiters(const struct waiter_list *list)
     return count;
 }
 
+uint32_t backups_count_new(const struct backups *backups)
+{
+    return count_waiters(&backups->new);
+}
+
 /* The backup that this connection has started and is still waiting for, or NULL. */
 static struct backup_start *find_start(struct backups *backups, uint64_t connection)
 {
