@@ -30,8 +30,7 @@ bool census_is_lease(const struct state_record *record)
 }
 
 bool census_take_deletion(const struct state_record *record,
-                          struct kv_deletion *out_deletion,
-                          uint64_t *out_forgotten_revision)
+                          struct kv_deletion *out_deletion)
 {
     uint64_t words[3];
     if (record->type != KV_RECORD_DELETION ||
@@ -39,7 +38,6 @@ bool census_take_deletion(const struct state_record *record,
         return false;
     }
     out_deletion->revision = words[0];
-    *out_forgotten_revision = words[2];
     return true;
 }
 
@@ -133,7 +131,6 @@ static bool check_record(void *context, const struct source_record *record)
     const uint64_t revision = census->source->reader->head.revision;
     struct kv_item item;
     struct kv_lease lease;
-    struct kv_deletion deletion;
     uint64_t forgotten_revision = 0;
     if (census_is_item(&record->parsed)) {
         if (!kv_record_take_item(&record->parsed, &item) || item.created_revision == 0 ||
@@ -153,7 +150,8 @@ static bool check_record(void *context, const struct source_record *record)
         }
         census->has_collision |=
             (lease.id ^ census->first_lease) >> SOURCE_PLACE_BITS == 0;
-    } else if (census_take_deletion(&record->parsed, &deletion, &forgotten_revision) &&
+    } else if (record->parsed.type == KV_RECORD_TXNS &&
+               kv_record_take_words(record->parsed.fields, &forgotten_revision, 1) == 1 &&
                forgotten_revision == revision) {
         // etcd serves a watch from the file's revision, which would miss some of these deletions.
         census->revision = revision + 1;

@@ -37,8 +37,7 @@ bool census_is_item(const struct state_record *record);
 bool census_is_lease(const struct state_record *record);
 /* True for a tombstone, which is then in *out_deletion without its reason. */
 bool census_take_deletion(const struct state_record *record,
-                          struct kv_deletion *out_deletion,
-                          uint64_t *out_forgotten_revision);
+                          struct kv_deletion *out_deletion);
 
 /* The lease that the item has in etcd. 0: none. */
 uint64_t

@@ -17,6 +17,7 @@ struct import {
     struct survey *survey;
     struct kv *kv;
     bool keeps_items; // otherwise they are only counted
+    bool has_deletion_at_mark;
 };
 
 static uint64_t max_of(uint64_t left, uint64_t right)
@@ -198,6 +199,8 @@ static void import_change(void *context, const struct etcd_change *change)
 {
     struct import *import = context;
     if (change->is_deletion) {
+        import->has_deletion_at_mark |=
+            change->revision == import->survey->compaction_mark;
         kv_import_deletion(import->kv, change->item.key, change->revision);
     } else {
         import_item(import, change->item);
@@ -215,6 +218,20 @@ static void import_keys(struct import *import, struct meter *meter)
     survey->old_revisions = newest.change_count - survey->keys;
     survey->revision = max_of(max_of(1, survey->compaction_mark), newest.last_revision);
     newest_fini(&newest);
+}
+
+/*
+ * The revision up to which the file may lack deletions. A compaction keeps those of its own
+ * revision from etcd 3.6 on, and in late releases of 3.4 and 3.5, which leave no other sign of it.
+ */
+static uint64_t find_forgotten(const struct import *import)
+{
+    const struct survey *survey = import->survey;
+    uint64_t mark = survey->compaction_mark;
+    bool is_kept = strcmp(survey->storage_version, "3.6") >= 0 ||
+                   (import->has_deletion_at_mark &&
+                    read_mark(import->bolt, "finishedCompactRev") == mark);
+    return is_kept && mark > 0 ? mark - 1 : mark;
 }
 
 /* ---- the whole ---- */
@@ -252,8 +269,8 @@ static struct cs_digest run(struct import *import, struct meter *meter)
                                            .amount = survey->revision,
                                            .limit = limits->revision});
     }
-    struct cs_digest digest =
-        kv_import_finish(import->kv, survey->revision, survey->compaction_mark);
+    struct cs_digest digest = kv_import_finish(
+        import->kv, survey->revision, survey->compaction_mark, find_forgotten(import));
     survey->forgotten_revision = kv_forgotten_revision(import->kv);
     return digest;
 }

@@ -49,8 +49,7 @@ put_pair(const struct census *census, const struct source_record *record, uint8_
 {
     struct kv_item item = {0};
     struct kv_deletion deletion;
-    uint64_t ignored = 0;
-    if (census_take_deletion(&record->parsed, &deletion, &ignored)) {
+    if (census_take_deletion(&record->parsed, &deletion)) {
         item.key = deletion.key;
     } else if (kv_record_take_item(&record->parsed, &item)) {
         item.lease = census_lease_of(census, &item, record->place);
@@ -238,7 +237,6 @@ static bool offer_record(void *context, const struct source_record *record)
     struct kv_item item;
     struct kv_lease lease;
     struct kv_deletion deletion;
-    uint64_t ignored = 0;
     if (census_is_item(&record->parsed)) {
         CHECK(kv_record_take_item(&record->parsed, &item)); // the census has checked it
         offer(sorter, ROWS_OF_KEYS, item.modified_revision, record);
@@ -255,7 +253,7 @@ static bool offer_record(void *context, const struct source_record *record)
     if (census_is_lease(&record->parsed) &&
         kv_record_take_lease(record->parsed.fields, &lease)) {
         offer(sorter, ROWS_OF_LEASES, lease.id, record);
-    } else if (census_take_deletion(&record->parsed, &deletion, &ignored) &&
+    } else if (census_take_deletion(&record->parsed, &deletion) &&
                deletion.revision == census->revision) { // for a watch from that revision
         offer(sorter, ROWS_OF_KEYS, deletion.revision, record);
     }

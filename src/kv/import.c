@@ -35,15 +35,16 @@ void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision)
     }
 }
 
-struct cs_digest kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark)
+struct cs_digest
+kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgotten)
 {
     items_finish_load(&kv->items);
     kv->revision = revision;
     kv->compacted_revisions = mark > 0 ? mark + 1 : 0;
     kv_raise_level(kv, LEVEL_IMPORTS);
     history_forget(&kv->history, revision);
-    if (mark > kv->deletions.forgotten) {
-        deletions_forget(&kv->deletions, mark);
+    if (forgotten > kv->deletions.forgotten) {
+        deletions_forget(&kv->deletions, forgotten);
     }
     struct cs_buffer records = {0};
     deletions_save(&kv->deletions, &records);

@@ -23,10 +23,11 @@ uint64_t kv_import_item_bytes(const struct kv_item *item);
 void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision);
 
 /*
- * `mark` is the compaction mark, up to which deletions may be unknown; 0: none. Returns a digest of
- * the state with its tombstones.
+ * `mark` is the compaction mark, or 0. Deletions up to `forgotten` may be unknown. Returns a digest
+ * of the state with its tombstones.
  */
-struct cs_digest kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark);
+struct cs_digest
+kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgotten);
 
 /* Marks any state, for good, as one that only callers with a credential may be served (U7). */
 void kv_protect(struct kv *kv);

@@ -217,8 +217,8 @@ static void deletions_after_the_mark_survive_only_a_jump_of_zero(void **state)
     (void)write_sample(false);
     enter_cluster(0);
     assert_int_equal(kv_revision(backup.kv), 12);
-    assert_int_equal(kv_forgotten_revision(backup.kv), 4);
-    assert_true(kv_next_deletion(backup.kv, view_of_text("a"), &deletion));
+    assert_int_equal(kv_forgotten_revision(backup.kv), 3);
+    assert_true(kv_next_deletion(backup.kv, view_of_text("early"), &deletion));
     assert_true(view_is_text(deletion.key, "gone"));
     assert_int_equal(deletion.revision, 9);
     enter_cluster(100);
@@ -226,6 +226,33 @@ static void deletions_after_the_mark_survive_only_a_jump_of_zero(void **state)
     assert_int_equal(kv_forgotten_revision(backup.kv), 111);
     enter_cluster(ORIGIN_JUMP_BY_CLOCK);
     assert_true(kv_revision(backup.kv) >= 12 + ORIGIN_REVISION_GAP);
+}
+
+static void the_deletions_of_the_mark_are_kept_if_etcd_has_kept_them_all(void **state)
+{
+    (void)state;
+    static const struct {
+        uint64_t deleted, finished; // revisions; a compaction up to 7 is scheduled
+        const char *version;
+        uint64_t forgotten;
+    } rows[] = {{7, 7, "", 6}, {7, 5, "", 7}, {8, 7, "", 7}, {8, 7, "3.6.0", 6}};
+    for (size_t i = 0; i < sizeof rows / sizeof *rows; i++) {
+        struct kv_deletion deletion;
+        begin_again(4096);
+        bolt_file_open_bucket(&file, "key");
+        file.revision = rows[i].deleted;
+        bolt_file_delete(&file, "gone");
+        bolt_file_open_bucket(&file, "meta");
+        bolt_file_mark(&file, "finishedCompactRev", rows[i].finished);
+        bolt_file_mark(&file, "scheduledCompactRev", 7);
+        bolt_file_add(&file, view_of_text("storageVersion"),
+                      view_of_text(rows[i].version));
+        end_file();
+        assert_int_equal(read_file(), 0);
+        assert_int_equal(kv_forgotten_revision(backup.kv), rows[i].forgotten);
+        assert_int_equal(kv_next_deletion(backup.kv, view_of_text("a"), &deletion),
+                         rows[i].deleted > rows[i].forgotten);
+    }
 }
 
 static void a_deletion_that_cannot_be_kept_is_counted_as_forgotten(void **state)
@@ -418,6 +445,7 @@ int main(void)
         TEST(the_revision_is_the_highest_of_one_the_rows_and_the_marks),
         TEST(several_passes_find_the_same_rows_as_one),
         TEST(deletions_after_the_mark_survive_only_a_jump_of_zero),
+        TEST(the_deletions_of_the_mark_are_kept_if_etcd_has_kept_them_all),
         TEST(a_deletion_that_cannot_be_kept_is_counted_as_forgotten),
         TEST(each_jump_has_its_own_origin),
         TEST(a_file_of_etcd_makes_no_jump_unless_it_is_told_to),

@@ -12,6 +12,7 @@
 #include "kv/etcd.h"
 #include "kv/record.h"
 #include "kv/save.h"
+#include "kv/state.h"
 #include "node/state_file.h"
 #include "snapshot/file.h"
 #include "unit/support/backup_file.h"
@@ -469,6 +470,15 @@ static void a_revision_whose_deletions_are_forgotten_is_compacted(void **state)
     expect_same_state();
 }
 
+static void so_is_an_imported_revision_without_any_tombstone(void **state)
+{
+    (void)state;
+    (void)PUT("k", .ttl_ms = 0);
+    deletions_forget(&kv->deletions, kv_revision(kv));
+    save_and_convert();
+    assert_int_equal(output.revision, kv_revision(kv) + 1);
+}
+
 /* ---- faults ---- */
 
 static void the_bucket_is_void_once_bbolt_has_committed(void **state)
@@ -553,6 +563,7 @@ int main(int argc, char **argv)
         TEST(no_lease_of_a_ttl_has_the_id_of_a_real_one),
         TEST(a_watch_from_the_last_revision_gets_its_deletions),
         TEST(a_revision_whose_deletions_are_forgotten_is_compacted),
+        TEST(so_is_an_imported_revision_without_any_tombstone),
         TEST(the_bucket_is_void_once_bbolt_has_committed),
         TEST(a_damaged_chunk_is_repaired_also_after_the_passes),
         TEST(damage_beyond_repair_ends_the_file_early),
