@@ -25,6 +25,14 @@ check() { # STORE, the state before the move, the first revision that a watcher 
     is "$1 resumes a watch" "PUT /watched/next $1" "$(paste -sd ' ' events)"
 }
 
+repeat() { # the number of a block
+    local before
+    before=$(ls -id m1/var/lib/*/* && cat m1/*.pid)
+    run_block "$1" 1
+    like "block $1 fails the second time" '^[1-9]' $?
+    is 'and changes nothing' "$before" "$(ls -id m1/var/lib/*/* && cat m1/*.pid)"
+}
+
 prepare_machines
 start_etcd
 write first
@@ -32,9 +40,11 @@ before=$(dump / && revision)
 move_in
 check consens "$before" $((seen + 1))
 like 'the users have only their rights' 'permission denied' "$(as_patroni get /watched/first)"
+repeat 2
 
 write second
 before=$(dump / && revision)
 next=$(($(revision) + 1))
 move_back
 check etcd "$before" $next
+repeat 5

@@ -58,7 +58,7 @@ prepare_machines() {
 
 # ---- the stand-ins, for machine $machine; a service holds a lock on its pid file while it runs ----
 
-enable_service() {
+start_service() {
     local root=$work/m$machine settings=() command
     case $1 in
     etcd) mapfile -t settings <"$root/etc/default/etcd" && command=(etcd) ;;
@@ -67,21 +67,24 @@ enable_service() {
     env -i PATH="$PATH" "${settings[@]}" flock -F "$root/$1.pid" "${command[@]}" >>"$work/node-$1$machine.log" 2>&1 &
     echo $! >"$root/$1.pid"
 }
-disable_service() { # service [signal]
+stop_service() { # service [signal]
     local file=$work/m$machine/$1.pid
     [ -s "$file" ] || return 0
     is_own "$(<"$file")" && kill "-${2:-TERM}" "$(<"$file")"
     flock -w 60 "$file" rm "$file"
 }
-systemctl() {
-    local word
-    for word in "${@:2}"; do [[ $word == --* ]] || "$1_service" "$word" || return; done
+systemctl() { # the last argument is the service
+    case $1:$2 in
+    enable:--now) [ -s "$work/m$machine/${!#}.pid" ] || start_service "${!#}" ;;
+    disable:--now) stop_service "${!#}" ;;
+    restart:*) stop_service "$2" && start_service "$2" ;;
+    esac
 }
 chown() { test -e "${!#}"; }
 runuser() { "${@:4}"; }
 consens() { "$consens" "$@"; }
 command -v etcdutl >/dev/null || etcdutl() { etcdctl "$@"; }
-end_machines() { for machine in "${MACHINES[@]}"; do disable_service etcd KILL && disable_service consens KILL; done; }
+end_machines() { for machine in "${MACHINES[@]}"; do stop_service etcd KILL && stop_service consens KILL; done; }
 trap 'end_machines; finish; exit $?' EXIT
 
 # ---- the manual ----
@@ -90,13 +93,17 @@ mkdir "$work/blocks"
 sed -n '/^## Move from etcd/,/^## /p' "$here/../../include/consens/etcd.md" |
     awk -v to="$work/blocks/" '/^ *```/ { inside = !inside; count += inside; next } inside { print > (to count) }'
 
+run_block() { # its number, machine
+    local machine=$2 commands
+    commands=$(sed -E "s, /(etc|var)/, $work/m$machine/\1/,g; s/--node n1/--node n$machine/" "$work/blocks/$1")
+    (set -e; eval "$commands") >>"$work/node-commands.log" 2>&1
+}
 follow() { # the number of a block, machines
-    local machine commands code
-    for machine in "${@:2}"; do
-        commands=$(sed -E "s, /(etc|var)/, $work/m$machine/\1/,g; s/--node n1/--node n$machine/" "$work/blocks/$1")
-        (set -e; eval "$commands") >>"$work/node-commands.log" 2>&1
+    local index code
+    for index in "${@:2}"; do
+        run_block "$1" "$index"
         code=$?
-        is "the manual's block $1 succeeds on machine $machine" 0 $code
+        is "the manual's block $1 succeeds on machine $index" 0 $code
         [ $code = 0 ] || exit 1
     done
 }
@@ -110,7 +117,7 @@ await_store() { # WHAT
 }
 
 start_etcd() {
-    for machine in "${MACHINES[@]}"; do (systemctl enable etcd); done
+    for machine in "${MACHINES[@]}"; do (start_service etcd); done
     await_store "three members of $(etcd --version | head -n 1) are healthy"
 }
 move_in() {
