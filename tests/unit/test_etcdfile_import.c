@@ -218,7 +218,7 @@ static void deletions_after_the_mark_survive_only_a_jump_of_zero(void **state)
     enter_cluster(0);
     assert_int_equal(kv_revision(backup.kv), 12);
     assert_int_equal(kv_forgotten_revision(backup.kv), 3);
-    assert_true(kv_next_deletion(backup.kv, view_of_text("early"), &deletion));
+    assert_true(kv_next_deletion(backup.kv, view_of_text("f"), &deletion));
     assert_true(view_is_text(deletion.key, "gone"));
     assert_int_equal(deletion.revision, 9);
     enter_cluster(100);
