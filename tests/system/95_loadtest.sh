@@ -81,21 +81,21 @@ load 'kills, pauses and partitions' 0 --local 3 --program "$consens" --clients 8
 is '... are in the report' "{'kill', 'partition', 'pause'}" \
     "$(json nemesis.json '"{" + str(sorted({f["kind"] for f in r["faults"]}))[1:-1] + "}"')"
 
-# carried BY-WHOM EXPECTED-CODE [lie]
+# carried BY-WHOM EXPECTED-CODE DURATION [lie]
 carried() {
     : >"$work/liar.out"
     /usr/bin/python3 "$here/liar.py" "tcp://127.0.0.1:$liar_port" \
-        "tcp://127.0.0.1:$((ports[0] + 20000))" "${@:3}" >>"$work/liar.out" 2>&1 &
+        "tcp://127.0.0.1:$((ports[0] + 20000))" "${@:4}" >>"$work/liar.out" 2>&1 &
     helpers+=($!)
     until_true 20 grep -q ready "$work/liar.out"
     load "carried by $1" "$2" --endpoints "tcp://127.0.0.1:$liar_port" --clients 4 --keys 2 \
-        --duration 1s --mix put,get --check
+        --duration "$3" --mix put,get --check
     kill "${helpers[-1]}"
     wait "${helpers[-1]}" 2>/dev/null
     unset 'helpers[-1]'
 }
-carried 'an honest man' 0
-carried 'a liar' 1 lie
+carried 'an honest man' 0 1s
+carried 'a liar' 1 4s lie # it needs twenty writes of a key, also on a busy disk
 key=$(sed -n 's/^lied about //p' "$work/liar.out")
 like '... who told one lie' '^check-' "$key"
 like '... which the judges see' 'search: VIOLATED' "$(cat "$work/load.out")"
