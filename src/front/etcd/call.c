@@ -11,8 +11,6 @@
 #include "base/memory.h"
 #include "base/recycler.h"
 #include "base/text.h"
-#include "etcdfile/feed.h"
-#include "front/etcd/counters.h"
 #include "front/inproc/inproc.h"
 #include "wire/cluster.h"
 
@@ -43,34 +41,6 @@ struct call_block {
 uint64_t call_member_id(struct cs_view name)
 {
     return cluster_member_id(name);
-}
-
-struct etcd *etcd_new(void *zmq_context,
-                      const struct settings *settings,
-                      const struct progress *progress)
-{
-    struct etcd *etcd = alloc_bytes(sizeof *etcd);
-    *etcd = (struct etcd){
-        .zmq_context = zmq_context,
-        .settings = settings,
-        .progress = progress,
-        .security = settings_security(settings),
-        .counters = counters_new(),
-        .started_s = clock_wall_s(),
-        .member_id =
-            call_member_id(view_of_text(settings->nodes[settings->node_index].name)),
-    };
-    return etcd;
-}
-
-void etcd_destroy(struct etcd **etcd)
-{
-    feed_await_all();
-    if (*etcd != NULL) {
-        free((*etcd)->counters);
-    }
-    free(*etcd);
-    *etcd = NULL;
 }
 
 bool etcd_is_loading(const struct etcd *etcd)
@@ -467,7 +437,7 @@ static void admit(struct etcd_call *call, const struct etcd_caller *caller)
                                  : read_credential(call, caller);
     if (failure.code != ETCD_OK && !method->is_public) {
         call_end(call, failure);
-    } else if (etcd_is_loading(call->etcd) && method != &etcd_metrics_page) {
+    } else if (etcd_is_loading(call->etcd) && !method->serves_early) {
         call_end(call, FAILURE_TIMED_OUT);
     }
 }

@@ -80,6 +80,7 @@ static void receive_metrics(struct etcd_call *call, const ProtobufCMessage *mess
 
 const struct etcd_method etcd_metrics_page = {
     .request = &pb__empty__descriptor,
+    .serves_early = true,
     .handler = &(const struct etcd_handler){.receive = receive_metrics}};
 
 /* ---- health checks ---- */

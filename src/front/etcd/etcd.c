@@ -1,0 +1,36 @@
+/* etcd.c - the state that all calls of the port share. */
+#include "base/alloc.h"
+#include "base/clock.h"
+#include "etcdfile/feed.h"
+#include "front/etcd/call.h"
+#include "front/etcd/counters.h"
+
+#include <stdlib.h>
+
+struct etcd *etcd_new(void *zmq_context,
+                      const struct settings *settings,
+                      const struct progress *progress)
+{
+    struct etcd *etcd = alloc_bytes(sizeof *etcd);
+    *etcd = (struct etcd){
+        .zmq_context = zmq_context,
+        .settings = settings,
+        .progress = progress,
+        .security = settings_security(settings),
+        .counters = counters_new(),
+        .started_s = clock_wall_s(),
+        .member_id =
+            call_member_id(view_of_text(settings->nodes[settings->node_index].name)),
+    };
+    return etcd;
+}
+
+void etcd_destroy(struct etcd **etcd)
+{
+    feed_await_all();
+    if (*etcd != NULL) {
+        free((*etcd)->counters);
+    }
+    free(*etcd);
+    *etcd = NULL;
+}
