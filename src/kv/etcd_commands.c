@@ -36,10 +36,10 @@ static void refuse(enum kv_cause cause, struct response *out_response)
     out_response->trace.cause = (uint8_t)cause;
 }
 
-static void grant(struct kv *kv,
-                  const struct command *command,
-                  uint64_t time_ms,
-                  struct response *out_response)
+static void grant_lease(struct kv *kv,
+                        const struct command *command,
+                        uint64_t time_ms,
+                        struct response *out_response)
 {
     const struct kv_lease terms = {.id = command->op.lease,
                                    .user = command->user,
@@ -129,7 +129,7 @@ void etcd_commands_apply(struct kv *kv,
     out_response->result.status = CS_OK;
     switch (command->op.number) {
     case OP_LEASE_GRANT:
-        grant(kv, command, time_ms, out_response);
+        grant_lease(kv, command, time_ms, out_response);
         break;
     case OP_LEASE_RENEW:
         renew(kv, command, time_ms, out_response);

@@ -15,6 +15,7 @@ fi
 kube-apiserver --version
 
 DIRECT=0 CACHED=1
+api_options=() # further ones, for both
 free_ports 2
 kube_ports=("${ports[@]}")
 token=$(openssl rand -hex 16)
@@ -28,7 +29,8 @@ start_api() { # server, options
         --tls-cert-file=api.pem --tls-private-key-file=api.key --token-auth-file=users.csv \
         --service-account-issuer=test --service-account-key-file=api.pem \
         --service-account-signing-key-file=api.key --service-cluster-ip-range=192.0.2.0/24 \
-        --endpoint-reconciler-type=none --event-ttl=2s --lease-reuse-duration-seconds=1 "${@:2}" \
+        --endpoint-reconciler-type=none --event-ttl=2s --lease-reuse-duration-seconds=1 \
+        "${api_options[@]}" "${@:2}" \
         >"$work/node-api$1.log" 2>&1 &
     helpers+=($!)
 }
@@ -40,16 +42,16 @@ status() { ask "$@" -o /dev/null -w '%{http_code}'; }
 has_status() { [ "$(status "${@:2}")" = "$1" ] || ! sleep 0.5; }
 
 # This server passes every list and watch on to the store.
-start_direct() { # further options
-    start_api $DIRECT --watch-cache=false --etcd-compaction-interval=0 "$@"
+start_direct() {
+    start_api $DIRECT --watch-cache=false --etcd-compaction-interval=0
     until_true 180 has_status 200 $DIRECT /readyz &&
         until_true 30 has_status 200 $DIRECT /api/v1/namespaces/default
     is 'the API server without a cache is ready' 0 $?
 }
 
 # This one has its watch cache, and compacts.
-start_cached() { # further options
-    start_api $CACHED --etcd-compaction-interval=10s "$@"
+start_cached() {
+    start_api $CACHED --etcd-compaction-interval=10s
     until_true 180 has_status 200 $CACHED /readyz
     is 'the API server with a cache is ready' 0 $?
 }

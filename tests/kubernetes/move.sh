@@ -21,9 +21,9 @@ patroni_tls=$(jq -n --arg at "$certificates" \
 DEFAULT=/api/v1/namespaces/default
 
 start_apis() {
-    start_direct "${api_options[@]}"
+    start_direct
     apis=("${helpers[-1]}")
-    start_cached "${api_options[@]}"
+    start_cached
     apis+=("${helpers[-1]}")
 }
 create_objects() { # name; the event has a lease
