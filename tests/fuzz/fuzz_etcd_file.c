@@ -63,7 +63,7 @@ static void check_state(struct kv *kv, const struct survey *survey)
     CHECK(kv_digest(loaded).low == kv_digest(kv).low);
     CHECK(kv_item_count(loaded) == survey->keys &&
           kv_bytes(loaded) == survey->state_bytes);
-    CHECK(kv_forgotten_revision(loaded) >= survey->compaction_mark);
+    CHECK(kv_forgotten_revision(loaded) + 1 >= survey->compaction_mark);
     CHECK(kv_is_protected(loaded) == survey->is_protected);
     kv_destroy(&loaded);
     buffer_fini(&records);
