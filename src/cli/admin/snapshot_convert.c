@@ -6,12 +6,11 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "cli/output.h"
-#include "etcdfile/snapshot.h"
 #include "etcdfile/writer.h"
 #include "kv/record.h"
+#include "node/backup.h"
 #include "snapshot/file.h"
 
-#include <fcntl.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -24,17 +23,6 @@ struct conversion {
     struct meter meter;
     bool has_write_error;
 };
-
-static bool is_in_etcd_format(const char *path)
-{
-    int descriptor = open(path, O_RDONLY | O_CLOEXEC);
-    if (descriptor < 0) {
-        return false;
-    }
-    bool is_one = etcd_snapshot_is_one(descriptor);
-    (void)close(descriptor);
-    return is_one;
-}
 
 static bool is_same_file(const char *backup, const char *target)
 {
@@ -111,7 +99,7 @@ static int write_file(struct snapshot_reader *reader, const char *target)
 
 int cli_convert_snapshot(const char *backup, const char *target)
 {
-    if (is_in_etcd_format(backup)) {
+    if (backup_is_etcd(backup)) {
         log_message("consens snapshot: %s is in etcd's format already. Both `etcdutl "
                     "snapshot restore` and `consens snapshot restore` read it as it is",
                     backup);
