@@ -23,10 +23,8 @@ static struct cs_view trim(struct cs_view text)
     return text;
 }
 
-const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BYTES])
+static const char *clean(const char *raw, char out_text[ENVIRONMENT_TEXT_BYTES])
 {
-    // Nothing in this program calls setenv(). NOLINTNEXTLINE(concurrency-mt-unsafe)
-    const char *raw = getenv(name);
     struct cs_view text = unquote(trim(view_of_text(raw)));
     if (text.bytes == 0) {
         return NULL;
@@ -37,4 +35,23 @@ const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BY
     memcpy(out_text, text.data, text.bytes);
     out_text[text.bytes] = '\0';
     return out_text;
+}
+
+const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BYTES])
+{
+    // Nothing in this program calls setenv(). NOLINTNEXTLINE(concurrency-mt-unsafe)
+    return clean(getenv(name), out_text);
+}
+
+const char *environment_find(char *const *variables,
+                             const char *name,
+                             char out_text[ENVIRONMENT_TEXT_BYTES])
+{
+    size_t bytes = strlen(name);
+    for (; variables != NULL && *variables != NULL; variables++) {
+        if (strncmp(*variables, name, bytes) == 0 && (*variables)[bytes] == '=') {
+            return clean(*variables + bytes + 1, out_text);
+        }
+    }
+    return NULL;
 }

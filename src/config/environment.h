@@ -15,4 +15,9 @@ enum { ENVIRONMENT_TEXT_BYTES = 4096 };
  */
 const char *environment_read(const char *name, char out_text[ENVIRONMENT_TEXT_BYTES]);
 
+/* The same for a list like `environ`, which may be NULL. */
+const char *environment_find(char *const *variables,
+                             const char *name,
+                             char out_text[ENVIRONMENT_TEXT_BYTES]);
+
 #endif

@@ -22,8 +22,7 @@ static struct address peer_of(const struct settings_node *node)
     return peer;
 }
 
-// "a" fits "a.example", but "a.east" does not fit "a.west".
-static bool is_same_host(const char *left, const char *right)
+bool machine_is_same_host(const char *left, const char *right)
 {
     size_t left_bytes = strlen(left);
     size_t right_bytes = strlen(right);
@@ -33,7 +32,7 @@ static bool is_same_host(const char *left, const char *right)
            (rest[0] == '\0' || rest[0] == '.');
 }
 
-static bool is_own_address(struct address address)
+bool machine_has_address(struct address address)
 {
     address.port = 0;
     struct sockaddr_storage storage;
@@ -57,8 +56,8 @@ static bool fits(enum clue clue,
     struct address peer = peer_of(node);
     struct error unused;
     if (clue != CLUE_ADDRESS) {
-        return is_same_host(clue == CLUE_PEER_HOST ? peer.name : node->name,
-                            machine_name);
+        return machine_is_same_host(clue == CLUE_PEER_HOST ? peer.name : node->name,
+                                    machine_name);
     }
     if (address_is_loopback(&peer)) {
         return false; // every machine has that address
@@ -67,14 +66,14 @@ static bool fits(enum clue clue,
         *out_is_unknown = true;
         return false;
     }
-    return is_own_address(peer);
+    return machine_has_address(peer);
 }
 
-bool machine_find_node(struct settings *settings, const char *machine_name)
+static bool find_node(struct settings *settings, const char *machine_name, int clues)
 {
     uint32_t found_count = 0;
     bool is_unknown = false;
-    for (int clue = 0; clue < CLUES && found_count == 0; clue++) {
+    for (int clue = 0; clue < clues && found_count == 0; clue++) {
         for (uint32_t i = 0; i < settings->node_count; i++) {
             if (fits((enum clue)clue, &settings->nodes[i], machine_name, &is_unknown)) {
                 settings->node_index = i;
@@ -84,6 +83,16 @@ bool machine_find_node(struct settings *settings, const char *machine_name)
     }
     settings->is_name_unknown = found_count == 0 && is_unknown;
     return found_count == 1;
+}
+
+bool machine_find_node(struct settings *settings, const char *machine_name)
+{
+    return find_node(settings, machine_name, CLUES);
+}
+
+bool machine_find_named_node(struct settings *settings, const char *machine_name)
+{
+    return find_node(settings, machine_name, CLUE_ADDRESS);
 }
 
 static void add_host(struct settings *settings, struct cs_view host)

@@ -6,10 +6,17 @@
 #ifndef CONSENS_CONFIG_MACHINE_H
 #define CONSENS_CONFIG_MACHINE_H
 
+#include "config/address.h"
 #include "config/settings.h"
 
 /* The host name, or "" if the system has none. */
 void machine_read_name(char out_name[SETTINGS_TEXT_BYTES]);
+
+/* "a" fits "a.example", but "a.east" does not fit "a.west". */
+bool machine_is_same_host(const char *left, const char *right);
+
+/* True if a socket can be bound to this numeric address. */
+bool machine_has_address(struct address address);
 
 /*
  * Sets node_index to the node whose peer host, or else whose name, is the machine's name, or else
@@ -17,6 +24,9 @@ void machine_read_name(char out_name[SETTINGS_TEXT_BYTES]);
  * does not resolve might have fitted, it then sets is_name_unknown.
  */
 bool machine_find_node(struct settings *settings, const char *machine_name);
+
+/* The same by names alone, without a name server. */
+bool machine_find_named_node(struct settings *settings, const char *machine_name);
 
 /* Adds the node's hosts, http_names, the machine's name and loopback to own_hosts, each once. */
 void machine_add_hosts(struct settings *settings, const struct settings_node *own);

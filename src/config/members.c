@@ -4,6 +4,7 @@
 #include "config/address.h"
 #include "config/machine.h"
 #include "config/names.h"
+#include "config/variables.h"
 
 #include <arpa/inet.h>
 #include <stdio.h>
@@ -74,9 +75,9 @@ static bool derive_endpoint(const char *label,
     return true;
 }
 
-// Derives missing endpoints from the HTTP address.
-static bool
-complete(const char *label, struct settings_node *node, struct error *out_error)
+bool members_complete(const char *label,
+                      struct settings_node *node,
+                      struct error *out_error)
 {
     char *const endpoints[LISTENERS] = {node->http, node->peer, node->client};
     for (size_t kind = 1; kind < LISTENERS; kind++) {
@@ -110,7 +111,7 @@ static bool add_member(const char *label,
             node.name, SETTINGS_NODES_MAX);
     }
     memcpy(node.http, node.name, sizeof node.name);
-    if (!complete(label, &node, out_error)) {
+    if (!members_complete(label, &node, out_error)) {
         return false;
     }
     settings->nodes[settings->node_count++] = node;
@@ -223,10 +224,13 @@ static int compare_names(const void *left, const void *right)
     return strcmp(left_node->name, right_node->name);
 }
 
+// A node that CONSENS_NODES omits stays last. Only seat 0 begins a cluster (C8), so it never does.
 static void sort_nodes(struct settings *settings)
 {
-    qsort(settings->nodes, settings->node_count, sizeof settings->nodes[0],
-          compare_names);
+    const struct settings_node own = settings->nodes[settings->node_index];
+    qsort(settings->nodes, settings->node_count - (settings->is_unlisted ? 1 : 0),
+          sizeof settings->nodes[0], compare_names);
+    CHECK(find_node(settings, own.name, &settings->node_index));
 }
 
 static void label_node(const struct settings_source *source,
@@ -234,16 +238,16 @@ static void label_node(const struct settings_source *source,
                        char *out_label,
                        size_t label_bytes)
 {
-    if (node->line == 0) {
-        (void)snprintf(out_label, label_bytes, "%s: node %s",
-                       source->http != NULL    ? "--http"
-                       : node->etcd[0] != '\0' ? "--etcd"
-                                               : "CLUSTER",
-                       node->name);
-        return;
+    struct error origin = {0};
+    if (node->line != 0) {
+        (void)error_set(&origin, "%s:%u", source->file, node->line);
+    } else if (source->nodes != NULL || source->http != NULL) {
+        (void)error_set(&origin, "%s",
+                        source->nodes != NULL ? "CONSENS_NODES" : "--http");
+    } else if (source->etcd != NULL || !variables_list_of_node(source, &origin)) {
+        (void)error_set(&origin, "%s", source->etcd != NULL ? "--etcd" : "CLUSTER");
     }
-    (void)snprintf(out_label, label_bytes, "%s:%u: node %s", source->file, node->line,
-                   node->name);
+    (void)snprintf(out_label, label_bytes, "%.180s: node %s", origin.text, node->name);
 }
 
 struct listening {
@@ -323,21 +327,31 @@ static bool check_pairs(const struct settings_source *source,
 }
 
 static bool check_loopback(const char *label,
-                           const char *kind,
-                           const struct address *address,
+                           const struct settings *settings,
+                           const struct listening *listening,
                            struct error *out_error)
 {
+    const struct address *address = &listening->address;
     char text[ADDRESS_TEXT_BYTES] = "";
     if (address_is_loopback(address) || address->name[0] != '\0') {
         return true; // a name is checked once it is resolved
     }
     address_format("", address, text, sizeof text);
-    return error_set(
-        out_error,
-        "%s: %s listens on %s, which other machines can reach, and the cluster has no "
-        "secret; set cluster/secret (security.md), use %s, or set insecure = 1 under "
-        "cluster if that network is trusted",
-        label, kind, text, address_is_ipv6(address) ? "[::1]" : "127.0.0.1");
+    (void)error_set(out_error,
+                    "%s: %s listens on %s, which other machines can reach, and the "
+                    "cluster has no secret; ",
+                    label, listening->kind, text);
+    if (settings->is_from_variables) {
+        error_add(out_error, "make one with \"consens init --secret FILE\" and set "
+                             "CONSENS_SECRET=FILE, or set CONSENS_INSECURE=1");
+    } else {
+        error_add(out_error,
+                  "set cluster/secret (security.md), use %s, or set insecure = 1 under "
+                  "cluster",
+                  address_is_ipv6(address) ? "[::1]" : "127.0.0.1");
+    }
+    error_add(out_error, " if that network is trusted");
+    return false;
 }
 
 static bool check_node(const char *label,
@@ -349,7 +363,7 @@ static bool check_node(const char *label,
     size_t count = read_listeners(node, all);
     bool may_be_reached = settings->is_insecure || settings->secret[0] != '\0';
     for (size_t i = 0; i < count && !may_be_reached; i++) {
-        if (!check_loopback(label, all[i].kind, &all[i].address, out_error)) {
+        if (!check_loopback(label, settings, &all[i], out_error)) {
             return false;
         }
     }
@@ -385,12 +399,21 @@ static bool choose_seat(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
 {
+    char machine_name[SETTINGS_TEXT_BYTES];
+    machine_read_name(machine_name);
     settings->node_index = 0;
+    settings->has_own_node = true;
+    if (source->node != NULL &&
+        find_node(settings, source->node, &settings->node_index)) {
+        return true;
+    }
+    if (source->is_any_node && (source->node == NULL || source->is_client)) {
+        settings->has_own_node =
+            settings->node_count == 1 || machine_find_named_node(settings, machine_name);
+        return true;
+    }
     if (source->node == NULL) {
-        char machine_name[SETTINGS_TEXT_BYTES];
-        machine_read_name(machine_name);
-        if (settings->node_count == 1 || source->is_any_node ||
-            machine_find_node(settings, machine_name)) {
+        if (settings->node_count == 1 || machine_find_node(settings, machine_name)) {
             return true;
         }
         (void)error_set(
@@ -404,9 +427,6 @@ static bool choose_seat(const struct settings_source *source,
                       machine_name);
         }
         return false;
-    }
-    if (find_node(settings, source->node, &settings->node_index)) {
-        return true;
     }
     const char *names[SETTINGS_NODES_MAX] = {0};
     for (uint32_t i = 0; i < settings->node_count; i++) {
@@ -422,8 +442,11 @@ static bool choose_seat(const struct settings_source *source,
     return false;
 }
 
-static bool
-look_up_node(const char *label, struct settings_node *node, struct error *out_error)
+// The name of a pod appears some time after the pod. The node does not bind to it.
+static bool look_up_node(const char *label,
+                         const struct settings *settings,
+                         struct settings_node *node,
+                         struct error *out_error)
 {
     const struct {
         const char *prefix;
@@ -436,7 +459,8 @@ look_up_node(const char *label, struct settings_node *node, struct error *out_er
                      {"", node->etcd}};
     bool is_ipv6_only = members_is_ipv6_only(node); // as the other nodes see it
     for (size_t i = 0; i < sizeof endpoints / sizeof endpoints[0]; i++) {
-        if (endpoints[i].text[0] == '\0') {
+        if (endpoints[i].text[0] == '\0' ||
+            (settings->is_from_variables && endpoints[i].text == node->peer_advertise)) {
             continue;
         }
         struct address address = known_address(endpoints[i].prefix, endpoints[i].text);
@@ -466,7 +490,7 @@ static bool check_known_names(const struct settings_source *source,
         struct settings_node node = settings->nodes[i];
         struct error unknown = {0};
         label_node(source, &node, label, sizeof label);
-        if (look_up_node(label, &node, &unknown) &&
+        if (look_up_node(label, settings, &node, &unknown) &&
             !check_node(label, settings, &node, out_error)) {
             return false;
         }
@@ -483,42 +507,34 @@ static bool look_up_own_name(const struct settings_source *source,
     struct settings_node *own = &settings->nodes[settings->node_index];
     label_node(source, own, label, sizeof label);
     machine_add_hosts(settings, own); // before the names are replaced
-    settings->is_name_unknown = !look_up_node(label, own, out_error);
+    settings->is_name_unknown = !look_up_node(label, settings, own, out_error);
     return !settings->is_name_unknown && check_node(label, settings, own, out_error);
 }
 
-// The flag replaces the address in the file.
-static bool take_etcd(const struct settings_source *source,
+static bool check_own(const struct settings_source *source,
                       struct settings *settings,
                       struct error *out_error)
 {
-    struct settings_node *own = &settings->nodes[settings->node_index];
-    struct address address = {0};
-    struct error why = {0};
-    if (source->etcd == NULL) {
+    settings->own_written = settings->nodes[settings->node_index];
+    if (source->is_client) {
         return true;
     }
-    if (!address_read("", source->etcd, &address, &why)) {
-        return error_set(out_error,
-                         "--etcd (or CONSENS_ETCD): \"%.300s\" is invalid: %.400s",
-                         source->etcd, why.text);
-    }
-    memset(own->etcd, 0, sizeof own->etcd);
-    address_format("", &address, own->etcd, sizeof own->etcd);
-    return check_pairs(source, settings, out_error);
+    return check_pairs(source, settings, out_error) &&
+           (source->is_any_node ? check_known_names(source, settings, out_error)
+                                : look_up_own_name(source, settings, out_error));
 }
 
 bool members_from_environment(const struct settings_source *source,
                               struct settings *settings,
                               struct error *out_error)
 {
-    if (source->node != NULL && source->file != NULL) {
+    if (source->node != NULL && source->file != NULL && !source->is_client) {
         return error_set(out_error,
                          "--node %.64s (or CONSENS_NODE), but %s %s; add the nodes to it",
                          source->node, source->file,
                          settings->is_file_blank ? "is empty" : "names no nodes");
     }
-    if (source->node != NULL) {
+    if (source->node != NULL && !source->is_client) {
         return error_set(
             out_error,
             "--node %.64s (or CONSENS_NODE) needs a configuration file that names the "
@@ -528,17 +544,14 @@ bool members_from_environment(const struct settings_source *source,
     if (!own_node(source, settings, out_error)) {
         return false;
     }
-    char own_name[SETTINGS_NAME_BYTES] = "";
-    memcpy(own_name, settings->nodes[0].name, sizeof own_name);
     if (source->cluster != NULL && !add_members(source->cluster, settings, out_error)) {
         return false;
     }
     sort_nodes(settings);
-    CHECK(find_node(settings, own_name, &settings->node_index));
-    settings->own_written = settings->nodes[settings->node_index];
-    return check_pairs(source, settings, out_error) &&
-           take_etcd(source, settings, out_error) &&
-           (source->etcd == NULL || look_up_own_name(source, settings, out_error));
+    settings->has_own_node = true;
+    const struct settings_node written = settings->nodes[settings->node_index];
+    return members_override_own(source, &written, settings, out_error) &&
+           check_own(source, settings, out_error);
 }
 
 bool members_from_file(const struct settings_source *source,
@@ -546,25 +559,33 @@ bool members_from_file(const struct settings_source *source,
                        struct error *out_error)
 {
     char label[URL_BYTES] = "";
+    struct settings_node written[SETTINGS_NODES_MAX];
+    sort_nodes(settings);
+    memcpy(written, settings->nodes, sizeof written);
     for (uint32_t i = 0; i < settings->node_count; i++) {
         struct settings_node *node = &settings->nodes[i];
         label_node(source, node, label, sizeof label);
-        if (!complete(label, node, out_error) ||
-            !check_node(label, settings, node, out_error)) {
+        if (!members_complete(label, node, out_error) ||
+            (!source->is_client && !check_node(label, settings, node, out_error))) {
             return false;
         }
     }
-    sort_nodes(settings);
+    if (source->nodes != NULL) {
+        return check_own(source, settings, out_error);
+    }
     if (!check_pairs(source, settings, out_error) ||
         !choose_seat(source, settings, out_error) ||
-        !take_etcd(source, settings, out_error)) {
+        !members_override_own(source, &written[settings->node_index], settings,
+                              out_error)) {
         return false;
     }
-    settings->own_written = settings->nodes[settings->node_index];
-    if (source->is_any_node) {
-        return check_known_names(source, settings, out_error);
+    struct error names = {0};
+    bool is_good = check_own(source, settings, out_error);
+    if (!is_good && written[settings->node_index].line != 0 &&
+        variables_list_of_node(source, &names)) {
+        error_add(out_error, ". The environment changes this node: %.400s", names.text);
     }
-    return look_up_own_name(source, settings, out_error);
+    return is_good;
 }
 
 bool members_is_ipv6_only(const struct settings_node *node)

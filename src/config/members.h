@@ -1,5 +1,5 @@
 /*
- * members.h - the member list, from the file or from CLUSTER and PORT: completes, validates and
+ * members.h - the member list, from the file or from variables: completes, validates and
  * sorts it, and finds this node in it.
  *
  * The founders of a cluster must derive the same list in the same order: their indexes in it are
@@ -11,6 +11,7 @@
 #define CONSENS_CONFIG_MEMBERS_H
 
 #include "base/error.h"
+#include "config/address.h"
 #include "config/settings.h"
 
 enum {
@@ -26,15 +27,37 @@ bool members_from_environment(const struct settings_source *source,
                               struct settings *settings,
                               struct error *out_error);
 
-/* Adds the node of --node NAME --http ADDRESS to those of the file, if any. */
+/* Adds the nodes of CONSENS_NODES and, last, this one if they omit it. Sets node_index. */
+bool members_add_listed(const struct settings_source *source,
+                        struct settings *settings,
+                        struct error *out_error);
+
+/* Adds the node of --http or CONSENS_HTTP to those of the file, if any. */
 bool members_add_own(const struct settings_source *source,
                      struct settings *settings,
                      struct error *out_error);
 
-/* Completes the nodes that the file named, and finds this one by its name. */
+/* Completes the nodes that have been named, and finds this one. */
 bool members_from_file(const struct settings_source *source,
                        struct settings *settings,
                        struct error *out_error);
+
+/* Derives missing endpoints from the HTTP address. The error begins with `label`. */
+bool members_complete(const char *label,
+                      struct settings_node *node,
+                      struct error *out_error);
+
+/* Applies variables and flags to this node. `written` is that node before members_complete(). */
+bool members_override_own(const struct settings_source *source,
+                          const struct settings_node *written,
+                          struct settings *settings,
+                          struct error *out_error);
+
+/* Sets peer_advertise to this host, with the port of `peer`. */
+void members_announce_at(const struct address *host, struct settings_node *node);
+
+/* True for a node's name, and for an address in place of one. */
+bool members_is_name(const char *name);
 
 /* True if `peer` is one IPv6 address. A name in `peer-advertise` is then resolved to IPv6. */
 bool members_is_ipv6_only(const struct settings_node *node);

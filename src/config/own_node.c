@@ -1,62 +1,113 @@
-/* own_node.c - the node that --node NAME --http ADDRESS describes (members.h). */
+/* own_node.c - what flags and variables say about the node that starts (members.h). */
 #include "config/members.h"
 
+#include "base/check.h"
 #include "config/address.h"
 #include "config/names.h"
+#include "config/variables.h"
 
 #include <string.h>
 
 /* A node that began with PORT is named after that address, and keeps the name if it moves. */
-static bool is_address(const char *name)
+bool members_is_name(const char *name)
 {
     struct address address;
     struct error unused;
-    return strlen(name) < SETTINGS_NAME_BYTES &&
-           address_read("", name, &address, &unused);
+    return name_is_of_node(name) || (strlen(name) < SETTINGS_NAME_BYTES &&
+                                     address_read("", name, &address, &unused));
 }
 
-static bool check_flags(const struct settings_source *source, struct error *out_error)
+static bool check_flags(const struct settings_source *source,
+                        const char *name,
+                        struct error *out_error)
 {
-    if (source->node == NULL) {
+    if (name == NULL) {
         return error_set(out_error, "--http needs the node's name; add --node NAME");
     }
     if (source->cluster != NULL || source->port != NULL) {
-        return error_set(out_error, "--http cannot be combined with %s; unset that",
+        return error_set(out_error, "%s cannot be combined with %s; unset that",
+                         source->http != NULL ? "--http" : "CONSENS_HTTP",
                          source->cluster != NULL ? "CLUSTER" : "PORT");
     }
-    return name_is_of_node(source->node) || is_address(source->node) ||
-           error_set(out_error, "--node: \"%.64s\" " NAME_NOT_OF_NODE, source->node);
+    return members_is_name(name) ||
+           error_set(out_error, "--node%s: \"%.64s\" " NAME_NOT_OF_NODE,
+                     source->http != NULL ? "" : " (or CONSENS_NODE)", name);
 }
 
 bool members_add_own(const struct settings_source *source,
                      struct settings *settings,
                      struct error *out_error)
 {
-    struct address address = {0};
-    struct error why = {0};
-    if (!check_flags(source, out_error)) {
+    struct settings_node node = {0};
+    settings->is_name_default = source->node == NULL && settings->is_from_variables;
+    const char *name = settings->is_name_default ? SETTINGS_NAME_DEFAULT : source->node;
+    if (!check_flags(source, name, out_error) ||
+        !variables_apply_to_node(source, &node, out_error)) {
         return false;
     }
-    if (!address_read("", source->http, &address, &why)) {
-        return error_set(out_error, "--http: \"%.300s\" is invalid: %.400s", source->http,
-                         why.text);
-    }
     for (uint32_t i = 0; i < settings->node_count; i++) {
-        if (strcmp(settings->nodes[i].name, source->node) == 0) {
+        if (strcmp(settings->nodes[i].name, name) == 0) {
             return error_set(out_error,
                              "%s:%u: node %s has its addresses in this file; change them "
                              "there, and omit --http",
-                             source->file, settings->nodes[i].line, source->node);
+                             source->file, settings->nodes[i].line, name);
         }
     }
     if (settings->node_count == SETTINGS_NODES_MAX) {
         return error_set(out_error,
                          "--node %s is one too many: %s names %d nodes already; delete "
                          "a former member from it",
-                         source->node, source->file, SETTINGS_NODES_MAX);
+                         name, source->file, SETTINGS_NODES_MAX);
     }
-    struct settings_node *node = &settings->nodes[settings->node_count++];
-    memcpy(node->name, source->node, strlen(source->node) + 1);
-    address_format("", &address, node->http, sizeof node->http);
+    memcpy(node.name, name, strlen(name) + 1);
+    settings->nodes[settings->node_count++] = node;
+    return true;
+}
+
+static struct address endpoint_of(const char *text)
+{
+    struct address address = {0};
+    struct error unused;
+    CHECK(address_read("tcp://", text, &address, &unused));
+    return address;
+}
+
+void members_announce_at(const struct address *host, struct settings_node *node)
+{
+    struct address announced = *host;
+    announced.port = endpoint_of(node->peer).port;
+    memset(node->peer_advertise, 0, sizeof node->peer_advertise);
+    address_format("tcp://", &announced, node->peer_advertise,
+                   sizeof node->peer_advertise);
+}
+
+bool members_override_own(const struct settings_source *source,
+                          const struct settings_node *written,
+                          struct settings *settings,
+                          struct error *out_error)
+{
+    struct settings_node *own = &settings->nodes[settings->node_index];
+    struct settings_node node = *written;
+    if (settings->node_count > 1) { // the others derive these from the file's `http`
+        memcpy(node.peer, own->peer, sizeof node.peer);
+        memcpy(node.client, own->client, sizeof node.client);
+    }
+    if (!variables_apply_to_node(source, &node, out_error)) {
+        return false;
+    }
+    bool is_announced = node.peer_advertise[0] != '\0';
+    if (!members_complete("CONSENS_HTTP", &node, out_error)) {
+        return false;
+    }
+    const struct address peer = endpoint_of(node.peer);
+    const struct address before = endpoint_of(own->peer_advertise);
+    if (!is_announced && address_is_any(&peer) && !address_is_any(&before)) {
+        members_announce_at(&before, &node);
+    }
+    if (settings->has_own_node) {
+        *own = node;
+    } else {
+        memcpy(own->etcd, node.etcd, sizeof own->etcd); // the limits depend on it
+    }
     return true;
 }

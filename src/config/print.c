@@ -18,6 +18,10 @@ static void print_head(const struct settings *settings, FILE *stream)
                       "# limits/history is not set, so the history grows beyond it "
                       "to hold five minutes.\n");
     }
+    if (settings->is_from_variables && settings->has_own_node) {
+        (void)fprintf(stream, "# The nodes come from the environment; this one is %s.\n",
+                      settings->nodes[settings->node_index].name);
+    }
     if (settings->is_file_cluster) {
         (void)fprintf(stream, "# Node NAME keeps its data in DATA/NAME.\n");
         return;

@@ -6,6 +6,7 @@
 
 #include <stddef.h>
 #include <string.h>
+#include <unistd.h>
 
 enum {
     PATH_BYTES = 640, // enough for known paths; others are truncated
@@ -421,6 +422,15 @@ bool schema_apply_file(const char *file,
     return true;
 }
 
+// No message may repeat such a text, as that about a missing file would.
+static bool is_secret_itself(const char *text)
+{
+    enum { DIGITS = 32 }; // half a secret
+    bool is_odd = strchr(text, '\n') != NULL ||
+                  (strlen(text) >= DIGITS && strpbrk(text, "/.") == NULL);
+    return is_odd && access(text, F_OK) != 0;
+}
+
 bool schema_apply_text(const char *path,
                        const char *text,
                        const char *label,
@@ -429,12 +439,35 @@ bool schema_apply_text(const char *path,
 {
     const struct schema_key *key = find_key(path);
     CHECK(key != NULL && !schema_is_node_key(key));
+    if (key->offset == AT(secret) && is_secret_itself(text)) {
+        return error_set(out_error,
+                         "%s takes the path of a file, but seems to hold a secret "
+                         "itself; write that to a file, and give the file's path",
+                         label);
+    }
     struct value value = {0};
     struct error why = {0};
     if (!parse_value(key, text, &value, &why)) {
         return error_set(out_error, "%s: %s", label, why.text);
     }
     store(key, &value, settings, NULL);
+    return true;
+}
+
+bool schema_apply_to_node(const char *path,
+                          const char *text,
+                          const char *label,
+                          struct settings_node *node,
+                          struct error *out_error)
+{
+    const struct schema_key *key = find_key(path);
+    CHECK(key != NULL && schema_is_node_key(key));
+    struct value value = {0};
+    struct error why = {0};
+    if (!value_parse(&key->rule, text, &value, &why)) {
+        return error_set(out_error, "%s: %s", label, why.text);
+    }
+    store(key, &value, NULL, node);
     return true;
 }
 

@@ -49,6 +49,13 @@ bool schema_apply_text(const char *path,
                        struct settings *settings,
                        struct error *out_error);
 
+/* The same for a key of a node. */
+bool schema_apply_to_node(const char *path,
+                          const char *text,
+                          const char *label,
+                          struct settings_node *node,
+                          struct error *out_error);
+
 /* Formats the value of a key in the file's syntax. `node_index` applies to the keys of a node. */
 void schema_format(const struct schema_key *key,
                    const struct settings *settings,

@@ -3,16 +3,20 @@
 #include "base/check.h"
 #include "base/error.h"
 #include "base/limits.h"
+#include "base/log.h"
 #include "base/memory.h"
 #include "config/address.h"
 #include "config/cgroup.h"
 #include "config/machine.h"
 #include "config/members.h"
 #include "config/schema.h"
+#include "config/variables.h"
 #include "config/zpl.h"
 
 #include <string.h>
 #include <strings.h>
+
+extern char **environ;
 
 enum {
     EXIT_CONFIGURATION = 2,
@@ -32,11 +36,31 @@ void settings_source_from_environment(struct settings_environment *environment,
         .node = environment_read("CONSENS_NODE", texts[1]),
         .cluster = environment_read("CLUSTER", texts[2]),
         .port = environment_read("PORT", texts[3]),
-        .join = environment_read("JOIN", texts[4]),
-        .data = environment_read("CONSENS_DATA", texts[5]),
+        .join = environment_read("CONSENS_JOIN", texts[4]),
+        .nodes = environment_read("CONSENS_NODES", texts[5]),
         .step_trace = environment_read("CONSENS_TRACE", texts[6]),
-        .etcd = environment_read("CONSENS_ETCD", texts[7]),
+        .variables = environ,
     };
+    if (out_source->join == NULL) {
+        out_source->join = environment_read("JOIN", texts[4]);
+    }
+}
+
+void settings_warn_of_unknown(const struct settings_source *source)
+{
+    for (char *const *at = source->variables; at != NULL && *at != NULL; at++) {
+        struct error warning;
+        if (variables_is_unknown(*at, &warning)) {
+            log_line(LOG_LEVEL_WARN, "event=unknown_variable meaning=\"%s\"",
+                     warning.text);
+        }
+    }
+}
+
+static bool is_set(const struct settings_source *source, const char *name)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    return environment_find(source->variables, name, text) != NULL;
 }
 
 // Makes a relative path relative to the configuration file, which then works from any directory.
@@ -58,28 +82,45 @@ static bool anchor_path(const char *file, char *path, struct error *out_error)
 }
 
 // Without a secret these settings would be ignored, and the node would look more secure than it is.
-static bool
-check_security(const char *file, const struct settings *settings, struct error *out_error)
+static bool check_security(const struct settings_source *source,
+                           const struct settings *settings,
+                           struct error *out_error)
 {
     const char *key = NULL;
+    const char *variable = "CONSENS_CLIENT_SECURE";
     for (uint32_t i = 0; i < settings->node_count; i++) {
         key = settings->nodes[i].client_secure[0] != '\0' ? "client-secure" : key;
     }
-    key = settings->tls_client_ca[0] != '\0' ? "server/tls/client-ca" : key;
-    key = settings->tls_certificate[0] != '\0' ? "server/tls/certificate" : key;
+    if (settings->tls_client_ca[0] != '\0') {
+        key = "server/tls/client-ca";
+        variable = "CONSENS_TLS_CLIENT_CA";
+    }
+    if (settings->tls_certificate[0] != '\0') {
+        key = "server/tls/certificate";
+        variable = "CONSENS_TLS_CERTIFICATE";
+    }
     if (key != NULL && settings->secret[0] == '\0') {
-        return error_set(out_error,
-                         "%s: %s needs cluster/secret, without which a node has no "
-                         "encryption and no authentication; see security.md",
-                         file, key);
+        if (is_set(source, variable)) {
+            (void)error_set(out_error, "%s needs CONSENS_SECRET", variable);
+        } else {
+            (void)error_set(out_error, "%s: %s needs cluster/secret", source->file, key);
+        }
+        error_add(out_error, ", without which a node has no encryption and no "
+                             "authentication; see security.md");
+        return false;
     }
-    if ((settings->tls_certificate[0] == '\0') != (settings->tls_key[0] == '\0')) {
-        return error_set(out_error,
-                         "%s: server/tls has only one of certificate and key; set both, "
-                         "even if they name the same file",
-                         file);
+    if ((settings->tls_certificate[0] == '\0') == (settings->tls_key[0] == '\0')) {
+        return true;
     }
-    return true;
+    if (is_set(source, "CONSENS_TLS_CERTIFICATE") || is_set(source, "CONSENS_TLS_KEY")) {
+        (void)error_set(out_error,
+                        "only one of CONSENS_TLS_CERTIFICATE and CONSENS_TLS_KEY is set");
+    } else {
+        (void)error_set(out_error, "%s: server/tls has only one of certificate and key",
+                        source->file);
+    }
+    error_add(out_error, "; set both, even if they name the same file");
+    return false;
 }
 
 static bool load_file(const struct settings_source *source,
@@ -99,11 +140,38 @@ static bool load_file(const struct settings_source *source,
            anchor_path(source->file, settings->tls_client_ca, out_error);
 }
 
+static bool add_listed(const struct settings_source *source,
+                       struct settings *settings,
+                       struct error *out_error)
+{
+    if (settings->node_count > 0) {
+        return error_set(out_error,
+                         "%s names the nodes of the cluster, and CONSENS_NODES does too, "
+                         "which is ambiguous; use only one of them",
+                         source->file);
+    }
+    if (source->cluster != NULL || source->port != NULL) {
+        return error_set(out_error,
+                         "CONSENS_NODES cannot be combined with %s; unset that. "
+                         "CONSENS_HTTP sets the port",
+                         source->cluster != NULL ? "CLUSTER" : "PORT");
+    }
+    return members_add_listed(source, settings, out_error);
+}
+
 static bool choose_members(const struct settings_source *source,
                            struct settings *settings,
                            struct error *out_error)
 {
-    if (source->http != NULL && !members_add_own(source, settings, out_error)) {
+    settings->is_from_variables =
+        source->nodes != NULL ||
+        (settings->node_count == 0 && is_set(source, "CONSENS_HTTP"));
+    if (source->nodes != NULL) {
+        if (!add_listed(source, settings, out_error)) {
+            return false;
+        }
+    } else if ((source->http != NULL || settings->is_from_variables) &&
+               !members_add_own(source, settings, out_error)) {
         return false;
     }
     settings->is_file_cluster = settings->node_count > 0;
@@ -143,33 +211,45 @@ parse_join_url(const char *text, struct settings *settings, struct error *out_er
     (void)snprintf(url, sizeof url, "%.*s", (int)bytes, text);
     // The text is not repeated: it may hold a token.
     if (!address_read(scheme, url, &address, &why)) {
-        return error_set(out_error,
-                         "the URL of --join (or JOIN, or server/join) is invalid: "
-                         "%.400s; expected the "
-                         "HTTP address of a member, such as http://localhost:3000",
-                         why.text);
+        return error_set(
+            out_error,
+            "the URL of --join (or CONSENS_JOIN, JOIN, server/join) is invalid: "
+            "%.400s; expected the "
+            "HTTP address of a member, such as http://localhost:3000",
+            why.text);
     }
     address_format(scheme, &address, settings->join_url, sizeof settings->join_url);
     if (is_https && settings->secret[0] == '\0') {
         return error_set(out_error,
                          "--join=%s needs the cluster's secret; pass its file with "
-                         "--secret, or set cluster/secret",
+                         "--secret or CONSENS_SECRET, or set cluster/secret",
                          settings->join_url);
+    }
+    if (settings->is_name_default) { // it would replace another such node
+        return error_set(
+            out_error,
+            "a node that joins needs a name of its own; set "
+            "CONSENS_NODE. Without it, a node is called " SETTINGS_NAME_DEFAULT);
     }
     const char *advertised = settings->own_written.peer_advertise;
     if (address_read("tcp://", advertised, &address, &why) && address_is_any(&address)) {
-        return error_set(out_error,
-                         "--join: the members cannot connect to %s; set peer-advertise "
-                         "in the file, or give --http an address of this machine",
-                         advertised);
+        return error_set(
+            out_error, "--join: the members cannot connect to %s; set %s", advertised,
+            settings->is_from_variables
+                ? "CONSENS_PEER_ADVERTISE=tcp://HOST:PORT"
+                : "peer-advertise in the file, or give --http an address of this "
+                  "machine");
     }
     settings->is_join = true;
     return true;
 }
 
-static bool
-parse_join(const char *text, struct settings *settings, struct error *out_error)
+static bool parse_join(const struct settings_source *source,
+                       struct settings *settings,
+                       struct error *out_error)
 {
+    const char *text = source->join;
+    const char *name = is_set(source, "CONSENS_JOIN") ? "CONSENS_JOIN" : "JOIN";
     char from_file[SETTINGS_TEXT_BYTES];
     memcpy(from_file, settings->join_url, sizeof from_file);
     memset(settings->join_url, 0, sizeof settings->join_url);
@@ -184,8 +264,8 @@ parse_join(const char *text, struct settings *settings, struct error *out_error)
     struct error ignored = {0};
     if (!value_parse(&rule, text, &value, &ignored)) {
         return error_set(out_error,
-                         "JOIN=%.64s is invalid: expected true, false or a member's URL",
-                         text);
+                         "%s=%.64s is invalid: expected true, false or a member's URL",
+                         name, text);
     }
     if (value.number == 0) {
         settings->is_join = false;
@@ -194,26 +274,44 @@ parse_join(const char *text, struct settings *settings, struct error *out_error)
     if (from_file[0] != '\0') {
         return parse_join_url(from_file, settings, out_error);
     }
+    if (settings->node_count == 1 && source->nodes != NULL) {
+        settings->is_join = false; // a list of any length goes with the same variables
+        return true;
+    }
     if (settings->node_count == 1) {
         return error_set(
             out_error,
-            "JOIN=%s, but this node is alone and has no cluster to join; pass a member's "
-            "address as --join=URL, name the other nodes in CLUSTER or in the file, or "
-            "unset JOIN",
-            text);
+            "%s=%s, but this node is alone and has no cluster to join; pass a member's "
+            "address as --join=URL, name the other nodes in %s or in the file, or "
+            "unset %s",
+            name, text, settings->is_from_variables ? "CONSENS_NODES" : "CLUSTER", name);
     }
     settings->is_join = true;
     return true;
 }
 
-static bool take_replica(const struct settings_source *source,
-                         struct settings *settings,
-                         struct error *out_error)
+static bool check_join(const struct settings_source *source,
+                       struct settings *settings,
+                       struct error *out_error)
 {
-    settings->is_replica = source->is_replica;
-    return !source->is_replica || settings->is_join ||
-           error_set(out_error, "--replica needs --join. To take the vote from a member, "
-                                "run consens member demote NAME");
+    settings->is_replica = settings->is_replica || source->is_replica;
+    if (settings->is_join) {
+        return true;
+    }
+    if (settings->is_unlisted && !source->is_offline) {
+        return error_set(
+            out_error,
+            "CONSENS_NODES does not list %s, so it cannot found the cluster. "
+            "To let it join, set CONSENS_JOIN=1. If it is one of the listed "
+            "nodes, correct its host name or set CONSENS_NODE",
+            settings->nodes[settings->node_index].name);
+    }
+    return !settings->is_replica ||
+           error_set(out_error,
+                     "%s. To take the vote from a member, run consens member demote NAME",
+                     source->is_replica
+                         ? "--replica needs --join"
+                         : "CONSENS_REPLICA needs CONSENS_JOIN, and a cluster to join");
 }
 
 static bool
@@ -236,14 +334,12 @@ static bool apply_flags(const struct settings_source *source,
                         struct settings *settings,
                         struct error *out_error)
 {
-    return apply_flag("server/data", source->data, "--data (or CONSENS_DATA)", settings,
-                      out_error) &&
-           apply_flag("server/log/durability", source->durability, "--durability",
+    return apply_flag("server/log/durability", source->durability, "--durability",
                       settings, out_error) &&
            apply_flag("server/log/level", source->log_level, "--log-level", settings,
                       out_error) &&
-           parse_join(source->join, settings, out_error) &&
-           take_replica(source, settings, out_error) &&
+           parse_join(source, settings, out_error) &&
+           check_join(source, settings, out_error) &&
            parse_step_trace(source->step_trace, settings, out_error);
 }
 
@@ -327,13 +423,17 @@ static bool load(const struct settings_source *source,
     if (source->file != NULL && !load_file(source, settings, out_error)) {
         return false;
     }
-    if (!apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
-        !check_security(source->file, settings, out_error) ||
-        !choose_members(source, settings, out_error) ||
-        !apply_flags(source, settings, out_error)) {
+    if (!variables_apply(source, settings, out_error) ||
+        !apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
+        !apply_flag("server/data", source->data, "--data", settings, out_error) ||
+        !choose_members(source, settings, out_error)) {
         return false;
     }
-    settings->is_adopt = source->is_adopt;
+    if (!source->is_client && (!check_security(source, settings, out_error) ||
+                               !apply_flags(source, settings, out_error))) {
+        return false;
+    }
+    settings->is_adopt = settings->is_adopt || source->is_adopt;
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_directory(source, settings);
     choose_memory(settings);

@@ -2,7 +2,7 @@
  * settings.h - one struct from defaults, file, environment and flags.
  *
  * Flags override the environment, which overrides the file, which overrides the defaults. The nodes
- * come from the file or, if it names none, from CLUSTER and PORT. Error messages include file, line
+ * come from the file or, if it names none, from variables. Error messages include file, line
  * and key, and suggest a name where possible.
  *
  * Thread: any; built before the threads start, constant afterwards.
@@ -27,6 +27,7 @@ enum {
 };
 
 #define SETTINGS_DATA_DEFAULT "./consens-data"
+#define SETTINGS_NAME_DEFAULT "n1" // of the node that CONSENS_HTTP alone describes
 
 struct fault_switch;
 struct keyring;
@@ -57,10 +58,15 @@ struct settings {
     bool is_insecure;                // other machines may connect without a credential
     uint32_t node_count;             // 1..SETTINGS_NODES_MAX
     uint32_t node_index; // this node, < node_count. It is the seat only of a founder
-    struct settings_node nodes[SETTINGS_NODES_MAX]; // sorted by name, bytewise
-    struct settings_node own_written;   // this node before its host names were resolved
-    bool is_file_cluster;               // the nodes were named, by the file or by --node
-    bool is_file_blank;                 // there is a file, but it is empty
+    struct settings_node
+        nodes[SETTINGS_NODES_MAX];    // sorted bytewise by name; see is_unlisted
+    struct settings_node own_written; // this node before its host names were resolved
+    bool is_file_cluster;             // the nodes were named, by the file or by --node
+    bool is_from_variables;           // or by CONSENS_NODES or CONSENS_HTTP
+    bool is_name_default; // this node is SETTINGS_NAME_DEFAULT, because nothing names it
+    bool is_unlisted;   // CONSENS_NODES omits this node: it comes last, and never founds
+    bool has_own_node;  // false only with is_any_node: node_index then means nothing
+    bool is_file_blank; // there is a file, but it is empty
     bool is_name_unknown;               // only during loading: a host name was not found
     bool is_join;                       // an empty directory is filled from the peers
     char join_url[SETTINGS_TEXT_BYTES]; // of a member that tells the peers; or ""
@@ -103,25 +109,29 @@ struct settings {
 };
 
 struct settings_source {
-    const char *file;       // --config / CONSENS_CONFIG, or NULL
-    const char *node;       // --node / CONSENS_NODE, or NULL
-    const char *cluster;    // CLUSTER, or NULL
-    const char *port;       // PORT, or NULL
-    const char *http;       // --http: `node` is not in the file, and has this address
-    const char *secret;     // --secret, or NULL
-    const char *join;       // JOIN or --join=URL; "true" for a bare --join; or NULL
-    bool is_replica;        // --replica
-    bool is_adopt;          // --adopt
-    const char *data;       // --data / CONSENS_DATA, or NULL
-    const char *etcd;       // --etcd / CONSENS_ETCD, or NULL
+    const char *file;    // --config / CONSENS_CONFIG, or NULL
+    const char *node;    // --node / CONSENS_NODE, or NULL
+    const char *nodes;   // CONSENS_NODES, or NULL
+    const char *cluster; // CLUSTER, or NULL
+    const char *port;    // PORT, or NULL
+    const char *http;    // --http: `node` is not in the file, and has this address
+    const char *secret;  // --secret, or NULL
+    const char *join;    // CONSENS_JOIN, JOIN or --join=URL; "true" for --join; or NULL
+    bool is_replica;     // --replica
+    bool is_adopt;       // --adopt
+    const char *data;    // --data, or NULL
+    const char *etcd;    // --etcd, or NULL
     const char *durability; // --durability, or NULL
     const char *log_level;  // --log-level, or NULL
     const char *step_trace; // CONSENS_TRACE, or NULL
     bool is_any_node;       // no node is started: `node` may be NULL
+    bool is_offline; // only the node's directory is needed, which may then select it
+    bool is_client;  // only addresses and the secret are needed: nothing is resolved
+    char *const *variables; // like `environ`, for those of variables.h; or NULL
     bool has_etcd_data;     // keys and values have the default limits of an etcd port
 };
 
-enum { SETTINGS_VARIABLES = 8 };
+enum { SETTINGS_VARIABLES = 7 };
 
 struct settings_environment { // the values that a struct settings_source points to
     char texts[SETTINGS_VARIABLES][ENVIRONMENT_TEXT_BYTES];
@@ -139,6 +149,9 @@ int settings_load(const struct settings_source *source,
                   struct settings *out_settings,
                   char *out_error,
                   size_t error_bytes);
+
+/* Logs a warning for each CONSENS_* variable that means nothing. */
+void settings_warn_of_unknown(const struct settings_source *source);
 
 enum settings_security settings_security(const struct settings *settings);
 

@@ -96,6 +96,13 @@ int restore_directory(const struct settings *settings,
                       struct restored *out_restored,
                       struct error *out_error)
 {
+    if (settings->is_unlisted) {
+        (void)error_set(out_error,
+                        "CONSENS_NODES does not list %s, so it cannot found a cluster. "
+                        "Restore on the listed nodes, and let this one join them empty",
+                        settings->nodes[settings->node_index].name);
+        return ENGINE_EXIT_SETTINGS;
+    }
     uint64_t revision = kv_revision(backup->kv);
     uint64_t jump_max =
         revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;

@@ -179,7 +179,8 @@ static void check_listener(struct peers *peers)
         peers->hidden = bound;
     }
     bool has_both = address_is_ipv6(&bound) && address_is_any(&bound);
-    if (!has_both && address_is_ipv6(&bound) != address_is_ipv6(&given)) {
+    if (!has_both && given.name[0] == '\0' &&
+        address_is_ipv6(&bound) != address_is_ipv6(&given)) {
         log_line(LOG_LEVEL_WARN,
                  "event=family_mismatch peer=%s peer_advertise=%s meaning=\"one is IPv4 "
                  "and the other IPv6, so the other nodes cannot connect; listen on [::], "

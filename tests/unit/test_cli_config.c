@@ -123,11 +123,8 @@ static void other_words_are_refused(void **state)
                         "consens config: unknown command \"frobnicate\"; use check "
                         "or show\n");
     static const char ONE_FILE[] =
-        "consens config check: expected one file and no options, "
+        "consens config check: expected at most one file and no options, "
         "as in \"consens config check consens.cfg\"\n";
-    config("check", NULL, NULL);
-    assert_int_equal(run.code, 2);
-    assert_string_equal(run.err, ONE_FILE);
     config("check", "a", "b");
     assert_int_equal(run.code, 2);
     assert_string_equal(run.err, ONE_FILE);

@@ -171,7 +171,7 @@ static void the_etcd_port_follows_the_rules_of_all_ports(void **state)
         struct settings_source source;
         const char *error;
     } CASES[] = {
-        {{.etcd = "2379"}, "--etcd (or CONSENS_ETCD): \"2379\" is invalid"},
+        {{.etcd = "2379"}, "--etcd: \"2379\" is invalid"},
         {{.etcd = "0.0.0.0:2379"}, "etcd listens on 0.0.0.0:2379, which other machines"},
         {{.etcd = "localhost:23000"}, "client and etcd have the same port 23000"},
         {{.file = "etcd.cfg", .node = "n1", .etcd = "[::]:2379"},
@@ -195,10 +195,9 @@ static void unusable_flags_are_named(void **state)
     assert_refused(
         &(struct settings_source){.log_level = "loud"},
         "--log-level: \"loud\" is invalid: expected error, warn, info or debug");
-    assert_refused(
-        &(struct settings_source){.data = ""},
-        "--data (or CONSENS_DATA): \"\" is invalid: expected 1 to 1023 characters, "
-        "without double quotes or control characters");
+    assert_refused(&(struct settings_source){.data = ""},
+                   "--data: \"\" is invalid: expected 1 to 1023 characters, "
+                   "without double quotes or control characters");
 }
 
 static void join_is_true_or_false_and_needs_others(void **state)
@@ -341,9 +340,9 @@ static void variables_are_read_and_empty_ones_are_not_set(void **state)
     static struct settings_environment environment;
     struct settings_source source = {0};
     static const char *const NAMES[] = {"CONSENS_CONFIG", "CONSENS_NODE", "CLUSTER",
-                                        "PORT",           "JOIN",         "CONSENS_DATA",
-                                        "CONSENS_TRACE",  "CONSENS_ETCD"};
-    for (size_t i = 0; i < 8; i++) {
+                                        "PORT",           "JOIN",         "CONSENS_NODES",
+                                        "CONSENS_TRACE"};
+    for (size_t i = 0; i < 7; i++) {
         assert_int_equal(setenv(NAMES[i], NAMES[i], 1), 0);
     }
     settings_source_from_environment(&environment, &source);
@@ -352,12 +351,11 @@ static void variables_are_read_and_empty_ones_are_not_set(void **state)
     assert_string_equal(source.cluster, "CLUSTER");
     assert_string_equal(source.port, "PORT");
     assert_string_equal(source.join, "JOIN");
-    assert_string_equal(source.data, "CONSENS_DATA");
+    assert_string_equal(source.nodes, "CONSENS_NODES");
     assert_string_equal(source.step_trace, "CONSENS_TRACE");
-    assert_string_equal(source.etcd, "CONSENS_ETCD");
     assert_null(source.durability);
     assert_null(source.log_level);
-    for (size_t i = 0; i < 8; i++) {
+    for (size_t i = 0; i < 7; i++) {
         assert_int_equal(setenv(NAMES[i], "", 1), 0);
     }
     settings_source_from_environment(&environment, &source);
@@ -366,7 +364,7 @@ static void variables_are_read_and_empty_ones_are_not_set(void **state)
     assert_null(source.cluster);
     assert_null(source.port);
     assert_null(source.join);
-    assert_null(source.data);
+    assert_null(source.nodes);
     assert_null(source.step_trace);
 }
 

@@ -149,7 +149,10 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
                settings->is_file_cluster ? settings->nodes[seat].name : NULL);
     add_option(&command, "--http",
                seat == settings->node_index ? recovery->source.http : NULL);
-    add_option(&command, "--data", recovery->source.data);
+    char data[ENVIRONMENT_TEXT_BYTES];
+    add_option(&command, "--data",
+               recovery->source.data != NULL ? recovery->source.data
+                                             : environment_read("CONSENS_DATA", data));
     return command;
 }
 
@@ -446,6 +449,7 @@ int cli_run_recover(int argc, char **argv)
     }
     // Nothing listens, so no host name is needed.
     source->is_any_node = source->node != NULL;
+    source->is_offline = true;
     code = settings_load(source, &recovery.settings, error.text, sizeof error.text);
     if (code == CLI_OK) {
         code = recovery.is_forced ? recover_in_place(&recovery, &error)

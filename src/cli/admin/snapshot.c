@@ -372,6 +372,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
     given.source.has_etcd_data = backup_is_etcd(path);
     // Nothing listens, so no host name is needed.
     given.source.is_any_node = given.source.node != NULL || subcommand == VERIFY;
+    given.source.is_offline = true;
     if (subcommand == RESTORE) {
         return restore_file(&given, path);
     }

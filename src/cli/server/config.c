@@ -12,9 +12,11 @@
 #include <stdio.h>
 #include <string.h>
 
-static int load(const struct settings_source *source, struct settings *out_settings)
+static int load(struct settings_source *source, struct settings *out_settings)
 {
     struct error error = {0};
+    source->is_any_node = true;
+    settings_warn_of_unknown(source);
     int code = settings_load(source, out_settings, error.text, sizeof error.text);
     if (code != CLI_OK) {
         log_message("%s", error.text);
@@ -22,40 +24,31 @@ static int load(const struct settings_source *source, struct settings *out_setti
     return code;
 }
 
-// Validates the file for every node that it lists, ignoring the environment and flags.
-static int check(const char *file)
+static int check(struct settings_source *source)
 {
-    const struct settings_source source = {.file = file, .is_any_node = true};
+    const char *origin = source->file != NULL ? source->file : "environment";
     struct settings settings = {0};
-    int code = load(&source, &settings);
+    int code = load(source, &settings);
     code = code == CLI_OK ? server_check_files(&settings) : code;
     if (code != CLI_OK) {
         return code;
     }
-    if (settings.is_file_blank) {
+    if (settings.is_file_cluster || source->file == NULL) {
+        (void)printf("%s: ok, %s\n", origin, plural_of(settings.node_count, "node").text);
+    } else if (settings.is_file_blank) {
         (void)printf("%s: this file is empty: all settings have their defaults, and the "
                      "nodes come from CLUSTER and PORT\n",
-                     file);
-        return CLI_OK;
+                     origin);
+    } else {
+        (void)printf("%s: ok, no nodes: they come from CLUSTER and PORT\n", origin);
     }
-    if (!settings.is_file_cluster) {
-        (void)printf("%s: ok, no nodes: they come from CLUSTER and PORT\n", file);
-        return CLI_OK;
-    }
-    (void)printf("%s: ok, %s\n", file, plural_of(settings.node_count, "node").text);
     return CLI_OK;
 }
 
-static int show(const char *file, const char *node)
+static int show(struct settings_source *source)
 {
-    struct settings_environment environment = {0};
-    struct settings_source source;
-    settings_source_from_environment(&environment, &source);
-    source.file = file != NULL ? file : source.file;
-    source.node = node != NULL ? node : source.node;
-    source.is_any_node = true;
     struct settings settings = {0};
-    int code = load(&source, &settings);
+    int code = load(source, &settings);
     if (code == CLI_OK) {
         settings_print(&settings, stdout);
     }
@@ -77,20 +70,32 @@ int cli_run_config(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
+    struct settings_environment environment = {0};
+    struct settings_source source;
+    settings_source_from_environment(&environment, &source);
     const char *subcommand = arguments.count > 0 ? arguments.values[0] : "";
     if (strcmp(subcommand, "show") == 0) {
+        source.file = given.file != NULL ? given.file : source.file;
+        source.node = given.node != NULL ? given.node : source.node;
         return cli_allow_arguments("config show", &arguments, 1,
                                    "pass the file with --config")
-                   ? show(given.file, given.node)
+                   ? show(&source)
                    : CLI_USAGE;
     }
     if (strcmp(subcommand, "check") != 0) {
         return cli_reject_subcommand(argv[0], subcommand, SUBCOMMANDS, 2);
     }
-    if (arguments.count != 2 || given.file != NULL || given.node != NULL) {
-        log_message("consens config check: expected one file and no options, as in "
-                    "\"consens config check consens.cfg\"");
+    if (arguments.count > 2 || given.file != NULL || given.node != NULL) {
+        log_message(
+            "consens config check: expected at most one file and no options, as in "
+            "\"consens config check consens.cfg\"");
         return CLI_USAGE;
     }
-    return check(arguments.values[1]);
+    if (arguments.count ==
+        2) { // for all its nodes, whichever the environment would start
+        source = (struct settings_source){.file = arguments.values[1],
+                                          .nodes = source.nodes,
+                                          .variables = source.variables};
+    }
+    return check(&source);
 }

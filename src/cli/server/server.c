@@ -74,6 +74,7 @@ int cli_run_server(int argc, char **argv)
         return CLI_USAGE;
     }
     struct settings settings;
+    settings_warn_of_unknown(&source);
     struct error error = {0};
     code = settings_load(&source, &settings, error.text, sizeof error.text);
     if (code != 0) {

@@ -1,0 +1,217 @@
+#include "config/variables.h"
+
+#include "base/check.h"
+#include "base/text.h"
+
+#include <string.h>
+
+enum { KEYS_MAX = 128 };
+
+static const char PREFIX[] = "CONSENS_";
+
+// Variables without a key: those of the server, of the commands, and of their jobs.
+static const char *const OTHERS[] = {
+    "CONFIG", "NODE",   "NODES",     "ADOPT", "REPLICA",  "TRACE", "ENDPOINTS", "TOKEN",
+    "CA",     "FENCES", "DISCOVERY", "FENCE", "REVISION", "SINCE", "REASON",    "KEY"};
+enum { OTHER_COUNT = sizeof OTHERS / sizeof OTHERS[0] };
+
+static bool begins(const char *text, const char *start)
+{
+    return strncmp(text, start, strlen(start)) == 0;
+}
+
+static bool ends(const char *text, const char *end)
+{
+    size_t bytes = strlen(text);
+    return bytes >= strlen(end) && strcmp(text + bytes - strlen(end), end) == 0;
+}
+
+void variables_name_of(const struct schema_key *key, char out_name[NAMES_BYTES_MAX])
+{
+    const char *path = strchr(key->path, schema_is_node_key(key) ? '*' : '/');
+    int bytes =
+        snprintf(out_name, NAMES_BYTES_MAX, "%s%s", PREFIX, path + strspn(path, "*/"));
+    CHECK(bytes < NAMES_BYTES_MAX);
+    for (char *at = out_name; *at != '\0'; at++) {
+        if (*at == '/' || *at == '-') {
+            *at = '_';
+        } else if (*at >= 'a' && *at <= 'z') {
+            *at = (char)(*at - 'a' + 'A');
+        }
+    }
+}
+
+/*
+ * Kubernetes describes each service in variables, and Docker each linked container. Those of one
+ * whose name begins with "consens" look like ours. Docker's CONSENS_NAME=/web/consens is one.
+ */
+static bool is_of_service(const char *name, const char *value)
+{
+    for (const char *at = strstr(name, "_PORT_"); at != NULL;
+         at = strstr(at + 1, "_PORT_")) {
+        if (strspn(at + strlen("_PORT_"), "0123456789") > 0) {
+            return true;
+        }
+    }
+    return ends(name, "_SERVICE_HOST") || strstr(name, "_SERVICE_PORT") != NULL ||
+           strstr(name, "_ENV_") != NULL ||
+           (ends(name, "_PORT") && strstr(value, "://") != NULL) ||
+           (ends(name, "_NAME") && value[0] == '/');
+}
+
+struct variable {
+    char name[NAMES_BYTES_MAX];
+    const char *value; // NULL: not set
+    char text[ENVIRONMENT_TEXT_BYTES];
+};
+
+static bool find(const struct settings_source *source,
+                 const struct schema_key *key,
+                 struct variable *out)
+{
+    variables_name_of(key, out->name);
+    out->value = environment_find(source->variables, out->name, out->text);
+    return out->value != NULL && !is_of_service(out->name, out->value);
+}
+
+static bool take_switch(const struct settings_source *source,
+                        const char *name,
+                        bool *out_is_on,
+                        struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *given = environment_find(source->variables, name, text);
+    const struct value_rule rule = {.type = VALUE_BOOL};
+    struct value value = {0};
+    struct error why = {0};
+    if (given != NULL && !value_parse(&rule, given, &value, &why)) {
+        return error_set(out_error, "%s: %s", name, why.text);
+    }
+    *out_is_on = value.number != 0;
+    return true;
+}
+
+bool variables_apply(const struct settings_source *source,
+                     struct settings *settings,
+                     struct error *out_error)
+{
+    for (size_t i = 0; i < schema_key_count(); i++) {
+        const struct schema_key *key = schema_key(i);
+        struct variable variable;
+        // source->join has that variable, because it combines with the file's URL.
+        bool applies = !schema_is_node_key(key) && key->rule.type != VALUE_JOIN &&
+                       (!source->is_client || begins(key->path, "cluster/"));
+        if (applies && find(source, key, &variable) &&
+            !schema_apply_text(key->path, variable.value, variable.name, settings,
+                               out_error)) {
+            return false;
+        }
+    }
+    return source->is_client ||
+           (take_switch(source, "CONSENS_ADOPT", &settings->is_adopt, out_error) &&
+            take_switch(source, "CONSENS_REPLICA", &settings->is_replica, out_error));
+}
+
+bool variables_apply_to_node(const struct settings_source *source,
+                             struct settings_node *node,
+                             struct error *out_error)
+{
+    for (size_t i = 0; i < schema_key_count(); i++) {
+        const struct schema_key *key = schema_key(i);
+        struct variable variable;
+        if (schema_is_node_key(key) && find(source, key, &variable) &&
+            !schema_apply_to_node(key->path, variable.value, variable.name, node,
+                                  out_error)) {
+            return false;
+        }
+    }
+    return (source->http == NULL ||
+            schema_apply_to_node("cluster/node/*/http", source->http, "--http", node,
+                                 out_error)) &&
+           (source->etcd == NULL ||
+            schema_apply_to_node("cluster/node/*/etcd", source->etcd, "--etcd", node,
+                                 out_error));
+}
+
+bool variables_list_of_node(const struct settings_source *source, struct error *out)
+{
+    bool has_any = false;
+    for (size_t i = 0; i < schema_key_count(); i++) {
+        struct variable variable;
+        if (schema_is_node_key(schema_key(i)) && find(source, schema_key(i), &variable)) {
+            error_add(out, "%s%s", has_any ? ", " : "", variable.name);
+            has_any = true;
+        }
+    }
+    return has_any;
+}
+
+/* ---- unknown variables ---- */
+
+struct known { // without the prefix, which would make all names look alike
+    size_t count;
+    const char *names[KEYS_MAX + OTHER_COUNT];
+    char texts[KEYS_MAX][NAMES_BYTES_MAX];
+};
+
+static void list_known(struct known *out)
+{
+    CHECK(schema_key_count() <= KEYS_MAX);
+    out->count = 0;
+    for (size_t i = 0; i < schema_key_count(); i++) {
+        variables_name_of(schema_key(i), out->texts[i]);
+        out->names[out->count++] = out->texts[i] + strlen(PREFIX);
+    }
+    for (size_t i = 0; i < OTHER_COUNT; i++) {
+        out->names[out->count++] = OTHERS[i];
+    }
+}
+
+// Besides typing errors, people write too much or too little of the path.
+static const char *suggest(const char *name, const struct known *known)
+{
+    static const char *const SECTIONS[] = {"CLUSTER_", "SERVER_", "NODE_"};
+    for (size_t i = 0; i < sizeof SECTIONS / sizeof SECTIONS[0]; i++) {
+        name += begins(name, SECTIONS[i]) ? strlen(SECTIONS[i]) : 0;
+    }
+    const char *nearest = strcmp(name, "PORT") == 0
+                              ? "HTTP"
+                              : name_find_nearest(name, known->names, known->count);
+    for (size_t i = 0; i < known->count && nearest == NULL; i++) {
+        const char *last = strrchr(known->names[i], '_');
+        const char *rest = strrchr(name, '_');
+        bool is_longer = rest != NULL && begins(name, known->names[i]) &&
+                         name + strlen(known->names[i]) == rest;
+        if (is_longer || (last != NULL && strcmp(last + 1, name) == 0)) {
+            nearest = known->names[i];
+        }
+    }
+    return nearest;
+}
+
+bool variables_is_unknown(const char *entry, struct error *out)
+{
+    char name[ENVIRONMENT_TEXT_BYTES];
+    size_t bytes = strcspn(entry, "=");
+    if (!text_starts_any_case(view_of(entry, bytes), PREFIX) || entry[bytes] == '\0') {
+        return false;
+    }
+    (void)snprintf(name, sizeof name, "%.*s", (int)bytes, entry);
+    if (is_of_service(name, entry + bytes + 1) || begins(name, "CONSENS_TEST")) {
+        return false;
+    }
+    struct known known;
+    list_known(&known);
+    const char *nearest = suggest(name + strlen(PREFIX), &known);
+    if (nearest != NULL && begins(name, PREFIX) &&
+        strcmp(nearest, name + strlen(PREFIX)) == 0) {
+        return false;
+    }
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(view_of_text(name), shown);
+    (void)error_set(out, "%s is not a setting, and is ignored", shown);
+    if (nearest != NULL) {
+        error_add(out, "; did you mean %s%s?", PREFIX, nearest);
+    }
+    return true;
+}
