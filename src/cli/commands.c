@@ -180,7 +180,8 @@ static const struct cli_command COMMANDS[] = {
      .about = "list, remove, promote or demote the members of the cluster",
      .usage =
       "usage: consens member ls [OPTIONS]\n"
-      "       consens member rm|promote|demote NAME [OPTIONS]\n",
+      "       consens member rm|promote|demote NAME [OPTIONS]\n"
+      "       consens member keep NAME... [--remove] [--promote] [OPTIONS]\n",
      .notes =
       "\n"
       "ls shows the cluster as seen by the first endpoint that responds. DURABLE and\n"
@@ -193,9 +194,13 @@ static const struct cli_command COMMANDS[] = {
       "that could stop the cluster is refused. To add a member, see\n"
       "\"consens help server\".\n"
       "\n"
+      "keep may be repeated or interrupted. If a NAME is no member, it takes no vote\n"
+      "and removes nobody.\n"
+      "\n"
       "Exit codes: 0 done (rm: or NAME is not a member), 1 no such member, 3 refused,\n"
       "4 nothing was changed, 5 the change may still happen.\n",
-     .subcommands = "ls rm promote demote ",
+     .subcommands = "ls rm promote demote keep ",
+     .options = cli_member_options,
      .run_client = cli_run_member},
     {.name = "leader",
      .about = "transfer leadership to a node",

@@ -57,6 +57,7 @@ void cli_print_help(const struct cli_command *command);
 /* Appends the completion words, separated by spaces. An option with a value ends with "=". */
 void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
+extern const struct cli_option cli_member_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
     cli_init_options[], cli_lock_options[], cli_recover_options[], cli_server_options[],
     cli_snapshot_options[], cli_token_options[], cli_version_options[];
@@ -87,6 +88,7 @@ int cli_run_token(struct remote *remote);
 int cli_run_txn(struct remote *remote);
 int cli_run_watch(struct remote *remote);
 int cli_run_whoami(struct remote *remote);
+int cli_keep_members(const struct remote *remote, struct cli_arguments names);
 /* `snapshot save`, with its parsed options. */
 int cli_save_snapshot(const struct remote *given);
 int cli_convert_snapshot(const char *backup, const char *target);

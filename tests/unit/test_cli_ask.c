@@ -202,8 +202,8 @@ struct refusal {
 };
 
 #define NO_SUBCOMMAND                                                                    \
-    "expected ls, rm NAME, promote NAME or demote NAME. To add a member, start it "      \
-    "with \"consens server --join=URL\""
+    "expected ls, rm NAME, promote NAME, demote NAME or keep NAME... To add a member, "  \
+    "start it with \"consens server --join=URL\""
 #define SEE_HELP(command) "; see \"consens help " command "\"; "
 #define DASH_VALUE        "pass a value that begins with \"-\" with --text or after --"
 #define DASH_KEY          "pass a key that begins with \"-\" after --"
@@ -213,6 +213,9 @@ static void a_refusal_is_one_sentence_that_names_what_is_wrong(void **state)
     (void)state;
     static const struct refusal ROWS[] = {
         {{"get"}, "the key is missing: consens get KEY"},
+        {{"member", "keep", "--remove"}, NO_SUBCOMMAND},
+        {{"member", "demote", "n1", "--remove"},
+         "only keep takes --remove, --promote and --wait"},
         {{"put"}, "the key is missing: consens put KEY VALUE"},
         {{"put", "k"},
          "the value is missing; pass a text, - for stdin or @FILE for a file"},

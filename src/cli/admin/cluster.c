@@ -423,6 +423,16 @@ int cli_run_member(struct remote *remote)
 {
     const struct cli_arguments arguments = remote->arguments;
     remote->arguments.count = 0; // they must not be printed as a key
+    if (arguments.count > 1 && strcmp(arguments.values[0], "keep") == 0) {
+        return cli_keep_members(
+            remote, (struct cli_arguments){arguments.count - 1, arguments.values + 1});
+    }
+    bool is_keep = arguments.count > 0 && strcmp(arguments.values[0], "keep") == 0;
+    if (!is_keep &&
+        (remote->keep.removes || remote->keep.promotes || remote->keep.wait != NULL)) {
+        log_message("consens member: only keep takes --remove, --promote and --wait");
+        return CLI_USAGE;
+    }
     remote->operation =
         arguments.count > 0 ? find_member_operation(arguments.values[0]) : 0;
     if (remote->operation == OP_MEMBERS && arguments.count == 1) {
@@ -434,8 +444,8 @@ int cli_run_member(struct remote *remote)
         return change_member(remote, arguments.values[1]);
     }
     log_message(
-        "consens member: expected ls, rm NAME, promote NAME or demote NAME. To add "
-        "a member, start it with \"consens server --join=URL\"");
+        "consens member: expected ls, rm NAME, promote NAME, demote NAME or keep NAME... "
+        "To add a member, start it with \"consens server --join=URL\"");
     return CLI_USAGE;
 }
 

@@ -24,6 +24,12 @@ struct token_rights { // the options of `token add`
     bool is_https_only;
 };
 
+struct keep_options { // of `member keep`
+    bool removes;
+    bool promotes;
+    const char *wait;
+};
+
 struct remote {
     const char *command; // argv[0]
     uint32_t operation;  // enum op; 0: the command has none
@@ -37,6 +43,7 @@ struct remote {
     bool flags[OPTION_COUNT];
     char fence_variable[ENVIRONMENT_TEXT_BYTES];
     struct token_rights rights;
+    struct keep_options keep;
     struct cli_arguments arguments;
     const char *negative; // an amount such as -5, which is not among the arguments
     char *const

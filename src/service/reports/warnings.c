@@ -19,6 +19,24 @@ enum {
 
 /* ---- each of these appends its warning and returns true, or appends nothing ---- */
 
+/* A cluster whose nodes were shut down without being removed stops at the next restart. */
+static void add_keep_advice(const struct replica *replica, struct error *out)
+{
+    const struct paxos_view *view = replica_view(replica);
+    uint32_t unheard = seats_of_unheard(replica);
+    if (!view->is_switched || (unheard & view->voters) == 0 ||
+        !health_is_ready(replica) || health_count_tolerated(replica) > 0) {
+        return;
+    }
+    error_add(out, ". The cluster cannot lose another voter; if it is meant to be "
+                   "smaller, run `consens member keep --remove");
+    SEATS_FOREACH(seat, seats_of_members(replica) & ~unheard)
+    {
+        error_add(out, " %s", replica_name(replica, seat));
+    }
+    error_add(out, "`");
+}
+
 static bool add_unreachable(const struct replica *replica, struct error *out)
 {
     if (replica_lacks_quorum(replica)) {
@@ -35,6 +53,7 @@ static bool add_unreachable(const struct replica *replica, struct error *out)
               replica_view(replica)->is_switched
                   ? ". `consens member rm` removes a node that will not return"
                   : "");
+    add_keep_advice(replica, out);
     return true;
 }
 

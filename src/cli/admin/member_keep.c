@@ -1,0 +1,433 @@
+/*
+ * member_keep.c - `consens member keep`: demotes or removes all members but the named ones.
+ *
+ * Each step reads the member list and requests one change, which the leader judges as if an
+ * operator had asked for it (Z6). The command has no state of its own in the cluster, so it may be
+ * interrupted, repeated, or run twice at once.
+ */
+#include "base/clock.h"
+#include "base/json.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/remote.h"
+#include "client/request.h"
+#include "wire/card.h"
+#include "wire/in_json.h"
+
+#include <jansson.h>
+#include <poll.h>
+#include <stdio.h>
+#include <string.h>
+
+enum {
+    STEPS_MAX = 4 * PAXOS_MEMBERS_MAX, // changes in one run, as nodes may keep joining
+    RETRY_MS = 250,
+    WAIT_MAX_MS = 24 * 60 * 60 * 1000,
+};
+
+enum rank {       // the order of the changes
+    RANK_PROMOTE, // of a named replica
+    RANK_LEARNER, // the leader would promote it in place of a voter that has left
+    RANK_DOWN,
+    RANK_UNFIT,
+    RANK_FIT,
+    RANK_LEADER,
+    RANK_CONTACT, // it exits, and the command may know no other node
+    RANK_NONE,    // it needs no change
+};
+
+struct member {
+    char name[CARD_NAME_BYTES];
+    bool is_named;
+    bool is_replica;
+    enum rank rank;
+};
+
+struct member_list {
+    struct member members[PAXOS_MEMBERS_MAX];
+    uint32_t count;
+    bool is_current; // its node is in touch with a quorum
+};
+
+struct keep {
+    const struct remote *remote;
+    struct cli_arguments names;
+    consens_client_t *client;
+    uint64_t timeout_ms;                   // of each request
+    char done[STEPS_MAX][CARD_NAME_BYTES]; // the leader has confirmed their change
+    uint32_t done_count;
+    uint32_t change_count;
+    bool has_noted_strangers;
+    // Why the last attempt failed: a response, or else a reason of this command.
+    consens_future_t *failure;
+    struct error reason;
+    bool may_pass;
+};
+
+/* ---- failures ---- */
+
+/* Takes the future. Of several refusals it keeps the first, which is about the best candidate. */
+static int fail_with(struct keep *keep, consens_future_t **future)
+{
+    int code = remote_exit_code(consens_future_get(*future));
+    if (keep->failure == NULL || code != CLI_CONFLICT) {
+        consens_future_destroy(&keep->failure);
+        keep->failure = *future;
+        *future = NULL;
+    }
+    consens_future_destroy(future);
+    keep->may_pass = code != CLI_USAGE && code != CLI_DENIED;
+    return code;
+}
+
+static void forget_failure(struct keep *keep)
+{
+    consens_future_destroy(&keep->failure);
+    keep->reason.text[0] = '\0';
+    keep->may_pass = false;
+}
+
+static struct error describe_failure(const struct keep *keep)
+{
+    struct error text = keep->reason;
+    if (keep->failure != NULL) {
+        const struct consens_answer *answer = consens_future_get(keep->failure);
+        (void)error_set(&text, "%s: %s", answer->word, answer->detail);
+    }
+    console_sanitize(text.text);
+    return text;
+}
+
+/* ---- the member list ---- */
+
+/* A node that was started with PORT is named after its numeric address. */
+static bool is_same_name(const char *given, const char *name)
+{
+    static const char HOST[] = "localhost:";
+    static const char NUMERIC[] = "127.0.0.1:";
+    return strcmp(given, name) == 0 ||
+           (strncmp(given, HOST, sizeof HOST - 1) == 0 &&
+            strncmp(name, NUMERIC, sizeof NUMERIC - 1) == 0 &&
+            strcmp(given + sizeof HOST - 1, name + sizeof NUMERIC - 1) == 0);
+}
+
+static bool has_text(const json_t *object, const char *field, const char *text)
+{
+    return view_is_text(in_json_view(json_object_get(object, field)), text);
+}
+
+static enum rank rank_other(const struct keep *keep,
+                            const json_t *body,
+                            const json_t *row,
+                            const char *name)
+{
+    if (keep->remote->keep.removes && has_text(body, "node", name)) {
+        return RANK_CONTACT;
+    }
+    return has_text(row, "membership", "learner") ? RANK_LEARNER
+           : has_text(row, "role", "unheard")     ? RANK_DOWN
+           : has_text(body, "leader", name)       ? RANK_LEADER
+           : has_text(row, "role", "follower")    ? RANK_FIT
+                                                  : RANK_UNFIT;
+}
+
+static bool read_member(const struct keep *keep,
+                        const json_t *body,
+                        const json_t *row,
+                        struct member *out)
+{
+    const char *name = json_string_value(json_object_get(row, "name"));
+    if (name == NULL || strlen(name) >= sizeof out->name) {
+        return false;
+    }
+    *out = (struct member){.is_replica = has_text(row, "membership", "replica")};
+    memcpy(out->name, name, strlen(name) + 1);
+    for (int i = 0; i < keep->names.count; i++) {
+        out->is_named = out->is_named || is_same_name(keep->names.values[i], name);
+    }
+    // The leader is asked even about a replica: its demotion may not be settled yet (Z4).
+    out->rank = !out->is_named ? rank_other(keep, body, row, name)
+                : out->is_replica && keep->remote->keep.promotes ? RANK_PROMOTE
+                                                                 : RANK_NONE;
+    for (uint32_t i = 0; i < keep->done_count; i++) {
+        out->rank = strcmp(keep->done[i], name) == 0 ? RANK_NONE : out->rank;
+    }
+    return true;
+}
+
+static bool read_list(const struct keep *keep,
+                      const struct consens_answer *answer,
+                      struct member_list *out)
+{
+    json_t *body = in_json_load(view_of(answer->value, answer->value_bytes));
+    const json_t *rows = json_object_get(body, "members");
+    size_t count = json_array_size(rows);
+    bool is_read = count > 0 && count <= PAXOS_MEMBERS_MAX;
+    for (out->count = 0; is_read && out->count < count; out->count++) {
+        is_read = read_member(keep, body, json_array_get(rows, out->count),
+                              &out->members[out->count]);
+    }
+    out->is_current = out->is_current && json_is_string(json_object_get(body, "leader"));
+    json_decref(body);
+    return is_read;
+}
+
+static consens_future_t *
+call(const struct keep *keep, uint32_t operation, const char *key, uint64_t timeout_ms)
+{
+    consens_request_t *request =
+        request_of(operation, key, key != NULL ? strlen(key) : 0, NULL, 0);
+    consens_request_set_timeout(request, (uint32_t)timeout_ms);
+    consens_future_t *future = consens_send(keep->client, request);
+    consens_request_destroy(&request);
+    (void)consens_future_get(future);
+    return future;
+}
+
+/* A linearizable read comes first. It moves the client away from a node that is cut off. */
+static int fetch_list(struct keep *keep, struct member_list *out)
+{
+    consens_future_t *read = call(keep, OP_GET, "any key", keep->timeout_ms / 2 + 1);
+    out->is_current = remote_exit_code(consens_future_get(read)) <= CLI_NOT_FOUND;
+    consens_future_destroy(&read);
+    consens_future_t *future = call(keep, OP_MEMBERS, NULL, keep->timeout_ms);
+    if (remote_exit_code(consens_future_get(future)) != CLI_OK) {
+        return fail_with(keep, &future);
+    }
+    bool is_read = read_list(keep, consens_future_get(future), out);
+    consens_future_destroy(&future);
+    if (!is_read) {
+        (void)error_set(&keep->reason, "cannot parse the member list; \"consens member "
+                                       "ls --json\" prints it");
+    }
+    return is_read ? CLI_OK : CLI_NOT_APPLIED;
+}
+
+/* ---- checks before a change ---- */
+
+/* Appends the given names that no member has, and returns their number. */
+static uint32_t
+add_strangers(const struct keep *keep, const struct member_list *list, struct error *out)
+{
+    uint32_t count = 0;
+    for (int i = 0; i < keep->names.count; i++) {
+        bool is_member = false;
+        for (uint32_t at = 0; at < list->count; at++) {
+            is_member =
+                is_member || is_same_name(keep->names.values[i], list->members[at].name);
+        }
+        if (!is_member) {
+            error_add(out, "%s\"%.64s\"", count++ > 0 ? ", " : "", keep->names.values[i]);
+        }
+    }
+    error_add(out, count == 1 ? " is not a member" : " are not members");
+    return count;
+}
+
+static bool takes_from(const struct keep *keep, const struct member *member)
+{
+    return !member->is_named && member->rank != RANK_NONE &&
+           (keep->remote->keep.removes || !member->is_replica);
+}
+
+/* A mistyped name must not cost a voter. */
+static int check_names(struct keep *keep, const struct member_list *list)
+{
+    struct error strangers = {0};
+    struct error others = {0};
+    bool has_heir = false; // a named member that votes, or will
+    for (uint32_t i = 0; i < list->count; i++) {
+        const struct member *member = &list->members[i];
+        if (takes_from(keep, member)) {
+            error_add(&others, "%s%s", others.text[0] != '\0' ? ", " : "", member->name);
+        }
+        has_heir = has_heir || (member->is_named &&
+                                (!member->is_replica || keep->remote->keep.promotes));
+    }
+    bool has_strangers = add_strangers(keep, list, &strangers) > 0;
+    keep->may_pass = !list->is_current;
+    if (others.text[0] != '\0' && has_strangers) {
+        (void)error_set(&keep->reason,
+                        "%s, so the cluster keeps %s. Correct the names; \"consens "
+                        "member ls\" lists them",
+                        strangers.text, others.text);
+        return CLI_NOT_FOUND;
+    }
+    if (others.text[0] != '\0' && !has_heir) {
+        (void)error_set(&keep->reason,
+                        "all named members are replicas, so no voter would remain. Add "
+                        "--promote, or name a voter");
+        return CLI_CONFLICT;
+    }
+    if (has_strangers && !keep->has_noted_strangers) {
+        keep->has_noted_strangers = true;
+        console_sanitize(strangers.text);
+        log_message("consens member: note: %s", strangers.text);
+    }
+    keep->may_pass = false;
+    return CLI_OK;
+}
+
+/* ---- changes ---- */
+
+static int change(struct keep *keep, const struct member *member)
+{
+    uint32_t operation = member->is_named             ? OP_MEMBER_PROMOTE
+                         : keep->remote->keep.removes ? OP_MEMBER_REMOVE
+                                                      : OP_MEMBER_DEMOTE;
+    consens_future_t *future = call(keep, operation, member->name, keep->timeout_ms);
+    const struct consens_answer *answer = consens_future_get(future);
+    int code = remote_exit_code(answer);
+    if (code != CLI_OK && code != CLI_NOT_FOUND) { // not found: another run was faster
+        return fail_with(keep, &future);
+    }
+    if (code == CLI_OK && (member->is_named || takes_from(keep, member))) {
+        keep->change_count++;
+        if (!keep->remote->is_json) {
+            console_write(answer->value, answer->value_bytes);
+            (void)putchar('\n');
+            (void)fflush(stdout);
+        }
+    }
+    memcpy(keep->done[keep->done_count++], member->name, sizeof member->name);
+    consens_future_destroy(&future);
+    forget_failure(keep);
+    return CLI_OK;
+}
+
+static uint32_t count_pending(const struct member_list *list)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < list->count; i++) {
+        count += list->members[i].rank != RANK_NONE ? 1 : 0;
+    }
+    return count;
+}
+
+/*
+ * Only the leader knows every trouble (Z12), so a refusal passes the turn to the next member. But
+ * no vote is taken while a promotion is due.
+ */
+static int change_one(struct keep *keep, const struct member_list *list)
+{
+    int code = CLI_OK;
+    for (enum rank rank = RANK_PROMOTE; rank < RANK_NONE; rank++) {
+        for (uint32_t i = list->count; i-- > 0;) {
+            if (list->members[i].rank != rank) {
+                continue;
+            }
+            code = change(keep, &list->members[i]);
+            if (code != CLI_CONFLICT) {
+                return code;
+            }
+        }
+        if (rank == RANK_PROMOTE && code != CLI_OK) {
+            break;
+        }
+    }
+    return code;
+}
+
+/* Makes changes until none is left or one fails. */
+static int attempt(struct keep *keep)
+{
+    while (keep->done_count < STEPS_MAX) {
+        struct member_list list = {0};
+        int code = fetch_list(keep, &list);
+        code = code == CLI_OK ? check_names(keep, &list) : code;
+        if (code == CLI_OK && !list.is_current && count_pending(&list) == 0) {
+            log_message("consens member: note: the cluster has no leader, so the member "
+                        "list may be out of date");
+        }
+        code = code == CLI_OK ? change_one(keep, &list) : code;
+        // After the last change, the node that has responded so far may be gone.
+        if (code != CLI_OK || count_pending(&list) == 0 ||
+            (count_pending(&list) == 1 && list.is_current)) {
+            return code;
+        }
+    }
+    (void)error_set(&keep->reason,
+                    "further nodes keep joining, after %d changes. Stop them, and repeat "
+                    "the command",
+                    STEPS_MAX);
+    return CLI_CONFLICT;
+}
+
+static int attempt_until(struct keep *keep, uint64_t until_ms)
+{
+    struct error shown = {0};
+    int code = attempt(keep);
+    while (code != CLI_OK && keep->may_pass && clock_now_ms() < until_ms) {
+        const struct error why = describe_failure(keep);
+        if (strcmp(why.text, shown.text) != 0) {
+            log_message("consens member: waiting: %s", why.text);
+            shown = why;
+        }
+        forget_failure(keep);
+        (void)poll(NULL, 0, RETRY_MS);
+        code = attempt(keep);
+    }
+    return code;
+}
+
+/* ---- the command ---- */
+
+static int report(const struct keep *keep, int code)
+{
+    if (keep->failure != NULL) {
+        code = remote_check(keep->remote, consens_future_get(keep->failure));
+    } else if (code != CLI_OK) {
+        log_message("consens member: %s", describe_failure(keep).text);
+    } else if (keep->remote->is_json) {
+        struct cs_buffer line = {0};
+        struct json json = json_over(&line);
+        json_open_object(&json, NULL);
+        json_put_text(&json, "code", "ok");
+        json_put_u64(&json, "changes", keep->change_count);
+        (void)json_print_line(&json);
+    } else if (keep->change_count == 0) {
+        (void)puts("nothing to change");
+    }
+    return console_flush(code);
+}
+
+int cli_keep_members(const struct remote *remote, struct cli_arguments names)
+{
+    const struct value_rule rule = {VALUE_DURATION, .min = 0, .max = WAIT_MAX_MS};
+    struct keep keep = {.remote = remote,
+                        .names = names,
+                        .timeout_ms = CONSENS_TIMEOUT_MS};
+    struct value wait = {0};
+    struct error error = {0};
+    if (remote->keep.wait != NULL &&
+        !value_parse(&rule, remote->keep.wait, &wait, &error)) {
+        log_message("consens member: --wait: %s", error.text);
+        return CLI_USAGE;
+    }
+    const struct value_rule timeout = {VALUE_DURATION, .min = 1,
+                                       .max = option_row_of(OPTION_TIMEOUT)->max};
+    if (!remote_read_number(remote, OPTION_TIMEOUT, timeout, &keep.timeout_ms)) {
+        return CLI_USAGE;
+    }
+    uint64_t until_ms = clock_now_ms() + wait.number;
+    int code = remote_connect(remote, &keep.client);
+    if (code == CLI_OK) {
+        code = report(&keep, attempt_until(&keep, until_ms));
+    }
+    forget_failure(&keep);
+    consens_client_destroy(&keep.client);
+    return code;
+}
+
+#define FIELD(name) CLI_FIELD(struct remote, keep.name)
+const struct cli_option cli_member_options[] = {
+    {.help = "\n"
+             "keep demotes all members but the named ones, one by one. It takes:\n"},
+    {"remove", NULL, FIELD(removes), "remove them instead, running or not"},
+    {"promote", NULL, FIELD(promotes), "first give the named replicas a vote"},
+    {"wait", "TIME", FIELD(wait),
+     "retry this long while a change is refused or the\n"
+     "cluster is unavailable"},
+    {0},
+};
