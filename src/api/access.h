@@ -75,7 +75,14 @@ struct user {    // views are borrowed
     bool is_admin;      // has every right
     uint32_t grant_count;
     struct grant grants[LIMIT_USER_GRANTS];
+    // Only in a request to add the user:
+    bool replaces;             // a different user of this name is removed
+    struct cs_view token_text; // over HTTP: the caller's own token; empty: none
 };
+
+bool user_has_same_token(const struct user *left, const struct user *right);
+/* Ignores the order of the grants, and repeated ones. */
+bool user_has_same_rights(const struct user *left, const struct user *right);
 
 /*
  * One test serves for keys and prefixes: if a prefix begins with a grant, so does each of its keys.

@@ -7,6 +7,8 @@ enum {
     KEY_DIGITS = 2 * CURVE_KEY_BYTES,
     SECRET_AT = sizeof TOKEN_PREFIX - 1,
     SERVER_KEY_AT = SECRET_AT + KEY_DIGITS + 1,
+    // A random secret has about 30 different bytes, and fewer than this once in 10^13.
+    VARIETY_MIN = 16,
 };
 
 static bool is_space(uint8_t byte)
@@ -70,6 +72,46 @@ bool token_parse(struct cs_view text, struct token *out_token, struct error *out
                          "the token is damaged: it has an unexpected character");
     }
     return true;
+}
+
+/* False for a repeated pattern, and for one that counts up or down. */
+static bool looks_random(const uint8_t secret[CURVE_KEY_BYTES])
+{
+    bool has_byte[UINT8_MAX + 1] = {0};
+    bool has_step[UINT8_MAX + 1] = {0};
+    uint32_t byte_count = 0;
+    uint32_t step_count = 0;
+    for (size_t i = 0; i < CURVE_KEY_BYTES; i++) {
+        uint8_t step = (uint8_t)(secret[i] - secret[(i + 1) % CURVE_KEY_BYTES]);
+        byte_count += has_byte[secret[i]] ? 0 : 1;
+        step_count += has_step[step] ? 0 : 1;
+        has_byte[secret[i]] = true;
+        has_step[step] = true;
+    }
+    return byte_count >= VARIETY_MIN && step_count >= VARIETY_MIN;
+}
+
+/* A script whose source of random bytes has failed makes the SHA-256 of "" or of a newline. */
+static bool is_hash_of_nothing(const uint8_t secret[CURVE_KEY_BYTES])
+{
+    static const uint8_t HEADS[][8] = {{0xe3, 0xb0, 0xc4, 0x42, 0x98, 0xfc, 0x1c, 0x14},
+                                       {0x01, 0xba, 0x47, 0x19, 0xc8, 0x0b, 0x6f, 0xe9}};
+    return memcmp(secret, HEADS[0], sizeof HEADS[0]) == 0 ||
+           memcmp(secret, HEADS[1], sizeof HEADS[1]) == 0;
+}
+
+bool token_parse_declared(struct cs_view text,
+                          struct token *out_token,
+                          struct error *out_error)
+{
+    if (token_parse(text, out_token, out_error)) {
+        if (looks_random(out_token->secret) && !is_hash_of_nothing(out_token->secret)) {
+            return true;
+        }
+        (void)error_set(out_error, "the token is weak: its secret is not random");
+    }
+    error_add(out_error, "; \"consens token new\" prints a valid one");
+    return false;
 }
 
 void token_format(const struct token *token, char out_text[TOKEN_TEXT_BYTES])

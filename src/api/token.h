@@ -5,7 +5,8 @@
  *   CA file   a line "consens-server-key: SERVERKEY" before each PEM certificate
  *
  * SECRET is the bearer token of HTTP and the client's CURVE secret key. SERVERKEY is the public
- * key of the client port, with which a client authenticates the cluster.
+ * key of the client port, with which a client authenticates the cluster. It is all zeros in a
+ * token that was made without the cluster, whose client therefore needs the CA file.
  *
  * Thread: any.
  */
@@ -41,6 +42,11 @@ bool token_has_prefix(struct cs_view text);
 /* Ignores surrounding white space and a byte order mark. The error is a clause that never quotes
  * the text. */
 bool token_parse(struct cs_view text, struct token *out_token, struct error *out_error);
+/* The same for a token that the caller has made itself. Refuses a secret that is plainly not
+ * random. The error ends with the remedy. */
+bool token_parse_declared(struct cs_view text,
+                          struct token *out_token,
+                          struct error *out_error);
 void token_format(const struct token *token, char out_text[TOKEN_TEXT_BYTES]);
 
 /* Finds the server keys in the text of a CA file. The file of another CA has none. */

@@ -54,6 +54,8 @@ enum {
     LEVEL_LARGE_LEASES = 6,
     // A state that came from etcd, or was restored with a chosen jump (C10); its protection (U7).
     LEVEL_IMPORTS = 6,
+    // A token_add that replaces the user of its name (U6).
+    LEVEL_REPLACED_USERS = 6,
 };
 
 /*

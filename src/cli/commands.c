@@ -217,7 +217,9 @@ static const struct cli_command COMMANDS[] = {
      .about = "add, list or revoke the tokens of a secure cluster",
      .usage =
       "usage: consens token add NAME [--read PREFIX]... [--write PREFIX]...\n"
-      "                         [--monitor] [--admin] [--https-only] [OPTIONS]\n"
+      "                         [--monitor] [--admin] [--https-only]\n"
+      "                         [--from FILE [--replace]] [OPTIONS]\n"
+      "       consens token new [--ca FILE]\n"
       "       consens token ls [OPTIONS]\n"
       "       consens token rm NAME [OPTIONS]\n"
       "       consens token root --config FILE\n",
@@ -225,10 +227,11 @@ static const struct cli_command COMMANDS[] = {
       "\n"
       "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
       "its watches and waits. These three need the secret of --config, or a token\n"
-      "with --admin. root prints the root token, and needs no running node.\n"
+      "with --admin. root prints the root token, and needs no running node. new prints\n"
+      "a random token for --from, and needs neither a node nor settings.\n"
       "\n"
       "Exit codes: 0 success, 1 no such name, 3 the name exists, 6 access denied.\n",
-     .subcommands = "add ls rm root ",
+     .subcommands = "add ls rm root new ",
      .options = cli_token_options,
      .run_client = cli_run_token},
     {.name = "whoami",

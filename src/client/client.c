@@ -332,9 +332,11 @@ consens_client_t *consens_client_new_secure(const char *endpoints,
 {
     struct credential credential;
     struct error error = {0};
-    consens_client_t *client = credential_from_token(token, ca_file, &credential, &error)
-                                   ? new_from_text(endpoints, &credential, &error)
-                                   : NULL;
+    consens_client_t *client =
+        credential_from_token(token, ca_file, &credential, &error) &&
+                credential_check_server_key(&credential, &error)
+            ? new_from_text(endpoints, &credential, &error)
+            : NULL;
     credential_fini(&credential);
     if (client == NULL) {
         (void)snprintf(out_error, error_bytes, "%s", error.text);

@@ -125,6 +125,17 @@ bool credential_from_token(const char *token,
     return ca_file == NULL || load_ca_file(out_credential, ca_file, out_error);
 }
 
+bool credential_check_server_key(const struct credential *credential,
+                                 struct error *out_error)
+{
+    static const uint8_t NONE[CURVE_KEY_BYTES] = {0};
+    return memcmp(credential->keys[0].server_key, NONE, sizeof NONE) != 0 ||
+           error_set(out_error,
+                     "the token has no server key, so the client also needs the CA file "
+                     "that \"consens ca\" prints; commands take it from CONSENS_CA or "
+                     "--ca");
+}
+
 void credential_fini(struct credential *credential)
 {
     explicit_bzero(credential->keys, sizeof credential->keys);

@@ -31,6 +31,9 @@ bool credential_from_token(const char *token,
                            const char *ca_file,
                            struct credential *out_credential,
                            struct error *out_error);
+/* False if it has only the empty server key of a token that was made without the cluster. */
+bool credential_check_server_key(const struct credential *credential,
+                                 struct error *out_error);
 /* Replaces the server keys of a token's credential. `trusted` has at least one. */
 void credential_trust(struct credential *credential, const struct server_keys *trusted);
 /* Erases the keys. */

@@ -173,8 +173,13 @@ add_user(struct kv *kv, const struct operation *operation, struct response *out_
         out_response->result.status = CS_MALFORMED;
         return;
     }
-    kv_raise_level(kv, LEVEL_USERS);
+    kv_raise_level(kv, user_level(operation->value));
+    const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user.name);
+    uint64_t former_id = namesake != NULL ? namesake->id : 0;
     out_response->result.status = users_add(&kv->users, &user, kv->revision);
+    if (out_response->result.status == CS_UPDATED) {
+        sessions_end_user(&kv->sessions, former_id);
+    }
     out_response->trace.cause = (uint8_t)users_cause_of(out_response->result.status);
 }
 

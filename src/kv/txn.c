@@ -10,6 +10,7 @@
 #include "kv/quota.h"
 #include "kv/reads.h"
 #include "wire/client_response.h"
+#include "wire/user.h"
 
 enum { COMPARED_KEYS_MAX = 100 * LIMIT_VISITED_KEYS }; // with pauses; about a second
 
@@ -343,6 +344,9 @@ uint32_t kv_level_needed(const struct kv *kv, const struct command *command)
         struct branches branches;
         (void)state_decode(kv, command, &branches);
         return branches.level;
+    }
+    if (command->op.number == OP_TOKEN_ADD) {
+        return user_level(command->op.value);
     }
     if (command->fence.bytes > LIMIT_SHORT_KEY_BYTES) {
         return LEVEL_LONG_KEYS;

@@ -94,7 +94,7 @@ static bool unpack(struct stored *stored)
     }
     struct cs_view name = view_of(data.data, words[WORD_NAME_BYTES]);
     stored->value = view_of(data.data + name.bytes, data.bytes - name.bytes);
-    if (!user_unpack(name, stored->value, user, &ignored)) {
+    if (!user_unpack(name, stored->value, user, &ignored) || user->replaces) {
         return false;
     }
     user->id = words[WORD_ID];
@@ -124,11 +124,13 @@ static struct stored *stored_from_user(const struct user *user, uint64_t id)
 {
     const uint64_t words[WORDS] = {KV_LATER_USER, id, user->name.bytes};
     struct cs_buffer fields = {0};
+    struct user plain = *user;
+    plain.replaces = false;
     for (size_t i = 0; i < WORDS; i++) {
         store_u64(buffer_extend(&fields, sizeof *words), words[i]);
     }
     buffer_append(&fields, user->name.data, user->name.bytes);
-    user_pack(&fields, user);
+    user_pack(&fields, &plain);
     struct stored *stored = stored_from_record(view_of_buffer(&fields));
     CHECK(stored != NULL);
     buffer_fini(&fields);
@@ -184,7 +186,7 @@ static void insert(struct users *users, struct stored *stored)
     digest_add(&users->sum, users_digest_record(view_of(stored->fields, stored->bytes)));
 }
 
-static void remove_stored(struct users *users, struct stored *stored)
+static void detach(struct users *users, struct stored *stored)
 {
     for (size_t i = 0; i < USERS_INDEXES; i++) {
         if (stored->in[i].key.bytes > 0) {
@@ -196,6 +198,11 @@ static void remove_stored(struct users *users, struct stored *stored)
     users->text_bytes -= count_text_bytes(&stored->user);
     digest_subtract(&users->sum,
                     users_digest_record(view_of(stored->fields, stored->bytes)));
+}
+
+static void remove_stored(struct users *users, struct stored *stored)
+{
+    detach(users, stored);
     free(stored);
 }
 
@@ -206,7 +213,7 @@ void users_fini(struct users *users)
     }
 }
 
-enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
+static enum cs_status add(struct users *users, const struct user *user, uint64_t revision)
 {
     // A restore skips revisions (C10), and with them the ids that were assigned after the backup.
     uint64_t id = (users->last_id > revision ? users->last_id : revision) + 1;
@@ -221,6 +228,28 @@ enum cs_status users_add(struct users *users, const struct user *user, uint64_t 
     bool is_same = namesake != NULL && view_compare(namesake->value, stored->value) == 0;
     free(stored);
     return is_same ? CS_OK : cause_status(cause);
+}
+
+enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision)
+{
+    struct stored *former =
+        user->replaces ? find(users, USERS_BY_NAME, user->name) : NULL;
+    if (former == NULL) {
+        return add(users, user, revision);
+    }
+    if (user_has_same_token(&former->user, user) &&
+        user_has_same_rights(&former->user, user)) {
+        return CS_OK;
+    }
+    detach(users, former);
+    enum cs_status status = add(users, user, revision);
+    if (status != CS_CREATED) {
+        insert(users, former);
+        return status;
+    }
+    free(former);
+    users->removals++;
+    return CS_UPDATED;
 }
 
 uint64_t users_remove(struct users *users, struct cs_view name)

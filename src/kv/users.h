@@ -49,7 +49,7 @@ const struct user *users_find_after(const struct users *users, struct cs_view na
 
 /*
  * Applies a token_add in a state with this revision. CS_CREATED; CS_OK: an equal user exists;
- * otherwise the status of a cause.
+ * CS_UPDATED: a different one was removed for it; otherwise the status of a cause.
  */
 enum cs_status users_add(struct users *users, const struct user *user, uint64_t revision);
 /* Returns the id of the removed user; 0: there was none. */

@@ -1,5 +1,6 @@
 #include "wire/user.h"
 
+#include "base/level.h"
 #include "base/text.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
@@ -12,16 +13,18 @@ enum field {
     FIELD_HTTPS_ONLY,
     FIELD_HASH,
     FIELD_KEY,
+    FIELD_TOKEN,
+    FIELD_REPLACE,
     FIELDS,
 };
 
 enum { // sets of fields
-    OF_JSON = (1 << FIELD_HASH) - 1,
-    OF_VALUE = (1 << FIELDS) - 1 - (1 << FIELD_HTTPS_ONLY),
+    OF_JSON = (1 << FIELDS) - 1 - (1 << FIELD_HASH) - (1 << FIELD_KEY),
+    OF_VALUE = (1 << FIELDS) - 1 - (1 << FIELD_HTTPS_ONLY) - (1 << FIELD_TOKEN),
 };
 
-static const char *const WORDS[FIELDS] = {"read",       "write", "monitor", "admin",
-                                          "https_only", "hash",  "key"};
+static const char *const WORDS[FIELDS] = {
+    "read", "write", "monitor", "admin", "https_only", "hash", "key", "token", "replace"};
 
 /* ---- names ---- */
 
@@ -91,6 +94,9 @@ void user_pack(struct cs_buffer *out, const struct user *user)
     if (user->is_admin) {
         writer_put_true(&map, WORDS[FIELD_ADMIN]);
     }
+    if (user->replaces) {
+        writer_put_true(&map, WORDS[FIELD_REPLACE]);
+    }
     writer_end_map(&map);
 }
 
@@ -143,6 +149,14 @@ static bool take_digest(struct reader *reader,
     return true;
 }
 
+static bool take_token(struct reader *reader, struct user *out, struct error *out_error)
+{
+    out->token_text = reader_take_bytes(reader, SIZE_MAX);
+    return out->token_text.bytes > 0 ||
+           error_set(out_error, "\"token\" must be a string that \"consens token new\" "
+                                "has printed; omit it to get a new token");
+}
+
 static bool take_field(struct reader *reader,
                        enum field field,
                        struct user *out,
@@ -155,6 +169,10 @@ static bool take_field(struct reader *reader,
         return take_flag(reader, field, &out->is_admin, out_error);
     case FIELD_HTTPS_ONLY:
         return take_flag(reader, field, &out->is_https_only, out_error);
+    case FIELD_REPLACE:
+        return take_flag(reader, field, &out->replaces, out_error);
+    case FIELD_TOKEN:
+        return take_token(reader, out, out_error);
     case FIELD_HASH:
         return take_digest(reader, field, out->digests.hash, out_error);
     case FIELD_KEY:
@@ -236,6 +254,15 @@ bool user_unpack(struct cs_view name,
     return (given >> FIELD_HASH & 1) != 0 ||
            error_set(out_error,
                      "\"hash\" is missing: give the SHA-256 of the token's secret");
+}
+
+uint32_t user_level(struct cs_view value)
+{
+    uint32_t given = 0;
+    struct user user = {0};
+    struct error ignored;
+    (void)take_fields(value, OF_VALUE, &given, &user, &ignored);
+    return (given >> FIELD_REPLACE & 1) != 0 ? LEVEL_REPLACED_USERS : LEVEL_USERS;
 }
 
 /* ---- JSON ---- */

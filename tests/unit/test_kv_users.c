@@ -173,6 +173,36 @@ static void a_name_a_hash_and_a_key_belong_to_one_user(void **state)
     assert_int_equal(apply(0, adding(user_of("root"))), CS_MALFORMED);
 }
 
+static void a_replacement_is_a_removal_and_an_addition_or_nothing(void **state)
+{
+    (void)state;
+    uint64_t session = open_session(ann);
+    struct user other = user_of("ann");
+    assert_int_equal(kv_level_needed(kv, (struct command[]){adding(other)}), LEVEL_USERS);
+    other.replaces = true;
+    assert_int_equal(kv_level_needed(kv, (struct command[]){adding(other)}),
+                     LEVEL_REPLACED_USERS);
+    kv_raise_level(kv, LEVEL_REPLACED_USERS);
+    other.grants[other.grant_count++] = other.grants[0];
+    assert_refused(adding(other), CAUSE_NONE);
+    other.digests = user_of("bob").digests;
+    assert_refused(adding(other), CAUSE_SECRET_IN_USE);
+    assert_int_equal(apply(ann, numbered(putting("a"), session, 1)), CS_CREATED);
+    assert_int_equal(kv_user_removals(kv), 0);
+
+    other.digests = user_of("ann").digests;
+    other.is_monitor = true;
+    assert_int_equal(apply(ann, numbered(adding(other), session, 2)), CS_UPDATED);
+    const struct user *successor = kv_user_by_name(kv, other.name);
+    assert_true(successor->id > bob && successor->is_monitor && !successor->replaces);
+    assert_int_equal(kv_user_removals(kv), 1);
+    assert_int_equal(kv->sessions.count, 0);
+    assert_int_equal(apply(ann, putting("a")), CS_UNAUTHORIZED);
+    other = user_of("eve");
+    other.replaces = true;
+    assert_int_equal(apply(0, adding(other)), CS_CREATED);
+}
+
 static void the_number_of_users_is_limited(void **state)
 {
     (void)state;
@@ -481,6 +511,7 @@ int main(void)
         TEST(a_user_is_found_in_four_ways_until_it_is_removed),
         TEST(https_only_users_have_no_key),
         TEST(a_name_a_hash_and_a_key_belong_to_one_user),
+        TEST(a_replacement_is_a_removal_and_an_addition_or_nothing),
         TEST(the_number_of_users_is_limited),
         TEST(the_prefixes_of_all_users_are_limited),
         TEST(a_retry_in_a_session_gets_its_first_result_and_changes_nothing),

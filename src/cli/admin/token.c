@@ -1,16 +1,19 @@
 /*
- * token.c - `consens token add|ls|rm|root` and `consens whoami`.
+ * token.c - `consens token add|ls|rm|root|new` and `consens whoami`.
  *
- * The command generates a new token's secret itself and sends only its digests.
+ * The command generates a new token's secret itself, or reads it from a file, and sends only
+ * its digests.
  */
 #include "base/escape.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
 #include "cli/console.h"
+#include "cli/remote/input.h"
 #include "cli/remote/remote.h"
 #include "client/client.h"
 #include "client/request.h"
+#include "fs/files.h"
 #include "wire/in_json.h"
 #include "wire/user.h"
 
@@ -23,6 +26,7 @@ enum {
     NAME_COLUMN = 16,
     // The first token of a cluster needs all nodes, which may just have been started.
     ADD_TIMEOUT_MS = 15 * 1000,
+    TOKEN_FILE_BYTES_MAX = 4096,
 };
 
 /* ---- printing users ---------------------------------------------------------------- */
@@ -122,7 +126,9 @@ print_token(const struct remote *remote, const char *name, const struct token *t
     struct cs_buffer line = {0};
     struct json json = json_over(&line);
     json_open_object(&json, NULL);
-    json_put_text(&json, "name", name);
+    if (name != NULL) {
+        json_put_text(&json, "name", name);
+    }
     json_put_text(&json, "token", text);
     (void)json_print_line(&json);
 }
@@ -143,7 +149,8 @@ static consens_request_t *request_add(const char *name,
     struct user user = {.digests = token_digests_of(token),
                         .is_https_only = rights->is_https_only,
                         .is_monitor = rights->is_monitor,
-                        .is_admin = rights->is_admin};
+                        .is_admin = rights->is_admin,
+                        .replaces = rights->replaces};
     add_grants(&user, &rights->read, false);
     add_grants(&user, &rights->write, true);
     user_pack(&value, &user);
@@ -157,13 +164,6 @@ static consens_request_t *request_add(const char *name,
 static int add(const struct remote *remote, const char *name)
 {
     const struct token_rights *rights = &remote->rights;
-    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
-        log_message(
-            "consens token: a token has at most %d prefixes; use shorter ones that "
-            "cover several",
-            LIMIT_USER_GRANTS);
-        return CLI_USAGE;
-    }
     const uint8_t unknown[CURVE_KEY_BYTES] = {0};
     struct token token = token_generate(unknown);
     consens_client_t *client = NULL;
@@ -192,6 +192,77 @@ static int add(const struct remote *remote, const char *name)
     return code;
 }
 
+/* ---- declared tokens --------------------------------------------------------------- */
+
+/* Reads no settings: only an explicit --ca supplies the server key. */
+static int print_new(const struct remote *remote)
+{
+    const uint8_t unknown[CURVE_KEY_BYTES] = {0};
+    struct token token = token_generate(unknown);
+    char text[TOKEN_TEXT_BYTES];
+    struct credential credential;
+    struct error error = {0};
+    token_format(&token, text);
+    if (!credential_from_token(text, remote->target.ca, &credential, &error)) {
+        log_message("consens token new: %s", error.text);
+        return CLI_USAGE;
+    }
+    memcpy(token.server_key, credential.keys[0].server_key, CURVE_KEY_BYTES);
+    print_token(remote, NULL, &token);
+    return console_flush(CLI_OK);
+}
+
+/* False: an error was printed. */
+static bool read_declared(const char *path, struct token *out_token)
+{
+    struct cs_buffer text = {0};
+    struct error reason = {0};
+    bool is_stdin = strcmp(path, "-") == 0;
+    int error = input_read_file(is_stdin ? NULL : path, TOKEN_FILE_BYTES_MAX, &text);
+    bool is_read =
+        error == 0 && token_parse_declared(view_of_buffer(&text), out_token, &reason);
+    buffer_fini(&text);
+    if (error != 0 && token_has_prefix(view_of_text(path))) {
+        log_message("consens token add: --from takes the name of a file, or - for stdin, "
+                    "and not the token itself");
+    } else if (!is_read) {
+        log_message("consens token add: %s: %s", is_stdin ? "stdin" : path,
+                    error != 0 ? files_strerror(error).text : reason.text);
+    }
+    return is_read;
+}
+
+/* The first request does not ask to replace, so that it works at any cluster level. */
+static int declare(const struct remote *remote, const char *name)
+{
+    struct token_rights rights = remote->rights;
+    struct token token;
+    if (!read_declared(rights.from, &token)) {
+        return CLI_USAGE;
+    }
+    consens_client_t *client = NULL;
+    consens_future_t *future = NULL;
+    rights.replaces = false;
+    int code = remote_call(remote, request_add(name, &rights, &token), &client, &future);
+    if (code != CLI_OK) {
+        return code;
+    }
+    consens_client_destroy(&client);
+    const struct consens_answer *answer = consens_future_get(future);
+    if (remote->rights.replaces && answer->code == CONSENS_PRECONDITION_FAILED) {
+        code = remote_run(remote, request_add(name, &remote->rights, &token),
+                          remote_print_word, remote_print_json);
+    } else {
+        code = remote_check(remote, answer);
+        if (code == CLI_OK && !remote->is_quiet) {
+            (remote->is_json ? remote_print_json : remote_print_word)(remote, answer);
+            code = console_flush(code);
+        }
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
 static int print_root(const struct remote *remote)
 {
     struct secrets secrets;
@@ -206,9 +277,9 @@ static int print_root(const struct remote *remote)
 
 /* ---- the commands ------------------------------------------------------------------ */
 
-enum subcommand { ADD, LS, RM, ROOT, SUBCOMMANDS };
+enum subcommand { ADD, LS, RM, ROOT, NEW, SUBCOMMANDS };
 
-static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "root"};
+static const char *const NAMES[SUBCOMMANDS] = {"add", "ls", "rm", "root", "new"};
 
 static bool has_rights(const struct token_rights *rights)
 {
@@ -216,7 +287,25 @@ static bool has_rights(const struct token_rights *rights)
            rights->is_admin || rights->is_https_only;
 }
 
-/* `arguments` are those after the subcommand. False: an error was printed. */
+/* Here and below, false: an error was printed. */
+static bool check_add(const struct token_rights *rights)
+{
+    if (rights->read.count + rights->write.count > LIMIT_USER_GRANTS) {
+        log_message(
+            "consens token: a token has at most %d prefixes; use shorter ones that "
+            "cover several",
+            LIMIT_USER_GRANTS);
+        return false;
+    }
+    if (rights->replaces && rights->from == NULL) {
+        log_message("consens token add: --replace needs --from FILE, with a token of "
+                    "\"consens token new\"");
+        return false;
+    }
+    return true;
+}
+
+/* `arguments` are those after the subcommand. */
 static bool check_arguments(enum subcommand subcommand,
                             const struct cli_arguments *arguments,
                             const struct token_rights *rights)
@@ -228,6 +317,10 @@ static bool check_arguments(enum subcommand subcommand,
         log_message("consens %s: only \"token add\" takes rights", command);
         return false;
     }
+    if (subcommand != ADD && (rights->from != NULL || rights->replaces)) {
+        log_message("consens %s: only \"token add\" takes --from and --replace", command);
+        return false;
+    }
     for (int i = 0; i < arguments->count; i++) {
         if (strlen(arguments->values[i]) > LIMIT_USER_NAME_BYTES &&
             strncmp(arguments->values[i], TOKEN_PREFIX, strlen(TOKEN_PREFIX)) == 0) {
@@ -237,7 +330,7 @@ static bool check_arguments(enum subcommand subcommand,
             return false;
         }
     }
-    if (subcommand == LS || subcommand == ROOT) {
+    if (subcommand != ADD && subcommand != RM) {
         return cli_allow_arguments(command, arguments, 0, "it takes only options");
     }
     if (!cli_require_argument(command, arguments, "name")) {
@@ -247,7 +340,7 @@ static bool check_arguments(enum subcommand subcommand,
         log_message("consens %s: %s", command, error.text);
         return false;
     }
-    return true;
+    return check_add(rights);
 }
 
 int cli_run_token(struct remote *remote)
@@ -267,6 +360,9 @@ int cli_run_token(struct remote *remote)
     }
     remote->arguments.count = 0; // they must not be printed as a key
     remote->target.needs_credential = true;
+    if (subcommand == NEW) {
+        return print_new(remote);
+    }
     if (subcommand == ROOT) {
         return print_root(remote);
     }
@@ -275,6 +371,9 @@ int cli_run_token(struct remote *remote)
                           print_json);
     }
     const char *name = rest.values[0];
+    if (remote->rights.from != NULL) {
+        return declare(remote, name);
+    }
     return subcommand == ADD
                ? add(remote, name)
                : remote_run(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0),
@@ -294,6 +393,11 @@ const struct cli_option cli_token_options[] = {
      "everything, including tokens, backups and leadership"},
     {"https-only", NULL, FIELD(rights.is_https_only),
      "deny the token the client port, and thus this program"},
+    {.help = "\n"
+             "With a token of \"token new\", add can be repeated:\n"},
+    {"from", "FILE", FIELD(rights.from), "read the token from FILE; - is stdin"},
+    {"replace", NULL, FIELD(rights.replaces),
+     "replace NAME if its token or its rights differ"},
     {0},
 };
 

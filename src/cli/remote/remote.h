@@ -22,6 +22,8 @@ struct token_rights { // the options of `token add`
     bool is_monitor;
     bool is_admin;
     bool is_https_only;
+    const char *from; // the file of a declared token
+    bool replaces;
 };
 
 struct keep_options { // of `member keep`

@@ -269,7 +269,7 @@ static bool use_token(const struct sources *sources,
         out_credential->reload = reload_server_keys;
         credential_reload(out_credential);
     }
-    return true;
+    return credential_check_server_key(out_credential, out_error);
 }
 
 /* `given` is the first of the endpoints that the user named, or NULL. */

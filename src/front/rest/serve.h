@@ -71,6 +71,7 @@ struct exchange { // one request and its reply
     uint64_t deadline_ms; // see serve_deadline(); or 0
     struct call call;
     struct token token;    // that tokens.c has generated
+    bool is_declared;      // the caller has brought its own token instead
     struct survey *survey; // of metrics.c; or NULL
     struct labels labels;
     struct http_reply reply;

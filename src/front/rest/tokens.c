@@ -1,6 +1,7 @@
 /*
  * tokens.c - PUT, POST and DELETE /-/tokens/NAME. The worker generates the secret and sends only
- * its digests to the engine, so the reply is the only copy of a token.
+ * its digests to the engine, so the reply is the only copy of a token, unless the caller brings
+ * its own.
  */
 #include "base/json.h"
 #include "base/text.h"
@@ -44,13 +45,15 @@ static struct token generate(struct keyring *keyring)
     return token;
 }
 
-static bool submit(struct exchange *exchange, struct request *request)
+static bool
+submit(struct exchange *exchange, struct request *request, enum cs_status *out_status)
 {
     struct response response;
     if (!serve_call(exchange, request, &response)) {
         return false;
     }
     serve_label(exchange, &response);
+    *out_status = response.result.status;
     return response.applied == CS_APPLIED_YES || serve_refuse(exchange, &response);
 }
 
@@ -86,6 +89,15 @@ put_token(struct exchange *exchange, struct cs_view name, const struct token *to
     exchange->reply.status = status_http(CS_CREATED);
 }
 
+static void put_outcome(struct exchange *exchange, enum cs_status status)
+{
+    exchange->body.bytes = 0;
+    text_append(&exchange->body, status_word(status));
+    text_append(&exchange->body, "\n");
+    serve_put_body(exchange, CONTENT_TEXT, view_of_buffer(&exchange->body));
+    exchange->reply.status = status_http(status);
+}
+
 // Leaves the token in the exchange, and its user in the notes.
 static bool pack_user(struct exchange *exchange, struct cs_view name)
 {
@@ -102,7 +114,16 @@ static bool pack_user(struct exchange *exchange, struct cs_view name)
     if (!user_read_json(name, exchange->request->body, &exchange->body, &user, &error)) {
         return refuse_malformed(exchange, &error);
     }
-    exchange->token = generate(exchange->shared->settings->keyring);
+    exchange->is_declared = user.token_text.bytes > 0;
+    if (!exchange->is_declared && user.replaces) {
+        return refuse(&exchange->refusal, CS_MALFORMED,
+                      "\"replace\" needs \"token\", which \"consens token new\" prints");
+    }
+    if (!exchange->is_declared) {
+        exchange->token = generate(exchange->shared->settings->keyring);
+    } else if (!token_parse_declared(user.token_text, &exchange->token, &error)) {
+        return refuse_malformed(exchange, &error);
+    }
     user.digests = token_digests_of(&exchange->token);
     exchange->notes.bytes = 0;
     user_pack(&exchange->notes, &user);
@@ -117,10 +138,15 @@ bool tokens_serve_add(struct exchange *exchange)
         return false;
     }
     request.command.op.value = view_of_buffer(&exchange->notes);
-    if (!submit(exchange, &request)) {
-        return explain_unknown(&exchange->refusal);
+    enum cs_status status = CS_OK;
+    if (!submit(exchange, &request, &status)) {
+        return !exchange->is_declared && explain_unknown(&exchange->refusal);
     }
-    put_token(exchange, name, &exchange->token);
+    if (exchange->is_declared) {
+        put_outcome(exchange, status);
+    } else {
+        put_token(exchange, name, &exchange->token);
+    }
     OPENSSL_cleanse(&exchange->token, sizeof exchange->token);
     return true;
 }
@@ -131,11 +157,12 @@ bool tokens_serve_remove(struct exchange *exchange)
     if (!check_name(exchange, request.command.op.key)) {
         return false;
     }
-    if (!submit(exchange, &request)) {
+    enum cs_status status = CS_OK;
+    if (!submit(exchange, &request, &status)) {
         return exchange->refusal.status == CS_NOT_FOUND &&
                refuse(&exchange->refusal, CS_NOT_FOUND,
                       "no token has this name: GET /-/tokens lists them");
     }
-    serve_put_body(exchange, CONTENT_TEXT, view_of_text("deleted\n"));
+    put_outcome(exchange, status);
     return true;
 }

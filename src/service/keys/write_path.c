@@ -20,6 +20,7 @@
 
 #include "base/work.h"
 #include "kv/pace.h"
+#include "service/access/new_users.h"
 #include "wire/client_response.h"
 #include "wire/txn.h"
 
@@ -170,10 +171,26 @@ static bool join_queue(struct write_path *writes, struct waiter *waiter)
     return true;
 }
 
+static bool may_add_user(struct responder *responder,
+                         const struct requester *from,
+                         const struct command *command)
+{
+    const char *text = NULL;
+    enum cs_status refusal = new_users_check(responder->callers, command, &text);
+    if (refusal != CS_OK) {
+        responder_refuse_text(responder, from, refusal, text);
+    }
+    return refusal == CS_OK;
+}
+
 uint64_t write_path_add(struct write_path *writes,
                         const struct requester *from,
                         const struct request *request)
 {
+    if (request->command.op.number == OP_TOKEN_ADD &&
+        !may_add_user(writes->responder, from, &request->command)) {
+        return 0;
+    }
     if (!replica_supports(writes->replica, &request->command)) {
         // Until the node has caught up, its state may show a lower level than the cluster has.
         bool is_known = replica_lag_ms(writes->replica) != RESPONSE_LAG_UNKNOWN;
@@ -317,6 +334,11 @@ void write_path_finish(struct write_path *writes,
     }
     if (response->trace.cause != CAUSE_NONE) {
         explain_cause(waiter->operation, response->trace, &writes->failure.message);
+        if (waiter->operation == OP_TOKEN_ADD) {
+            const struct command command = write_item_command(waiter->item);
+            new_users_explain(replica_state(writes->replica), &command.op, response,
+                              &writes->failure.message);
+        }
         response->detail = view_of_text(writes->failure.message.text);
     } else if (status == CS_PRECONDITION) {
         explain_failure(writes, waiter, response);

@@ -1,0 +1,90 @@
+#include "service/access/new_users.h"
+
+#include "base/level.h"
+#include "kv/cause.h"
+#include "wire/user.h"
+
+static const char IS_ROOT[] =
+    "this is the root token, which cannot have a second name; \"consens token new\" "
+    "prints another";
+static const char CANNOT_REPLACE[] =
+    "a token can be replaced only from cluster level 6 on. Nothing was changed; finish "
+    "the upgrade, or remove the token and add it again";
+
+static struct cs_view hash_of(const struct user *user)
+{
+    return view_of(user->digests.hash, CREDENTIAL_BYTES);
+}
+
+enum cs_status new_users_check(const struct callers *callers,
+                               const struct command *command,
+                               const char **out_text)
+{
+    struct user user;
+    struct error ignored;
+    struct identity identity;
+    if (!user_unpack(command->op.key, command->op.value, &user, &ignored)) {
+        return CS_OK; // the state refuses it
+    }
+    const struct caller holder = {.kind = CREDENTIAL_HASH, .credential = hash_of(&user)};
+    if (callers_find(callers, &holder, &identity) != NULL && identity.root != 0) {
+        *out_text = IS_ROOT;
+        return CS_MALFORMED;
+    }
+    *out_text = CANNOT_REPLACE;
+    return user.replaces && !replica_supports(callers->replica, command) &&
+                   replica_lag_ms(callers->replica) != RESPONSE_LAG_UNKNOWN
+               ? CS_OLD_RELEASE
+               : CS_OK;
+}
+
+static void add_rights(struct error *message, const struct user *user)
+{
+    struct cs_buffer text = {0};
+    struct json json = json_over(&text);
+    user_put_json(&json, user);
+    error_add(message, ". It has %.*s", (int)text.bytes, (const char *)text.data);
+    buffer_fini(&text);
+}
+
+void new_users_explain(const struct kv *kv,
+                       const struct operation *operation,
+                       struct response *response,
+                       struct error *message)
+{
+    struct user user;
+    struct error ignored;
+    if (response->trace.cause == CAUSE_TOO_MANY_USERS ||
+        !user_unpack(operation->key, operation->value, &user, &ignored)) {
+        return;
+    }
+    const struct user *namesake = kv_user_by_name(kv, user.name);
+    const struct user *holder = kv_user_by_hash(kv, user.digests.hash);
+    if (holder != NULL && holder != namesake) {
+        (void)error_set(message,
+                        "this token belongs to the user %.*s already, and cannot have a "
+                        "second name; \"consens token new\" prints another",
+                        (int)holder->name.bytes, (const char *)holder->name.data);
+        return;
+    }
+    if (namesake == NULL || response->trace.cause != CAUSE_NAME_IN_USE) {
+        return;
+    }
+    bool is_same_token = user_has_same_token(namesake, &user);
+    bool has_same_rights = user_has_same_rights(namesake, &user);
+    if (is_same_token && has_same_rights) {
+        response->result.status = CS_OK;
+        response->trace.cause = CAUSE_NONE;
+        message->text[0] = '\0';
+        return;
+    }
+    (void)error_set(message,
+                    "a token with this name exists, and %s: choose another name, remove "
+                    "it first, or replace it (--from FILE --replace)",
+                    is_same_token     ? "its rights differ"
+                    : has_same_rights ? "the token itself differs"
+                                      : "both the token and its rights differ");
+    if (!has_same_rights) {
+        add_rights(message, namesake);
+    }
+}
