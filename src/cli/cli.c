@@ -10,6 +10,7 @@
 #include "cli/console.h"
 #include "cli/options.h"
 #include "cli/out_of_memory.h"
+#include "cli/pid_one.h"
 #include "client/request.h"
 #include "config/names.h"
 
@@ -174,6 +175,7 @@ int cli_main(int argc, char **argv)
 {
     static char help[] = "help";
     static char version[] = "version";
+    pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
     if (argc < 2) {

@@ -26,7 +26,11 @@ static const struct cli_command COMMANDS[] = {
       "\n",
      .notes =
       "\n"
-      "Without a file, environment variables describe the cluster:\n"
+      "Each setting has a variable, such as CONSENS_SECRET or CONSENS_LOG_LEVEL.\n"
+      "Without a file, variables also describe the cluster:\n"
+      "  CONSENS_NODES   the founders: kv-0.kv,kv-1.kv,kv-2.kv. The first label is the\n"
+      "                  name, and the host name selects this node\n"
+      "Or, on one machine:\n"
       "  PORT       HTTP port. Default: 3000. If set, data is in ./consens-data-PORT\n"
       "  CLUSTER    the other nodes: http://localhost:4000,http://localhost:5000\n"
       "  JOIN       a URL, or true: the same as --join\n"
@@ -39,18 +43,22 @@ static const struct cli_command COMMANDS[] = {
      .about = "write the files of a new secure cluster",
      .usage =
       "usage: consens init HOST[:PORT]... [--data DIR] [--etcd]\n"
+      "       consens init --secret FILE [--ca FILE]\n"
       "\n"
       "Writes consens.cfg, secret and ca.pem into the current directory, for nodes\n"
       "n1, n2, ... on these hosts, and prints the next commands. PORT is the HTTPS\n"
       "port (default 3000); the peer port is 10000 higher, the client port 20000.\n"
       "It never overwrites a file.\n"
+      "\n"
+      "Without hosts, it provides the files for nodes that variables describe, and may\n"
+      "be repeated.\n"
       "\n",
      .options = cli_init_options,
      .run = cli_run_init},
     {.name = "ca",
      .about = "print the CA file that clients need",
      .usage =
-      "usage: consens ca --config FILE >ca.pem\n"
+      "usage: consens ca [--config FILE] [--secret FILE] >ca.pem\n"
       "\n",
      .notes =
       "\n"
@@ -176,6 +184,19 @@ static const struct cli_command COMMANDS[] = {
       "exit code is 0 whenever a node responds, even if the cluster is unhealthy.\n",
      .operation = OP_STATUS,
      .run_client = cli_run_status},
+    {.name = "ready",
+     .about = "check whether a node can serve requests",
+     .usage =
+      "usage: consens ready [--endpoints LIST] [--wait TIME]\n"
+      "\n"
+      "Asks /-/ready of the node that \"consens server\" would run with this\n"
+      "environment and these options. It needs no token. A hung node gets 3 s.\n"
+      "\n",
+     .notes =
+      "\n"
+      "Exit codes: 0 ready, 1 anything else, with the reason on stderr.\n",
+     .options = cli_ready_options,
+     .run = cli_run_ready},
     {.name = "member",
      .about = "list, remove, promote or demote the members of the cluster",
      .usage =
@@ -222,7 +243,7 @@ static const struct cli_command COMMANDS[] = {
       "       consens token new [--ca FILE]\n"
       "       consens token ls [OPTIONS]\n"
       "       consens token rm NAME [OPTIONS]\n"
-      "       consens token root --config FILE\n",
+      "       consens token root [--config FILE] [--secret FILE]\n",
      .notes =
       "\n"
       "ls lists the names and their rights. rm revokes a token on all nodes, and ends\n"
@@ -247,7 +268,7 @@ static const struct cli_command COMMANDS[] = {
      .usage =
       "usage: consens snapshot save FILE [--endpoints LIST] [--config FILE]\n"
       "                                  [--token-file FILE] [--ca FILE]\n"
-      "                                  [--local] [--timeout TIME]\n"
+      "                                  [--secret FILE] [--local] [--timeout TIME]\n"
       "       consens snapshot verify FILE [--json] [--config FILE] [--secret FILE]\n"
       "                                    [--skip-hash-check]\n"
       "       consens snapshot restore FILE [--config FILE] [--node NAME]\n"
@@ -291,7 +312,8 @@ static const struct cli_command COMMANDS[] = {
      .about = "go on from a stopped node after quorum loss",
      .usage =
       "usage: consens recover FILE [--config FILE] [--node NAME] [--data DIR]\n"
-      "                            [--http HOST:PORT] [--partial] [--json]\n"
+      "                            [--http HOST:PORT] [--secret FILE] [--partial]\n"
+      "                            [--json]\n"
       "       consens recover --force [the same options]\n"
       "\n"
       "Reads the data directory of a stopped node without modifying it, and writes a\n"
@@ -307,11 +329,11 @@ static const struct cli_command COMMANDS[] = {
     {.name = "config",
      .about = "check a configuration file, or show the effective settings",
      .usage =
-      "usage: consens config check FILE\n"
+      "usage: consens config check [FILE]\n"
       "       consens config show [--config FILE] [--node NAME]\n"
       "\n"
       "check validates the file for every node that it lists, and the secret and\n"
-      "certificates that it names.\n"
+      "certificates that it names. Both commands include the variables.\n"
       "show prints every setting with its value, in the format of the file.\n",
      .subcommands = "check show ",
      .options = cli_config_options,

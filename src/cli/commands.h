@@ -59,8 +59,9 @@ void cli_append_words(struct cs_buffer *out, const struct cli_command *command);
 
 extern const struct cli_option cli_member_options[];
 extern const struct cli_option cli_ca_options[], cli_config_options[], cli_dev_options[],
-    cli_init_options[], cli_lock_options[], cli_recover_options[], cli_server_options[],
-    cli_snapshot_options[], cli_token_options[], cli_version_options[];
+    cli_init_options[], cli_lock_options[], cli_ready_options[], cli_recover_options[],
+    cli_server_options[], cli_snapshot_options[], cli_token_options[],
+    cli_version_options[];
 
 int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
@@ -68,6 +69,7 @@ int cli_run_config(int argc, char **argv);
 int cli_run_dev(int argc, char **argv);
 int cli_run_help(int argc, char **argv);
 int cli_run_init(int argc, char **argv);
+int cli_run_ready(int argc, char **argv);
 int cli_run_recover(int argc, char **argv);
 int cli_run_server(int argc, char **argv);
 int cli_run_snapshot(int argc, char **argv);
@@ -92,5 +94,7 @@ int cli_keep_members(const struct remote *remote, struct cli_arguments names);
 /* `snapshot save`, with its parsed options. */
 int cli_save_snapshot(const struct remote *given);
 int cli_convert_snapshot(const char *backup, const char *target);
+/* `init` without hosts. `ca` may be NULL. */
+int cli_init_secret(const char *secret, const char *ca);
 
 #endif

@@ -56,6 +56,11 @@ bool members_override_own(const struct settings_source *source,
 /* Sets peer_advertise to this host, with the port of `peer`. */
 void members_announce_at(const struct address *host, struct settings_node *node);
 
+/* Formats the address at which this machine reaches one of its own listeners. */
+void members_format_local(const char *scheme,
+                          const char *listener,
+                          char out_text[SETTINGS_TEXT_BYTES]);
+
 /* True for a node's name, and for an address in place of one. */
 bool members_is_name(const char *name);
 

@@ -255,7 +255,9 @@ static bool choose_own(const struct settings_source *source,
     if (count == 1) {
         return true;
     }
-    if (source->is_any_node && (source->node == NULL || source->is_client)) {
+    bool is_inside = count == 0 && source->is_client && has_directory(settings, own);
+    if (source->is_any_node && (source->node == NULL || source->is_client) &&
+        !is_inside) {
         settings->has_own_node = false;
         return true;
     }

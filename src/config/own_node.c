@@ -81,6 +81,20 @@ void members_announce_at(const struct address *host, struct settings_node *node)
                    sizeof node->peer_advertise);
 }
 
+void members_format_local(const char *scheme,
+                          const char *listener,
+                          char out_text[SETTINGS_TEXT_BYTES])
+{
+    struct address address = {0};
+    struct error unused;
+    CHECK(address_read("tcp://", listener, &address, &unused) ||
+          address_read("", listener, &address, &unused));
+    if (address_is_any(&address)) { // [::] accepts IPv4, and ::1 may be disabled
+        address = address_of_ipv4(INADDR_LOOPBACK, address.port);
+    }
+    address_format(scheme, &address, out_text, SETTINGS_TEXT_BYTES);
+}
+
 bool members_override_own(const struct settings_source *source,
                           const struct settings_node *written,
                           struct settings *settings,

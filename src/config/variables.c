@@ -100,7 +100,8 @@ bool variables_apply(const struct settings_source *source,
         struct variable variable;
         // source->join has that variable, because it combines with the file's URL.
         bool applies = !schema_is_node_key(key) && key->rule.type != VALUE_JOIN &&
-                       (!source->is_client || begins(key->path, "cluster/"));
+                       (!source->is_client || begins(key->path, "cluster/") ||
+                        strcmp(key->path, "server/data") == 0);
         if (applies && find(source, key, &variable) &&
             !schema_apply_text(key->path, variable.value, variable.name, settings,
                                out_error)) {

@@ -156,6 +156,38 @@ void authority_append_file(const struct secrets *secrets, struct cs_buffer *out)
     }
 }
 
+static bool is_next_of(BIO *text, const struct secret *secret)
+{
+    X509 *authority = PEM_read_bio_X509(text, NULL, NULL, NULL);
+    EVP_PKEY *key = derive_key(secret);
+    bool is_own = authority != NULL && X509_check_private_key(authority, key) == 1 &&
+                  X509_verify(authority, key) == 1;
+    EVP_PKEY_free(key);
+    X509_free(authority);
+    return is_own;
+}
+
+bool authority_is_file_of(const struct secrets *secrets, struct cs_view text)
+{
+    const struct server_keys keys = server_keys_find(text);
+    if (keys.count != secrets->count) {
+        return false;
+    }
+    BIO *rest = BIO_new_mem_buf(text.data, (int)text.bytes);
+    CHECK(rest != NULL);
+    bool fits = true;
+    for (uint32_t i = 0; i < secrets->count && fits; i++) {
+        struct curve_pair port = secret_port_pair(&secrets->lines[i]);
+        fits = memcmp(keys.keys[i], port.public_key, CURVE_KEY_BYTES) == 0 &&
+               is_next_of(rest, &secrets->lines[i]);
+    }
+    X509 *further = PEM_read_bio_X509(rest, NULL, NULL, NULL);
+    fits = fits && further == NULL;
+    X509_free(further);
+    (void)BIO_free(rest);
+    return fits;
+}
+
 // Returns NULL if the host is neither an IP address nor a DNS name.
 static GENERAL_NAME *name_of_host(struct cs_view host)
 {

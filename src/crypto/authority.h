@@ -21,6 +21,9 @@ enum {
 /* Appends the contents of ca.pem: each secret's server key (api/token.h) and CA certificate. */
 void authority_append_file(const struct secrets *secrets, struct cs_buffer *out);
 
+/* True if the text is such a file for these secrets, although its bytes differ from a new one. */
+bool authority_is_file_of(const struct secrets *secrets, struct cs_view text);
+
 /*
  * Issues a server certificate with a new key; the caller frees both. `hosts` are DNS names and IP
  * addresses, separated by spaces. IPv6 may have brackets. Words that are neither are skipped.

@@ -39,12 +39,45 @@ static enum engine_exit refuse_etcd(const struct settings *settings,
     return ENGINE_EXIT_DAMAGED;
 }
 
+/* ---- a single node's directory ---- */
+
+/* Variables that are added or changed must not replace a single node by an empty cluster. */
+static enum engine_exit refuse_renaming(const struct settings *settings,
+                                        struct error *out_error)
+{
+    char single[sizeof settings->data + sizeof "/" SETTINGS_NAME_DEFAULT];
+    (void)snprintf(single, sizeof single, "%s/" SETTINGS_NAME_DEFAULT, settings->data);
+    bool is_hidden = neighbors_is_node(single);
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        is_hidden =
+            is_hidden && strcmp(settings->nodes[i].name, SETTINGS_NAME_DEFAULT) != 0;
+    }
+    if (!settings->is_from_variables || settings->is_unlisted ||
+        (!is_hidden && !neighbors_is_node(settings->data))) {
+        return ENGINE_EXIT_OK;
+    }
+    (void)error_set(
+        out_error,
+        "%s holds the data of %s, but %s would begin empty in %s. To keep the "
+        "data, give this node that name: set CONSENS_NODE=%s, or write "
+        "%s=HOST in CONSENS_NODES. Otherwise move the data elsewhere",
+        is_hidden ? single : settings->data,
+        is_hidden ? "node " SETTINGS_NAME_DEFAULT
+                  : "a node that is named after its address",
+        own_name(settings), settings->data_directory,
+        is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT",
+        is_hidden ? SETTINGS_NAME_DEFAULT : "127.0.0.1:PORT");
+    return ENGINE_EXIT_DAMAGED;
+}
+
 enum engine_exit founding_check_directory(const struct settings *settings,
                                           struct error *out_error)
 {
     bool may_found =
         settings->join_url[0] == '\0' && !neighbors_is_node(settings->data_directory);
-    return may_found ? refuse_etcd(settings, out_error) : ENGINE_EXIT_OK;
+    enum engine_exit code = may_found ? refuse_etcd(settings, out_error) : ENGINE_EXIT_OK;
+    return may_found && code == ENGINE_EXIT_OK ? refuse_renaming(settings, out_error)
+                                               : code;
 }
 
 static void explain_etcd(const struct settings *settings, struct error *out)

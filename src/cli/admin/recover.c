@@ -149,6 +149,7 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
                settings->is_file_cluster ? settings->nodes[seat].name : NULL);
     add_option(&command, "--http",
                seat == settings->node_index ? recovery->source.http : NULL);
+    add_option(&command, "--secret", recovery->source.secret);
     char data[ENVIRONMENT_TEXT_BYTES];
     add_option(&command, "--data",
                recovery->source.data != NULL ? recovery->source.data
@@ -415,11 +416,13 @@ static int recover_in_place(struct recovery *recovery, struct error *out_error)
 
 #define FIELD(name) CLI_FIELD(struct recovery, name)
 const struct cli_option cli_recover_options[] = {
-    {.help = "  --config, --node, --http, --data   see \"consens help server\"\n"},
+    {.help =
+         "  --config, --node, --http, --data, --secret   see \"consens help server\"\n"},
     {"config", "FILE", FIELD(source.file)},
     {"node", "NAME", FIELD(source.node)},
     {"http", "HOST:PORT", FIELD(source.http)},
     {"data", "DIR", FIELD(source.data)},
+    {"secret", "FILE", FIELD(source.secret)},
     {"force", NULL, FIELD(is_forced),
      "write no backup, but make this node a new cluster of one,\n"
      "which the others join empty. Its old files are kept"},

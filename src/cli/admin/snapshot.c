@@ -323,7 +323,7 @@ const struct cli_option cli_snapshot_options[] = {
     {"word", "WORD", FIELD(word), .subcommands = RESTORE},
     {"bump-revision", "N", FIELD(jump), .subcommands = RESTORE},
     {"skip-hash-check", NULL, FIELD(accepts_database), .subcommands = VERIFY | RESTORE},
-    {"secret", "FILE", FIELD(source.secret), .subcommands = VERIFY | RESTORE},
+    {"secret", "FILE", FIELD(source.secret), .subcommands = SAVE | VERIFY | RESTORE},
     {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
     {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
@@ -351,6 +351,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
         return code;
     }
     if (subcommand == SAVE) {
+        given.remote.target.secret = given.source.secret;
         return cli_save_snapshot(&given.remote);
     }
     if (subcommand == CONVERT) {

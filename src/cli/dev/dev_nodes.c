@@ -113,10 +113,9 @@ pid_t dev_start_member_command(char *config, char *word, char *name)
     char *words[] = {(char[]){"member"}, (char[]){"--config"}, config, word, name, NULL};
     const struct cli_command member = {.run_client = cli_run_member};
     CHECK(prctl(PR_SET_PDEATHSIG, SIGKILL) == 0);
-    // These are meant for another cluster.
+    // The variables are meant for another cluster.
     // No other thread exists. NOLINTBEGIN(concurrency-mt-unsafe)
-    (void)unsetenv("CONSENS_TOKEN");
-    (void)unsetenv("CONSENS_CA");
+    (void)clearenv();
     int code = cli_run_client(&member, name != NULL ? 5 : 4, words);
     exit(console_flush(code));
     // NOLINTEND(concurrency-mt-unsafe)

@@ -89,10 +89,10 @@ static void print_error(const struct remote *remote, const struct consens_answer
     }
     if (remote_exit_code(answer) == CLI_DENIED &&
         target_overrides_root(&remote->target)) {
-        (void)snprintf(hint, sizeof hint,
-                       "; %s takes precedence over the secret of the configuration file",
-                       remote->target.token_file != NULL ? "--token-file"
-                                                         : "CONSENS_TOKEN");
+        (void)snprintf(
+            hint, sizeof hint, "; %s takes precedence over the secret%s",
+            remote->target.token_file != NULL ? "--token-file" : "CONSENS_TOKEN",
+            target_has_file(&remote->target) ? " of the configuration file" : "");
     }
     (void)snprintf(shown, sizeof shown, "%s: %s%s", answer->word, answer->detail, hint);
     console_sanitize(shown);

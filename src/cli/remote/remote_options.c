@@ -33,9 +33,13 @@ static const struct row ROWS[] = {
      OWN(target.endpoints)},
     {"config", "FILE", TAKES_NOTHING,
      "take the endpoints from a configuration file (or\n"
-     "CONSENS_CONFIG). Default: tcp://127.0.0.1:23000.\n"
-     "Without a token, act as root with its secret",
+     "CONSENS_CONFIG). Default: the nodes of the server's\n"
+     "variables, or tcp://127.0.0.1:23000",
      OWN(target.config)},
+    {"secret", "FILE", TAKES_NOTHING,
+     "without a token, act as root with this secret (or\n"
+     "CONSENS_SECRET)",
+     OWN(target.secret)},
     {"token-file", "FILE", TAKES_NOTHING,
      "read the token from FILE (or set CONSENS_TOKEN)", OWN(target.token_file)},
     {"ca", "FILE", TAKES_NOTHING,

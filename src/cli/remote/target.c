@@ -28,10 +28,12 @@ _Static_assert((int)SETTINGS_PATH_BYTES <= (int)CREDENTIAL_PATH_BYTES, "a path f
 struct sources { // NULL: not given
     const char *endpoints;
     const char *config;
+    const char *secret; // the option or its variable
+    bool is_secret_option;
     const char *token;
     const char *ca;
     bool is_token_blank; // CONSENS_TOKEN is set, but empty
-    char variables[4][ENVIRONMENT_TEXT_BYTES];
+    char variables[5][ENVIRONMENT_TEXT_BYTES];
 };
 
 static void read_sources(const struct target_options *options, struct sources *out)
@@ -41,6 +43,10 @@ static void read_sources(const struct target_options *options, struct sources *o
                               : environment_read("CONSENS_ENDPOINTS", out->variables[0]);
     out->config = is_given ? options->config
                            : environment_read("CONSENS_CONFIG", out->variables[1]);
+    out->is_secret_option = options->secret != NULL;
+    out->secret = out->is_secret_option
+                      ? options->secret
+                      : environment_read("CONSENS_SECRET", out->variables[4]);
     out->token = options->token_file != NULL
                      ? options->token
                      : environment_read("CONSENS_TOKEN", out->variables[2]);
@@ -103,6 +109,9 @@ void target_export(const struct target_options *options)
         set_variable("CONSENS_ENDPOINTS", options->endpoints);
         set_variable("CONSENS_CONFIG", options->config);
     }
+    if (options->secret != NULL) {
+        set_variable("CONSENS_SECRET", options->secret);
+    }
     if (options->token_file != NULL) {
         set_variable("CONSENS_TOKEN", options->token);
     }
@@ -111,18 +120,38 @@ void target_export(const struct target_options *options)
     }
 }
 
+bool target_has_file(const struct target_options *options)
+{
+    struct sources sources = {0};
+    read_sources(options, &sources);
+    return sources.config != NULL;
+}
+
 bool target_overrides_root(const struct target_options *options)
 {
     struct sources sources = {0};
     read_sources(options, &sources);
-    return sources.token != NULL && sources.config != NULL;
+    return sources.token != NULL && (sources.config != NULL || sources.secret != NULL);
 }
 
-/* ---- the configuration file -------------------------------------------------------- */
+/* ---- the settings ------------------------------------------------------------------ */
 
-static bool load_settings(const char *file, struct settings *out, struct error *out_error)
+/* PORT and CLUSTER do not count: many applications have variables of these names. */
+static bool load_settings(const struct sources *sources,
+                          struct settings *out,
+                          struct error *out_error)
 {
-    const struct settings_source source = {.file = file, .is_any_node = true};
+    struct settings_environment environment;
+    struct settings_source server;
+    settings_source_from_environment(&environment, &server);
+    const struct settings_source source = {
+        .file = sources->config,
+        .node = server.node,
+        .nodes = server.nodes,
+        .secret = sources->is_secret_option ? sources->secret : NULL,
+        .variables = server.variables,
+        .is_any_node = true,
+        .is_client = true};
     return settings_load(&source, out, out_error->text, sizeof out_error->text) == 0;
 }
 
@@ -149,21 +178,34 @@ static bool offers_secure_port(const struct settings *settings,
     return false;
 }
 
-/* Lists the client endpoints of the file's nodes, in the file's order. */
+/*
+ * Lists the client endpoints of the nodes. In a node's own container, that node comes first, at an
+ * address that needs neither a name server nor a port mapping.
+ */
 static void
 list_endpoints(const struct settings *settings, bool is_secure, char out[ENDPOINTS_BYTES])
 {
     bool needs_secure_port = is_secure && settings_security(settings) == SETTINGS_MIXED;
+    bool is_inside = settings->is_from_variables && settings->has_own_node;
+    uint32_t first = is_inside ? settings->node_index : 0;
     out[0] = '\0';
     for (uint32_t i = 0; i < settings->node_count; i++) {
-        const struct settings_node *node = &settings->nodes[i];
+        const struct settings_node *node =
+            &settings->nodes[(first + i) % settings->node_count];
         char endpoint[SETTINGS_TEXT_BYTES] = "";
         size_t used = strlen(out);
         if (needs_secure_port && !has_secure_port(node)) {
             continue;
         }
-        (needs_secure_port ? members_secure_endpoint : members_client_endpoint)(node,
-                                                                                endpoint);
+        if (is_inside && i == 0) {
+            members_format_local("tcp://",
+                                 needs_secure_port ? node->client_secure : node->client,
+                                 endpoint);
+        } else if (needs_secure_port) {
+            members_secure_endpoint(node, endpoint);
+        } else {
+            members_client_endpoint(node, endpoint);
+        }
         (void)snprintf(out + used, ENDPOINTS_BYTES - used, "%s,", endpoint);
     }
 }
@@ -175,9 +217,11 @@ int target_load_secrets(const char *command,
     struct sources sources = {0};
     struct settings settings = {0};
     struct error error = {
-        "the configuration file is missing; pass it with --config FILE"};
+        "the secret is missing; pass --config FILE or --secret FILE, or set "
+        "CONSENS_SECRET"};
     read_sources(options, &sources);
-    if (sources.config == NULL || !load_settings(sources.config, &settings, &error)) {
+    if ((sources.config == NULL && sources.secret == NULL) ||
+        !load_settings(&sources, &settings, &error)) {
         return fail(command, CLI_USAGE, &error);
     }
     if (settings_security(&settings) == SETTINGS_OPEN) {
@@ -313,32 +357,31 @@ static bool find_credential(const struct sources *sources,
 
 /* ---- the endpoints ----------------------------------------------------------------- */
 
-/* Named endpoints need no file, so one that cannot be loaded then only yields no secret. */
+/* Named endpoints need no settings, so invalid ones matter only if a secret was to be used. */
 static bool read_named_endpoints(const struct sources *sources,
                                  struct settings *out_settings,
                                  struct endpoints *out_endpoints,
                                  struct error *out_error)
 {
-    if (sources->config != NULL &&
-        !load_settings(sources->config, out_settings, out_error)) {
-        *out_settings = (struct settings){0};
-    }
-    const char *text =
-        sources->endpoints != NULL ? sources->endpoints : CONSENS_DEFAULT_ENDPOINT;
-    return endpoints_parse_with(url_read_endpoint, text, out_endpoints, out_error);
-}
-
-static bool read_file_endpoints(const struct sources *sources,
-                                bool needs_credential,
-                                struct settings *out_settings,
-                                struct endpoints *out_endpoints,
-                                struct error *out_error)
-{
-    char list[ENDPOINTS_BYTES];
-    if (!load_settings(sources->config, out_settings, out_error)) {
+    if (!load_settings(sources, out_settings, out_error) && sources->secret != NULL &&
+        sources->token == NULL) {
         return false;
     }
-    if (!out_settings->is_file_cluster) {
+    return endpoints_parse_with(url_read_endpoint, sources->endpoints, out_endpoints,
+                                out_error);
+}
+
+static bool read_own_endpoints(const struct sources *sources,
+                               bool needs_credential,
+                               struct settings *out_settings,
+                               struct endpoints *out_endpoints,
+                               struct error *out_error)
+{
+    char list[ENDPOINTS_BYTES];
+    if (!load_settings(sources, out_settings, out_error)) {
+        return false;
+    }
+    if (!out_settings->is_file_cluster && sources->config != NULL) {
         return error_set(out_error,
                          "%s lists no nodes; pass their URLs with "
                          "--endpoints http://HOST:PORT,...",
@@ -354,7 +397,7 @@ static bool read_file_endpoints(const struct sources *sources,
                          "accept no token. Give the nodes a client-secure address and "
                          "restart them, or use HTTPS (/-/tokens) with the token that "
                          "\"consens token root\" prints",
-                         sources->config);
+                         sources->config != NULL ? sources->config : "the environment");
     }
     return endpoints_parse(list, out_endpoints, out_error);
 }
@@ -369,9 +412,9 @@ int target_find(const char *command,
     *out_target = (struct target){.command = command};
     read_sources(options, &sources);
     bool is_found =
-        sources.endpoints == NULL && sources.config != NULL
-            ? read_file_endpoints(&sources, options->needs_credential, &settings,
-                                  &out_target->endpoints, &error)
+        sources.endpoints == NULL
+            ? read_own_endpoints(&sources, options->needs_credential, &settings,
+                                 &out_target->endpoints, &error)
             : read_named_endpoints(&sources, &settings, &out_target->endpoints, &error);
     if (!is_found) {
         return fail(command, CLI_USAGE, &error);

@@ -1,8 +1,9 @@
 /*
  * target.h - finds the cluster that a command talks to, and the credential that it uses.
  *
- *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the default
- *   credential   --token-file, CONSENS_TOKEN, root by the secret of the configuration file, none
+ *   endpoints    --endpoints, --config, CONSENS_ENDPOINTS, CONSENS_CONFIG, the server's variables
+ *   credential   --token-file, CONSENS_TOKEN, root by the secret, none
+ *   secret       --secret, CONSENS_SECRET, that of the configuration file
  *
  * The first that is given wins. A token thus wins over the secret, even if only the latter is named
  * by an option: a command must never have more rights than its user believes.
@@ -22,6 +23,7 @@
 struct target_options {
     const char *endpoints;        // --endpoints
     const char *config;           // --config
+    const char *secret;           // --secret
     const char *ca;               // --ca
     const char *token_file;       // --token-file
     char token[TOKEN_TEXT_BYTES]; // its contents; see target_read_token()
@@ -39,7 +41,8 @@ int target_read_token(const char *command, struct target_options *options);
 /* Exports the options to the environment, so that child processes use the same cluster with the
  * same rights. Call it before any thread is started. */
 void target_export(const struct target_options *options);
-/* True if a configuration file is given, but a token is used instead of its secret. */
+bool target_has_file(const struct target_options *options);
+/* True if a secret or a configuration file is given, but a token is used instead. */
 bool target_overrides_root(const struct target_options *options);
 
 int target_find(const char *command,
@@ -51,7 +54,7 @@ int target_find(const char *command,
 /* `mask` has a bit for each endpoint that the client may use. NULL: an error was printed. */
 consens_client_t *target_connect(const struct target *target, uint32_t mask);
 
-/* Reads the secret file of --config or CONSENS_CONFIG. */
+/* Reads the secret file. */
 int target_load_secrets(const char *command,
                         const struct target_options *options,
                         struct secrets *out_secrets);

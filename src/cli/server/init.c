@@ -28,7 +28,9 @@ struct new_file {
 };
 
 struct plan {
-    const char *data; // server/data; NULL: the default
+    const char *data;   // server/data; NULL: the default
+    const char *secret; // these two are for cli_init_secret()
+    const char *ca;
     bool has_etcd;
     size_t count;
     struct address addresses[SETTINGS_NODES_MAX]; // of HTTP
@@ -278,8 +280,38 @@ const struct cli_option cli_init_options[] = {
     {"etcd", NULL, CLI_FIELD(struct plan, has_etcd),
      "also serve etcd's v3 API, on port 2379. Further nodes on\n"
      "the same host get 2479, 2579, and so on"},
+    {"secret", "FILE", CLI_FIELD(struct plan, secret),
+     "write a new secret to FILE (or CONSENS_SECRET), unless\n"
+     "that exists"},
+    {"ca", "FILE", CLI_FIELD(struct plan, ca), "make FILE the CA file of that secret"},
     {0},
 };
+
+static bool check_path(const char *key, const char *path, const char *label)
+{
+    struct settings unused;
+    struct error error;
+    bool is_valid = schema_apply_text(key, path, label, &unused, &error);
+    if (!is_valid) {
+        log_message("consens init: %s", error.text);
+    }
+    return is_valid;
+}
+
+static int init_secret(const struct plan *plan, const char *variable, int host_count)
+{
+    const char *secret = plan->secret != NULL ? plan->secret : variable;
+    if (host_count > 0 || plan->data != NULL || plan->has_etcd || secret == NULL ||
+        secret[0] == '\0') {
+        log_message("consens init: expected either hosts, with --data and --etcd, or "
+                    "--secret FILE, with --ca");
+        return CLI_USAGE;
+    }
+    return check_path("cluster/secret", secret,
+                      plan->secret != NULL ? "--secret" : "CONSENS_SECRET")
+               ? cli_init_secret(secret, plan->ca)
+               : CLI_USAGE;
+}
 
 int cli_run_init(int argc, char **argv)
 {
@@ -289,6 +321,12 @@ int cli_run_init(int argc, char **argv)
     if (code != CLI_CONTINUE) {
         return code;
     }
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *variable = environment_read("CONSENS_SECRET", text);
+    if (plan.secret != NULL || plan.ca != NULL ||
+        (variable != NULL && arguments.count == 0)) {
+        return init_secret(&plan, variable, arguments.count);
+    }
     if (arguments.count == 0 || arguments.count > SETTINGS_NODES_MAX) {
         log_message(
             "consens init: expected 1 to %d hosts, as in \"consens init a.example "
@@ -296,14 +334,10 @@ int cli_run_init(int argc, char **argv)
             SETTINGS_NODES_MAX);
         return CLI_USAGE;
     }
-    struct settings unused;
-    struct error error;
-    if (plan.data != NULL &&
-        !schema_apply_text("server/data", plan.data, "consens init: --data", &unused,
-                           &error)) {
-        log_message("%s", error.text);
+    if (plan.data != NULL && !check_path("server/data", plan.data, "--data")) {
         return CLI_USAGE;
     }
+    struct error error;
     for (size_t i = 0; i < (size_t)arguments.count; i++) {
         if (!add_host(arguments.values[i], &plan, &error)) {
             log_message("consens init: \"%.300s\" is invalid: %s", arguments.values[i],
@@ -318,15 +352,24 @@ int cli_run_init(int argc, char **argv)
     return code;
 }
 
-static bool load_secrets(const char *file, struct secrets *out, struct error *out_error)
+static bool load_secrets(const struct settings_source *given,
+                         struct secrets *out,
+                         struct error *out_error)
 {
-    const struct settings_source source = {.file = file, .is_any_node = true};
+    const char *file = given->file;
+    const struct settings_source source = {.file = file,
+                                           .secret = given->secret,
+                                           .variables = given->variables,
+                                           .is_any_node = true,
+                                           .is_client = true};
     struct settings settings;
-    if (file == NULL) {
-        return error_set(out_error, "consens ca: pass the cluster's file with --config");
-    }
     if (settings_load(&source, &settings, out_error->text, sizeof out_error->text) != 0) {
         return false;
+    }
+    if (settings_security(&settings) == SETTINGS_OPEN && file == NULL) {
+        return error_set(out_error,
+                         "consens ca: pass the cluster's file with --config, or "
+                         "its secret with --secret or CONSENS_SECRET");
     }
     if (settings_security(&settings) == SETTINGS_OPEN) {
         return error_set(
@@ -341,14 +384,16 @@ static bool load_secrets(const char *file, struct secrets *out, struct error *ou
 const struct cli_option cli_ca_options[] = {
     {"config", "FILE", CLI_FIELD(struct settings_source, file),
      "configuration file (or CONSENS_CONFIG)"},
+    {"secret", "FILE", CLI_FIELD(struct settings_source, secret),
+     "the cluster's secret (or CONSENS_SECRET)"},
     {0},
 };
 
 int cli_run_ca(int argc, char **argv)
 {
-    char variable[ENVIRONMENT_TEXT_BYTES];
-    struct settings_source source = {.file =
-                                         environment_read("CONSENS_CONFIG", variable)};
+    struct settings_environment environment = {0};
+    struct settings_source source;
+    settings_source_from_environment(&environment, &source);
     struct cli_arguments arguments = {0};
     int code = cli_parse(argc, argv, cli_ca_options, &source, NULL, &arguments);
     if (code != CLI_CONTINUE) {
@@ -359,7 +404,7 @@ int cli_run_ca(int argc, char **argv)
     }
     struct secrets secrets;
     struct error error;
-    if (!load_secrets(source.file, &secrets, &error)) {
+    if (!load_secrets(&source, &secrets, &error)) {
         log_message("%s", error.text);
         return CLI_USAGE;
     }

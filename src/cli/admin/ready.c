@@ -1,0 +1,245 @@
+/*
+ * ready.c - `consens ready`: a health check for images without curl.
+ *
+ * Each endpoint is asked on a thread of its own, so that a hung node or name server delays neither
+ * the others nor the exit. No token is sent, so certificates are not verified.
+ */
+#include "base/clock.h"
+#include "base/log.h"
+#include "cli/commands.h"
+#include "cli/console.h"
+#include "cli/remote/url.h"
+#include "config/members.h"
+#include "config/value.h"
+
+#include <poll.h>
+#include <string.h>
+
+enum {
+    NOT_READY = 1,      // for every failure: Docker reserves 2
+    PATIENCE_MS = 3000, // for all steps of one attempt
+    ASK_AGAIN_MS = 200,
+    POLL_MS = 2,
+    WAIT_MS_MAX = 24 * 3600 * 1000,
+};
+
+struct given {
+    struct settings_source source;
+    const char *endpoints;
+    const char *wait;
+};
+
+/* ---- one node ---- */
+
+static void describe(const struct fetch_response *response,
+                     char out_reason[HOST_ERROR_BYTES])
+{
+    const char *detail = json_string_value(json_object_get(response->body, "detail"));
+    if (response->status == 200 &&
+        json_is_true(json_object_get(response->body, "ready"))) {
+        out_reason[0] = '\0';
+    } else if (response->status == 503 && detail != NULL && detail[0] != '\0') {
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "%s", detail);
+    } else if (response->status == 0) {
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "it is not an HTTP port");
+    } else {
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "/-/ready has status %u%s%s",
+                       response->status, detail != NULL ? ": " : "",
+                       detail != NULL ? detail : "");
+    }
+}
+
+// The server may have got its secret from a flag, so the other scheme is tried, too.
+static void
+ask(const struct address *address, bool is_https, char out_reason[HOST_ERROR_BYTES])
+{
+    struct fetch_request request = {.address = *address,
+                                    .path = "/-/ready",
+                                    .patience_ms = FETCH_PATIENCE_MS,
+                                    .is_https = is_https};
+    struct fetch_response response;
+    struct error reason = {0};
+    enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
+    if (is_https ? response.lacks_tls : response.status == 400) {
+        json_decref(response.body);
+        request.is_https = !is_https;
+        outcome = fetch_get(&request, &response, &reason);
+    }
+    if (outcome == FETCH_OK) {
+        describe(&response, out_reason);
+    } else {
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "%.300s", reason.text);
+    }
+    json_decref(response.body);
+}
+
+// An endpoint_locator. It leaves no error if a node at one of the host's addresses is ready.
+static void ask_addresses(const struct endpoint *endpoint, struct host *host)
+{
+    (void)snprintf(host->error, sizeof host->error, "its host has no usable address");
+    for (uint32_t i = 0; i < host->count && host->error[0] != '\0'; i++) {
+        struct address address;
+        struct error unused;
+        if (address_read("tcp://", host->addresses[i], &address, &unused)) {
+            ask(&address, url_is_https(endpoint), host->error);
+        }
+    }
+}
+
+/* ---- the endpoints ---- */
+
+static bool read_endpoint(struct endpoint *endpoint, struct error *out_reason)
+{
+    if (!url_read_endpoint(endpoint, out_reason)) {
+        return false;
+    }
+    if (endpoint->locate == NULL) {
+        return error_set(out_reason, "it is a client port; pass the node's URL, such as "
+                                     "http://localhost:3000");
+    }
+    endpoint->locate = ask_addresses;
+    return true;
+}
+
+static bool find_own_url(struct settings_source *source,
+                         char out_url[ENDPOINT_BYTES],
+                         struct error *out_error)
+{
+    struct settings settings;
+    source->is_client = true;
+    if (settings_load(source, &settings, out_error->text, sizeof out_error->text) != 0) {
+        return false;
+    }
+    members_format_local(settings_security(&settings) == SETTINGS_SECURE ? "https://"
+                                                                         : "http://",
+                         settings.nodes[settings.node_index].http, out_url);
+    return true;
+}
+
+// A server may have CONSENS_ENDPOINTS for its commands, and must not pass because a peer is ready.
+static bool describes_node(const struct settings_source *source)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    return source->file != NULL || source->nodes != NULL || source->cluster != NULL ||
+           source->port != NULL || environment_read("CONSENS_HTTP", text) != NULL;
+}
+
+static bool
+find_endpoints(struct given *given, struct endpoints *out, struct error *out_error)
+{
+    char text[ENVIRONMENT_TEXT_BYTES];
+    const char *list = given->endpoints;
+    if (list == NULL && !describes_node(&given->source)) {
+        list = environment_read("CONSENS_ENDPOINTS", text);
+    }
+    return (list != NULL || find_own_url(&given->source, text, out_error)) &&
+           endpoints_parse_with(read_endpoint, list != NULL ? list : text, out,
+                                out_error);
+}
+
+/* ---- waiting ---- */
+
+struct probe {
+    struct task *task;
+    uint64_t next_ms; // UINT64_MAX: it is running, or will not run again
+    bool has_failed;
+    struct host result; // of the last attempt
+};
+
+// Every endpoint is asked at least once, and again only before `until_ms`.
+static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
+{
+    uint64_t started_ms = clock_now_ms();
+    uint64_t until_ms = started_ms + wait_ms;
+    for (;;) {
+        uint64_t now_ms = clock_now_ms();
+        bool have_all_failed = true;
+        for (struct probe *probe = probes; probe < probes + count; probe++) {
+            if (now_ms >= probe->next_ms) {
+                probe->next_ms = UINT64_MAX;
+                task_start(probe->task);
+            }
+            if (host_take(probe->task, &probe->result)) {
+                if (probe->result.error[0] == '\0') {
+                    return true;
+                }
+                probe->has_failed = true;
+                probe->next_ms = now_ms < until_ms ? now_ms + ASK_AGAIN_MS : UINT64_MAX;
+            }
+            have_all_failed = have_all_failed && probe->has_failed;
+        }
+        if (now_ms >= until_ms &&
+            (have_all_failed || now_ms >= started_ms + PATIENCE_MS)) {
+            return false;
+        }
+        (void)poll(NULL, 0, now_ms < started_ms + ASK_AGAIN_MS ? POLL_MS : 10 * POLL_MS);
+    }
+}
+
+static bool
+is_any_ready(const struct endpoints *endpoints, uint64_t wait_ms, struct error *out_error)
+{
+    struct probe probes[CONSENS_ENDPOINTS_MAX] = {0};
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        probes[i].task = host_new(&endpoints->items[i]);
+    }
+    bool is_ready = wait_for_any(probes, endpoints->count, wait_ms);
+    out_error->text[0] = '\0';
+    for (uint32_t i = 0; i < endpoints->count; i++) {
+        error_add(out_error, "%s%s is not ready: %s", i > 0 ? "; " : "",
+                  endpoints->items[i].name,
+                  probes[i].has_failed ? probes[i].result.error
+                                       : "it did not respond in time");
+        task_destroy(&probes[i].task);
+    }
+    return is_ready;
+}
+
+/* ---- the command ---- */
+
+#define FIELD(name) CLI_FIELD(struct given, name)
+const struct cli_option cli_ready_options[] = {
+    {"endpoints", "LIST", FIELD(endpoints),
+     "ask these URLs instead; one ready node is enough"},
+    {"wait", "TIME", FIELD(wait), "keep asking for this long, such as 5m"},
+    {.help = "  --config, --node, --http, --secret   see \"consens help server\"\n"},
+    {"config", "FILE", FIELD(source.file)},
+    {"node", "NAME", FIELD(source.node)},
+    {"http", "HOST:PORT", FIELD(source.http)},
+    {"secret", "FILE", FIELD(source.secret)},
+    {0},
+};
+
+static bool read_wait(const char *text, struct value *out, struct error *out_error)
+{
+    const struct value_rule rule = {VALUE_DURATION, .max = WAIT_MS_MAX};
+    struct error why;
+    return text == NULL || value_parse(&rule, text, out, &why) ||
+           error_set(out_error, "--wait: %s", why.text);
+}
+
+int cli_run_ready(int argc, char **argv)
+{
+    struct settings_environment environment = {0};
+    struct given given = {0};
+    struct cli_arguments arguments = {0};
+    settings_source_from_environment(&environment, &given.source);
+    int code = cli_parse(argc, argv, cli_ready_options, &given, NULL, &arguments);
+    if (code != CLI_CONTINUE) {
+        return code == CLI_SHOW_HELP ? code : NOT_READY;
+    }
+    if (!cli_allow_arguments(argv[0], &arguments, 0, "pass URLs with --endpoints")) {
+        return NOT_READY;
+    }
+    struct endpoints endpoints;
+    struct value wait = {0};
+    struct error error = {0};
+    if (read_wait(given.wait, &wait, &error) &&
+        find_endpoints(&given, &endpoints, &error) &&
+        is_any_ready(&endpoints, wait.number, &error)) {
+        return CLI_OK;
+    }
+    console_sanitize(error.text);
+    log_message("consens ready: %s", error.text);
+    return NOT_READY;
+}
