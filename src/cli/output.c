@@ -7,9 +7,11 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <fnmatch.h>
 #include <signal.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/file.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -67,6 +69,11 @@ static int choose_temp_path(const char *beside)
                  directory_bytes(beside), beside, (unsigned long long)entropy_draw_u64());
     has_temp_path = length < (int)sizeof temp_path;
     return has_temp_path ? 0 : ENAMETOOLONG;
+}
+
+bool output_is_staging_name(const char *name)
+{
+    return fnmatch(".consens-????????????????.part", name, 0) == 0;
 }
 
 /* ---- the staging file ---- */
@@ -219,6 +226,9 @@ bool output_open(struct output *output, const char *path, struct error *out_erro
 {
     *output = (struct output){.path = path, .stream = -1, .staging = -1};
     int error = open_target(output);
+    if (output->staging >= 0) {
+        (void)flock(output->staging, LOCK_EX | LOCK_NB); // it is not abandoned
+    }
     catch_signals();
     return error == 0 || fail(output, error, out_error);
 }

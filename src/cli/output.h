@@ -63,6 +63,9 @@ FILE *output_messages(const struct output *output);
 /* Discards uncommitted bytes. */
 void output_close(struct output *output);
 
+/* True for the name of a staging file. The command that writes one holds its flock(). */
+bool output_is_staging_name(const char *name);
+
 /* write(2) until all bytes are written. 0 or an errno. */
 int output_write_all(int handle, const void *data, size_t bytes);
 

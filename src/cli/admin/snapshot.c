@@ -28,6 +28,7 @@ struct given {
     struct settings_source source;
     const char *word;
     const char *jump;
+    const char *keep;
     bool accepts_database;
 };
 
@@ -326,6 +327,7 @@ const struct cli_option cli_snapshot_options[] = {
     {"secret", "FILE", FIELD(source.secret), .subcommands = SAVE | VERIFY | RESTORE},
     {"http", "HOST:PORT", FIELD(source.http), .subcommands = RESTORE},
     {"local", NULL, FIELD(remote.flags[OPTION_CONSISTENCY]), .subcommands = SAVE},
+    {"keep", "N", FIELD(keep), .subcommands = SAVE},
     {"timeout", "TIME", FIELD(remote.values[OPTION_TIMEOUT]), .subcommands = SAVE},
     {"json", NULL, FIELD(remote.is_json), .subcommands = VERIFY},
     {"token-file", "FILE", FIELD(remote.target.token_file), .subcommands = SAVE},
@@ -352,7 +354,7 @@ static int run(uint32_t subcommand, int argc, char **argv)
     }
     if (subcommand == SAVE) {
         given.remote.target.secret = given.source.secret;
-        return cli_save_snapshot(&given.remote);
+        return cli_save_snapshot(&given.remote, given.keep);
     }
     if (subcommand == CONVERT) {
         return convert_file(arguments);

@@ -8,6 +8,7 @@
  */
 #include "base/clock.h"
 #include "base/log.h"
+#include "cli/admin/snapshot_series.h"
 #include "cli/commands.h"
 #include "cli/output.h"
 #include "cli/remote/remote.h"
@@ -28,10 +29,11 @@ struct save {
     struct remote remote;
     struct target target;
     struct output output;
-    uint64_t timeout_ms; // for a response
-    uint64_t part_ms;    // for one part of the file
-    uint32_t slow_mask;  // endpoints to retry with a longer timeout
-    bool has_progress;   // stderr is a terminal
+    struct series series; // its directory is NULL without --keep
+    uint64_t timeout_ms;  // for a response
+    uint64_t part_ms;     // for one part of the file
+    uint32_t slow_mask;   // endpoints to retry with a longer timeout
+    bool has_progress;    // stderr is a terminal
     // The current attempt:
     uint32_t index;           // of its endpoint
     uint64_t revision;        // the snapshot's minimum revision
@@ -318,7 +320,11 @@ static void print_result(const struct save *save)
 static int save_to(struct save *save, const char *path)
 {
     struct error error;
-    if (!output_open(&save->output, path, &error)) {
+    struct series *series = save->series.directory != NULL ? &save->series : NULL;
+    if (series != NULL && !series_open(series, &error)) {
+        return fail_output(&error);
+    }
+    if (!output_open(&save->output, series != NULL ? series->path : path, &error)) {
         return fail_output(&error);
     }
     save->part_ms = save->timeout_ms;
@@ -330,23 +336,52 @@ static int save_to(struct save *save, const char *path)
     if (code != CLI_OK) {
         return code;
     }
-    if (!output_commit(&save->output, &error)) {
+    if (series != NULL ? !series_commit(series, &save->output, &error)
+                       : !output_commit(&save->output, &error)) {
         return fail_output(&error);
     }
     print_result(save);
-    return CLI_OK;
+    if (series == NULL) {
+        return CLI_OK;
+    }
+    (void)printf("saved %s\n", series->path);
+    return series_rotate(series, save->head.cluster_id, &error) ? CLI_OK
+                                                                : fail_output(&error);
 }
 
-int cli_save_snapshot(const struct remote *given)
+static bool read_keep(struct save *save, const char *keep)
+{
+    const struct value_rule rule = {VALUE_COUNT, .min = 1, .max = SERIES_KEEP_MAX};
+    struct value value = {0};
+    struct error error = {0};
+    if (!value_parse(&rule, keep, &value, &error)) {
+        log_message("consens snapshot: --keep: %s", error.text);
+        return false;
+    }
+    if (save->remote.flags[OPTION_CONSISTENCY]) {
+        log_message(
+            "consens snapshot: --local may lack acknowledged writes, so it must not "
+            "displace other backups. Save it to a file, without --keep");
+        return false;
+    }
+    save->series.directory = save->remote.arguments.values[0];
+    save->series.keep_count = value.number;
+    return true;
+}
+
+int cli_save_snapshot(const struct remote *given, const char *keep)
 {
     struct save save = {.remote = *given,
+                        .output = {.stream = -1, .staging = -1},
+                        .series.handle = -1,
                         .timeout_ms = CONSENS_TIMEOUT_MS,
                         .has_progress = isatty(STDERR_FILENO)};
     struct remote *remote = &save.remote;
     const struct value_rule rule = {VALUE_DURATION, .min = 1,
                                     .max = CONSENS_TIMEOUT_MAX_MS};
     if (!cli_require_argument("snapshot save", &remote->arguments, "file") ||
-        !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms)) {
+        !remote_read_number(remote, OPTION_TIMEOUT, rule, &save.timeout_ms) ||
+        (keep != NULL && !read_keep(&save, keep))) {
         return CLI_USAGE;
     }
     int code = target_read_token(remote->command, &remote->target);
@@ -357,5 +392,6 @@ int cli_save_snapshot(const struct remote *given)
     }
     code = save_to(&save, remote->arguments.values[0]);
     output_close(&save.output);
+    series_close(&save.series);
     return code;
 }

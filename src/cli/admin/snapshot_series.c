@@ -1,0 +1,173 @@
+#include "cli/admin/snapshot_series.h"
+
+#include "base/clock.h"
+#include "kv/record.h"
+#include "snapshot/file.h"
+#include "wal/fields.h"
+
+#include <dirent.h>
+#include <errno.h>
+#include <fcntl.h>
+#include <fnmatch.h>
+#include <poll.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define DIGITS_2 "[0-9][0-9]"
+#define DIGITS_6 DIGITS_2 DIGITS_2 DIGITS_2
+#define PATTERN  "consens-" DIGITS_2 DIGITS_6 "T" DIGITS_6 "Z.snapshot"
+
+enum { NAME_BYTES = 48, NAME_TRIES = 50, NAME_PAUSE_MS = 100 };
+
+static bool fail(const struct series *series, int error, struct error *out_error)
+{
+    return error_set(out_error,
+                     "%.600s cannot be used for backups: %s. --keep needs a "
+                     "writable directory",
+                     series->directory, files_strerror(error).text);
+}
+
+/* Returns 0 or an errno. A name that is taken is never reused: it waits for the next second. */
+static int choose_name(struct series *series)
+{
+    for (int i = 0; i < NAME_TRIES; i++) {
+        time_t now_s = (time_t)(clock_wall_us() / 1000000);
+        struct tm fields = {0};
+        struct stat status;
+        char name[NAME_BYTES];
+        (void)gmtime_r(&now_s, &fields);
+        (void)strftime(name, sizeof name, "consens-%Y%m%dT%H%M%SZ.snapshot", &fields);
+        if (snprintf(series->path, sizeof series->path, "%s/%s", series->directory,
+                     name) >= (int)sizeof series->path) {
+            return ENAMETOOLONG;
+        }
+        if (lstat(series->path, &status) != 0) {
+            return errno == ENOENT ? 0 : errno;
+        }
+        (void)poll(NULL, 0, NAME_PAUSE_MS);
+    }
+    return EEXIST;
+}
+
+/* ---- leftovers ---- */
+
+static int is_staging(const struct dirent *entry)
+{
+    return output_is_staging_name(entry->d_name);
+}
+
+/* A running command holds the lock of its staging file. */
+static void remove_if_abandoned(const struct series *series, const char *name)
+{
+    int handle =
+        openat(series->handle, name, O_RDONLY | O_CLOEXEC | O_NOFOLLOW | O_NONBLOCK);
+    if (handle >= 0) {
+        if (flock(handle, LOCK_SH | LOCK_NB) == 0 || errno != EWOULDBLOCK) {
+            (void)unlinkat(series->handle, name, 0);
+        }
+        (void)close(handle);
+    }
+}
+
+bool series_open(struct series *series, struct error *out_error)
+{
+    struct dirent **entries = NULL;
+    series->handle = open(series->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    int count =
+        series->handle >= 0 ? scandir(series->directory, &entries, is_staging, NULL) : -1;
+    if (count < 0) {
+        return fail(series, errno, out_error);
+    }
+    for (int i = 0; i < count; i++) {
+        remove_if_abandoned(series, entries[i]->d_name);
+        free(entries[i]);
+    }
+    free((void *)entries);
+    int error = choose_name(series);
+    return error == 0 || fail(series, error, out_error);
+}
+
+/* ---- the new backup ---- */
+
+bool series_commit(struct series *series, struct output *output, struct error *out_error)
+{
+    // Two runs must not delete each other's backup. Some network file systems have no such lock.
+    (void)flock(series->handle, LOCK_EX);
+    int error = choose_name(series);
+    if (error != 0) {
+        return fail(series, error, out_error);
+    }
+    memcpy(output->target, series->path, sizeof output->target);
+    return output_commit(output, out_error);
+}
+
+/* ---- the old backups ---- */
+
+static int is_backup(const struct dirent *entry)
+{
+    return fnmatch(PATTERN, entry->d_name, 0) == 0;
+}
+
+static int newest_first(const struct dirent **left, const struct dirent **right)
+{
+    return strcmp((*right)->d_name, (*left)->d_name);
+}
+
+/* False also for a link, and for a file whose header or index cannot be read. */
+static bool is_of_cluster(const char *path, struct paxos_id cluster_id)
+{
+    struct stat status;
+    if (lstat(path, &status) != 0 || !S_ISREG(status.st_mode)) {
+        return false;
+    }
+    struct snapshot_file file;
+    struct snapshot_reader reader;
+    snapshot_file_init(&file, path);
+    bool is_ours = snapshot_file_open(&file, &reader, KV_RECORD_NEWEST) == WAL_OK &&
+                   field_same_id(reader.head.cluster_id, cluster_id);
+    snapshot_reader_close(&reader);
+    return is_ours;
+}
+
+bool series_rotate(const struct series *series,
+                   struct paxos_id cluster_id,
+                   struct error *out_error)
+{
+    struct dirent **entries = NULL;
+    int count = scandir(series->directory, &entries, is_backup, newest_first);
+    if (count < 0) {
+        return fail(series, errno, out_error);
+    }
+    bool is_done = true;
+    uint64_t kept_count = 1; // the new one, even if the clock has gone back
+    for (int i = 0; i < count; i++) {
+        char path[OUTPUT_PATH_BYTES + sizeof entries[i]->d_name];
+        (void)snprintf(path, sizeof path, "%s/%s", series->directory, entries[i]->d_name);
+        free(entries[i]);
+        if (strcmp(path, series->path) == 0 || !is_of_cluster(path, cluster_id) ||
+            kept_count++ < series->keep_count) {
+            continue;
+        }
+        if (unlink(path) == 0) {
+            (void)printf("deleted %s\n", path);
+        } else if (errno != ENOENT) {
+            is_done = error_set(out_error,
+                                "the backup is saved, but %.600s cannot be deleted: %s",
+                                path, files_strerror(errno).text);
+        }
+    }
+    free((void *)entries);
+    return is_done;
+}
+
+void series_close(struct series *series)
+{
+    if (series->handle >= 0) {
+        (void)close(series->handle);
+    }
+    series->handle = -1;
+}

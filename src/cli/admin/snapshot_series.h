@@ -1,0 +1,36 @@
+/*
+ * snapshot_series.h - `consens snapshot save DIR --keep N`: backups that are named by UTC time,
+ * such as consens-20260131T031500Z.snapshot. Only those of the new backup's cluster count and are
+ * deleted, so a cluster that is empty by accident cannot displace its predecessor's backups.
+ *
+ * Thread: main only.
+ */
+#ifndef CONSENS_CLI_ADMIN_SNAPSHOT_SERIES_H
+#define CONSENS_CLI_ADMIN_SNAPSHOT_SERIES_H
+
+#include "cli/output.h"
+#include "snapshot/head.h"
+
+enum { SERIES_KEEP_MAX = 100000 };
+
+struct series {
+    const char *directory;
+    uint64_t keep_count;
+    int handle;                   // of the directory; -1: not open
+    char path[OUTPUT_PATH_BYTES]; // of the new backup; final after series_commit()
+};
+
+/* Opens the directory, and deletes the staging files that killed runs have left in it. */
+bool series_open(struct series *series, struct error *out_error);
+
+/* output_commit() under a new name. The output must have been opened with series->path. */
+bool series_commit(struct series *series, struct output *output, struct error *out_error);
+
+/* Then deletes the oldest backups of this cluster, but never the new one. Prints their names. */
+bool series_rotate(const struct series *series,
+                   struct paxos_id cluster_id,
+                   struct error *out_error);
+
+void series_close(struct series *series);
+
+#endif
