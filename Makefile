@@ -240,7 +240,7 @@ COMPLETER ?= $(PROGRAM)
 # The manuals are installed in one directory, and config/README.md as operations.md.
 MANUALS    = $(wildcard include/consens/*.md) config/admin-api.md config/security.md config/upgrading.md \
              config/etcd-monitoring.md config/web-ui.md
-FLAT_LINKS = s,\.\./(\.\./config|include/consens)/,,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus)/,,
+FLAT_LINKS = s,\.\./(\.\./config|include/consens)/,,g; s,README\.md,operations.md,g; s,(tests/interop|prometheus|grafana)/,,
 
 install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and LIBDIR, under DESTDIR
 	install -d "$(TO)/bin" "$(TO_LIB)/pkgconfig" "$(TO)/include/consens" "$(DOC)" "$(MAN)" \
@@ -252,7 +252,8 @@ install: program $(LIBCONSENS) ## what `make` built: to PREFIX (/usr/local) and 
 	install -m 644 include/consens/client.h "$(TO)/include/consens"
 	printf '%s\n' 'prefix=$(PREFIX)' 'libdir=$(subst $(PREFIX)/,$${prefix}/,$(LIBDIR))' \
 	    'version=$(RELEASE)' | cat - config/consens.pc >"$(TO_LIB)/pkgconfig/consens.pc"
-	install -m 644 $(MANUALS) tests/interop/vectors.json config/prometheus/alerts.yml "$(DOC)"
+	install -m 644 $(MANUALS) tests/interop/vectors.json config/prometheus/alerts.yml \
+	    config/grafana/consens.json "$(DOC)"
 	install -m 644 config/README.md "$(DOC)/operations.md"
 	cd "$(DOC)" && sed -Ei '$(FLAT_LINKS)' $(notdir $(MANUALS)) operations.md
 	install -m 644 config/consens.1 "$(MAN)"
@@ -270,7 +271,8 @@ uninstall: ## remove what `make install` put there, with the same PREFIX, LIBDIR
 	rm -f "$(TO)/bin/consens" "$(TO_LIB)/$(SONAME)" "$(TO_LIB)/libconsens.so" \
 	    "$(TO_LIB)/libconsens.a" "$(TO_LIB)/pkgconfig/consens.pc" \
 	    "$(TO)/include/consens/client.h" $(patsubst %,"$(DOC)/%",$(notdir $(MANUALS))) \
-	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(MAN)/consens.1" \
+	    "$(DOC)/operations.md" "$(DOC)/vectors.json" "$(DOC)/alerts.yml" "$(DOC)/consens.json" \
+	    "$(MAN)/consens.1" \
 	    "$(BASH)/consens" "$(ZSH)/_consens" "$(FISH)/consens.fish" "$(UNITS)/consens.service"
 	-@rmdir "$(TO)/include/consens" "$(DOC)" 2>/dev/null || :
 	$(LDCONFIG)

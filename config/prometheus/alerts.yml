@@ -1,37 +1,45 @@
 # Prometheus alert rules for consens. Load this file with `rule_files`, and scrape /-/metrics of every node.
 #
-# The name of the job must begin with "consens". The labels `job` and `cluster` identify a cluster: give each
-# cluster its own job, or its own `cluster` label. A critical alert means that requests fail.
+# The labels `namespace`, `job` and `cluster` identify a cluster, as far as they exist; a ServiceMonitor sets the first
+# two. A target counts as a node if its job's name begins with "consens", or if its job has had a node's metrics within
+# a day. A critical alert means that requests fail.
 groups:
   - name: consens-availability
     rules:
+      - record: instance:consens:up
+        expr: up{job=~"consens.*"} or up and on (namespace, job, cluster) last_over_time(consens_ready[1d])
+
       - alert: ConsensNodeDown
-        expr: up{job=~"consens.*"} == 0
+        expr: instance:consens:up == 0
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} cannot be scraped.'
+          summary: '{{ or $labels.pod $labels.instance }} cannot be scraped.'
           description: >-
-            The node is down or unreachable, or it refuses the token of Prometheus. Check "systemctl status consens"
-            on its machine, and the error on the targets page of Prometheus.
+            The node is down or unreachable, or it refuses the token of Prometheus. Check its service or its pod,
+            and the error on the targets page of Prometheus.
 
       - alert: ConsensNodeNotReady
         expr: consens_ready == 0
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} cannot serve requests.'
+          summary: '{{ or $labels.pod $labels.instance }} cannot serve requests.'
           description: >-
             The node is starting, catching up or cut off from the quorum. Its /-/status gives the reason.
 
       # A node is ready only under a working leader. Unlike consens_is_leader, that also holds if Prometheus cannot
       # reach the leader, or if the leader has lost its quorum.
       - alert: ConsensNoLeader
-        expr: max by (job, cluster) (consens_ready) == 0 or max by (job, cluster) (up{job=~"consens.*"}) == 0
+        expr: >-
+          max by (namespace, job, cluster) (consens_ready) == 0
+          or max by (namespace, job, cluster) (instance:consens:up) == 0
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ or $labels.cluster $labels.job }} has no working leader.'
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            has no working leader.
           description: >-
             No node can serve writes or linearizable reads. Start the stopped nodes, and check the network between
             the peer ports. If a majority of the disks is lost, see "Recover from failures" in the operations manual.
@@ -39,36 +47,42 @@ groups:
       # A cluster of one or two voters never tolerates a failure, so it does not alert.
       - alert: ConsensNoFailureTolerated
         expr: >-
-          max by (job, cluster) (consens_failures_tolerated and consens_is_leader == 1) == 0
-          and on (job, cluster) count without (peer) (consens_peer_heard) >= 2
-          unless on (job, cluster) count without (member) (consens_member_info{membership="voter"}) < 3
+          max by (namespace, job, cluster) (consens_failures_tolerated and consens_is_leader == 1) == 0
+          and on (namespace, job, cluster) count without (peer) (consens_peer_heard) >= 2
+          unless on (namespace, job, cluster) count without (member) (consens_member_info{membership="voter"}) < 3
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.cluster $labels.job }} cannot lose another node.'
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            cannot lose another node.
           description: >-
             One more failure will make the cluster unavailable. Restart no healthy node; repair, replace or remove the
             members that "consens status" lists as neither leader nor follower.
 
       - alert: ConsensPeerUnreachable
-        expr: count by (job, cluster, peer) (consens_peer_heard == 0)
+        expr: count by (namespace, job, cluster, peer) (consens_peer_heard == 0)
         for: 2m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $value }} of the nodes of {{ or $labels.cluster $labels.job }} cannot reach {{ $labels.peer }}.'
+          summary: >-
+            {{ $value }} of the nodes of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            cannot reach {{ $labels.peer }}.
           description: >-
             Check that the member runs, and that its peer port is open to all other nodes.
 
       # Only the leader's value is current, and only while it is in contact with the peer.
       - alert: ConsensPeerLagging
         expr: >-
-          max by (job, cluster, peer) (
+          max by (namespace, job, cluster, peer) (
             consens_peer_lag_slots and consens_peer_heard == 1 and ignoring (peer) consens_is_leader == 1
           ) > 5000
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.peer }} of {{ or $labels.cluster $labels.job }} lacks {{ $value }} committed slots.'
+          summary: >-
+            {{ $labels.peer }} of {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            lacks {{ $value }} committed slots.
           description: >-
             The member's disk or network link is too slow for the write load. Speed them up, or write less.
 
@@ -77,7 +91,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} reports a problem.'
+          summary: '{{ or $labels.pod $labels.instance }} reports a problem.'
           description: >-
             Run "consens status" for this node, or read its /-/status. Each warning says what to do.
 
@@ -88,7 +102,7 @@ groups:
         for: 1m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} has no disk space for its log.'
+          summary: '{{ or $labels.pod $labels.instance }} has no disk space for its log.'
           description: >-
             The node rejects all new values, because its volume is too small or filled by other files. Enlarge the
             volume or delete those files, but never files of the data directory.
@@ -99,16 +113,18 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space.'
+          summary: '{{ or $labels.pod $labels.instance }} has only {{ $value | humanize1024 }}B of free disk space.'
           description: >-
             Enlarge the volume, or delete other files on it. A node needs three times the data size plus 350 MB.
 
       - alert: ConsensQuotaNearlyFull
-        expr: max by (job, cluster) (consens_state_bytes / consens_state_bytes_max) > 0.8
+        expr: max by (namespace, job, cluster) (consens_state_bytes / consens_state_bytes_max) > 0.8
         for: 5m
         labels: {severity: warning}
         annotations:
-          summary: '{{ or $labels.cluster $labels.job }} uses {{ $value | humanizePercentage }} of its quota.'
+          summary: >-
+            {{ with $labels.namespace }}{{ . }}/{{ end }}{{ or $labels.cluster $labels.job }}
+            uses {{ $value | humanizePercentage }} of its quota.
           description: >-
             At the quota, the cluster rejects new values. Delete keys, or add disk space or memory to the smallest node.
 
@@ -119,7 +135,8 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '1% of the log syncs of {{ $labels.instance }} take over {{ $value | humanizeDuration }}.'
+          summary: >-
+            1% of the log syncs of {{ or $labels.pod $labels.instance }} take over {{ $value | humanizeDuration }}.
           description: >-
             Every write waits for the syncs of a quorum. Give the node its own disk, or a faster one.
 
@@ -129,7 +146,7 @@ groups:
         labels: {severity: warning}
         annotations:
           summary: >-
-            1% of the {{ $labels.operation }}s on {{ $labels.instance }} take over {{ $value | humanizeDuration }}.
+            1% of the {{ $labels.operation }}s on {{ or $labels.pod $labels.instance }} take over {{ $value | humanizeDuration }}.
           description: >-
             Check the sync times, the processor load, and round_trip_ms in /-/members.
 
@@ -146,7 +163,7 @@ groups:
         for: 10m
         labels: {severity: critical}
         annotations:
-          summary: '{{ $labels.instance }} fails {{ $value | humanizePercentage }} of its requests.'
+          summary: '{{ or $labels.pod $labels.instance }} fails {{ $value | humanizePercentage }} of its requests.'
           description: >-
             The label "code" of consens_requests_total and consens_http_refusals_total gives the cause. For
             "overloaded", reduce the number of concurrent requests; for the others, read the node's /-/status.
@@ -158,7 +175,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: '{{ $labels.instance }} denies access to {{ $value | humanize }} requests a second.'
+          summary: '{{ or $labels.pod $labels.instance }} denies access to {{ $value | humanize }} requests a second.'
           description: >-
             A client has no valid token, or lacks a right. The label "reason" of consens_access_refused_total and the
             node's log have the details.
@@ -169,7 +186,7 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'The certificate of {{ $labels.instance }} has less than a week left.'
+          summary: 'The certificate of {{ or $labels.pod $labels.instance }} has less than a week left.'
           description: >-
             Replace the file of server/tls/certificate before HTTPS clients refuse it. The node needs no restart.
 
@@ -178,6 +195,6 @@ groups:
         for: 10m
         labels: {severity: warning}
         annotations:
-          summary: 'A client CA of {{ $labels.instance }} has less than a week left.'
+          summary: 'A client CA of {{ or $labels.pod $labels.instance }} has less than a week left.'
           description: >-
             Add its successor to the file of server/tls/client-ca, issue new client certificates, and remove the old CA.

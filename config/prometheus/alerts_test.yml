@@ -43,6 +43,23 @@ tests:
           - {labels: '{alertname="ConsensNoLeader", job="consens", cluster="east"}', value: 1}
           - {labels: '{alertname="ConsensNoLeader", job="consens-c"}', value: 1}
 
+  - name: a release of the same name in another namespace hides nothing, whatever the job is called
+    interval: 1m
+    input_series:
+      - {series: 'up{namespace="a", job="kv", pod="kv-0"}', values: 1+0x5 0+0x9}
+      - {series: 'consens_ready{namespace="a", job="kv", pod="kv-0"}', values: 1+0x5 stale}
+      - {series: 'up{namespace="b", job="kv", pod="kv-0"}', values: 1+0x15}
+      - {series: 'consens_ready{namespace="b", job="kv", pod="kv-0"}', values: 1+0x15}
+      - {series: 'consens_ready{namespace="c", job="kv", pod="kv-0"}', values: 1+0x12 0 0 0}
+      - {series: 'up{namespace="d", job="kv", pod="kv-0"}', values: 0+0x15}
+    promql_expr_test:
+      - expr: sum without (alertstate, severity) (ALERTS{alertstate="firing"})
+        eval_time: 15m
+        exp_samples:
+          - {labels: '{alertname="ConsensNodeDown", namespace="a", job="kv", pod="kv-0"}', value: 1}
+          - {labels: '{alertname="ConsensNoLeader", namespace="a", job="kv"}', value: 1}
+          - {labels: '{alertname="ConsensNoLeader", namespace="c", job="kv"}', value: 1}
+
   - name: the leader's count of tolerated failures alerts, unless the cluster has under three voters
     interval: 1m
     input_series:

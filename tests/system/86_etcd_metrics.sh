@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # needs: tools
 # etcd's monitoring on a secure cluster: /metrics under a real Prometheus, health checks, and hashes.
+# The same Prometheus answers the queries of the Grafana dashboard.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/system/lib_secure.sh
@@ -21,6 +22,10 @@ job() {
     printf -- '- {job_name: etcd%s, scheme: https, static_configs: [{targets: ["%s"]}], %s}\n' \
         "$1" "$(etcd_address "$1")" "$2"
 }
+native_targets() { # LABELS, in which %s is the node's index
+    local i
+    for i in 0 1 2; do echo "  - {targets: ['127.0.0.1:${ports[$i]}'], labels: {${1//%s/$i}}}"; done
+}
 {
     echo "global: {scrape_interval: 500ms, evaluation_interval: 250ms}"
     echo "rule_files: [$here/etcd_alerts.yml]"
@@ -28,6 +33,13 @@ job() {
     job 0 "tls_config: {ca_file: ca.pem}, authorization: {credentials_file: token}"
     job 1 "tls_config: {ca_file: ca.pem}, basic_auth: {username: prom, password_file: token}"
     job 2 'tls_config: {ca_file: ca.pem, cert_file: prom.pem, key_file: prom.key}'
+    # The labels of a plain job, and those of a ServiceMonitor for equal names in two namespaces.
+    printf -- '- %s\n' 'job_name: consens'
+    printf '  %s\n' 'metrics_path: /-/metrics' 'scheme: https' 'tls_config: {ca_file: ca.pem}' \
+        'authorization: {credentials_file: token}' 'static_configs:'
+    native_targets ''
+    native_targets 'namespace: a, job: kv, pod: kv-%s'
+    native_targets 'namespace: b, job: kv, pod: kv-%s'
 } >prometheus.yml
 web=127.0.0.1:$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
 prometheus --config.file prometheus.yml --storage.tsdb.path tsdb --web.listen-address "$web" \
@@ -108,6 +120,32 @@ until_true 10 is_silent # the nodes had to find each other
 is 'a healthy cluster fires no alert' '' "$(firing)"
 is '/readyz?verbose' '[+]data_corruption ok|[+]serializable_read ok|[+]linearizable_read ok|[+]non_learner ok|ok|200' \
     "$(page '/readyz?verbose')"
+
+# ---- the dashboard ----
+dashboard=$here/../../config/grafana/consens.json
+list_queries() { # NAMESPACE JOB [JQ CONDITION]: with the variables as Grafana fills them in
+    jq -r "(.panels[] | select(${3:-true}) | .targets[].expr),
+        (.templating.list[] | select(.type == \"query\" and ${3:-true}) | .query)" "$dashboard" |
+        sed -E "s/^label_values\((.*), \w+\)$/\1/; s/[$]namespace/$1/g; s/[$]job/$2/g
+            s/[$](cluster|instance)/.*/g; s/[$]__rate_interval/1m/g"
+}
+list_empty() { # NAMESPACE JOB
+    local expression
+    while read -r expression; do
+        query "$expression" | grep -qE '"value":\[[0-9.]+,"[0-9]' || echo "$expression"
+    done < <(list_queries "$@")
+}
+fills_all() { as_root "$(url 0)/a" >/dev/null && [ -z "$(list_empty "$@")" ]; }
+until_true 30 fills_all '.*' consens
+is 'each query of the dashboard has a result in a plain job' '' "$(list_empty '.*' consens)"
+until_true 30 fills_all b kv
+is 'and with the labels of a ServiceMonitor' '' "$(list_empty b kv)"
+count_ready() {
+    query "$(list_queries '.*' kv '.title == "Ready nodes"')" | jq -r '[.data.result[].value[1]] | join(" ")'
+}
+are_apart() { [ "$(count_ready)" = '3 3' ]; }
+until_true 10 are_apart
+is 'equal names in two namespaces stay apart' '3 3' "$(count_ready)"
 
 # ---- without the leader, and then without a quorum ----
 kill_nine "$leader"

@@ -5,7 +5,7 @@ groups:
       - alert: Leaderless
         expr: etcd_server_has_leader < 1
       - alert: MinorityUp
-        expr: 2 * sum(up) <= count(up)
+        expr: 2 * sum(up{job=~"etcd.*"}) <= count(up{job=~"etcd.*"})
       - alert: PeerUnreachable
         expr: sum by (To) (rate(etcd_network_peer_sent_failures_total[2s])) > 0.01
       - alert: NewLeader
