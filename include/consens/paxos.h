@@ -252,6 +252,7 @@ struct paxos_settings {
     bool has_moved;           // it last was a member at another address (G6)
     bool is_replica;          // --replica: it asks to be admitted without a vote (Z6)
     bool is_restored;         // the cluster began with a backup: it ignores calls (Z8)
+    bool restores;            // server/restore: an empty directory forms no cluster (C11)
     bool probes;      // the caller proposes an entry while view.wants_entry is set (Z12)
     bool adopts;      // --adopt: directories are trusted as is, and all must promise (M1)
     uint32_t tell_ms; // idle time before decisions are reported (A6); 2. 0: resend_ms

@@ -52,6 +52,8 @@ static const struct schema_key KEYS[] = {
     {"cluster/node/*/etcd", AT_NODE(etcd), ADDRESS, ""},
     {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, "./consens-data"},
     {"server/join", AT(is_join), {VALUE_JOIN, 0, SETTINGS_TEXT_BYTES - 1, 0}, "0"},
+    {"server/restore", AT(restore), PATH, ""},
+    {"server/recover", AT(recover), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
     {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
     {"server/watch-progress-notify-interval",
      AT(progress_interval_ms),

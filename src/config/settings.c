@@ -9,6 +9,7 @@
 #include "config/cgroup.h"
 #include "config/machine.h"
 #include "config/members.h"
+#include "config/recovery.h"
 #include "config/schema.h"
 #include "config/variables.h"
 #include "config/zpl.h"
@@ -137,6 +138,7 @@ static bool load_file(const struct settings_source *source,
     return is_good && anchor_path(source->file, settings->secret, out_error) &&
            anchor_path(source->file, settings->tls_certificate, out_error) &&
            anchor_path(source->file, settings->tls_key, out_error) &&
+           anchor_path(source->file, settings->restore, out_error) &&
            anchor_path(source->file, settings->tls_client_ca, out_error);
 }
 
@@ -430,6 +432,7 @@ static bool load(const struct settings_source *source,
         return false;
     }
     if (!source->is_client && (!check_security(source, settings, out_error) ||
+                               !recovery_check(settings->recover, out_error) ||
                                !apply_flags(source, settings, out_error))) {
         return false;
     }

@@ -86,6 +86,8 @@ struct settings {
     char tls_certificate[SETTINGS_PATH_BYTES];
     char tls_key[SETTINGS_PATH_BYTES];
     char tls_client_ca[SETTINGS_PATH_BYTES];
+    char restore[SETTINGS_PATH_BYTES]; // a backup, for founders that are all empty
+    char recover[SETTINGS_TEXT_BYTES]; // config/recovery.h; or ""
     bool audits_writes;
     uint32_t log_durability; // enum settings_durability
     uint32_t log_interval_ms;

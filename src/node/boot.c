@@ -302,6 +302,7 @@ static void fill_core_settings(const struct engine *engine,
         .joins = seating->joins,
         .has_moved = seating->home.has_moved,
         .is_replica = settings->is_replica,
+        .restores = engine->declared.holds_forming,
         .adopts = engine->recovery.is_adopted,
     };
     memcpy(out_settings->names, seating->names, sizeof seating->names);

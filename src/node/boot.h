@@ -14,6 +14,7 @@
 #include "front/zmq/router.h"
 #include "handshake/zap.h"
 #include "node/book_store.h"
+#include "node/declared.h"
 #include "node/engine.h"
 #include "node/founding.h"
 #include "node/membership.h"
@@ -51,6 +52,7 @@ struct engine {
     struct error port_warning;          // borrowed by the service
     struct membership membership;
     struct founding founding;
+    struct declared declared;
     struct book_store book_store;
     struct files files;
     bool has_files;

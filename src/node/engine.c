@@ -107,7 +107,8 @@ bool engine_load(struct engine *engine,
                  int *out_exit_code,
                  struct error *out_error)
 {
-    enum engine_exit code = boot_open_log(engine, out_error);
+    enum engine_exit code = declared_prepare(engine, out_error);
+    code = code == ENGINE_EXIT_OK ? boot_open_log(engine, out_error) : code;
     if (code == ENGINE_EXIT_OK) {
         code = boot_replay(engine, version, out_error);
     }
@@ -428,6 +429,7 @@ static void turn(struct engine *engine)
     founding_watch(engine);
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
+    declared_watch(engine, now_ms);
 }
 
 /* True if later starts must also end, before the node can vote. */

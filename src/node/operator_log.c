@@ -31,6 +31,18 @@ list_names(const struct replica *replica, uint32_t seats, char out_names[NAMES_B
     }
 }
 
+static void log_recover_value(const struct replica *replica)
+{
+    struct error value = {0};
+    advice_add_recover_value(replica, &value);
+    if (value.text[0] != '\0') {
+        log_line(LOG_LEVEL_WARN,
+                 "event=survivor meaning=\"a recovery is needed only if most voters have "
+                 "lost their data for good%s\"",
+                 value.text);
+    }
+}
+
 static void
 log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
 {
@@ -43,6 +55,7 @@ log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t 
         const struct paxos_view *view = replica_view(replica);
         list_names(replica, view->voters & view->peers & ~view->heard_mask, names);
         log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names);
+        log_recover_value(replica);
     } else {
         log_line(LOG_LEVEL_INFO, "event=quorum_back after_ms=%llu",
                  (unsigned long long)(now_ms - logged->no_quorum_since_ms));

@@ -118,7 +118,7 @@ static int keep_old_files(struct refound *refound)
     bool is_taken = true;
     int error = 0;
     for (unsigned number = 1; is_taken; number++) {
-        (void)snprintf(name, sizeof name, "before-recovery-%u", number);
+        (void)snprintf(name, sizeof name, REFOUND_KEPT_FORMAT, number);
         error = look_for(refound, name, &is_taken);
     }
     memcpy(refound->kept, path_of(refound, name).text, sizeof refound->kept);
@@ -166,7 +166,9 @@ static int write_cluster(const struct refound *refound,
     restore_prepare(survivor->kv, &head, "", ORIGIN_JUMP_BY_CLOCK);
     struct wal_base base = snapshot_base_of(&head);
     base.origin = head.cluster_id;
-    const struct paxos_config config = draw_config(refound->settings, base.origin);
+    struct paxos_config config = draw_config(refound->settings, base.origin);
+    config.cluster_id =
+        origin_mark_successor(config.cluster_id, survivor->head.cluster_id);
     int error = sweep_files(refound, remove_node_file);
     error = error != 0 ? error : restored_format_member(&refound->files, &base, &config);
     if (error != 0) {
@@ -214,18 +216,26 @@ int refound_open(struct refound *out_refound,
                                              sizeof out_error->text) != 0) {
         return ENGINE_EXIT_DIRECTORY;
     }
-    if (!is_own_directory(out_refound, out_error)) {
+    return refound_read(out_refound, out_survivor, out_error);
+}
+
+int refound_read(struct refound *refound,
+                 struct survivor *out_survivor,
+                 struct error *out_error)
+{
+    if (!is_own_directory(refound, out_error)) {
         return ENGINE_EXIT_DIRECTORY;
     }
     bool is_resumed = false;
-    int error = look_for(out_refound, ASIDE, &is_resumed);
-    error = is_resumed ? finish_moving(out_refound) : error;
+    int error = look_for(refound, ASIDE, &is_resumed);
+    error = is_resumed ? finish_moving(refound) : error;
     if (error != 0) {
-        return fail(out_refound, files_strerror(error).text, out_error);
+        return fail(refound, files_strerror(error).text, out_error);
     }
     return is_resumed
-               ? survivor_read(path_of(out_refound, ASIDE).text, out_survivor, out_error)
-               : survivor_read_locked(files, directory, out_survivor, out_error);
+               ? survivor_read(path_of(refound, ASIDE).text, out_survivor, out_error)
+               : survivor_read_locked(&refound->files, refound->settings->data_directory,
+                                      out_survivor, out_error);
 }
 
 int refound_write(struct refound *refound,

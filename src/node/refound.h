@@ -9,13 +9,15 @@
  *   4  The subdirectory is renamed to before-recovery-N.
  * After an interruption the same calls finish step 2 and repeat the rest.
  *
- * Thread: main, without an engine.
+ * Thread: any, while the log is closed.
  */
 #ifndef CONSENS_NODE_REFOUND_H
 #define CONSENS_NODE_REFOUND_H
 
 #include "config/settings.h"
 #include "node/survivor.h"
+
+#define REFOUND_KEPT_FORMAT "before-recovery-%u"
 
 enum {
     REFOUND_PATH_BYTES =
@@ -35,6 +37,11 @@ struct refound {
  */
 int refound_open(struct refound *out_refound,
                  const struct settings *settings,
+                 struct survivor *out_survivor,
+                 struct error *out_error);
+
+/* The same for a directory that the caller has locked, and has put into `refound` with settings. */
+int refound_read(struct refound *refound,
                  struct survivor *out_survivor,
                  struct error *out_error);
 

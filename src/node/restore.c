@@ -81,8 +81,8 @@ static int write_directory(const struct settings *settings,
 }
 
 /* A foreign file keeps its revisions, as with etcd's own restore, so that watchers resume (C10). */
-static uint64_t choose_jump(const struct restore_order *order,
-                            const struct backup *backup)
+uint64_t restore_choose_jump(const struct restore_order *order,
+                             const struct backup *backup)
 {
     if (order->has_jump) {
         return order->jump;
@@ -113,7 +113,8 @@ int restore_directory(const struct settings *settings,
                         (unsigned long long)jump_max);
         return ENGINE_EXIT_SETTINGS;
     }
-    restore_prepare(backup->kv, &backup->head, order->word, choose_jump(order, backup));
+    restore_prepare(backup->kv, &backup->head, order->word,
+                    restore_choose_jump(order, backup));
     *out_restored = (struct restored){.origin = backup->head.cluster_id,
                                       .revision = backup->head.revision,
                                       .keys = kv_item_count(backup->kv)};

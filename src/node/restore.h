@@ -36,7 +36,10 @@ int restore_directory(const struct settings *settings,
                       struct restored *out_restored,
                       struct error *out_error);
 
-/* ---- the individual steps, for the simulator ---- */
+/* ---- the individual steps, for the simulator and for server/restore ---- */
+
+uint64_t restore_choose_jump(const struct restore_order *order,
+                             const struct backup *backup);
 
 /* Converts the state and header of a backup to those of a restored directory (origin_of()). */
 void restore_prepare(struct kv *kv,

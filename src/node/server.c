@@ -16,6 +16,7 @@
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
 #include "handshake/guard.h"
+#include "node/declared.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
 #include "node/founding.h"
@@ -41,6 +42,7 @@ static bool was_removed;
 struct restart { // from one run of the process to the next
     bool is_reseated;
     struct address_book book;
+    struct declared declared;
 };
 
 struct run {
@@ -276,6 +278,7 @@ static int serve_once(void *context,
     if (run.engine == NULL) {
         return fail(&error, code);
     }
+    declared_resume(run.engine, &restart->declared);
     if (restart->is_reseated) {
         engine_reseat(run.engine, &restart->book);
     }
@@ -295,6 +298,7 @@ static int serve_once(void *context,
     etcd_port_fini(&run.etcd_port);
     rest_destroy(&rest);
     restart->is_reseated = engine_next_book(run.engine, &restart->book);
+    declared_save(run.engine, &restart->declared);
     int closed = engine_close(&run.engine);
     // Do not restart if boot_mark_stale() failed: the directory must not be used again.
     code = code == 0 || (code == ENGINE_EXIT_AGAIN && closed != 0) ? closed : code;

@@ -144,19 +144,30 @@ static int read_log(const struct files *files,
     return ENGINE_EXIT_OK;
 }
 
+static const struct wal_settings INSPECTION = {.segment_bytes = SEGMENT_BYTES,
+                                               .ready_segments = 1,
+                                               .ring_entries = LIMIT_RING_ENTRIES,
+                                               .ring_bytes = LIMIT_RING_BYTES,
+                                               .window_entries = LIMIT_WINDOW_ENTRIES};
+
+bool survivor_inspect(const struct files *files, struct wal_recovery *out_recovery)
+{
+    struct wal *wal = NULL;
+    if (wal_inspect(&wal, files, &INSPECTION, out_recovery) != WAL_OK) {
+        return false;
+    }
+    wal_close(&wal);
+    return true;
+}
+
 int survivor_read_files(const struct files *files,
                         struct survivor *out_survivor,
                         struct error *out_error)
 {
-    const struct wal_settings settings = {.segment_bytes = SEGMENT_BYTES,
-                                          .ready_segments = 1,
-                                          .ring_entries = LIMIT_RING_ENTRIES,
-                                          .ring_bytes = LIMIT_RING_BYTES,
-                                          .window_entries = LIMIT_WINDOW_ENTRIES};
     struct wal *wal = NULL;
     struct wal_recovery recovery;
     *out_survivor = (struct survivor){0};
-    enum wal_status status = wal_inspect(&wal, files, &settings, &recovery);
+    enum wal_status status = wal_inspect(&wal, files, &INSPECTION, &recovery);
     if (status != WAL_OK) {
         (void)error_set(out_error, "%s", recovery.message);
         return status == WAL_UNUSABLE ? ENGINE_EXIT_DIRECTORY : ENGINE_EXIT_DAMAGED;

@@ -47,4 +47,7 @@ int survivor_read_files(const struct files *files,
                         struct survivor *out_survivor,
                         struct error *out_error);
 
+/* Reads only the log's state, without its tail. False: the log cannot be opened. */
+bool survivor_inspect(const struct files *files, struct wal_recovery *out_recovery);
+
 #endif

@@ -155,8 +155,22 @@ void contacts_forget_heard(struct paxos_core *core)
     set_hearsay(core, &(struct hearsay){0});
 }
 
+/* True if an empty directory could not call some member without the Config that it heard (Z10). */
+static bool is_hearsay_needed(const struct paxos_core *core)
+{
+    const struct paxos_config *heard = &core->roster.hearsay.config;
+    uint32_t unknown = paxos_config_members(heard);
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        unknown &= ~(1u << paxos_config_find(heard, core->settings.names[seat]));
+    }
+    return id_is_none(core->config.cluster_id) && unknown != 0;
+}
+
 void contacts_expire(struct paxos_core *core)
 {
+    if (is_hearsay_needed(core)) {
+        return;
+    }
     if (has_hearsay(core) && core->now_ms >= core->roster.hearsay.until_ms) {
         MARK(Z5);
         contacts_forget_heard(core);

@@ -8,8 +8,16 @@
  * its disk. Restored directories form in the same way, but only with the same origin (C9).
  */
 
+static bool awaits_restore(const struct paxos_core *core)
+{
+    return core->settings.restores && id_is_none(core->settings.origin);
+}
+
 struct paxos_id forming_shown_id(const struct paxos_core *core)
 {
+    if (!core->config_is_durable && awaits_restore(core) && core->config.is_guest == 0) {
+        return PAXOS_ORIGIN_AWAITED; // no other empty directory meets this one (C11)
+    }
     return core->config_is_durable ? core->config.cluster_id : core->settings.origin;
 }
 
@@ -94,7 +102,7 @@ void forming_tick(struct paxos_core *core)
         return;
     }
     if (!has_config(core)) {
-        if (all_have_met(core)) {
+        if (all_have_met(core) && !awaits_restore(core)) {
             draw_config(core);
         }
         return;
@@ -151,6 +159,9 @@ void forming_receive_form(struct paxos_core *core, const struct paxos_message *m
     if (message->from != 0 || core->is_start_durable ||
         !paxos_config_fits(&core->settings, &message->form.config)) {
         return;
+    }
+    if (!has_config(core) && awaits_restore(core)) {
+        return; // member 0 met this directory before it had the setting (C11)
     }
     core->form_nonce = message->form.nonce;
     if (!has_config(core)) {

@@ -21,6 +21,15 @@ static inline bool id_is_none(struct paxos_id id)
     return id.high == 0 && id.low == 0;
 }
 
+// An empty directory with server/restore shows this in place of a cluster id (C11). It has the mark
+// of an origin (replica/origin.h), so earlier releases wait for it.
+#define PAXOS_ORIGIN_AWAITED ((struct paxos_id){.low = (uint64_t)0x6f726967 << 32})
+
+static inline bool id_is_awaited(struct paxos_id id)
+{
+    return id.high == 0 && id.low == PAXOS_ORIGIN_AWAITED.low;
+}
+
 struct paxos_member {
     uint64_t heard_ms;  // the member's last message, or this node's startup
     uint64_t boot;      // the highest that it has shown
@@ -55,6 +64,14 @@ struct paxos_sight {
 };
 
 struct paxos_sight paxos_sight_of(const struct paxos_core *core, uint32_t seat);
+
+struct paxos_news {             // from the ROSTERs of the last 3 seconds
+    struct paxos_id foreign_id; // of another cluster that has replied or called; or none
+    bool is_called;             // that cluster has a member with this node's name
+    bool has_leader;            // a member of this node's own cluster has a leader
+};
+
+struct paxos_news paxos_news_of(const struct paxos_core *core);
 
 /* False for a ROSTER of a rival (G5), and of a stranger while this node hears a quorum (G7). */
 bool paxos_trusts_roster(const struct paxos_core *core,

@@ -255,6 +255,16 @@ static bool is_foreign(const struct paxos_core *core, const struct paxos_config 
            (knows_founders && config_complete(core).founders != config->founders);
 }
 
+struct paxos_news paxos_news_of(const struct paxos_core *core)
+{
+    struct paxos_news news = {0};
+    if (core->now_ms < core->roster.foreign_until_ms) {
+        news = core->roster.foreign;
+    }
+    news.has_leader = core->now_ms < core->roster.led_until_ms;
+    return news;
+}
+
 static void hear_foreign(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_config *config = &message->roster.config;
@@ -263,6 +273,9 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
     bool is_same_id = id_equal(own->cluster_id, config->cluster_id);
     bool is_alone = core->is_start_durable && contacts_peers(core) == 0;
     bool is_called = seat == message->to && message->roster.is_reply == 0;
+    core->roster.foreign =
+        (struct paxos_news){config->cluster_id, seat != NO_SEAT, false};
+    core->roster.foreign_until_ms = core->now_ms + MEMBER_SILENT_MS;
     // A copy of the only voter has dropped its learners, and they may still call.
     bool is_wrong = is_same_id ? (paxos_config_voters(config) & ~(1u << seat)) != 0
                                : !core->settings.is_restored;

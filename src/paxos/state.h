@@ -379,6 +379,8 @@ struct roster {
     uint64_t change_again_ms;    // after a change that was dropped
     bool is_called;              // a member has sent a ROSTER since startup (Z8)
     struct paxos_standing standing;
+    struct paxos_news foreign; // without has_leader
+    uint64_t foreign_until_ms;
 };
 
 struct paxos_core {

@@ -67,6 +67,18 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
     return random;
 }
 
+struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost)
+{
+    const uint64_t words[] = {lost.high, lost.low, id.high >> 32, id.low};
+    id.high = marked(id.high >> 32, digest_words(words, 4).low);
+    return id;
+}
+
+bool origin_is_successor(struct paxos_id id, struct paxos_id lost)
+{
+    return id.high != 0 && origin_mark_successor(id, lost).high == id.high;
+}
+
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id)
 {
     uint64_t start = cluster_id.low >> (64 - START_BITS);

@@ -45,6 +45,13 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
                                        uint64_t wall_us,
                                        struct paxos_id random);
 
+/*
+ * Marks a new cluster id as the recovery of the cluster `lost` (Z13): 32 of its random bits become
+ * a digest of both ids.
+ */
+struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost);
+bool origin_is_successor(struct paxos_id id, struct paxos_id lost);
+
 /* Moves a restored state to the first revision and session number of its cluster. */
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id);
 

@@ -66,15 +66,23 @@ int restored_format(const struct files *files,
                     struct paxos_id incarnation)
 {
     struct superblock_file file;
-    struct superblock superblock = superblock_after(base, incarnation);
     superblock_init(&file, files);
     int error = check_unused(&file);
+    superblock_fini(&file);
     if (error == 0) {
         error = snapshot_remove_others(files, 0);
     }
-    if (error == 0) {
-        error = superblock_make(&file, &superblock);
-    }
+    return error == 0 ? restored_format_cleared(files, base, incarnation) : error;
+}
+
+int restored_format_cleared(const struct files *files,
+                            const struct wal_base *base,
+                            struct paxos_id incarnation)
+{
+    struct superblock_file file;
+    struct superblock superblock = superblock_after(base, incarnation);
+    superblock_init(&file, files);
+    int error = superblock_make(&file, &superblock);
     superblock_fini(&file);
     return error;
 }
@@ -96,7 +104,8 @@ int restored_format_member(const struct files *files,
 bool restored_is_node_file(const char *name)
 {
     static const char *const NAMES[] = {SUPERBLOCK_NAME, SUPERBLOCK_PREPARE_NAME,
-                                        HALTED_NAME, MEMBERS_FILE_NAME, SHOWN_NAME};
+                                        HALTED_NAME,     MEMBERS_FILE_NAME,
+                                        SHOWN_NAME,      RESTORED_NOTE_NAME};
     enum segment_kind segment = SEGMENT_LOG;
     enum snapshot_kind snapshot = SNAPSHOT_FINISHED;
     uint64_t number = 0;

@@ -13,6 +13,8 @@
 
 // A subdirectory that exists while a recovery replaces the files (Z10). The log does not open then.
 #define RESTORED_RECOVERING_NAME "recovering"
+// A file that says when server/restore wrote the node's files (C11).
+#define RESTORED_NOTE_NAME "restored-from"
 
 /*
  * Formats a directory for a log that begins after the snapshot `base`, which has an origin and is
@@ -22,6 +24,11 @@
 int restored_format(const struct files *files,
                     const struct wal_base *base,
                     struct paxos_id incarnation);
+
+/* Like restored_format(), for a directory from which the caller has removed all files of a node. */
+int restored_format_cleared(const struct files *files,
+                            const struct wal_base *base,
+                            struct paxos_id incarnation);
 
 /*
  * Like restored_format(), but the node is already the only member of a new cluster (Z10): `config`

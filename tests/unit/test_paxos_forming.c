@@ -1,6 +1,8 @@
 /* First boot (C8): who draws a configuration, who takes it, and when voting begins. */
 #include "unit/support/paxos_rig.h"
 
+#include "paxos/member.h"
+
 #include <setjmp.h>
 #include <stdarg.h>
 #include <stddef.h>
@@ -295,6 +297,32 @@ static void one_seat_alone_forms_at_once(void **state)
     paxos_rig_fini(&rig);
 }
 
+static void empty_directory_that_awaits_a_restore_forms_no_cluster(void **state)
+{
+    (void)state;
+    for (uint32_t seat = 0; seat < 2; seat++) {
+        struct paxos_rig rig;
+        paxos_rig_init(&rig, seat, 3);
+        rig.recovered.config = (struct paxos_config){0};
+        rig.recovered.block = 0;
+        rig.settings.restores = true;
+        paxos_rig_start(&rig);
+        meet(&rig, 1 - seat);
+        meet(&rig, 2);
+        const struct paxos_config config = sample_config();
+        struct paxos_message message = form(&rig, PAXOS_FORM, 0, &config);
+        paxos_rig_receive(&rig, &message);
+        paxos_rig_wait(&rig, 500);
+        assert_int_equal(rig.view.last_token, 0);
+        message = paxos_rig_hello(&rig, 2);
+        paxos_rig_receive(&rig, &message);
+        const struct paxos_message *reply =
+            paxos_rig_sent_now(&rig, PAXOS_HELLO_REPLY, 2);
+        assert_true(id_is_awaited(reply->hello_reply.author_cluster_id));
+        paxos_rig_fini(&rig);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +337,7 @@ int main(void)
         cmocka_unit_test(who_forgot_even_its_configuration_has_gone_back_in_time),
         cmocka_unit_test(directory_emptied_before_its_config_is_no_twin),
         cmocka_unit_test(twins_halt_before_they_have_a_config),
+        cmocka_unit_test(empty_directory_that_awaits_a_restore_forms_no_cluster),
         cmocka_unit_test(one_seat_alone_forms_at_once),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -87,6 +87,8 @@ static void sections_are_named_once_and_values_quoted(void **state)
               "server\n"
               "    data = \"./consens-data\"\n"
               "    join = 0\n"
+              "    restore = \"\"\n"
+              "    recover = \"\"\n"
               "    heartbeat = 50ms\n"
               "    watch-progress-notify-interval = \"\"\n"
               "    http\n"

@@ -12,6 +12,7 @@ enum kind { // of the data directory at a member's address
     MEMBER, // votes in this node's cluster, or is forming one with it
     COPY,   // has data of this cluster, but may be outdated and cannot vote (M1)
     EMPTY,
+    AWAITING,     // empty, with server/restore (C11), which this node lacks or has used
     RESTORED,     // has no Config, and cannot form a cluster with this node
     OTHER_BACKUP, // likewise, and both were restored
     OTHER_WORD,
@@ -27,6 +28,7 @@ struct survey {
     bool is_learner;
     bool has_config;
     bool is_restored;
+    bool restores; // it has server/restore, and no cluster yet
     bool is_begun; // a Config lacks START: here, or on all voters if this node is empty
 };
 
@@ -68,6 +70,12 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
     if (!sight.is_seen || replica_now_ms(replica) > sight.seen_ms + SEEN_MS) {
         return UNREACHABLE;
     }
+    if (id_is_awaited(sight.cluster_id)) {
+        bool is_alike = survey->restores && !survey->is_restored;
+        return survey->has_config || survey->is_learner ? EMPTY
+               : is_alike                               ? MEMBER
+                                                        : AWAITING;
+    }
     bool is_empty = field_same_id(sight.cluster_id, (struct paxos_id){0});
     bool is_restored = origin_is_one(sight.cluster_id);
     // An empty learner does not know the id of its cluster yet.
@@ -81,7 +89,8 @@ find_kind(const struct replica *replica, const struct survey *survey, uint32_t s
         return MEMBER; // the Config is in transit
     }
     if (is_empty) {
-        bool is_new = !survey->has_config && !survey->is_learner && !survey->is_restored;
+        bool is_new = !survey->has_config && !survey->is_learner &&
+                      !survey->is_restored && !survey->restores;
         return is_new ? MEMBER : EMPTY;
     }
     return is_restored ? find_kind_of_restored(replica, survey, sight.cluster_id)
@@ -99,6 +108,7 @@ static struct survey take_survey(const struct replica *replica)
         .has_config = config->member_count > 0,
         .is_restored =
             replica_storage_of(replica).snapshot_slot > 0 && config->started == 0,
+        .restores = replica_settings_of(replica)->core.restores,
     };
     uint32_t forming = 0;
     survey.is_begun = survey.has_config && config->started == 0;
@@ -138,6 +148,7 @@ static void add_findings(const struct replica *replica,
     static const char *const FINDINGS[KINDS] = {
         [COPY] = ": copied or outdated directory",
         [EMPTY] = ": empty directory",
+        [AWAITING] = ": empty directory with server/restore",
         [RESTORED] = ": restored from a backup",
         [OTHER_BACKUP] = ": different backup",
         [OTHER_WORD] = ": different --word",
@@ -159,7 +170,7 @@ static uint32_t find_foreign(const struct survey *survey)
 {
     const uint32_t *seats = survey->seats;
     return seats[RESTORED] | seats[OTHER_BACKUP] | seats[OTHER_WORD] | seats[OTHER_JUMP] |
-           seats[OTHER_CLUSTER];
+           seats[OTHER_CLUSTER] | seats[AWAITING];
 }
 
 /* ---- a cluster that has not formed ---- */
@@ -172,6 +183,12 @@ static void add_forming_steps(const struct replica *replica,
     if (survey->is_begun && survey->seats[UNREACHABLE] != 0) {
         // The cluster may have started on those nodes and accepted writes.
         advice_add_seats(replica, ". Start ", survey->seats[UNREACHABLE], " first", out);
+        return;
+    }
+    if (survey->restores || survey->seats[AWAITING] != 0) {
+        error_add(out,
+                  ". Give all founders the same readable backup as server/restore, or "
+                  "remove that setting from all. They then go on by themselves");
         return;
     }
     if (survey->is_begun) {
@@ -212,6 +229,26 @@ add_forming(const struct replica *replica, const struct survey *survey, struct e
 }
 
 /* ---- a cluster that exists ---- */
+
+void advice_add_recover_value(const struct replica *replica, struct error *out)
+{
+    const struct paxos_config *config = paxos_config_of(replica_core(replica));
+    const struct paxos_view *view = replica_view(replica);
+    if (config->member_count == 0 || view->length == 0) {
+        return;
+    }
+    error_add(
+        out,
+        ". To recover from this node without a shell, restart all nodes with "
+        "CONSENS_RECOVER=%s:%016llx%016llx (server/recover). It has accepted ballot "
+        "%u.%u.%u, length %llu and decided %llu. Of several survivors, choose the "
+        "highest ballot and then the greatest length, unless another one has decided "
+        "more than that length",
+        replica_own_name(replica), (unsigned long long)config->cluster_id.high,
+        (unsigned long long)config->cluster_id.low, view->accepted.epoch,
+        view->accepted.round, view->accepted.node, (unsigned long long)view->length,
+        (unsigned long long)view->decided);
+}
 
 static void add_recovery_steps(const struct replica *replica,
                                const struct survey *survey,

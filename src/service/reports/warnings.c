@@ -41,6 +41,7 @@ static bool add_unreachable(const struct replica *replica, struct error *out)
 {
     if (replica_lacks_quorum(replica)) {
         errors_add_no_quorum(replica, out);
+        advice_add_recover_value(replica, out);
         return true;
     }
     if (errors_add_unreachable(replica, out) == 0) {

@@ -1,0 +1,316 @@
+#include "node/declared_recover.h"
+
+#include "base/log.h"
+#include "node/boot.h"
+#include "node/refound.h"
+#include "replica/origin.h"
+#include "wal/fields.h"
+#include "wal/restored.h"
+
+#include <errno.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define OUTLIVED_NAME "recover-outlived"
+#define ASIDE_NAME    "setting-aside"
+
+struct path {
+    char text[REFOUND_PATH_BYTES];
+};
+
+static struct path path_of(const struct engine *engine, const char *name)
+{
+    struct path path;
+    (void)snprintf(path.text, sizeof path.text, "%s/%s", engine->settings->data_directory,
+                   name);
+    return path;
+}
+
+static bool has(const struct engine *engine, const char *name)
+{
+    return access(path_of(engine, name).text, F_OK) == 0;
+}
+
+static struct paxos_id lost_id(const struct declared_recover *own)
+{
+    return (struct paxos_id){.high = own->value.id_high, .low = own->value.id_low};
+}
+
+static bool is_named(const struct engine *engine)
+{
+    const struct settings *settings = engine->settings;
+    return strcmp(engine->declared.recover.value.node,
+                  settings->nodes[settings->node_index].name) == 0;
+}
+
+bool declared_recover_is_outside(const struct engine *engine)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < engine->settings->node_count; i++) {
+        is_found = is_found || strcmp(engine->declared.recover.value.node,
+                                      engine->settings->nodes[i].name) == 0;
+    }
+    return engine->declared.recover.value.node[0] != '\0' && !is_found;
+}
+
+/* ---- the steps ---- */
+
+/* A directory that cannot be recovered stays as it is, and the node runs on it. */
+static enum engine_exit recover(struct engine *engine, struct error *out_error)
+{
+    struct declared_recover *own = &engine->declared.recover;
+    struct refound refound = {.settings = engine->settings, .files = engine->files};
+    struct survivor survivor = {0};
+    log_line(LOG_LEVEL_INFO, "event=recovery_begins");
+    int code = refound_read(&refound, &survivor, out_error);
+    if (code == ENGINE_EXIT_OK && survivor.damage.text[0] != '\0') {
+        (void)error_set(out_error,
+                        "its log is incomplete: %s. Choose another survivor, restore a "
+                        "backup, or run consens recover --force --partial",
+                        survivor.damage.text);
+        code = ENGINE_EXIT_DAMAGED;
+    }
+    if (code != ENGINE_EXIT_OK && !has(engine, RESTORED_RECOVERING_NAME)) {
+        own->failure = *out_error;
+        kv_destroy(&survivor.kv);
+        return ENGINE_EXIT_OK;
+    }
+    code = code == ENGINE_EXIT_OK ? refound_write(&refound, &survivor, out_error) : code;
+    if (code == ENGINE_EXIT_OK) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=cluster_recovered revision=%llu keys=%llu kept=%s meaning=\"server/"
+            "recover made this node a new cluster of one. Writes that only the lost "
+            "nodes had are lost\"",
+            (unsigned long long)survivor.head.revision,
+            (unsigned long long)kv_item_count(survivor.kv), refound.kept);
+    }
+    kv_destroy(&survivor.kv);
+    declared_reload_book(engine);
+    return (enum engine_exit)code;
+}
+
+static int set_aside(struct engine *engine)
+{
+    const struct files *files = &engine->files;
+    struct seating_sources *sources = &engine->membership.sources;
+    if (declared_recover_is_outside(engine)) {
+        sources->told = sources->stored; // the founders alone would form an empty cluster
+    }
+    if (mkdir(path_of(engine, ASIDE_NAME).text, 0700) != 0 && errno != EEXIST) {
+        return errno;
+    }
+    char kept[FILES_NAME_BYTES];
+    unsigned number = 0;
+    do {
+        (void)snprintf(kept, sizeof kept, REFOUND_KEPT_FORMAT, ++number);
+    } while (has(engine, kept));
+    int error = declared_clear(engine, ASIDE_NAME);
+    error = error != 0 ? error : -files->rename_file(files->context, ASIDE_NAME, kept);
+    error = error != 0 ? error : -files->sync_directory(files->context);
+    if (error == 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=data_set_aside kept=%s meaning=\"the cluster was recovered. This node "
+            "keeps its old files, and joins the new cluster\"",
+            path_of(engine, kept).text);
+    }
+    return error;
+}
+
+enum engine_exit declared_recover_prepare(struct engine *engine,
+                                          enum declared_step step,
+                                          struct error *out_error)
+{
+    struct declared_recover *own = &engine->declared.recover;
+    struct error note;
+    (void)recovery_parse(engine->settings->recover, &own->value);
+    own->served_since_ms = 0;
+    bool has_note = declared_read_note(engine, OUTLIVED_NAME, &note);
+    own->is_outlived = has_note && strcmp(note.text, engine->settings->recover) == 0;
+    int error =
+        has_note && !own->is_outlived ? declared_remove_note(engine, OUTLIVED_NAME) : 0;
+    if (error == 0 && (step == DECLARED_SET_ASIDE || has(engine, ASIDE_NAME))) {
+        error = set_aside(engine);
+    } else if (error == 0 &&
+               (step == DECLARED_RECOVER ||
+                (is_named(engine) && has(engine, RESTORED_RECOVERING_NAME)))) {
+        return recover(engine, out_error);
+    }
+    return declared_check(engine, error, out_error);
+}
+
+/* ---- while the node runs ---- */
+
+static bool has_leader(const struct engine *engine)
+{
+    const struct paxos_view *view = replica_view(engine->replica);
+    return (view->happy && view->leader_seat < PAXOS_MEMBERS_MAX) ||
+           paxos_news_of(replica_core(engine->replica)).has_leader;
+}
+
+static struct recover_facts gather_facts(struct engine *engine, uint64_t now_ms)
+{
+    struct declared_recover *own = &engine->declared.recover;
+    const struct paxos_core *core = replica_core(engine->replica);
+    uint32_t voters = replica_view(engine->replica)->voters;
+    uint32_t own_seat = engine->membership.seating.book.own_seat;
+    uint32_t present = paxos_config_of(core)->is_guest == 0 ? 1u << own_seat : 0;
+    uint32_t empty = 0;
+    own->had_quorum |= has_leader(engine);
+    own->has_heard_successor |=
+        origin_is_successor(paxos_news_of(core).foreign_id, lost_id(own));
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct paxos_sight sight = declared_see(engine, seat, now_ms);
+        if (seat == own_seat || !sight.is_seen) {
+            continue;
+        }
+        bool is_member = field_same_id(sight.cluster_id, lost_id(own)) && !sight.is_guest;
+        bool is_empty = id_is_none(sight.cluster_id) || id_is_awaited(sight.cluster_id);
+        present |= (uint32_t)is_member << seat;
+        empty |= (uint32_t)is_empty << seat;
+        own->has_heard_successor |= origin_is_successor(sight.cluster_id, lost_id(own));
+    }
+    uint32_t quorum = paxos_quorum_promise(mask_count(voters));
+    return (struct recover_facts){
+        .is_named = is_named(engine) && own->failure.text[0] == '\0',
+        .joins = engine->settings->is_join,
+        .has_quorum = has_leader(engine) || mask_count(present & voters) >= quorum,
+        .had_quorum = own->had_quorum,
+        .is_outlived = own->is_outlived,
+        .is_lost = mask_count(voters & ~empty) < quorum,
+        .hears_successor = own->has_heard_successor,
+    };
+}
+
+/*
+ * NODE notes a quorum at once. The others first listen for a recovery: they may be a lost majority
+ * that has returned. This blocks for two syncs, once for each value of the setting.
+ */
+static void note_outlived(struct engine *engine, uint64_t now_ms)
+{
+    struct declared_recover *own = &engine->declared.recover;
+    if (own->is_outlived || own->has_heard_successor || !has_leader(engine)) {
+        own->served_since_ms = 0;
+        return;
+    }
+    own->served_since_ms = own->served_since_ms != 0 ? own->served_since_ms : now_ms;
+    if (!is_named(engine) && now_ms < own->served_since_ms + DECLARED_SILENCE_MS) {
+        return;
+    }
+    own->is_outlived = true;
+    int error = declared_write_note(engine, OUTLIVED_NAME, engine->settings->recover);
+    if (error != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=file_not_written file=" OUTLIVED_NAME " reason=\"%s\"",
+                 files_strerror(error).text);
+    }
+}
+
+static bool names_member(const struct engine *engine)
+{
+    const struct address_book *book = replica_book(engine->replica);
+    bool is_found = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        is_found = is_found || (mask_has(replica_view(engine->replica)->members, seat) &&
+                                strcmp(book->cards[seat].name,
+                                       engine->declared.recover.value.node) == 0);
+    }
+    return is_found;
+}
+
+/* The directory has the cluster id of the setting. */
+static void explain_old(const struct engine *engine,
+                        const struct recover_facts *facts,
+                        struct error *out)
+{
+    const struct declared_recover *own = &engine->declared.recover;
+    if (facts->hears_successor && !facts->joins) {
+        error_add(
+            out,
+            "has taken effect on another node. Restart this one with server/join = 1, "
+            "so that it keeps its data aside and joins the new cluster");
+    } else if (facts->hears_successor && facts->has_quorum) {
+        error_add(
+            out,
+            "has begun a new cluster, although the old one has a quorum. Both may have "
+            "accepted writes. Stop the nodes of the one that you give up, and start "
+            "them with empty directories");
+    } else if (facts->hears_successor) {
+        error_add(
+            out, "has taken effect on another node. This one joins the new cluster soon");
+    } else if (!names_member(engine)) {
+        error_add(out,
+                  "has no effect: no member is named %s. Correct or remove the setting",
+                  own->value.node);
+    } else if (facts->has_quorum) {
+        error_add(out,
+                  "has no effect, because the cluster has a quorum. Remove the setting");
+    } else if (own->failure.text[0] != '\0') {
+        error_add(out, "has failed on this node: %s", own->failure.text);
+    } else if (!facts->is_named) {
+        error_add(out, "waits for %s to recover the cluster. This node then joins it",
+                  own->value.node);
+    } else if (own->timer.verdict.step == DECLARED_NONE) {
+        error_add(
+            out,
+            "has no effect, because the cluster has had a quorum since it was set. "
+            "To recover, start this node once without the setting, and then with it");
+    } else {
+        error_add(out, "takes effect within %d s, unless a quorum responds",
+                  DECLARED_SILENCE_MS / 1000);
+    }
+}
+
+static void
+explain_other(const struct engine *engine, struct paxos_id id, struct error *out)
+{
+    const struct declared_recover *own = &engine->declared.recover;
+    if (origin_is_successor(id, lost_id(own))) {
+        error_add(out,
+                  "has taken effect: this is the recovered cluster. Remove the setting "
+                  "(CONSENS_RECOVER)");
+    } else if (!id_is_none(id)) {
+        error_add(
+            out,
+            "has no effect: the id of this node's cluster is %016llx%016llx. Correct or "
+            "remove the setting",
+            (unsigned long long)id.high, (unsigned long long)id.low);
+    } else if (is_named(engine)) {
+        error_add(
+            out,
+            "has no effect: this node has no data to recover. It joins the cluster if "
+            "there is one; otherwise name a node that has data");
+    } else if (declared_recover_is_outside(engine) && !names_member(engine)) {
+        error_add(out,
+                  "names %s, which is no founder and has not called. No empty cluster"
+                  " forms meanwhile. Start that node, add it to the list of nodes, or"
+                  " correct or remove the setting",
+                  own->value.node);
+    } else {
+        error_add(out, "waits for %s to recover the cluster. This node then joins it",
+                  own->value.node);
+    }
+}
+
+enum declared_step declared_recover_watch(struct engine *engine, uint64_t now_ms)
+{
+    struct declared_recover *own = &engine->declared.recover;
+    if (own->value.node[0] == '\0') {
+        return DECLARED_NONE;
+    }
+    struct paxos_id id = paxos_config_of(replica_core(engine->replica))->cluster_id;
+    enum declared_step step = DECLARED_NONE;
+    struct error warning;
+    (void)error_set(&warning, "server/recover = %s ", engine->settings->recover);
+    if (field_same_id(id, lost_id(own))) {
+        const struct recover_facts facts = gather_facts(engine, now_ms);
+        step = declared_await(&own->timer, declared_judge_recover(&facts), now_ms);
+        note_outlived(engine, now_ms);
+        explain_old(engine, &facts, &warning);
+    } else {
+        explain_other(engine, id, &warning);
+    }
+    declared_notify(&own->notice, "recover_setting", &warning, now_ms);
+    return step;
+}

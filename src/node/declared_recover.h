@@ -1,0 +1,38 @@
+/*
+ * declared_recover.h - server/recover: one survivor begins a new cluster, and the others join it
+ * (Z13).
+ *
+ * Two names in the data directory belong to it, besides those of refound.h:
+ *   recover-outlived   A note: the cluster has served although the setting had this value.
+ *   setting-aside      A subdirectory into which the node's files are moving. The next start moves
+ *                      the rest, and renames it to before-recovery-N.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_NODE_DECLARED_RECOVER_H
+#define CONSENS_NODE_DECLARED_RECOVER_H
+
+#include "config/recovery.h"
+#include "node/declared_tools.h"
+
+struct declared_recover {
+    struct recovery_value value; // node[0] is 0 without the setting
+    bool had_quorum;
+    bool is_outlived;
+    bool has_heard_successor;
+    uint64_t served_since_ms; // 0: the cluster has no leader
+    struct error failure;     // why the directory cannot be recovered, or ""
+    struct declared_timer timer;
+    struct declared_notice notice;
+};
+
+/* True if the setting names a node that is no founder. The founders alone would be empty. */
+bool declared_recover_is_outside(const struct engine *engine);
+
+/* See declared.h. */
+enum engine_exit declared_recover_prepare(struct engine *engine,
+                                          enum declared_step step,
+                                          struct error *out_error);
+enum declared_step declared_recover_watch(struct engine *engine, uint64_t now_ms);
+
+#endif

@@ -1,0 +1,396 @@
+#include "node/declared_restore.h"
+
+#include "base/clock.h"
+#include "base/limits.h"
+#include "base/log.h"
+#include "node/boot.h"
+#include "node/restore.h"
+#include "node/state_file.h"
+#include "node/survivor.h"
+#include "wal/fields.h"
+#include "wal/restored.h"
+#include "wal/superblock.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <sys/stat.h>
+#include <time.h>
+#include <unistd.h>
+
+#define RESTORING_NAME "restoring"
+
+enum { RETRY_MS = 60 * 1000, TIME_BYTES = 32, NATIVE_VALUE_BYTES = 1024 * 1024 };
+
+/* ---- the backup ---- */
+
+/* Changes when the file is replaced, rewritten or made readable. 0: it cannot be opened. */
+static uint64_t look_at_file(const char *path, struct error *out_error)
+{
+    struct stat status = {0};
+    int handle = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK);
+    int error = handle < 0 || fstat(handle, &status) != 0 ? errno : 0;
+    if (handle >= 0) {
+        (void)close(handle);
+    }
+    if (error != 0) {
+        (void)error_set(out_error, "%s cannot be read: %s", path,
+                        files_strerror(error).text);
+        return 0;
+    }
+    const uint64_t words[] = {status.st_ino, (uint64_t)status.st_size,
+                              (uint64_t)status.st_ctim.tv_sec,
+                              (uint64_t)status.st_ctim.tv_nsec};
+    return digest_words(words, sizeof words / sizeof *words).low | 1;
+}
+
+/* As in `consens snapshot restore`, etcd's data is not held to the native default limits. */
+static bool read_backup(const struct settings *settings,
+                        struct backup *out_backup,
+                        struct error *out_error)
+{
+    struct settings wide = *settings;
+    if (!settings->has_etcd && settings->limit_key_bytes == LIMIT_SHORT_KEY_BYTES) {
+        wide.limit_key_bytes = LIMIT_KEY_BYTES;
+    }
+    if (!settings->has_etcd && settings->limit_value_bytes == NATIVE_VALUE_BYTES) {
+        wide.limit_value_bytes = LIMIT_VALUE_BYTES;
+    }
+    const struct backup_source source = {.path = settings->restore, .settings = &wide};
+    if (!backup_check_wrapping(source.path, out_error)) {
+        return false;
+    }
+    int code = backup_read(&source, out_backup, out_error);
+    if (code == BACKUP_UNFIT && out_backup->survey != NULL) {
+        bool is_open = out_backup->survey->is_protected &&
+                       settings_security(settings) != SETTINGS_SECURE;
+        error_add(out_error, ", which consens snapshot verify lists%s",
+                  is_open ? ". " BACKUP_PROTECTION_ADVICE : "");
+    }
+    return code == ENGINE_EXIT_OK;
+}
+
+static void format_time(time_t seconds, char out[TIME_BYTES])
+{
+    struct tm fields;
+    out[0] = '\0';
+    if (gmtime_r(&seconds, &fields) != NULL) {
+        (void)strftime(out, TIME_BYTES, "%Y-%m-%dT%H:%M:%SZ", &fields);
+    }
+}
+
+/* A backup holds no wall time, so its age is that of the file. Returns it in seconds. */
+static long long describe_backup(const char *path, uint64_t revision, struct error *out)
+{
+    time_t now_s = (time_t)(clock_wall_us() / 1000000);
+    struct stat status;
+    time_t written_s = stat(path, &status) == 0 ? status.st_mtime : now_s;
+    char now[TIME_BYTES];
+    char written[TIME_BYTES];
+    format_time(now_s, now);
+    format_time(written_s, written);
+    (void)error_set(out, "at %s from the backup %s (revision %llu, written %s)", now,
+                    path, (unsigned long long)revision, written);
+    return written_s < now_s ? (long long)(now_s - written_s) : 0;
+}
+
+/* ---- the directory ---- */
+
+/* Leaves the note `restoring` in place. */
+static int clear_directory(struct engine *engine)
+{
+    int error =
+        declared_write_note(engine, RESTORING_NAME, "The files are incomplete.\n");
+    return error != 0 ? error : declared_clear(engine, NULL);
+}
+
+static int discard(struct engine *engine)
+{
+    log_line(LOG_LEVEL_INFO,
+             "event=restore_begins_again meaning=\"this directory was never part of a "
+             "cluster, and is emptied\"");
+    int error = clear_directory(engine);
+    return error != 0 ? error : declared_remove_note(engine, RESTORING_NAME);
+}
+
+static enum engine_exit
+write_backup(struct engine *engine, struct backup *backup, struct error *out_error)
+{
+    const char *path = engine->settings->restore;
+    uint64_t revision = kv_revision(backup->kv);
+    struct error note;
+    struct error why = {0};
+    long long age_s = describe_backup(path, revision, &note);
+    restore_prepare(backup->kv, &backup->head, "",
+                    restore_choose_jump(&(struct restore_order){0}, backup));
+    struct wal_base base = snapshot_base_of(&backup->head);
+    base.origin = backup->head.cluster_id;
+    int error = clear_directory(engine);
+    error = error != 0 ? error
+                       : restored_format_cleared(&engine->files, &base, boot_draw_id());
+    if (error == 0 &&
+        !state_file_write(&engine->files, backup->kv, &backup->head, &why)) {
+        (void)error_set(
+            out_error,
+            "the backup cannot be written to %s: %s. Free space on its disk or "
+            "repair the disk. The next start repeats the restore",
+            engine->settings->data_directory, why.text);
+        return ENGINE_EXIT_DISK_FAILED;
+    }
+    error =
+        error != 0 ? error : declared_write_note(engine, RESTORED_NOTE_NAME, note.text);
+    error = error != 0 ? error : declared_remove_note(engine, RESTORING_NAME);
+    if (error == 0) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=restored file=%s revision=%llu keys=%llu age_s=%lld meaning=\"all "
+            "founders were empty, so server/restore took effect. Writes after the "
+            "backup are lost\"",
+            path, (unsigned long long)revision,
+            (unsigned long long)kv_item_count(backup->kv), age_s);
+    }
+    return declared_check(engine, error, out_error);
+}
+
+/* A file that cannot be used leaves the directory empty, and the node running. */
+static enum engine_exit restore(struct engine *engine, struct error *out_error)
+{
+    struct declared_restore *own = &engine->declared.restore;
+    struct backup backup = {0};
+    enum engine_exit code = ENGINE_EXIT_OK;
+    log_line(LOG_LEVEL_INFO, "event=restoring file=%s", engine->settings->restore);
+    own->failure.text[0] = '\0';
+    own->file_state = look_at_file(engine->settings->restore, &own->failure);
+    if (own->file_state != 0 && read_backup(engine->settings, &backup, &own->failure)) {
+        code = write_backup(engine, &backup, out_error);
+    }
+    own->retry_ms = clock_now_ms() + RETRY_MS;
+    backup_fini(&backup);
+    return code;
+}
+
+enum usage { // of a directory
+    USAGE_UNKNOWN,
+    USAGE_STARTED, // it has been part of a cluster
+    USAGE_NONE,    // it has not; and no cluster can start with it unless it runs again
+};
+
+/* Member 0 writes START before all others, so its Config without START binds nobody (C8). */
+static enum usage inspect(const struct engine *engine, struct wal_recovery *out)
+{
+    struct superblock_file file;
+    struct superblock superblock = {0};
+    superblock_init(&file, &engine->files);
+    bool is_valid = superblock_read(&file, &superblock) == SUPERBLOCK_VALID;
+    superblock_fini(&file);
+    if (!is_valid || superblock.config.started != 0) {
+        return is_valid ? USAGE_STARTED : USAGE_UNKNOWN;
+    }
+    if (!survivor_inspect(&engine->files, out)) {
+        return USAGE_UNKNOWN;
+    }
+    const struct paxos_config *config = &out->core.config;
+    if (config->started != 0 || out->core.length > out->base.slot) {
+        return USAGE_STARTED;
+    }
+    bool is_free = config->member_count == 0 ||
+                   field_same_id(config->incarnation[0], out->incarnation);
+    return is_free && out->damaged_places == 0 ? USAGE_NONE : USAGE_UNKNOWN;
+}
+
+/* The settings or the file may have changed since the last process, so a restore is not reused. */
+static int repair(struct engine *engine)
+{
+    struct error note;
+    struct wal_recovery found = {0};
+    if (declared_read_note(engine, RESTORING_NAME, &note)) {
+        // A release that does not know the note may have used the directory since.
+        return inspect(engine, &found) == USAGE_STARTED
+                   ? declared_remove_note(engine, RESTORING_NAME)
+                   : discard(engine);
+    }
+    bool is_set = engine->settings->restore[0] != '\0';
+    bool has_note = declared_read_note(engine, RESTORED_NOTE_NAME, &note);
+    if ((!is_set && !has_note) || inspect(engine, &found) != USAGE_NONE) {
+        return 0;
+    }
+    bool is_outdated = origin_is_one(found.base.origin)
+                           ? has_note
+                           : is_set && found.core.config.member_count > 0;
+    return is_outdated ? discard(engine) : 0;
+}
+
+enum engine_exit declared_restore_prepare(struct engine *engine,
+                                          enum declared_step step,
+                                          struct error *out_error)
+{
+    struct declared_restore *own = &engine->declared.restore;
+    int error = step == DECLARED_DISCARD        ? discard(engine)
+                : !engine->settings->is_restart ? repair(engine)
+                                                : 0;
+    enum engine_exit code = declared_check(engine, error, out_error);
+    if (code == ENGINE_EXIT_OK && step == DECLARED_RESTORE) {
+        code = restore(engine, out_error);
+    }
+    (void)declared_read_note(engine, RESTORED_NOTE_NAME, &own->restored);
+    return code;
+}
+
+/* ---- while the node runs ---- */
+
+static bool is_listed(const struct settings *settings, uint64_t name)
+{
+    bool is_found = false;
+    for (uint32_t i = 0; i < settings->node_count; i++) {
+        is_found = is_found || card_name_digest(settings->nodes[i].name) == name;
+    }
+    return is_found;
+}
+
+/* Such a member may have newer data than the backup, also once it has fallen silent. */
+static void note_later_members(struct engine *engine)
+{
+    const struct paxos_config *heard = paxos_latest_of(replica_core(engine->replica));
+    struct error *later = &engine->declared.restore.later;
+    uint32_t seats = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (mask_has(paxos_config_members(heard), seat) && heard->generation > 0 &&
+            !is_listed(engine->settings, heard->name[seat])) {
+            seats |= 1u << seat;
+        }
+    }
+    if (seats != 0) {
+        later->text[0] = '\0';
+        membership_add_names(replica_book(engine->replica), seats, later);
+    }
+}
+
+static struct restore_facts gather_facts(const struct engine *engine, uint64_t now_ms)
+{
+    const struct declared_restore *own = &engine->declared.restore;
+    const struct seating *seating = &engine->membership.seating;
+    const struct paxos_core *core = replica_core(engine->replica);
+    const struct paxos_config *config = paxos_config_of(core);
+    struct error unused;
+    struct restore_facts facts = {
+        .is_founder = !engine->settings->is_unlisted &&
+                      !seating->book.cards[seating->book.own_seat].has_joined,
+        .is_restored = origin_is_one(engine->recovery.base.origin),
+        .has_config = config->member_count > 0,
+        .is_learner = config->is_guest != 0,
+        .hears_data = paxos_latest_of(core) != config || paxos_news_of(core).is_called,
+        .knows_later_member = own->later.text[0] != '\0',
+        .others = seating->members & ~(1u << seating->book.own_seat),
+    };
+    facts.is_file_changed = facts.is_restored && look_at_file(engine->settings->restore,
+                                                              &unused) != own->file_state;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        const struct paxos_sight sight = declared_see(engine, seat, now_ms);
+        if (!mask_has(facts.others, seat) || !sight.is_seen) {
+            continue;
+        }
+        bool is_willing = origin_is_one(sight.cluster_id);
+        facts.seen |= 1u << seat;
+        facts.willing |= (uint32_t)is_willing << seat;
+        facts.replaced |=
+            (uint32_t)!field_same_id(sight.incarnation, config->incarnation[seat])
+            << seat;
+        facts.hears_data |=
+            !is_willing && !id_is_none(sight.cluster_id) && !sight.names_us;
+    }
+    return facts;
+}
+
+static void explain_started(const struct engine *engine, struct error *out)
+{
+    const char *restored = engine->declared.restore.restored.text;
+    if (restored[0] != '\0') {
+        error_add(out, "server/restore restored this cluster %s", restored);
+    } else {
+        error_add(out, "server/restore names the backup %s, which this node has not used",
+                  engine->settings->restore);
+    }
+    error_add(out,
+              ". Remove the setting (CONSENS_RESTORE): after the loss of all volumes it "
+              "would bring that backup back");
+    const struct paxos_news news = paxos_news_of(replica_core(engine->replica));
+    if (news.is_called) {
+        error_add(out,
+                  ". A member of the cluster %016llx%016llx calls this node, and may "
+                  "have newer data than the backup",
+                  (unsigned long long)news.foreign_id.high,
+                  (unsigned long long)news.foreign_id.low);
+    }
+}
+
+static void explain_waiting(const struct engine *engine,
+                            const struct restore_facts *facts,
+                            struct error *out)
+{
+    const struct declared_restore *own = &engine->declared.restore;
+    if (!facts->is_founder || facts->has_config || facts->is_restored) {
+        return; // the advice of the service covers these
+    }
+    if (facts->knows_later_member) {
+        error_add(
+            out,
+            "server/restore has no effect: a cluster exists with the later members %s, "
+            "whose data may be newer than the backup. This node waits to join it. If "
+            "its majority is lost, their status has the value for server/recover. To "
+            "restore the backup instead, stop them and restart all founders",
+            own->later.text);
+    } else if (facts->hears_data || facts->is_learner) {
+        error_add(out, "server/restore has no effect: another node has the data of a "
+                       "cluster. This node waits to join it");
+    } else if (own->failure.text[0] != '\0' && facts->willing == facts->others) {
+        error_add(
+            out,
+            "server/restore cannot be used, so no cluster forms: %s. Correct the file or "
+            "the setting; the node then goes on by itself",
+            own->failure.text);
+    } else if (facts->willing != facts->others) {
+        error_add(out,
+                  "server/restore takes effect only if all founders are running, are "
+                  "empty and have the setting. This node waits for ");
+        membership_add_names(&engine->membership.seating.book,
+                             facts->others & ~facts->willing, out);
+    }
+}
+
+/* A file that has failed is read again once it changes, or after RETRY_MS. */
+static bool is_worth_reading(struct engine *engine, uint64_t now_ms)
+{
+    struct declared_restore *own = &engine->declared.restore;
+    uint64_t state = look_at_file(engine->settings->restore, &own->failure);
+    return state != 0 && (own->failure.text[0] == '\0' || state != own->file_state ||
+                          now_ms >= own->retry_ms);
+}
+
+enum declared_step declared_restore_watch(struct engine *engine, uint64_t now_ms)
+{
+    struct declared_restore *own = &engine->declared.restore;
+    bool is_set = engine->settings->restore[0] != '\0';
+    bool has_note = own->restored.text[0] != '\0';
+    if (!is_set && !has_note) {
+        return DECLARED_NONE;
+    }
+    const struct paxos_config *config = paxos_config_of(replica_core(engine->replica));
+    bool is_restored = origin_is_one(engine->recovery.base.origin);
+    // A directory that `consens snapshot restore` has written counts as data.
+    bool is_pending = config->started == 0 && (is_restored ? has_note : is_set) &&
+                      (is_set || config->member_count > 0);
+    struct error warning = {0};
+    enum declared_step step = DECLARED_NONE;
+    if (is_pending) {
+        note_later_members(engine);
+        const struct restore_facts facts = gather_facts(engine, now_ms);
+        step = declared_await(&own->timer, declared_judge_restore(&facts), now_ms);
+        if (step == DECLARED_RESTORE && !is_worth_reading(engine, now_ms)) {
+            step = DECLARED_NONE;
+        }
+        explain_waiting(engine, &facts, &warning);
+    } else if (is_set) {
+        explain_started(engine, &warning);
+    }
+    declared_notify(&own->notice, "restore_setting", &warning, now_ms);
+    return step;
+}

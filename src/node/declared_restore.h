@@ -1,0 +1,31 @@
+/*
+ * declared_restore.h - server/restore: founders that are all empty begin with a backup (C11).
+ *
+ * Two notes in the data directory belong to it:
+ *   restoring       The node's files are incomplete, and the next start deletes them.
+ *   restored-from   The setting has restored the files. It says when, and from which backup.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_NODE_DECLARED_RESTORE_H
+#define CONSENS_NODE_DECLARED_RESTORE_H
+
+#include "node/declared_tools.h"
+
+struct declared_restore {
+    struct error restored; // the text of `restored-from`, or ""
+    uint64_t file_state;   // a digest of the backup's metadata at the last attempt
+    struct error failure;  // of that attempt, or ""
+    uint64_t retry_ms;     // of an unchanged file
+    struct error later;    // the members that it has heard of and that are no founders
+    struct declared_timer timer;
+    struct declared_notice notice;
+};
+
+/* See declared.h. */
+enum engine_exit declared_restore_prepare(struct engine *engine,
+                                          enum declared_step step,
+                                          struct error *out_error);
+enum declared_step declared_restore_watch(struct engine *engine, uint64_t now_ms);
+
+#endif
