@@ -83,11 +83,6 @@ void engine_reseat(struct engine *engine, const struct address_book *book)
     engine->membership.sources.is_reseated = true;
 }
 
-uint32_t engine_count_members(const struct engine *engine)
-{
-    return (uint32_t)__builtin_popcount(engine->membership.seating.members);
-}
-
 bool engine_next_book(const struct engine *engine, struct address_book *out_book)
 {
     const struct replica *replica = engine->replica;

@@ -33,6 +33,11 @@ void membership_add_names(const struct address_book *book,
     }
 }
 
+uint32_t engine_count_members(const struct engine *engine)
+{
+    return (uint32_t)__builtin_popcount(engine->membership.seating.members);
+}
+
 /* ---- at a start ---- */
 
 /* The book of an earlier attempt does not replace the URL: it may be that of another cluster. */
