@@ -428,8 +428,10 @@ bool schema_apply_file(const char *file,
 static bool is_secret_itself(const char *text)
 {
     enum { DIGITS = 32 }; // half a secret
-    bool is_odd = strchr(text, '\n') != NULL ||
-                  (strlen(text) >= DIGITS && strpbrk(text, "/.") == NULL);
+    size_t bytes = strlen(text);
+    bool is_odd =
+        strchr(text, '\n') != NULL ||
+        (bytes >= DIGITS && (strpbrk(text, "/.") == NULL || text[bytes - 1] == '='));
     return is_odd && access(text, F_OK) != 0;
 }
 

@@ -436,6 +436,9 @@ static bool load(const struct settings_source *source,
                                !apply_flags(source, settings, out_error))) {
         return false;
     }
+    for (char *at = settings->http_names; (at = strchr(at, ',')) != NULL;) {
+        *at = ' '; // as in the other lists
+    }
     settings->is_adopt = settings->is_adopt || source->is_adopt;
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
     choose_directory(source, settings);

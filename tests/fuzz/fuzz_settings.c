@@ -5,7 +5,8 @@
  * means the same with a byte-order mark and other line ends.
  *
  *   input  flags: 1 a command line, its words separated by NUL;
- *          else a file (2) and texts (by the bits of the next byte, each ended by NUL)
+ *          else a file (2) and texts (by the bits of the next byte, each ended by NUL).
+ *          Each input is also read as variables: a byte that selects one, its value, NUL
  *
  * Names of hosts are looked up here, not in the world: those that begin with n are known.
  */
@@ -17,7 +18,7 @@
 #include "cli/cli.h"
 #include "cli/commands.h"
 #include "cli/options.h"
-#include "config/settings.h"
+#include "config/variables.h"
 
 #include <netdb.h>
 #include <stdio.h>
@@ -93,7 +94,9 @@ static void check_node(const struct settings *settings, uint32_t index)
     CHECK(is_text(node->peer, sizeof node->peer));
     CHECK(is_text(node->peer_advertise, sizeof node->peer_advertise));
     CHECK(strncmp(node->peer, "tcp://", 6) == 0);
-    CHECK(index == 0 || strcmp(settings->nodes[index - 1].name, node->name) < 0);
+    bool is_unlisted = settings->is_unlisted && index + 1 == settings->node_count;
+    CHECK(index == 0 || is_unlisted ||
+          strcmp(settings->nodes[index - 1].name, node->name) < 0);
 }
 
 static void check_settings(const struct settings *settings)
@@ -260,6 +263,42 @@ static void take_settings(struct input *input, bool has_file)
     free_texts(&texts);
 }
 
+static void take_variables(struct input input)
+{
+    static char entries[WORDS_MAX][NAMES_BYTES_MAX + 2 * ENVIRONMENT_TEXT_BYTES];
+    char *variables[WORDS_MAX + 1] = {0};
+    struct cs_buffer texts = {0};
+    struct error error = {0};
+    uint8_t flags = input_take_byte(&input);
+    struct settings_source source = {.node = "n1",
+                                     .variables = variables,
+                                     .is_any_node = (flags & 4) != 0,
+                                     .is_client = (flags & 8) != 0};
+    for (size_t i = 0; i < WORDS_MAX && input.left_bytes > 0; i++) {
+        uint8_t choice = input_take_byte(&input);
+        const char *text = take_text(&input, &texts);
+        char name[NAMES_BYTES_MAX];
+        variables_name_of(schema_key(choice % schema_key_count()), name);
+        if (choice >= 192) {
+            source.nodes = text;
+        } else if (choice >= 176) {
+            source.join = text[0] != '\0' ? text : NULL;
+        }
+        (void)snprintf(entries[i], sizeof entries[i], choice >= 160 ? "%.8s%s" : "%s=%s",
+                       name, text);
+        variables[i] = entries[i];
+        CHECK(!variables_is_unknown(entries[i], &error) || is_one_line(error.text));
+    }
+    struct settings settings;
+    if (settings_load(&source, &settings, error.text, sizeof error.text) == 0) {
+        check_settings(&settings);
+        CHECK(!settings.is_unlisted || settings.node_index > 0);
+    } else {
+        CHECK(is_one_line(error.text));
+    }
+    free_texts(&texts);
+}
+
 /* ---- the command line -------------------------------------------------------------- */
 
 struct told { // on stdout and stderr
@@ -366,6 +405,7 @@ static void take_command_line(struct input *input)
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t bytes)
 {
     struct input input = input_over(data, bytes);
+    take_variables(input);
     uint8_t flags = input_take_byte(&input);
     if ((flags & 1) != 0) {
         take_command_line(&input);

@@ -11,6 +11,7 @@ passed=0
 failed=0
 declare -a ports=() etcd_ports=() pids=() helpers=()
 unset CLUSTER PORT JOIN CONSENS_CONFIG CONSENS_NODE CONSENS_DATA CONSENS_TRACE CONSENS_TOKEN CONSENS_CA CONSENS_ETCD
+unset CONSENS_NODES CONSENS_HTTP CONSENS_SECRET CONSENS_INSECURE CONSENS_JOIN
 
 # is_own PID: it is a descendant of this script, or an orphan in its process group. The number of a
 # process that has ended soon belongs to another test's.

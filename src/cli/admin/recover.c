@@ -268,7 +268,8 @@ static bool print_text(const struct recovery *recovery)
                       "its machine%s, then start them all:\n",
                       settings->is_file_cluster ? "" : " and with its PORT and CLUSTER");
     }
-    for (uint32_t seat = 0; seat < (settings->is_file_cluster ? settings->node_count : 1);
+    uint32_t founder_count = settings->node_count - (settings->is_unlisted ? 1 : 0);
+    for (uint32_t seat = 0; seat < (settings->is_file_cluster ? founder_count : 1);
          seat++) {
         (void)fprintf(stream, "  %s\n", restore_command(recovery, seat).text);
     }
