@@ -89,7 +89,10 @@ bool rejoin_explain(const struct settings *settings,
                     "the settings of %s name no other member, so after the loss of its "
                     "disk it would found a new, empty cluster. ",
                     settings->nodes[settings->node_index].name);
-    if (has_usable_url(settings, best)) {
+    if (settings->is_from_variables) {
+        error_add(out,
+                  "Restart it with all members in CONSENS_NODES, and CONSENS_JOIN=1");
+    } else if (has_usable_url(settings, best)) {
         add_url(best, out);
     } else {
         add_listing(settings, best, out);

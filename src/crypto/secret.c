@@ -85,10 +85,12 @@ static bool explain_unreadable(const char *file, int number, struct error *out_e
 {
     char reason[REASON_BYTES] = "";
     (void)strerror_r(number, reason, sizeof reason);
-    return error_set(out_error, "cannot read the secret file %s: %s; %s", file, reason,
-                     number == EACCES
-                         ? "it must belong to the user that runs consens (chown)"
-                         : "copy it there from another node, or correct cluster/secret");
+    return error_set(
+        out_error, "cannot read the secret file %s: %s; %s", file, reason,
+        number == EACCES
+            ? "it must belong to the user that runs consens (chown)"
+            : "copy it there from another node, or correct cluster/secret or "
+              "CONSENS_SECRET");
 }
 
 // The setting has been made relative to the configuration file.
