@@ -69,7 +69,7 @@ is 'a node that is not listed joins, although its name sorts first' 0 $?
 # ---- ready and hung nodes
 kill -STOP "${pids[3]}"
 hung=https://127.0.0.1:${ports[3]}
-"$consens" ready --endpoints "$hung" >hung 2>&1 &
+"$consens" ready --endpoints "$hung" >silence 2>&1 &
 asking=$!
 is 'one ready endpoint is enough' '(0)' "$(said "$consens" ready --endpoints "$hung,https://127.0.0.1:${ports[1]}" --wait 10s)"
 
@@ -80,7 +80,7 @@ is_unready() { ! "$consens" ready --node n1 2>why; }
 until_true 10 is_unready
 like 'without a quorum a node is not ready' 'not ready: .*(quorum|leader)' "$(cat why)"
 wait "$asking"
-like 'a hung node is not ready' '^1 .*did not respond in time' "$? $(cat hung)"
+like 'a hung node is not ready' '^1 .*did not respond in time' "$? $(cat silence)"
 mkdir volume && mv data/n2 volume
 is 'recover finds the node by its directory' '(0)' "$(CONSENS_DATA=volume said "$consens" recover recovered | tail -n 1)"
 like 'restore asks for the node' 'select it with CONSENS_NODE' "$(CONSENS_DATA=new said "$consens" snapshot restore backup)"

@@ -141,7 +141,7 @@ static bool load_settings(const struct sources *sources,
                           struct settings *out,
                           struct error *out_error)
 {
-    struct settings_environment environment;
+    struct settings_environment environment = {0};
     struct settings_source server;
     settings_source_from_environment(&environment, &server);
     const struct settings_source source = {
