@@ -13,6 +13,9 @@
 
 #define OUTLIVED_NAME "recover-outlived"
 #define ASIDE_NAME    "setting-aside"
+#define GIVE_ONE_UP                                                                      \
+    "Both may have accepted writes. Stop the nodes of the one that you "                 \
+    "give up, and start them with empty directories"
 
 struct path {
     char text[REFOUND_PATH_BYTES];
@@ -233,9 +236,7 @@ static void explain_old(const struct engine *engine,
     } else if (facts->hears_successor && facts->has_quorum) {
         error_add(
             out,
-            "has begun a new cluster, although the old one has a quorum. Both may have "
-            "accepted writes. Stop the nodes of the one that you give up, and start "
-            "them with empty directories");
+            "has begun a new cluster, although the old one has a quorum. " GIVE_ONE_UP);
     } else if (facts->hears_successor) {
         error_add(
             out, "has taken effect on another node. This one joins the new cluster soon");
@@ -266,7 +267,12 @@ static void
 explain_other(const struct engine *engine, struct paxos_id id, struct error *out)
 {
     const struct declared_recover *own = &engine->declared.recover;
-    if (origin_is_successor(id, lost_id(own))) {
+    struct paxos_id heard = paxos_news_of(replica_core(engine->replica)).foreign_id;
+    if (origin_is_successor(id, lost_id(own)) &&
+        origin_is_successor(heard, lost_id(own))) {
+        error_add(
+            out, "has taken effect twice: a second recovered cluster runs. " GIVE_ONE_UP);
+    } else if (origin_is_successor(id, lost_id(own))) {
         error_add(out,
                   "has taken effect: this is the recovered cluster. Remove the setting "
                   "(CONSENS_RECOVER)");

@@ -2,6 +2,7 @@
 
 #include "base/clock.h"
 #include "base/log.h"
+#include "config/recovery.h"
 #include "node/boot.h"
 #include "node/explain.h"
 #include "node/join.h"
@@ -102,6 +103,17 @@ static bool is_wiped_member(const struct paxos_config *config,
            paxos_config_find(config, card_name_digest(cards[0].name)) < PAXOS_MEMBERS_MAX;
 }
 
+/* True if server/recover tells this node to join that cluster, which it then does (Z13). */
+static bool is_declared_recovery(const struct seating_sources *sources,
+                                 const struct join_listing *listing)
+{
+    struct paxos_id own = sources->config.cluster_id;
+    struct recovery_value value;
+    return recovery_parse(sources->settings->recover, &value) &&
+           value.id_high == own.high && value.id_low == own.low &&
+           origin_is_successor(listing->cluster_id, own);
+}
+
 /*
  * A member starts even if the URL is dead, but not if it leads to another cluster. That may be the
  * recovery of this one (Z10), and a majority of old directories would serve beside it.
@@ -119,7 +131,8 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
     }
     if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=
         0) {
-        if (is_wiped_member(config, &listing)) {
+        if (is_wiped_member(config, &listing) ||
+            is_declared_recovery(sources, &listing)) {
             return ENGINE_EXIT_OK;
         }
         (void)error_set(

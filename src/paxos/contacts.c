@@ -155,7 +155,10 @@ void contacts_forget_heard(struct paxos_core *core)
     set_hearsay(core, &(struct hearsay){0});
 }
 
-/* True if an empty directory could not call some member without the Config that it heard (Z10). */
+/*
+ * True if an empty directory could not call some member without the Config that it heard (Z10).
+ * With that Config it cannot call the member that has this node's index.
+ */
 static bool is_hearsay_needed(const struct paxos_core *core)
 {
     const struct paxos_config *heard = &core->roster.hearsay.config;
@@ -163,12 +166,15 @@ static bool is_hearsay_needed(const struct paxos_core *core)
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
         unknown &= ~(1u << paxos_config_find(heard, core->settings.names[seat]));
     }
-    return id_is_none(core->config.cluster_id) && unknown != 0;
+    uint32_t own = core->settings.seat;
+    bool hides_member =
+        heard->name[own] != 0 && heard->name[own] != core->settings.names[own];
+    return id_is_none(core->config.cluster_id) && unknown != 0 && !hides_member;
 }
 
 void contacts_expire(struct paxos_core *core)
 {
-    if (is_hearsay_needed(core)) {
+    if (has_hearsay(core) && is_hearsay_needed(core)) {
         return;
     }
     if (has_hearsay(core) && core->now_ms >= core->roster.hearsay.until_ms) {

@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
 # server/recover acts once, only without a quorum, and deletes nothing (Z13).
-# FAULTS=all adds the cases that wait for silent nodes.
+# FAULTS=all adds crashes, a later member, and the cases that wait for silent nodes.
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 
@@ -13,6 +13,7 @@ heals() { # WHAT, VALUE of the key
     until_true 60 is_whole
     is "$1" "0 $2 $2 $2" "$? $(get_until 0 key) $(get_until 1 key) $(get_until 2 key)"
 }
+put_back() { kill_nine "$1" && rm -r "d/n$1" && cp -a "old$1" "d/n$1"; }
 count_recoveries() { cat node-*.log | grep -c 'event=cluster_recovered '; }
 
 set_value n0:1234
@@ -49,31 +50,22 @@ heals 'it recovers, and the empty nodes join' old
 says 'the status asks to remove the setting' 2 'recovered cluster. Remove the setting' status
 write 0 key new >out
 
-kill_nine 2
-rm -r d/n2
-cp -a old2 d/n2
+put_back 2
 begin_all 2
 heals 'a node with old data joins' new
 is 'it keeps that data' yes "$([ -s d/n2/before-recovery-1/superblock ] && echo yes)"
 
-# This start follows a crash while the files were moving.
-kill_nine 1
-rm -r d/n1
-cp -a old1 d/n1
 if [ "${FAULTS:-}" = all ]; then
+    put_back 1
     begin_all 1
     heals 'an old copy of the survivor joins' new
-    kill_nine 1
-    rm -r d/n1
-    cp -a old1 d/n1
-fi
-mkdir d/n1/setting-aside
-mv d/n1/superblock d/n1/setting-aside
-begin_all 1
-heals 'an interrupted move is finished' new
-is 'there was one recovery' 1 "$(count_recoveries)"
+    put_back 1
+    mkdir d/n1/setting-aside
+    mv d/n1/superblock d/n1/setting-aside
+    begin_all 1
+    heals 'an interrupted move is finished' new
+    is 'there was one recovery' 1 "$(count_recoveries)"
 
-if [ "${FAULTS:-}" = all ]; then
     set_value "n0:$(field 0 cluster_id)"
     kill_nine 0
     begin_all 0
@@ -113,6 +105,18 @@ if [ "${FAULTS:-}" = all ]; then
     for i in 0 1 2; do until_true 20 has_said "$i" members '"n3"'; done
     kill_nine 3
     sleep 5
-    CONSENS_RECOVER=$value begin_later --join
+    CONSENS_RECOVER=$value begin_later --join="$(url 1)"
     heals 'empty founders wait for a survivor that their settings lack' new
+
+    kill_nine 0
+    cp -a d/n0 old0
+    value=n3:$(field 3 cluster_id)
+    kill_all
+    set_value "$value"
+    rm -r d/n[012]
+    CONSENS_RECOVER=$value begin_later --join="$(url 1)"
+    until_true 40 is_ready 3
+    mv old0 d/n0
+    for i in 0 1 2; do begin "$i" --join="$(url 3)"; done
+    heals 'old data is also set aside with a URL to join' new
 fi

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # server/restore acts only when all founders are empty, and never lets an empty cluster form (C11).
+# FAULTS=all adds a later member, and crashes.
 # shellcheck source=tests/system/restores/lib.sh
 . "$(dirname "$0")/restores/lib.sh"
 
@@ -76,7 +77,7 @@ if [ "${FAULTS:-}" = all ]; then
         kill_all
         rm -r d node-*.log
         begin_with good 0 1 2
-        until grep -q 'event=restoring' "node-$((try % 3)).log"; do :; done
+        until_true 30 grep -qs 'event=restoring' "node-$((try % 3)).log"
         sleep "0.$(printf %03d $((try * try * 2)))"
         if ((try % 2 == 0)); then victims=(0 1 2); else victims=($((try % 3))); fi
         for i in "${victims[@]}"; do kill_nine "$i"; done

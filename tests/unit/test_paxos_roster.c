@@ -7,6 +7,7 @@
 #include <stdarg.h>
 #include <stddef.h>
 #include <stdint.h>
+#include <string.h>
 
 #include <cmocka.h>
 
@@ -141,6 +142,32 @@ static void an_empty_directory_takes_only_a_settled_admission(void **state)
     assert_int_equal(hear(&rig, settled(&rig, LATER + 3, "-vv", NEXT + 1)),
                      PAXOS_HALT_REMOVED);
     paxos_rig_fini(&rig);
+}
+
+static void an_empty_directory_remembers_a_member_that_its_settings_lack(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *seats;
+        bool has_own_seat;
+        uint32_t members;
+    } CASES[] = {{"Vvvv", true, 15}, {"Vv", true, 7}, {"Vvvv", false, 7}};
+    for (size_t i = 0; i < sizeof CASES / sizeof *CASES; i++) {
+        struct paxos_rig rig;
+        paxos_rig_init(&rig, 0, 3);
+        rig.recovered = (struct paxos_recovered){0};
+        rig.settings.joins = true;
+        memset(&rig.settings.names[3], 0, 4 * sizeof *rig.settings.names);
+        paxos_rig_start(&rig);
+        struct paxos_message lost = settled(&rig, LATER, CASES[i].seats, NEXT);
+        lost.roster.is_settled = 0;
+        lost.roster.is_reply = 1;
+        lost.roster.config.name[0] = paxos_rig_name(CASES[i].has_own_seat ? 0 : 9);
+        assert_int_equal(hear(&rig, lost), 0);
+        paxos_rig_wait(&rig, 2 * SILENT_MS);
+        assert_int_equal(rig.view.members, CASES[i].members);
+        paxos_rig_fini(&rig);
+    }
 }
 
 /* The cluster that it has waited for was at a later ballot than its recovery is. */
@@ -305,6 +332,7 @@ int main(void)
         cmocka_unit_test(a_stranger_is_told_the_durable_config_after_the_switch),
         cmocka_unit_test(a_joining_node_learns_why_it_is_not_admitted),
         cmocka_unit_test(an_empty_directory_takes_only_a_settled_admission),
+        cmocka_unit_test(an_empty_directory_remembers_a_member_that_its_settings_lack),
         cmocka_unit_test(an_empty_directory_turns_to_the_recovery_of_its_cluster),
         cmocka_unit_test(a_stale_directory_cannot_undo_its_removal),
         cmocka_unit_test(a_stale_only_voter_goes_on_alone_unless_it_is_called),
