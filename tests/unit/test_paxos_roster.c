@@ -164,7 +164,7 @@ static void an_empty_directory_remembers_a_member_that_its_settings_lack(void **
         lost.roster.is_reply = 1;
         lost.roster.config.name[0] = paxos_rig_name(CASES[i].has_own_seat ? 0 : 9);
         assert_int_equal(hear(&rig, lost), 0);
-        paxos_rig_wait(&rig, 2 * SILENT_MS);
+        paxos_rig_wait(&rig, SILENT_MS + 200);
         assert_int_equal(rig.view.members, CASES[i].members);
         paxos_rig_fini(&rig);
     }

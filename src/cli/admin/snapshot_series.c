@@ -77,8 +77,9 @@ bool series_open(struct series *series, struct error *out_error)
 {
     struct dirent **entries = NULL;
     series->handle = open(series->directory, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-    int count =
-        series->handle >= 0 ? scandir(series->directory, &entries, is_staging, NULL) : -1;
+    int count = series->handle >= 0
+                    ? scandir(series->directory, &entries, is_staging, alphasort)
+                    : -1;
     if (count < 0) {
         return fail(series, errno, out_error);
     }
