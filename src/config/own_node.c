@@ -21,9 +21,6 @@ static bool check_flags(const struct settings_source *source,
                         const char *name,
                         struct error *out_error)
 {
-    if (name == NULL) {
-        return error_set(out_error, "--http needs the node's name; add --node NAME");
-    }
     if (source->cluster != NULL || source->port != NULL) {
         return error_set(out_error, "%s cannot be combined with %s; unset that",
                          source->http != NULL ? "--http" : "CONSENS_HTTP",
@@ -41,6 +38,9 @@ bool members_add_own(const struct settings_source *source,
     struct settings_node node = {0};
     settings->is_name_default = source->node == NULL && settings->is_from_variables;
     const char *name = settings->is_name_default ? SETTINGS_NAME_DEFAULT : source->node;
+    if (name == NULL) {
+        return error_set(out_error, "--http needs the node's name; add --node NAME");
+    }
     if (!check_flags(source, name, out_error) ||
         !variables_apply_to_node(source, &node, out_error)) {
         return false;

@@ -218,6 +218,7 @@ static void store(const struct schema_key *key,
         memcpy(field, &value->number, sizeof value->number);
         break;
     case VALUE_DURABILITY:
+        CHECK(settings != NULL);
         store_durability(value, settings);
         break;
     case VALUE_COUNT:

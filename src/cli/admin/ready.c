@@ -146,7 +146,21 @@ struct probe {
     struct host result; // of the last attempt
 };
 
-// Every endpoint is asked at least once, and again only before `until_ms`.
+// True if the node is ready. An endpoint is asked at least once, and again only before `until_ms`.
+static bool advance(struct probe *probe, uint64_t now_ms, uint64_t until_ms)
+{
+    if (now_ms >= probe->next_ms) {
+        probe->next_ms = UINT64_MAX;
+        task_start(probe->task);
+    }
+    if (!host_take(probe->task, &probe->result)) {
+        return false;
+    }
+    probe->has_failed = probe->result.error[0] != '\0';
+    probe->next_ms = now_ms < until_ms ? now_ms + ASK_AGAIN_MS : UINT64_MAX;
+    return !probe->has_failed;
+}
+
 static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
 {
     uint64_t started_ms = clock_now_ms();
@@ -154,19 +168,11 @@ static bool wait_for_any(struct probe *probes, uint32_t count, uint64_t wait_ms)
     for (;;) {
         uint64_t now_ms = clock_now_ms();
         bool have_all_failed = true;
-        for (struct probe *probe = probes; probe < probes + count; probe++) {
-            if (now_ms >= probe->next_ms) {
-                probe->next_ms = UINT64_MAX;
-                task_start(probe->task);
+        for (uint32_t i = 0; i < count; i++) {
+            if (advance(&probes[i], now_ms, until_ms)) {
+                return true;
             }
-            if (host_take(probe->task, &probe->result)) {
-                if (probe->result.error[0] == '\0') {
-                    return true;
-                }
-                probe->has_failed = true;
-                probe->next_ms = now_ms < until_ms ? now_ms + ASK_AGAIN_MS : UINT64_MAX;
-            }
-            have_all_failed = have_all_failed && probe->has_failed;
+            have_all_failed = have_all_failed && probes[i].has_failed;
         }
         if (now_ms >= until_ms &&
             (have_all_failed || now_ms >= started_ms + PATIENCE_MS)) {
