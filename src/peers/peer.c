@@ -5,30 +5,21 @@
 #include "base/log.h"
 #include "base/socket.h"
 #include "base/tsan.h"
+#include "peers/dealer.h"
 #include "peers/dialing.h"
 #include "peers/lookup.h"
 
-#include <arpa/inet.h>
 #include <stdatomic.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
-#include <sys/socket.h>
-#include <unistd.h>
 #include <zmq.h>
 
 enum {
-    RECONNECT_MS = 20,         // libzmq's initial backoff: finds a restarted peer quickly
-    RECONNECT_MAX_MS = 200,    // ... and its maximum
-    CONNECT_MS = 1000,         // timeout of one attempt
-    UNACKED_MS = 1500,         // a connection closes if TCP gets no ACK for this long
-    HANDSHAKE_MS = 2000,       // ... or if the other end accepts it and stays silent
-    CURVE_HANDSHAKE_MS = 4000, // CURVE needs more round trips
-    RETRY_MS = 2000,           // between lookups, and between calls of zmq_connect()
+    RETRY_MS = 2000, // between lookups, and between calls of zmq_connect()
     NAME_BYTES = PEERS_NAME_BYTES,
     RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
     DRAIN_MAX = 1024, // responses of one dealer at a time
-    ENDPOINT_BYTES = 2 * ADDRESS_TEXT_BYTES,
     EVENTS = ZMQ_EVENT_CONNECTED | ZMQ_EVENT_HANDSHAKE_SUCCEEDED |
              ZMQ_EVENT_HANDSHAKE_FAILED_PROTOCOL | ZMQ_EVENT_HANDSHAKE_FAILED_AUTH |
              ZMQ_EVENT_DISCONNECTED,
@@ -42,16 +33,17 @@ struct peer {
     struct task *lookup;    // NULL: the address is numeric
     struct address address; // port 0: not known yet
     char text[ADDRESS_TEXT_BYTES]; // the address, for log lines
-    char dialled[ENDPOINT_BYTES];  // the argument of the last zmq_connect(); "": none
-    char wrong_name[NAME_BYTES];   // the last unexpected node that responded, or ""
-    bool is_up;                    // the expected node has responded and is connected
-    bool is_looped;                // a dealer is connected to itself
-    bool is_unknown_logged;        // the host name could not be looked up
-    bool is_state_logged;          // a node has responded, or its silence was logged
-    bool is_secure;                // see peer_is_secure()
-    uint64_t retry_at_ms;          // while it is not up
-    uint64_t now_ms;               // of the last peer_reconnect()
-    struct cs_buffer reply;        // not taken yet
+    char dialled
+        [DEALER_ENDPOINT_BYTES]; // the argument of the last zmq_connect(); "": none
+    char wrong_name[NAME_BYTES]; // the last unexpected node that responded, or ""
+    bool is_up;                  // the expected node has responded and is connected
+    bool is_looped;              // a dealer is connected to itself
+    bool is_unknown_logged;      // the host name could not be looked up
+    bool is_state_logged;        // a node has responded, or its silence was logged
+    bool is_secure;              // see peer_is_secure()
+    uint64_t retry_at_ms;        // while it is not up
+    uint64_t now_ms;             // of the last peer_reconnect()
+    struct cs_buffer reply;      // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
     uint64_t dialled_ms; // the time of the last zmq_connect()
@@ -63,43 +55,9 @@ struct peer {
     } attempt;
 };
 
-static int handshake_ms(bool has_secret)
-{
-    return has_secret ? CURVE_HANDSHAKE_MS : HANDSHAKE_MS;
-}
-
 static bool has_keys(const struct peer *peer)
 {
     return peer->dialing.keys != NULL;
-}
-
-void peer_set_socket_options(void *socket, void *zmq_context, bool has_secret)
-{
-    const uint64_t last_thread = UINT64_C(1)
-                                 << (zmq_ctx_get(zmq_context, ZMQ_IO_THREADS) - 1);
-    CHECK(zmq_setsockopt(socket, ZMQ_AFFINITY, &last_thread, sizeof last_thread) == 0);
-    socket_set(socket, ZMQ_LINGER, 0);
-    socket_set(socket, ZMQ_TCP_MAXRT, UNACKED_MS);
-    socket_keep_alive(socket);
-    socket_set(socket, ZMQ_HANDSHAKE_IVL, handshake_ms(has_secret));
-}
-
-/* Returns NULL if out of sockets. */
-static void *open_dealer(void *zmq_context, const struct peer_settings *settings)
-{
-    void *dealer = zmq_socket(zmq_context, ZMQ_DEALER);
-    if (dealer == NULL) {
-        return NULL;
-    }
-    peer_set_socket_options(dealer, zmq_context, settings->keys != NULL);
-    socket_limit_frames(dealer, settings->frame_bytes_max);
-    socket_set(dealer, ZMQ_IMMEDIATE, 1);
-    socket_set(dealer, ZMQ_RECONNECT_IVL, RECONNECT_MS);
-    socket_set(dealer, ZMQ_RECONNECT_IVL_MAX, RECONNECT_MAX_MS);
-    socket_set(dealer, ZMQ_CONNECT_TIMEOUT, CONNECT_MS);
-    socket_set(dealer, ZMQ_SNDHWM, (int)settings->queue_messages_max);
-    socket_set(dealer, ZMQ_RCVHWM, PEER_RESPONSES_MAX);
-    return dealer;
 }
 
 static bool
@@ -107,11 +65,11 @@ open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *s
 {
     // zmq_close() releases an endpoint late, so its name is never used again.
     static atomic_ullong opened_count;
-    char endpoint[ENDPOINT_BYTES];
+    char endpoint[DEALER_ENDPOINT_BYTES];
     (void)snprintf(endpoint, sizeof endpoint, "inproc://consens-peer-%llu",
                    atomic_fetch_add(&opened_count, 1));
-    peer->dealer = open_dealer(zmq_context, settings);
-    peer->urgent = open_dealer(zmq_context, settings);
+    peer->dealer = dealer_open(zmq_context, settings);
+    peer->urgent = dealer_open(zmq_context, settings);
     if (peer->dealer == NULL || peer->urgent == NULL ||
         zmq_socket_monitor(peer->dealer, endpoint, EVENTS) != 0) {
         return false;
@@ -124,44 +82,6 @@ open_sockets(struct peer *peer, void *zmq_context, const struct peer_settings *s
                0); // a full queue would block libzmq's I/O thread
     socket_set(peer->monitor, ZMQ_LINGER, 0);
     return zmq_connect(peer->monitor, endpoint) == 0;
-}
-
-/* True if a connection to the address would come from the same address. Sends nothing. */
-static bool is_own_source(const struct address *address)
-{
-    struct sockaddr_storage to = {0};
-    struct sockaddr_storage from = {0};
-    socklen_t to_bytes = address_to_socket(address, &to);
-    socklen_t from_bytes = sizeof from;
-    int probe = socket(to.ss_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
-    bool is_own = probe >= 0 && connect(probe, (void *)&to, to_bytes) == 0 &&
-                  getsockname(probe, (void *)&from, &from_bytes) == 0;
-    if (is_own) {
-        const struct address source = address_of_socket((void *)&from);
-        is_own = address_has_same_ip(&source, address);
-    }
-    if (probe >= 0) {
-        (void)close(probe);
-    }
-    return is_own;
-}
-
-/*
- * If the address is local and no process listens on the port, the kernel may choose that same port
- * as the source. TCP then connects the socket to itself (simultaneous open), and the peer finds its
- * port in use. A different source address prevents this. For ::1 there is none, but libzmq binds a
- * source with SO_REUSEADDR, which leaves the port to the peer; `is_looped` ends the connection.
- */
-static const char *choose_source(const struct address *address)
-{
-    const struct address localhost = address_of_ipv4(INADDR_LOOPBACK, 0);
-    if (!is_own_source(address)) {
-        return "";
-    }
-    if (address_is_ipv6(address)) {
-        return "[::1]:0;";
-    }
-    return address_has_same_ip(address, &localhost) ? "127.0.0.2:0;" : "127.0.0.1:0;";
 }
 
 /* The monitor does not report connections that are closed in this way. */
@@ -185,7 +105,7 @@ static void dial(struct peer *peer)
     dialing_prepare(&peer->dialing, peer->urgent);
     address_format("", address, peer->text, sizeof peer->text);
     (void)snprintf(peer->dialled, sizeof peer->dialled, "tcp://%s%s",
-                   choose_source(address), peer->text);
+                   dealer_choose_source(address), peer->text);
     peer->is_looped = false;
     // Only for IPv6: otherwise libzmq would open an IPv6 socket for an IPv4 address too.
     socket_set(peer->dealer, ZMQ_IPV6, address_is_ipv6(address));
@@ -297,18 +217,6 @@ bool peer_send_urgent(struct peer *peer, struct cs_view frame)
 {
     return zmq_send(peer->urgent, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0 ||
            peer_send(peer, frame);
-}
-
-/* An event has two parts: number and value, then the address. */
-static bool receive_event(void *monitor, uint16_t *out_event, uint32_t *out_value)
-{
-    char part[ENDPOINT_BYTES];
-    if (zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) < 0) {
-        return false;
-    }
-    memcpy(out_event, part, sizeof *out_event);
-    memcpy(out_value, part + sizeof *out_event, sizeof *out_value);
-    return zmq_recv(monitor, part, sizeof part, ZMQ_DONTWAIT) >= 0;
 }
 
 /* The length of PEER_SECURE_SUFFIX if the response ends with it, otherwise 0. */
@@ -431,7 +339,7 @@ static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
 /* A peer that hangs lets the handshake time out, which says nothing about its keys. */
 static bool was_refused(const struct peer *peer)
 {
-    uint64_t timeout_ms = (uint64_t)handshake_ms(has_keys(peer));
+    uint64_t timeout_ms = (uint64_t)dealer_handshake_ms(has_keys(peer));
     return !peer->attempt.is_established &&
            peer->now_ms - peer->attempt.connected_ms < timeout_ms - timeout_ms / 4;
 }
@@ -459,7 +367,7 @@ bool peer_receive_lost(struct peer *peer)
     uint16_t event = 0;
     uint32_t value = 0;
     // libzmq may have retried meanwhile. All these attempts count as one.
-    while (receive_event(peer->monitor, &event, &value)) {
+    while (dealer_receive_event(peer->monitor, &event, &value)) {
         if (take_event(peer, event, value)) {
             is_lost = is_lost || peer->attempt.is_established || !has_keys(peer);
             is_refused = was_refused(peer);
@@ -523,7 +431,8 @@ static void take_address(struct peer *peer)
 /* True if the handshake that followed the last zmq_connect() has had its time. */
 static bool may_dial_again(const struct peer *peer)
 {
-    return !has_keys(peer) || peer->now_ms >= peer->dialled_ms + CURVE_HANDSHAKE_MS;
+    return !has_keys(peer) ||
+           peer->now_ms >= peer->dialled_ms + (uint64_t)dealer_handshake_ms(true);
 }
 
 /*

@@ -42,9 +42,6 @@ struct peer_settings {
     bool is_mixed; // this node has a secret, but may also connect without it
 };
 
-/* Sets the options that all sockets between nodes share. README.md has the reasons. */
-void peer_set_socket_options(void *socket, void *zmq_context, bool has_secret);
-
 /* Returns NULL and sets out_error on failure. */
 struct peer *peer_open(void *zmq_context,
                        const struct peer_settings *settings,

@@ -5,7 +5,7 @@
 #include "base/socket.h"
 #include "handshake/guard.h"
 #include "handshake/inbox.h"
-#include "peers/peer.h"
+#include "peers/dealer.h"
 #include "wire/peer_message.h"
 
 #include <stdio.h>
@@ -133,7 +133,7 @@ open_router(void *zmq_context, const struct peer_port_settings *settings, bool i
     if (router == NULL) {
         return NULL;
     }
-    peer_set_socket_options(router, zmq_context, settings->keys != NULL);
+    dealer_set_shared_options(router, zmq_context, settings->keys != NULL);
     socket_limit_frames(router, (int64_t)settings->frame_bytes_max + overhead_bytes);
     socket_set(router, ZMQ_RCVHWM, is_plain ? 0 : (int)settings->queue_messages_max);
     socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);

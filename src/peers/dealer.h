@@ -1,0 +1,25 @@
+/*
+ * dealer.h - one DEALER socket to a peer: its options, its source address and its monitor's events.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_PEERS_DEALER_H
+#define CONSENS_PEERS_DEALER_H
+
+#include "peers/peer.h"
+
+enum { DEALER_ENDPOINT_BYTES = 2 * ADDRESS_TEXT_BYTES }; // with a source address
+
+/* A connection closes if its handshake takes longer. */
+int dealer_handshake_ms(bool has_secret);
+/* Sets the options that all sockets between nodes share. README.md has the reasons. */
+void dealer_set_shared_options(void *socket, void *zmq_context, bool has_secret);
+
+/* Returns NULL if out of sockets. */
+void *dealer_open(void *zmq_context, const struct peer_settings *settings);
+/* The source of a connection to this address, as zmq_connect() takes it; "": any. */
+const char *dealer_choose_source(const struct address *address);
+/* Returns false if no event is pending. */
+bool dealer_receive_event(void *monitor, uint16_t *out_event, uint32_t *out_value);
+
+#endif
