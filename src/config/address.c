@@ -269,52 +269,73 @@ bool port_parse(const char *text, uint32_t *out_port, struct error *out_error)
     return true;
 }
 
-/*
- * Replaces the name by its first address of the preferred family, or else of the other. Returns
- * NULL, or the reason for the failure.
- */
-static const char *ask(int family, struct address *address)
+static void
+add_family(const struct addrinfo *found, bool is_ipv6, struct address_list *list)
+{
+    for (const struct addrinfo *at = found; at != NULL; at = at->ai_next) {
+        const struct address next = address_of_socket(at->ai_addr);
+        if (!IN6_IS_ADDR_LINKLOCAL(&next.ip) && !IN6_IS_ADDR_MULTICAST(&next.ip) &&
+            address_is_ipv6(&next) == is_ipv6 && list->count < ADDRESS_LIST_MAX) {
+            list->ips[list->count++] = next.ip;
+        }
+    }
+}
+
+/* Lists the preferred family first. Returns NULL, or the reason for the failure. */
+static const char *ask(int family, const struct address *named, struct address_list *out)
 {
     const struct addrinfo hints = {.ai_family = family, .ai_socktype = SOCK_STREAM};
-    const struct address named = *address;
     struct addrinfo *found = NULL;
-    int code = getaddrinfo(named.name, NULL, &hints, &found);
+    out->count = 0;
+    int code = getaddrinfo(named->name, NULL, &hints, &found);
     if (code != 0) {
         return gai_strerror(code);
     }
-    bool has_any = false;
-    bool has_preferred = false;
-    for (const struct addrinfo *at = found; at != NULL && !has_preferred;
-         at = at->ai_next) {
-        struct address next = address_of_socket(at->ai_addr);
-        if (IN6_IS_ADDR_LINKLOCAL(&next.ip) || IN6_IS_ADDR_MULTICAST(&next.ip)) {
-            continue;
-        }
-        has_preferred = address_is_ipv6(&next) == named.prefers_ipv6;
-        if (has_preferred || !has_any) {
-            *address = (struct address){.ip = next.ip, .port = named.port};
-        }
-        has_any = true;
-    }
+    add_family(found, named->prefers_ipv6, out);
+    add_family(found, !named->prefers_ipv6, out);
     freeaddrinfo(found);
-    return has_any ? NULL : "it has only link-local or multicast addresses";
+    return out->count > 0 ? NULL : "it has only link-local or multicast addresses";
 }
 
 /*
  * The first query is for one family, so that an IPv4 cluster does not depend on AAAA queries, which
  * some name servers drop. The second is for both, in case the first failed only temporarily.
  */
-bool address_look_up(struct address *address, struct error *out_error)
+bool address_look_up_all(const struct address *address,
+                         struct address_list *out,
+                         struct error *out_error)
 {
+    *out = (struct address_list){.count = 1, .ips = {address->ip}};
     if (address->name[0] == '\0' ||
-        ask(address->prefers_ipv6 ? AF_INET6 : AF_INET, address) == NULL) {
+        ask(address->prefers_ipv6 ? AF_INET6 : AF_INET, address, out) == NULL) {
         return true;
     }
-    const char *reason = ask(AF_UNSPEC, address);
+    const char *reason = ask(AF_UNSPEC, address, out);
     return reason == NULL ||
            error_set(
                out_error,
                "its host name %.64s cannot be looked up (%s); try again if the name "
                "server is down, otherwise check the name or use the IP address",
                address->name, reason);
+}
+
+void address_look_up_rest(const struct address *address, struct address_list *out)
+{
+    out->count = 0;
+    if (address->name[0] != '\0') {
+        (void)ask(address->prefers_ipv6 ? AF_INET : AF_INET6, address, out);
+    }
+}
+
+bool address_look_up(struct address *address, struct error *out_error)
+{
+    struct address_list list;
+    if (address->name[0] == '\0') {
+        return true;
+    }
+    if (!address_look_up_all(address, &list, out_error)) {
+        return false;
+    }
+    *address = (struct address){.ip = list.ips[0], .port = address->port};
+    return true;
 }

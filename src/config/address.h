@@ -26,6 +26,7 @@ enum {
     ADDRESS_NAME_BYTES = 256, // DNS: at most 253 characters
     ADDRESS_TEXT_BYTES = 64,  // of a numeric one, with its prefix
     ADDRESS_NAMED_TEXT_BYTES = ADDRESS_NAME_BYTES + 16,
+    ADDRESS_LIST_MAX = 16, // of one lookup; further addresses are ignored
 };
 
 struct address {
@@ -33,6 +34,11 @@ struct address {
     uint32_t port;      // 1..ADDRESS_PORT_MAX
     char name[ADDRESS_NAME_BYTES]; // unresolved host name; "" if numeric
     bool prefers_ipv6;             // the name belongs to a listener that has no IPv4
+};
+
+struct address_list {
+    uint32_t count;
+    struct in6_addr ips[ADDRESS_LIST_MAX];
 };
 
 struct address address_of_ipv4(uint32_t ip, uint32_t port); // in host byte order
@@ -51,6 +57,13 @@ bool address_read(const char *prefix,
  * address, unless `prefers_ipv6` is set.
  */
 bool address_look_up(struct address *address, struct error *out_error);
+
+/* All addresses among which address_look_up() takes the first. A numeric one yields itself. */
+bool address_look_up_all(const struct address *address,
+                         struct address_list *out,
+                         struct error *out_error);
+/* Those of the family that is not preferred. The list is empty if the lookup fails. */
+void address_look_up_rest(const struct address *address, struct address_list *out);
 
 /* Parses an address and resolves it. */
 bool address_parse(const char *prefix,

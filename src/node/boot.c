@@ -478,6 +478,7 @@ static void create_service(struct engine *engine, const char *version)
     members_etcd_url(&nodes[engine->settings->node_index], scheme, engine->etcd_url);
     const struct service_settings settings = {
         .cluster_name = engine->settings->cluster_name,
+        .realm = engine->settings->realm,
         .version = version,
         .durability = engine->settings->log_durability,
         .log_io = is_direct ? SERVICE_IO_DIRECT : SERVICE_IO_BUFFERED,

@@ -16,6 +16,7 @@
 #include "node/book_store.h"
 #include "node/declared.h"
 #include "node/engine.h"
+#include "node/finder.h"
 #include "node/founding.h"
 #include "node/membership.h"
 #include "node/operator_log.h"
@@ -51,6 +52,7 @@ struct engine {
     char etcd_url[SETTINGS_TEXT_BYTES]; // borrowed by the service
     struct error port_warning;          // borrowed by the service
     struct membership membership;
+    struct finder finder;
     struct founding founding;
     struct declared declared;
     struct book_store book_store;

@@ -169,6 +169,7 @@ int engine_close(struct engine **engine_slot)
                     service_shown_slot(engine->service));
     }
     routers_close(engine);
+    finder_fini(&engine->finder);
     peers_close(&engine->peers);
     realm_fini(&engine->realm);
     zap_close(&engine->zap);
@@ -322,9 +323,7 @@ static void drain_frames(struct engine *engine)
         }
         bytes += frame.bytes;
         struct shared *owner = peers_share_frame(engine->peers);
-        if (realm_admit(&engine->realm, &frame, now_ms)) {
-            replica_on_frame(engine->replica, frame, owner, now_ms);
-        }
+        finder_take_call(engine, frame, owner, now_ms);
         shared_release(&owner);
     }
     poll_set_ask(&engine->input.set, engine->input.frames);
@@ -343,6 +342,7 @@ static void reconnect_peers(struct engine *engine)
     if (replica_view(engine->replica)->is_switched) {
         peers_switch(engine->peers);
     }
+    finder_tick(engine, clock_now_ms());
     if (peers_reconnect(engine->peers, clock_now_ms())) {
         poll_set_replace_socket(&engine->input.set, engine->input.frames,
                                 peers_socket(engine->peers));
@@ -353,9 +353,7 @@ static void drain_replies(struct engine *engine)
 {
     struct cs_view frame = {0};
     while (peers_receive_reply(engine->peers, &frame)) {
-        if (realm_admit(&engine->realm, &frame, clock_now_ms())) {
-            replica_on_frame(engine->replica, frame, NULL, clock_now_ms());
-        }
+        finder_take_reply(engine, frame, clock_now_ms());
     }
 }
 

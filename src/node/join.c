@@ -1,9 +1,11 @@
 #include "node/join.h"
 
+#include "base/check.h"
 #include "base/hex.h"
 #include "base/level.h"
 #include "config/address.h"
-#include "crypto/keyring.h"
+#include "paxos/member.h"
+#include "wal/fields.h"
 #include "wire/in_json.h"
 
 #include <openssl/crypto.h>
@@ -77,6 +79,11 @@ static bool read_body(json_t *body, struct join_listing *out)
     *out = (struct join_listing){.cluster_id = read_id(id),
                                  .level = (uint64_t)level,
                                  .is_restored = is_restored != 0};
+    const struct cs_view realm = in_json_view(json_object_get(body, "realm"));
+    if (realm.bytes > 0 && realm.bytes < sizeof out->realm) {
+        memcpy(out->realm, realm.data, realm.bytes);
+    }
+    (void)copy_text(json_object_get(body, "node"), '?', out->node, sizeof out->node);
     for (size_t i = 0; is_valid && i < count; i++) {
         is_valid = read_member(json_array_get(members, i), i, &out->book);
     }
@@ -109,41 +116,127 @@ enum fetch_outcome join_read_listing(const struct fetch_response *response,
     return FETCH_REFUSED;
 }
 
-enum fetch_outcome join_ask(const struct settings *settings,
-                            struct join_listing *out,
-                            struct error *out_error)
+/* ---- the addresses of the URL ---- */
+
+void join_round_init(struct join_round *round, const struct settings *settings)
 {
     const char *url = settings->join_url;
-    struct secrets secrets = {0};
+    struct error unused;
+    uint64_t generation = 0;
+    *round = (struct join_round){
+        .is_https = view_begins_with(view_of_text(url), view_of_text("https://"))};
+    CHECK(address_read(round->is_https ? "https://" : "http://", url, &round->url,
+                       &unused));
+    memcpy(round->realm, settings->realm, strlen(settings->realm));
+    if (settings->keyring != NULL) {
+        (void)keyring_refresh(settings->keyring, &generation, &round->secrets);
+    }
+}
+
+void join_round_fini(struct join_round *round)
+{
+    OPENSSL_cleanse(&round->secrets, sizeof round->secrets);
+}
+
+bool join_round_advance(struct join_round *round, struct error *out_error)
+{
+    if (round->lookup_count == 0) {
+        round->lookup_count++;
+        if (!address_look_up_all(&round->url, &round->list, out_error)) {
+            return false;
+        }
+    } else if (round->lookup_count == 1 && round->asked_count == round->list.count &&
+               IN6_IS_ADDR_V4MAPPED(&round->asked)) {
+        round->lookup_count++;
+        round->asked_count = 0;
+        address_look_up_rest(&round->url, &round->list);
+    }
+    if (round->asked_count == round->list.count) {
+        return false;
+    }
+    round->asked = round->list.ips[round->asked_count++];
+    return true;
+}
+
+enum fetch_outcome join_round_ask(struct join_round *round,
+                                  struct join_listing *out,
+                                  struct error *out_error)
+{
     struct fetch_response response = {0};
     struct fetch_request request = {
+        .address = {.ip = round->asked, .port = round->url.port},
         .path = "/-/members",
         .patience_ms = FETCH_PATIENCE_MS,
-        .is_https = view_begins_with(view_of_text(url), view_of_text("https://"))};
-    uint64_t generation = 0;
-    if (!address_parse(request.is_https ? "https://" : "http://", url, &request.address,
-                       out_error)) {
-        return FETCH_DOWN;
-    }
-    if (settings->keyring != NULL) {
-        (void)keyring_refresh(settings->keyring, &generation, &secrets);
-    }
+        .is_https = round->is_https};
     enum fetch_outcome outcome =
         request.is_https ? FETCH_REFUSED : fetch_get(&request, &response, out_error);
     // During a rotation the server may use any of the secrets.
-    for (uint32_t i = 0; i < secrets.count && outcome == FETCH_REFUSED; i++) {
-        request.secret = &secrets.lines[i];
+    for (uint32_t i = 0; i < round->secrets.count && outcome == FETCH_REFUSED; i++) {
+        request.secret = &round->secrets.lines[i];
         outcome = fetch_get(&request, &response, out_error);
     }
     if (outcome == FETCH_OK) {
         outcome = join_read_listing(&response, out, out_error);
+        round->may_open = round->may_open || outcome == FETCH_DOWN ||
+                          (outcome == FETCH_OK && id_is_none(out->cluster_id));
     } else if (response.lacks_tls) {
         error_add(out_error,
                   "; check the port, and use http:// for a cluster without a secret");
     }
-    OPENSSL_cleanse(&secrets, sizeof secrets);
     json_decref(response.body);
+    if (outcome == FETCH_OK && round->realm[0] != '\0' && out->realm[0] != '\0' &&
+        strcmp(round->realm, out->realm) != 0) {
+        (void)error_set(out_error, "it has another cluster/realm than %s", round->realm);
+        return FETCH_DOWN;
+    }
     return outcome;
+}
+
+enum merit { MERIT_NONE, REFUSED, FOREIGN, DOWN, UNFORMED, SECOND_BEST, WANTED };
+
+static enum merit judge(enum fetch_outcome outcome,
+                        const struct join_listing *listing,
+                        struct paxos_id wanted)
+{
+    if (outcome != FETCH_OK) {
+        return outcome == FETCH_DOWN ? DOWN : REFUSED;
+    }
+    if (id_is_none(listing->cluster_id)) {
+        return UNFORMED;
+    }
+    if (id_is_none(wanted)) {
+        return listing->level >= LEVEL_MEMBERS ? WANTED : SECOND_BEST;
+    }
+    return field_same_id(listing->cluster_id, wanted) ? WANTED
+           : listing->is_restored                     ? SECOND_BEST
+                                                      : FOREIGN;
+}
+
+enum fetch_outcome join_ask(const struct settings *settings,
+                            struct paxos_id wanted,
+                            struct join_listing *out,
+                            bool *out_may_open,
+                            struct error *out_error)
+{
+    struct join_round round;
+    enum merit best = MERIT_NONE;
+    enum fetch_outcome best_outcome = FETCH_DOWN;
+    join_round_init(&round, settings);
+    while (best != WANTED && join_round_advance(&round, out_error)) {
+        struct join_listing listing = {0};
+        struct error why = {0};
+        enum fetch_outcome outcome = join_round_ask(&round, &listing, &why);
+        enum merit merit = judge(outcome, &listing, wanted);
+        if (merit > best) {
+            best = merit;
+            best_outcome = outcome;
+            *out = listing;
+            *out_error = why;
+        }
+    }
+    *out_may_open = round.may_open || round.url.name[0] != '\0';
+    join_round_fini(&round);
+    return best_outcome;
 }
 
 /* ---- the seat ---- */

@@ -2,12 +2,13 @@
  * join.h - the first step of --join=URL: asks a member for the names and addresses of all. The rest
  * is the peer protocol (Z6).
  *
- * Thread: the engine thread, before it serves. join_ask() blocks.
+ * Thread: any. The functions that ask or look up block.
  */
 #ifndef CONSENS_NODE_JOIN_H
 #define CONSENS_NODE_JOIN_H
 
 #include "config/settings.h"
+#include "crypto/keyring.h"
 #include "node/fetch.h"
 #include "wire/card.h"
 
@@ -17,7 +18,9 @@ struct join_listing {           // from /-/members
     struct paxos_id cluster_id; // none: it has not formed
     uint64_t level;             // 0: its release cannot change members
     bool is_restored;
-    struct address_book book; // only `cards`
+    char node[CARD_NAME_BYTES];      // that has responded
+    char realm[SETTINGS_TEXT_BYTES]; // of that node; "": none
+    struct address_book book;        // only `cards`
 };
 
 /* The error is a clause about the server. */
@@ -25,9 +28,37 @@ enum fetch_outcome join_read_listing(const struct fetch_response *response,
                                      struct join_listing *out,
                                      struct error *out_error);
 
-/* Asks settings->join_url once. */
+struct join_round { // through all addresses of the URL; it points to nothing
+    struct address url;
+    bool is_https;
+    char realm[SETTINGS_TEXT_BYTES]; // of this node
+    struct secrets secrets;
+    uint32_t lookup_count;
+    struct address_list list;
+    uint32_t asked_count;  // of the list
+    struct in6_addr asked; // last
+    bool may_open; // a node has responded that is still starting, or is this node itself
+};
+
+void join_round_init(struct join_round *round, const struct settings *settings);
+void join_round_fini(struct join_round *round);
+/* False: the round is over. Sets out_error if the name does not resolve. */
+bool join_round_advance(struct join_round *round, struct error *out_error);
+/* Asks the address to which it has advanced. A node of another realm counts as down. */
+enum fetch_outcome join_round_ask(struct join_round *round,
+                                  struct join_listing *out,
+                                  struct error *out_error);
+
+/*
+ * Asks the addresses of settings->join_url until one lists the cluster `wanted`, or with none, any
+ * that can be joined. Otherwise yields the most telling response. Another cluster counts only if it
+ * is restored, or if no address is down. `out_may_open`: see struct join_round; or the URL has a
+ * host name, which may lead elsewhere later.
+ */
 enum fetch_outcome join_ask(const struct settings *settings,
+                            struct paxos_id wanted,
                             struct join_listing *out,
+                            bool *out_may_open,
                             struct error *out_error);
 
 /*

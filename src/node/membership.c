@@ -14,6 +14,8 @@
 
 enum {
     ASK_AGAIN_MS = 100,
+    ASK_LATE_MS = 1000, // ... after JOIN_PATIENCE_MS
+    LOG_AGAIN_MS = 60 * 1000,
     CLONE_PATIENCE_MS =
         5000, // the members report a stopped node as running for 2 s at most
 };
@@ -47,27 +49,39 @@ static enum engine_exit ask_as_newcomer(struct seating_sources *sources,
 {
     const struct settings *settings = sources->settings;
     const struct card own = seating_own_card(settings);
-    uint64_t until_ms = clock_now_ms() + JOIN_PATIENCE_MS;
+    const uint64_t began_ms = clock_now_ms();
+    uint64_t until_ms = began_ms + JOIN_PATIENCE_MS;
+    uint64_t log_at_ms = began_ms;
     struct join_listing listing;
     struct error why = {0};
-    for (bool is_first = true;; is_first = false) {
-        enum fetch_outcome outcome = join_ask(settings, &listing, &why);
+    for (;;) {
+        bool may_open = false;
+        enum fetch_outcome outcome =
+            join_ask(settings, (struct paxos_id){0}, &listing, &may_open, &why);
+        if (outcome == FETCH_OK && id_is_none(listing.cluster_id)) {
+            (void)error_set(&why, "the node there is still waiting for its cluster");
+            outcome = FETCH_DOWN;
+        }
         outcome = outcome == FETCH_OK ? join_take_seat(&own, &listing, &why) : outcome;
         if (outcome == FETCH_OK) {
             sources->told = listing.book;
             return ENGINE_EXIT_OK;
         }
-        if (outcome == FETCH_REFUSED || clock_now_ms() >= until_ms) {
+        uint64_t now_ms = clock_now_ms();
+        until_ms = may_open ? now_ms + JOIN_PATIENCE_MS : until_ms;
+        if (outcome == FETCH_REFUSED || now_ms >= until_ms) {
             (void)error_set(out_error, "%s cannot join through %s: %s", own.name,
                             settings->join_url, why.text);
             return outcome == FETCH_REFUSED ? ENGINE_EXIT_SETTINGS
                                             : ENGINE_EXIT_PORT_BUSY;
         }
-        if (is_first) {
+        if (now_ms >= log_at_ms) {
+            log_at_ms = now_ms + LOG_AGAIN_MS;
             log_line(LOG_LEVEL_INFO, "event=join_waits url=%s reason=\"%s\"",
                      settings->join_url, why.text);
         }
-        (void)poll(NULL, 0, ASK_AGAIN_MS);
+        (void)poll(NULL, 0,
+                   now_ms < began_ms + JOIN_PATIENCE_MS ? ASK_AGAIN_MS : ASK_LATE_MS);
     }
 }
 
@@ -125,7 +139,9 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
     const struct paxos_config *config = &sources->config;
     struct join_listing listing;
     struct error unused;
-    if (join_ask(settings, &listing, &unused) != FETCH_OK ||
+    bool may_open = false;
+    if (join_ask(settings, config->cluster_id, &listing, &may_open, &unused) !=
+            FETCH_OK ||
         id_is_none(listing.cluster_id)) {
         return ENGINE_EXIT_OK;
     }
@@ -280,6 +296,20 @@ static enum engine_exit halt_as_clone(struct engine *engine)
     return ENGINE_EXIT_DAMAGED;
 }
 
+/* A host name may resolve later, or to another address. */
+static bool has_host_name(const struct address_book *book)
+{
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        struct address address;
+        struct error unused;
+        if (address_read("tcp://", book->dialed[seat], &address, &unused) &&
+            address.name[0] != '\0') {
+            return true;
+        }
+    }
+    return false;
+}
+
 enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
 {
     struct membership *membership = &engine->membership;
@@ -307,12 +337,13 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
     struct error why;
     membership->logged_obstacle = standing.obstacle;
     explain_obstacle(engine, standing.obstacle, &why);
-    if (!may_give_up || standing.obstacle == PAXOS_OBSTACLE_NO_LEADER) {
+    bool is_network = standing.obstacle >= PAXOS_OBSTACLE_UNREACHED;
+    if (!may_give_up || standing.obstacle == PAXOS_OBSTACLE_NO_LEADER ||
+        (is_network && has_host_name(book))) {
         log_line(LOG_LEVEL_WARN, "event=join_waits reason=\"%s\"", why.text);
         return ENGINE_EXIT_OK;
     }
     log_line(LOG_LEVEL_ERROR, "event=join_failed");
     log_message("%s", why.text);
-    bool is_network = standing.obstacle >= PAXOS_OBSTACLE_UNREACHED;
     return is_network ? ENGINE_EXIT_PORT_BUSY : ENGINE_EXIT_SETTINGS;
 }

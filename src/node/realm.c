@@ -65,6 +65,19 @@ bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms)
     return false;
 }
 
+struct cs_view realm_refusal(struct realm *realm)
+{
+    realm->frame.bytes = 0;
+    realm_label(realm, LABEL_LEVEL, &realm->frame); // the caller has sent a label itself
+    return view_of_buffer(&realm->frame);
+}
+
+bool realm_is_refusal(struct cs_view frame)
+{
+    return frame.bytes == REALM_LABEL_BYTES &&
+           load_u64(frame.data + sizeof(uint64_t)) == REALM_MARK;
+}
+
 void realm_explain(const struct realm *realm, uint64_t now_ms, struct error *out)
 {
     if (now_ms < realm->warn_until_ms) {

@@ -34,6 +34,9 @@ realm_label_copy(struct realm *realm, uint32_t level, struct cs_view frame);
 
 /* Removes the label, if there is one. False: the sender has another realm, which is logged. */
 bool realm_admit(struct realm *realm, struct cs_view *frame, uint64_t now_ms);
+/* The reply to such a frame: a label alone. It is valid until the next call. */
+struct cs_view realm_refusal(struct realm *realm);
+bool realm_is_refusal(struct cs_view frame);
 /* Appends a warning if such a frame has arrived lately. */
 void realm_explain(const struct realm *realm, uint64_t now_ms, struct error *out);
 

@@ -52,6 +52,9 @@ struct paxos_member {
 /* Also works for this node's own index. */
 struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat);
 
+/* The mask of the members that respond to this one's heartbeats; a peer's as it last said, or 0. */
+uint32_t paxos_answering_of(const struct paxos_core *core, uint32_t seat);
+
 /* The data directory that last replied at a peer's address, member or not. Informational. */
 struct paxos_sight {
     bool is_seen;

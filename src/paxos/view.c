@@ -151,6 +151,12 @@ struct paxos_member paxos_member_of(const struct paxos_core *core, uint32_t seat
     return member;
 }
 
+uint32_t paxos_answering_of(const struct paxos_core *core, uint32_t seat)
+{
+    return seat == core->settings.seat ? contacts_answering(core)
+                                       : core->peers[seat].answering;
+}
+
 const struct paxos_entry *paxos_entry_at(const struct paxos_core *core, cs_slot slot)
 {
     return &log_record(&core->log, slot)->entry;

@@ -4,6 +4,7 @@
 #include "base/socket.h"
 
 #include <arpa/inet.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <unistd.h>
@@ -77,7 +78,7 @@ static bool is_own_source(const struct address *address)
  * port in use. A different source address prevents this. For ::1 there is none, but libzmq binds a
  * source with SO_REUSEADDR, which leaves the port to the peer; `is_looped` ends the connection.
  */
-const char *dealer_choose_source(const struct address *address)
+static const char *choose_source(const struct address *address)
 {
     const struct address localhost = address_of_ipv4(INADDR_LOOPBACK, 0);
     if (!is_own_source(address)) {
@@ -87,6 +88,26 @@ const char *dealer_choose_source(const struct address *address)
         return "[::1]:0;";
     }
     return address_has_same_ip(address, &localhost) ? "127.0.0.2:0;" : "127.0.0.1:0;";
+}
+
+/* On one machine the listener's address is the best source: the peer may call it back (G9). */
+void dealer_format_endpoint(const struct address *address,
+                            const struct address *listener,
+                            char out[DEALER_ENDPOINT_BYTES])
+{
+    char to[ADDRESS_TEXT_BYTES];
+    char from[ADDRESS_TEXT_BYTES];
+    address_format("", address, to, sizeof to);
+    if (listener->port != 0 && !address_is_any(listener) &&
+        !address_has_same_ip(listener, address) &&
+        address_is_ipv6(listener) == address_is_ipv6(address) &&
+        (address_is_loopback(address) || is_own_source(address))) {
+        address_format("", &(struct address){.ip = listener->ip}, from, sizeof from);
+        (void)snprintf(out, DEALER_ENDPOINT_BYTES, "tcp://%.56s;%.56s", from, to);
+    } else {
+        (void)snprintf(out, DEALER_ENDPOINT_BYTES, "tcp://%s%s", choose_source(address),
+                       to);
+    }
 }
 
 /* An event has two parts: number and value, then the address. */

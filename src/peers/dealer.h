@@ -17,8 +17,10 @@ void dealer_set_shared_options(void *socket, void *zmq_context, bool has_secret)
 
 /* Returns NULL if out of sockets. */
 void *dealer_open(void *zmq_context, const struct peer_settings *settings);
-/* The source of a connection to this address, as zmq_connect() takes it; "": any. */
-const char *dealer_choose_source(const struct address *address);
+/* The argument of zmq_connect() for a numeric address. `listener` is this node's; port 0: none. */
+void dealer_format_endpoint(const struct address *address,
+                            const struct address *listener,
+                            char out[DEALER_ENDPOINT_BYTES]);
 /* Returns false if no event is pending. */
 bool dealer_receive_event(void *monitor, uint16_t *out_event, uint32_t *out_value);
 

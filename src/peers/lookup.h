@@ -1,20 +1,27 @@
 /*
- * lookup.h - the background task that resolves a peer's host name. A name server may take many
- * seconds to respond.
+ * lookup.h - resolves a peer's host name in background tasks, because a name server may take many
+ * seconds to respond. Each address family has a task, because some servers drop queries for one.
  *
  * Thread: engine only.
  */
 #ifndef CONSENS_PEERS_LOOKUP_H
 #define CONSENS_PEERS_LOOKUP_H
 
-#include "base/task.h"
-#include "config/address.h"
+#include "peers/search.h"
 
-enum lookup_result { LOOKUP_NONE, LOOKUP_FOUND, LOOKUP_FAILED };
+struct lookup;
 
-struct task *lookup_new(const struct address *named);
-/* Returns each result once. FOUND: `out_address` is numeric. FAILED: `out_why` is set. */
-enum lookup_result
-lookup_take(struct task *lookup, struct address *out_address, struct error *out_why);
+/* `peer` is the node's name for the log, and must outlive the lookup. */
+struct lookup *lookup_new(const struct address *named, const char *peer);
+/* Does not wait for the tasks. */
+void lookup_destroy(struct lookup **lookup);
+
+/* Begins the queries that are not running. At first it asks only for the preferred family. */
+void lookup_start(struct lookup *lookup);
+/*
+ * Gives the search the results that have arrived, and returns true if there were any. A failure
+ * is logged once, and leaves the last addresses in use.
+ */
+bool lookup_take(struct lookup *lookup, struct search *search);
 
 #endif

@@ -8,6 +8,7 @@
 #include "peers/dealer.h"
 #include "peers/dialing.h"
 #include "peers/lookup.h"
+#include "peers/search.h"
 
 #include <stdatomic.h>
 #include <stdio.h>
@@ -17,6 +18,7 @@
 
 enum {
     RETRY_MS = 2000, // between lookups, and between calls of zmq_connect()
+    FITS_MS = 2000,  // a node that misses this one replies several times a second
     NAME_BYTES = PEERS_NAME_BYTES,
     RESPONSE_BYTES = NAME_BYTES + sizeof PEER_SECURE_SUFFIX,
     DRAIN_MAX = 1024, // responses of one dealer at a time
@@ -28,22 +30,28 @@ enum {
 struct peer {
     char name[NAME_BYTES];
     void *dealer;
-    void *urgent;           // a second dealer, for frames that must not queue
-    void *monitor;          // a PAIR socket with events of the dealer's connections
-    struct task *lookup;    // NULL: the address is numeric
-    struct address address; // port 0: not known yet
+    void *urgent;          // a second dealer, for frames that must not queue
+    void *monitor;         // a PAIR socket with events of the dealer's connections
+    struct lookup *lookup; // NULL: the address is numeric
+    struct search search;
+    uint32_t port;
+    struct address listener;
+    struct address address;        // that is dialled; port 0: none yet
     char text[ADDRESS_TEXT_BYTES]; // the address, for log lines
     char dialled
         [DEALER_ENDPOINT_BYTES]; // the argument of the last zmq_connect(); "": none
-    char wrong_name[NAME_BYTES]; // the last unexpected node that responded, or ""
     bool is_up;                  // the expected node has responded and is connected
-    bool is_looped;              // a dealer is connected to itself
-    bool is_unknown_logged;      // the host name could not be looked up
-    bool is_state_logged;        // a node has responded, or its silence was logged
-    bool is_secure;              // see peer_is_secure()
-    uint64_t retry_at_ms;        // while it is not up
-    uint64_t now_ms;             // of the last peer_reconnect()
-    struct cs_buffer reply;      // not taken yet
+    bool is_up_logged;
+    bool is_missed;         // see peer_note_missed()
+    bool is_stranger;       // another node has responded on this connection
+    bool has_connected;     // by TCP, since the last peer_reconnect()
+    uint64_t fits_until_ms; // the node there has shown the right cluster and realm
+    bool is_looped;         // a dealer is connected to itself
+    bool is_state_logged;   // a node has responded, or its silence was logged
+    bool is_secure;         // see peer_is_secure()
+    uint64_t retry_at_ms;   // while it is not heard
+    uint64_t now_ms;        // of the last peer_reconnect()
+    struct cs_buffer reply; // not taken yet
     struct dialing dialing;
     uint64_t dial_at_ms; // the end of a pause after failed handshakes; 0: no pause
     uint64_t dialled_ms; // the time of the last zmq_connect()
@@ -104,14 +112,20 @@ static void dial(struct peer *peer)
     dialing_prepare(&peer->dialing, peer->dealer);
     dialing_prepare(&peer->dialing, peer->urgent);
     address_format("", address, peer->text, sizeof peer->text);
-    (void)snprintf(peer->dialled, sizeof peer->dialled, "tcp://%s%s",
-                   dealer_choose_source(address), peer->text);
+    dealer_format_endpoint(address, &peer->listener, peer->dialled);
     peer->is_looped = false;
     // Only for IPv6: otherwise libzmq would open an IPv6 socket for an IPv4 address too.
     socket_set(peer->dealer, ZMQ_IPV6, address_is_ipv6(address));
     socket_set(peer->urgent, ZMQ_IPV6, address_is_ipv6(address));
     CHECK(zmq_connect(peer->dealer, peer->dialled) == 0);
     CHECK(zmq_connect(peer->urgent, peer->dialled) == 0);
+}
+
+static void dial_at(struct peer *peer, struct in6_addr ip)
+{
+    peer->address = (struct address){.ip = ip, .port = peer->port};
+    peer->attempt = (struct attempt){.connected_ms = peer->now_ms};
+    dial(peer);
 }
 
 struct peer *peer_open(void *zmq_context,
@@ -138,12 +152,15 @@ struct peer *peer_open(void *zmq_context,
     }
     // A descriptor reports input only after a read has found none.
     (void)zmq_recv(peer->monitor, NULL, 0, ZMQ_DONTWAIT);
+    peer->port = address.port;
+    peer->listener = settings->listener;
     if (address.name[0] != '\0') {
         address.prefers_ipv6 = settings->is_ipv6_only;
-        peer->lookup = lookup_new(&address);
+        peer->lookup = lookup_new(&address, peer->name);
     } else {
-        peer->address = address;
-        dial(peer);
+        search_set(&peer->search, SEARCH_NAME, &(struct address_list){1, {address.ip}});
+        CHECK(search_step(&peer->search, SEARCH_SILENT, 0, &address.ip));
+        dial_at(peer, address.ip);
     }
     return peer;
 }
@@ -165,7 +182,7 @@ void peer_close(struct peer **peer_slot)
     if (peer->monitor != NULL) {
         (void)zmq_close(peer->monitor);
     }
-    task_destroy(&peer->lookup);
+    lookup_destroy(&peer->lookup);
     buffer_fini(&peer->reply);
     free(peer);
 }
@@ -184,9 +201,16 @@ const struct address *peer_address(const struct peer *peer)
     return peer->address.port == 0 ? NULL : &peer->address;
 }
 
+/* Behind NAT a hint may lead to anybody, who gets nothing but the name query. */
+static bool may_send(const struct peer *peer)
+{
+    return peer->is_up || !search_is_guess(&peer->search);
+}
+
 static bool peer_send(struct peer *peer, struct cs_view frame)
 {
-    return zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0;
+    return may_send(peer) &&
+           zmq_send(peer->dealer, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0;
 }
 
 /* Runs on any thread. */
@@ -199,7 +223,7 @@ static void free_frame(void *data, void *hint)
 
 bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
 {
-    if (frame->bytes < PEER_LARGE_FRAME_BYTES) {
+    if (frame->bytes < PEER_LARGE_FRAME_BYTES || !may_send(peer)) {
         return peer_send(peer, view_of_buffer(frame));
     }
     zmq_msg_t message;
@@ -215,7 +239,8 @@ bool peer_send_buffer(struct peer *peer, struct cs_buffer *frame)
 
 bool peer_send_urgent(struct peer *peer, struct cs_view frame)
 {
-    return zmq_send(peer->urgent, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0 ||
+    return (may_send(peer) &&
+            zmq_send(peer->urgent, frame.data, frame.bytes, ZMQ_DONTWAIT) >= 0) ||
            peer_send(peer, frame);
 }
 
@@ -240,6 +265,53 @@ static void read_name(const char *text, int bytes, char out_name[NAME_BYTES])
                    is_name ? text : "no node");
 }
 
+static void log_up(struct peer *peer)
+{
+    if (!peer->is_up_logged) {
+        peer->is_up_logged = true;
+        log_line(LOG_LEVEL_INFO, "event=peer_connected peer=%s address=%s", peer->name,
+                 peer->text);
+    }
+}
+
+static void note_stranger(struct peer *peer, const char *meaning)
+{
+    peer->is_stranger = true;
+    peer->fits_until_ms = 0;
+    if (search_note_stranger(&peer->search, meaning)) {
+        log_line(LOG_LEVEL_WARN, "event=peer_mistaken peer=%s address=%s meaning=\"%s\"",
+                 peer->name, peer->text, meaning);
+    }
+}
+
+void peer_note_responder(struct peer *peer, const char *stranger)
+{
+    struct error meaning;
+    if (!peer->is_up) {
+        return; // the name comes first
+    }
+    if (stranger == NULL) {
+        peer->is_stranger = false;
+        peer->fits_until_ms = peer->now_ms + FITS_MS;
+        return;
+    }
+    (void)error_set(&meaning,
+                    "the node at this address is named %s too, but it is %s. This node "
+                    "goes on looking for the member",
+                    peer->name, stranger);
+    note_stranger(peer, meaning.text);
+}
+
+void peer_note_missed(struct peer *peer, bool is_missed)
+{
+    peer->is_missed = is_missed;
+}
+
+void peer_hint(struct peer *peer, struct in6_addr ip)
+{
+    search_hint(&peer->search, ip, peer->now_ms);
+}
+
 static void take_name(struct peer *peer, const char *response, int bytes)
 {
     char name[NAME_BYTES];
@@ -254,16 +326,15 @@ static void take_name(struct peer *peer, const char *response, int bytes)
     if (is_expected && !peer->is_up && is_usable) {
         peer->is_up = true;
         peer->is_secure = suffix_bytes > 0;
-        peer->wrong_name[0] = '\0';
+        peer->is_stranger = false;
         dialing_succeed(&peer->dialing);
-        log_line(LOG_LEVEL_INFO, "event=peer_connected peer=%s address=%s", peer->name,
-                 peer->text);
-    } else if (!is_expected && strcmp(name, peer->wrong_name) != 0) {
-        memcpy(peer->wrong_name, name, sizeof name);
-        log_line(LOG_LEVEL_WARN,
-                 "event=peer_mistaken peer=%s address=%s meaning=\"this address "
-                 "answers as %s, not %s\"",
-                 peer->name, peer->text, name, peer->name);
+        if (!search_had_stranger(&peer->search)) {
+            log_up(peer);
+        }
+    } else if (!is_expected) {
+        struct error meaning;
+        (void)error_set(&meaning, "this address answers as %s, not %s", name, peer->name);
+        note_stranger(peer, meaning.text);
     }
 }
 
@@ -311,8 +382,10 @@ static void mark_lost(struct peer *peer)
 {
     // A response from the closed connection must not mark the peer as up afterwards.
     take_responses(peer);
-    if (peer->is_up) {
-        peer->is_up = false;
+    peer->is_up = peer->is_stranger = false;
+    peer->fits_until_ms = 0;
+    if (peer->is_up_logged) {
+        peer->is_up_logged = false;
         log_line(LOG_LEVEL_WARN, "event=peer_lost peer=%s address=%s", peer->name,
                  peer->text);
     }
@@ -324,6 +397,7 @@ static bool take_event(struct peer *peer, uint16_t event, uint32_t value)
     struct attempt *attempt = &peer->attempt;
     if (event == ZMQ_EVENT_CONNECTED) {
         *attempt = (struct attempt){.connected_ms = peer->now_ms};
+        peer->has_connected = true;
     } else if (event == ZMQ_EVENT_HANDSHAKE_SUCCEEDED) {
         attempt->is_established = true;
         attempt->established_ms = peer->now_ms;
@@ -407,25 +481,35 @@ bool peer_explain(const struct peer *peer, struct error *out)
     return dialing_explain(&peer->dialing, peer->name, peer->now_ms, out);
 }
 
-/* Takes the result of a lookup. If it failed, the last address stays in use. */
-static void take_address(struct peer *peer)
+static enum search_sign find_sign(const struct peer *peer)
 {
-    struct address address = {0};
-    struct error why = {0};
-    enum lookup_result result = lookup_take(peer->lookup, &address, &why);
-    if (result == LOOKUP_FAILED && !peer->is_unknown_logged) {
-        log_line(LOG_LEVEL_WARN, "event=peer_unknown peer=%s reason=\"%s\"", peer->name,
-                 why.text);
-        peer->is_unknown_logged = true;
+    if (peer->is_up && (!peer->is_missed || peer->now_ms < peer->fits_until_ms)) {
+        return SEARCH_HEARD;
     }
-    if (result != LOOKUP_FOUND) {
-        return;
+    return peer->is_stranger     ? SEARCH_STRANGER
+           : peer->is_up         ? SEARCH_NAMED
+           : peer->has_connected ? SEARCH_CONNECTED
+                                 : SEARCH_SILENT;
+}
+
+/* Returns true if the peer is heard. Otherwise it may dial another address. */
+static bool follow_search(struct peer *peer)
+{
+    struct in6_addr ip;
+    enum search_sign sign = find_sign(peer);
+    peer->has_connected = false;
+    if (peer->lookup != NULL) {
+        (void)lookup_take(peer->lookup, &peer->search);
     }
-    peer->is_unknown_logged = false;
-    if (!address_has_same_ip(&address, &peer->address)) {
-        peer->address = address;
-        dial(peer);
+    if (search_step(&peer->search, sign, peer->now_ms, &ip)) {
+        mark_lost(peer);
+        peer->reply.bytes = 0;
+        dial_at(peer, ip);
+    } else if (sign == SEARCH_HEARD) {
+        peer->is_stranger = false;
+        log_up(peer);
     }
+    return sign == SEARCH_HEARD;
 }
 
 /* True if the handshake that followed the last zmq_connect() has had its time. */
@@ -476,15 +560,15 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     if (peer->dial_at_ms != 0 && now_ms >= peer->dial_at_ms) {
         dial(peer);
     }
+    bool is_heard = follow_search(peer);
     if (peer->is_up && !peer->is_looped) {
         maybe_redial_urgent(peer);
+    }
+    if (is_heard && !peer->is_looped) {
         return;
     }
     // The name query fails while there is no connection.
-    bool is_connected = zmq_send(peer->dealer, "", 0, ZMQ_DONTWAIT) >= 0;
-    if (peer->lookup != NULL) {
-        take_address(peer);
-    }
+    bool is_connected = peer->is_up || zmq_send(peer->dealer, "", 0, ZMQ_DONTWAIT) >= 0;
     if (now_ms < peer->retry_at_ms) {
         return;
     }
@@ -496,7 +580,7 @@ void peer_reconnect(struct peer *peer, uint64_t now_ms)
     }
     peer->retry_at_ms = now_ms + RETRY_MS;
     if (peer->lookup != NULL) {
-        task_start(peer->lookup);
+        lookup_start(peer->lookup);
     }
     bool is_stuck = !is_connected && may_dial_again(peer);
     if ((is_stuck || peer->is_looped) && peer->address.port != 0) {

@@ -1,9 +1,9 @@
 /*
  * peer.h - the connections to one peer: a DEALER socket, and a second one for heartbeats.
  *
- * An empty frame asks the listening node for its name. Until the expected node has responded, the
- * host name is resolved again and a missing connection is reopened every 2 s. Frames are sent
- * meanwhile too.
+ * An empty frame asks the listening node for its name. Until the expected node has responded, a
+ * missing connection is reopened every 2 s. Frames are sent meanwhile too, except to a hint. While
+ * the peer is not heard, its host name is resolved as often, and search.h chooses the address.
  *
  * The listening node may also reply to a frame, on either connection. PEER_REPLY_MARK precedes such
  * a reply, which distinguishes it from a name, and from the frames of a socket that is connected to
@@ -35,6 +35,7 @@ struct peer_settings {
     const char *name;     // of the node
     const char *endpoint; // tcp://host:port
     bool is_ipv6_only;    // the node accepts no IPv4, whatever its host name resolves to
+    struct address listener; // of this node; port 0: none
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct peer_keys *keys; // NULL: this node has no secret; must outlive the peer
@@ -69,6 +70,11 @@ bool peer_take_reply(struct peer *peer, struct cs_buffer *out_frame);
 
 /* Tries to reach the peer unless it is connected. Call it often. */
 void peer_reconnect(struct peer *peer, uint64_t now_ms);
+
+/* See peers_note_missed(), peers_note_responder() and peers_hint(). */
+void peer_note_missed(struct peer *peer, bool is_missed);
+void peer_note_responder(struct peer *peer, const char *stranger);
+void peer_hint(struct peer *peer, struct in6_addr ip);
 
 /* Call it when the keys have changed. Closes the connections if their line is gone. */
 void peer_follow_keys(struct peer *peer);

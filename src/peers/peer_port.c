@@ -309,6 +309,26 @@ struct shared *peer_port_share_frame(struct peer_port *port)
                         free_message, message);
 }
 
+bool peer_port_read_source(const struct peer_port *port, struct in6_addr *out_ip)
+{
+    // libzmq's own property comes first, so the caller cannot replace it by one of its handshake.
+    const char *ip = zmq_msg_gets(&port->frame, "Peer-Address");
+    char text[ADDRESS_TEXT_BYTES];
+    struct address address;
+    struct error unused;
+    if (ip == NULL) {
+        return false;
+    }
+    bool is_ipv6 = strchr(ip, ':') != NULL;
+    (void)snprintf(text, sizeof text, "%s%s%s:1", is_ipv6 ? "[" : "", ip,
+                   is_ipv6 ? "]" : "");
+    if (!address_read("", text, &address, &unused) || address.name[0] != '\0') {
+        return false;
+    }
+    *out_ip = address.ip;
+    return true;
+}
+
 static void respond(struct peer_port *port, const void *data, size_t bytes)
 {
     if (zmq_send(port->router, zmq_msg_data(&port->connection),

@@ -14,6 +14,8 @@
 #include "handshake/zap.h"
 #include "peers/keys.h"
 
+#include <netinet/in.h>
+
 struct peer_port;
 
 struct peer_port_settings { // the pointers must outlive the port
@@ -43,6 +45,8 @@ void *peer_port_socket(const struct peer_port *port);
 bool peer_port_receive(struct peer_port *port, struct cs_view *out_frame);
 /* A reference to the memory of the last frame, or NULL if that is small. */
 struct shared *peer_port_share_frame(struct peer_port *port);
+/* The IP address from which the last frame came. False: it is unknown, or of no use to dial. */
+bool peer_port_read_source(const struct peer_port *port, struct in6_addr *out_ip);
 /* Both respond to the last frame. Its sender asks again if the response is lost. */
 void peer_port_send_name(struct peer_port *port);
 void peer_port_reply(struct peer_port *port, struct cs_view frame);

@@ -34,6 +34,9 @@ struct peers {
         *others[PEERS_SEATS_MAX]; // by seat; NULL: no route, or it could not be opened
     int epoll;                    // of the sockets of `others`
     struct cs_buffer reply;       // of the last peers_receive_reply()
+    uint32_t reply_seat;          // likewise
+    uint32_t missed;              // see peers_note_missed()
+    struct address listener;      // port 0: none
     bool can_reply;               // the last frame came from the port
     bool has_secure_peer;
     uint64_t reconnect_at_ms;
@@ -110,6 +113,7 @@ static void maybe_open_other(struct peers *peers, uint32_t seat)
         .name = route->name,
         .endpoint = route->address,
         .is_ipv6_only = is_ipv6_only(peers, route->name),
+        .listener = peers->listener,
         .frame_bytes_max = peers->settings.frame_bytes_max,
         .queue_messages_max = peers->settings.queue_messages_max,
         .keys = keys_of(peers),
@@ -175,6 +179,7 @@ static void check_listener(struct peers *peers)
         !address_read("tcp://", advertised, &given, &ignored)) {
         return;
     }
+    peers->listener = bound;
     if (address_is_loopback(&bound) && address_is_loopback(&given)) {
         peers->hidden = bound;
     }
@@ -319,10 +324,39 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame)
         struct peer *peer = peers->others[seat];
         if (peer != NULL && peer_take_reply(peer, &peers->reply) && !is_isolated(peers)) {
             *out_frame = view_of_buffer(&peers->reply);
+            peers->reply_seat = seat;
             return true;
         }
     }
     return false;
+}
+
+void peers_note_responder(struct peers *peers, const char *stranger)
+{
+    if (peers->others[peers->reply_seat] != NULL) {
+        peer_note_responder(peers->others[peers->reply_seat], stranger);
+    }
+}
+
+void peers_note_missed(struct peers *peers, uint32_t seats)
+{
+    peers->missed = seats;
+}
+
+void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip)
+{
+    CHECK(seat < PEERS_SEATS_MAX);
+    if (peers->others[seat] != NULL) {
+        peer_hint(peers->others[seat], ip);
+    }
+}
+
+void peers_hint_caller(struct peers *peers, uint32_t seat)
+{
+    struct in6_addr ip;
+    if (peer_port_read_source(peers->port, &ip)) {
+        peers_hint(peers, seat, ip);
+    }
 }
 
 bool peers_receive_lost(struct peers *peers, uint32_t *out_seat)
@@ -390,6 +424,7 @@ static void reconnect_others(struct peers *peers, uint64_t now_ms)
         maybe_open_other(peers, seat);
         struct peer *peer = peers->others[seat];
         if (peer != NULL) {
+            peer_note_missed(peer, (peers->missed >> seat & 1u) != 0);
             peer_reconnect(peer, now_ms);
             peers->has_secure_peer = peers->has_secure_peer || peer_is_secure(peer);
         }

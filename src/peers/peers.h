@@ -15,6 +15,7 @@
 #include "base/shared.h"
 #include "peers/keys.h"
 
+#include <netinet/in.h>
 #include <stdbool.h>
 
 struct peers;
@@ -93,6 +94,17 @@ bool peers_reconnect(struct peers *peers, uint64_t now_ms);
  * one is kept. Call it in every turn; it makes no system call.
  */
 bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame);
+
+/* ---- the search for a peer's address (G9) ---- */
+
+/* Says who has sent that reply: NULL for a node of this cluster, or as in "it is a clone". */
+void peers_note_responder(struct peers *peers, const char *stranger);
+/* The mask of the seats whose members do not respond. Their other addresses are tried. */
+void peers_note_missed(struct peers *peers, uint32_t seats);
+/* The seat's member may be at this address, with the port of its route. */
+void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip);
+/* The same for the address from which the frame of the last peers_receive() came. */
+void peers_hint_caller(struct peers *peers, uint32_t seat);
 
 /* Appends why a peer refuses this node's handshakes, and what to do. False: none does. */
 bool peers_explain(const struct peers *peers, struct error *out);

@@ -17,6 +17,7 @@
 #include "replica/replica.h"
 #include "replica/settle.h"
 #include "replica/slot.h"
+#include "replica/whereabouts.h"
 #include "wire/peer_message.h"
 
 /* ---- proposals.c: submitted writes, and the cluster level ---- */
@@ -464,6 +465,12 @@ struct refusal { // of the address that a process has stated for a silent member
     uint64_t until_ms;
 };
 
+struct told { // see replica_tell_address()
+    char address[CARD_ADDRESS_BYTES];
+    uint64_t until_ms;
+    uint64_t own_until_ms; // the member itself has told it, which outweighs the others
+};
+
 struct contact {
     struct paxos_route route;  // as last seen in the core
     struct paxos_id directory; // of the member, which an applicant does not change
@@ -471,6 +478,8 @@ struct contact {
     uint64_t farewell_ms;      // the route of a vacated seat is closed then; 0: it is not
     struct trial trial;
     struct refusal refusal;
+    struct told told;
+    uint64_t answered_ms; // when the member last counted as responding, or the first tick
     uint64_t
         outage_until_ms; // the member was silent with a quorum, and may still be starting
     struct paxos_trace admission; // it waits for the member's card; all zero: none does
@@ -484,7 +493,10 @@ struct members {
     struct address_book first_book; // as it was at the start
     bool is_stored;                 // the book has not changed since store_book()
     struct contact contacts[PAXOS_MEMBERS_MAX];
-    struct cs_buffer cards; // scratch
+    struct cs_buffer cards;     // scratch
+    struct frame_sender sender; // of the last frame
+    uint64_t led_ms;            // when this node first had a leader
+    bool is_in_touch;           // H2 has been met, or has timed out
 };
 
 void members_init(struct replica *replica);
@@ -500,6 +512,17 @@ void members_trace(struct replica *replica, const struct paxos_trace *trace);
 struct cs_view members_pack_cards(struct replica *replica, uint32_t to);
 /* True while the seat's frames go to an address that the book does not have yet. */
 bool members_is_on_trial(const struct replica *replica, uint32_t seat);
+
+/* ---- whereabouts.c ---- */
+
+/* False: a rival responds while the member is heard elsewhere. The core must not see it (G9). */
+bool whereabouts_admit(struct replica *replica, const struct paxos_message *message);
+/* Call these after the step of a message, and after each step that is not routine. */
+void whereabouts_note_message(struct replica *replica,
+                              const struct paxos_message *message);
+void whereabouts_note_step(struct replica *replica);
+/* The address of replica_tell_address() while it counts; or NULL. */
+const char *whereabouts_told(const struct replica *replica, uint32_t seat);
 
 /* ---- the replica ---- */
 

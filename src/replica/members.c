@@ -141,6 +141,15 @@ struct claim { // the first card of a ROSTER, and what speaks for it
     bool has_other_quorum;
 };
 
+static bool has_stopped_cleanly(const struct replica *replica,
+                                uint32_t seat,
+                                const struct claim *claim)
+{
+    return claim->stopped_boot != 0 &&
+           claim->stopped_boot >= paxos_member_of(replica->core, seat).boot &&
+           claim->stopped_boot == replica->members.book.cards[seat].boot;
+}
+
 static enum trial_ground
 find_ground(const struct replica *replica, uint32_t seat, const struct claim *claim)
 {
@@ -151,10 +160,52 @@ find_ground(const struct replica *replica, uint32_t seat, const struct claim *cl
         strcmp(choose_address(book, seat, claim->card), dialed) == 0) {
         return TRIAL_KNOWN;
     }
-    bool is_last_run = claim->stopped_boot != 0 && claim->stopped_boot >= boot &&
-                       claim->stopped_boot == book->cards[seat].boot;
-    bool is_listed = strcmp(claim->card->peer, book->listed[seat]) == 0;
+    const char *told = whereabouts_told(replica, seat);
+    bool is_last_run = has_stopped_cleanly(replica, seat, claim);
+    bool is_listed = strcmp(claim->card->peer, book->listed[seat]) == 0 ||
+                     (told != NULL && strcmp(claim->card->peer, told) == 0);
     return is_last_run || is_listed ? TRIAL_PROVEN : TRIAL_SILENT;
+}
+
+static bool is_warranted(struct replica *replica,
+                         uint32_t seat,
+                         const struct claim *claim,
+                         enum trial_ground ground)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    if (!paxos_move_of(replica->core, seat).is_minority) {
+        contact->outage_until_ms = replica->now_ms + OUTAGE_MS;
+    }
+    bool is_doubtful =
+        claim->has_other_quorum || replica->now_ms < contact->outage_until_ms;
+    return may_try(replica, seat, ground) && !(ground == TRIAL_SILENT && is_doubtful);
+}
+
+/* The address that a rival states says nothing about the one from which it calls (G9). */
+static bool
+may_call_back(struct replica *replica, uint32_t seat, const struct claim *claim)
+{
+    return claim->card->boot > paxos_member_of(replica->core, seat).boot &&
+           is_warranted(replica, seat, claim,
+                        has_stopped_cleanly(replica, seat, claim) ? TRIAL_PROVEN
+                                                                  : TRIAL_SILENT);
+}
+
+/* Returns true if a trial begins. Its card has no boot number until a process there states one. */
+static bool maybe_try_told(struct replica *replica, uint32_t seat)
+{
+    struct contact *contact = &replica->members.contacts[seat];
+    const char *told = whereabouts_told(replica, seat);
+    if (told == NULL || is_on_trial(contact) || contact->route.is_applicant ||
+        replica->now_ms < contact->trial.until_ms) {
+        return false;
+    }
+    struct card card = replica->members.book.cards[seat];
+    memcpy(card.peer, told, CARD_ADDRESS_BYTES);
+    card.incarnation = contact->directory;
+    card.boot = 0;
+    contact->trial = (struct trial){card, TRIAL_PROVEN, replica->now_ms + TRIAL_MS};
+    return true;
 }
 
 static void
@@ -173,14 +224,8 @@ static void hear_claim(struct replica *replica, uint32_t seat, const struct clai
     struct trial *trial = &contact->trial;
     const struct card *card = claim->card;
     enum trial_ground ground = find_ground(replica, seat, claim);
-    struct paxos_move move = paxos_move_of(replica->core, seat);
-    if (!move.is_minority) {
-        contact->outage_until_ms = replica->now_ms + OUTAGE_MS;
-    }
-    bool is_doubtful =
-        claim->has_other_quorum || replica->now_ms < contact->outage_until_ms;
-    if (!may_try(replica, seat, ground) || (ground == TRIAL_SILENT && is_doubtful)) {
-        if (move.is_silent) {
+    if (!is_warranted(replica, seat, claim, ground)) {
+        if (paxos_move_of(replica->core, seat).is_silent) {
             note_refusal(&contact->refusal, card, replica->now_ms);
         }
         return;
@@ -272,13 +317,22 @@ static bool screen_own_card(struct replica *replica,
                             const struct reader *rest)
 {
     uint32_t seat = message->from;
-    const struct contact *contact = &replica->members.contacts[seat];
+    struct contact *contact = &replica->members.contacts[seat];
     if (id_is_none(contact->directory) ||
         !field_same_id(card->incarnation, contact->directory)) {
         return true;
     }
     const struct address_book *book = &replica->members.book;
+    const struct claim claim = {card, find_stopped_boot(*rest, card),
+                                paxos_has_other_quorum(replica->core, message)};
+    struct card *tried = &contact->trial.card;
+    if (is_on_trial(contact) && tried->boot == 0 &&
+        strcmp(tried->peer, card->peer) == 0) {
+        *tried = *card;
+    }
     bool is_trusted = paxos_trusts_roster(replica->core, message);
+    replica->members.sender.may_be_dialed =
+        !is_trusted && may_call_back(replica, seat, &claim);
     bool is_dialed = strcmp(choose_address(book, seat, card), contact->address) == 0;
     bool is_first = !field_same_id(book->cards[seat].incarnation, card->incarnation);
     if (is_trusted &&
@@ -286,8 +340,6 @@ static bool screen_own_card(struct replica *replica,
         return true;
     }
     if (!is_dialed) {
-        const struct claim claim = {card, find_stopped_boot(*rest, card),
-                                    paxos_has_other_quorum(replica->core, message)};
         hear_claim(replica, seat, &claim);
     }
     return false;
@@ -309,6 +361,9 @@ static void take_cards(struct replica *replica, const struct paxos_message *mess
         card_take(&reader, &card);
         if (i == 0 && !screen_own_card(replica, message, &card, &reader)) {
             return;
+        }
+        if (i > 0 && field_same_id(card.incarnation, message->from_incarnation)) {
+            continue; // the sender's card of its last run
         }
         for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
             if (seat != replica->settings.core.seat) {
@@ -473,7 +528,9 @@ uint32_t members_note_step(struct replica *replica, const struct paxos_event *ev
             left |= (uint32_t)has_left(&members->contacts[seat]) << seat;
         }
         changed |= (uint32_t)review_trial(replica, seat) << seat;
+        changed |= (uint32_t)maybe_try_told(replica, seat) << seat;
     }
+    whereabouts_note_step(replica);
     if (event->type == PAXOS_EVENT_MESSAGE && event->message->type == PAXOS_ROSTER) {
         take_cards(replica, event->message);
         changed = others;

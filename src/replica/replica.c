@@ -210,12 +210,16 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .now_ms = replica->now_ms,
         .message = message,
     };
+    if (!whereabouts_admit(replica, message)) {
+        return;
+    }
     if (message->type == PAXOS_FETCH && message->fetch.first <= replica->view.base &&
         is_for_us(replica, message->from, message->to, message->cluster_id)) {
         saves_hold_for_fetch(replica, message->from);
     }
     const struct event_payloads payloads = {replica->frame.payloads, owner};
     effects_step(replica, &event, &payloads);
+    whereabouts_note_message(replica, message);
     if (replica->halt == PAXOS_HALT_NONE && replica->effects.has_entries) {
         log_repair_receive(replica, message, replica->frame.payloads);
     }
@@ -227,6 +231,7 @@ void replica_on_frame(struct replica *replica,
                       uint64_t now_ms)
 {
     replica->now_ms = now_ms;
+    replica->members.sender = (struct frame_sender){0};
     struct wire_frame *frame = &replica->frame;
     if (replica->halt != PAXOS_HALT_NONE) {
         return;

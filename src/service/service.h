@@ -56,6 +56,7 @@ enum service_security {
 /* Facts for /-/status, /-/members and /-/metrics. Pointers must outlive the service. */
 struct service_settings {
     const char *cluster_name; // NULL: none
+    const char *realm;        // NULL or "": none
     const char *version;
     uint32_t durability;             // enum wal_durability
     uint32_t log_io;                 // enum service_log_io

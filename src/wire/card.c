@@ -34,7 +34,7 @@ struct home address_book_find_home(const struct address_book *stored,
         home.is_here = strcmp(last->peer, own->peer) == 0;
         home.has_moved = !home.is_here;
     }
-    if (home.has_moved && last->peer[0] != '\0' &&
+    if ((home.has_moved || home.is_here) && last->peer[0] != '\0' &&
         stored->dialed[stored->own_seat][0] == '\0') {
         home.stopped = *last;
     }

@@ -41,10 +41,9 @@ uint64_t card_name_digest(const char *name);
 
 struct
     home { // what a stored book says about the last run of its directory as a member (Z9)
-    bool is_here;   // it had the address that the node has now
-    bool has_moved; // it had another one
-    struct card
-        stopped; // then its card, if it ended with a clean stop; otherwise all zero
+    bool is_here;        // it had the address that the node has now
+    bool has_moved;      // it had another one
+    struct card stopped; // its card, if it ended with a clean stop; otherwise all zero
 };
 
 /* `own` is the node's present card. */

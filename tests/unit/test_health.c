@@ -1,4 +1,5 @@
 /* /-/ready, failures_tolerated and warnings say what a request would meet (H1). */
+#include "replica/internal.h"
 #include "unit/support/nodes.h"
 
 #include <setjmp.h>
@@ -179,6 +180,54 @@ static void a_node_that_only_a_third_one_reaches_is_named_as_unreachable(void **
     nodes_free(&nodes);
 }
 
+/* Returns a node that has started, serves, and has no link to the other follower. */
+static uint32_t start_behind_a_cut(struct tamper *tamper)
+{
+    uint32_t leader = 0;
+    struct nodes *nodes = make_ready(&leader);
+    uint32_t seat = (leader + 1) % 3;
+    *tamper = (struct tamper){.nodes = nodes, .seats = 7u & ~(1u << leader)};
+    nodes->filter = cut_link;
+    nodes->context = tamper;
+    nodes_run(nodes, 2000);
+    expect(nodes, seat, OP_READY, CS_OK, ""); // it was in touch once
+    // As after a start.
+    nodes->node[seat].replica->members.is_in_touch = false;
+    nodes->node[seat].replica->members.led_ms = 0;
+    nodes_run(nodes, 2000);
+    assert_true(health_is_ready(nodes->node[seat].replica));
+    expect(nodes, seat, OP_READY, CS_STARTING, "is not in touch with n");
+    return seat;
+}
+
+static void a_started_node_is_ready_once_it_reaches_whom_the_leader_hears(void **state)
+{
+    (void)state;
+    struct tamper tamper;
+    uint32_t seat = start_behind_a_cut(&tamper);
+    tamper.seats = 0;
+    nodes_run(tamper.nodes, 500);
+    expect(tamper.nodes, seat, OP_READY, CS_OK, "");
+    nodes_free(&tamper.nodes);
+    seat = start_behind_a_cut(&tamper);
+    nodes_kill(tamper.nodes, (seat + 1) % 3);
+    nodes_run(tamper.nodes, 2000);
+    expect(tamper.nodes, seat, OP_READY, CS_OK, "");
+    nodes_free(&tamper.nodes);
+}
+
+static void a_broken_link_delays_readiness_only_up_to_a_limit(void **state)
+{
+    (void)state;
+    struct tamper tamper;
+    uint32_t seat = start_behind_a_cut(&tamper);
+    nodes_run(tamper.nodes, WHEREABOUTS_PATIENCE_MS - 3000);
+    expect(tamper.nodes, seat, OP_READY, CS_STARTING, "at most 30 s");
+    nodes_run(tamper.nodes, 2000);
+    expect(tamper.nodes, seat, OP_READY, CS_OK, "");
+    nodes_free(&tamper.nodes);
+}
+
 /* These seats get heartbeats, but no entries. */
 static bool hold_entries(void *context, const struct nodes_frame *frame)
 {
@@ -259,6 +308,8 @@ int main(void)
         cmocka_unit_test(no_node_is_ready_while_most_disks_hang),
         cmocka_unit_test(a_follower_whose_disk_hangs_is_no_reserve),
         cmocka_unit_test(a_node_that_only_a_third_one_reaches_is_named_as_unreachable),
+        cmocka_unit_test(a_started_node_is_ready_once_it_reaches_whom_the_leader_hears),
+        cmocka_unit_test(a_broken_link_delays_readiness_only_up_to_a_limit),
         cmocka_unit_test(a_follower_that_lags_is_not_ready),
         cmocka_unit_test(the_summary_counts_down_as_nodes_fail),
         cmocka_unit_test(a_small_cluster_is_healthy_only_without_warnings),

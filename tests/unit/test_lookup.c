@@ -19,16 +19,24 @@ enum { PATIENCE_MS = 5000 };
 
 static const struct address NAMED = {.port = 13000, .name = MOVING_HOST};
 
-static enum lookup_result
-wait_for_result(struct task *lookup, struct address *out, struct error *why)
+static struct search search;
+
+static void wait_for_result(struct lookup *lookup)
 {
     uint64_t deadline_ms = clock_now_ms() + PATIENCE_MS;
-    enum lookup_result result = LOOKUP_NONE;
-    while (result == LOOKUP_NONE && clock_now_ms() < deadline_ms) {
+    while (!lookup_take(lookup, &search)) {
+        assert_true(clock_now_ms() < deadline_ms);
         (void)poll(NULL, 0, 1);
-        result = lookup_take(lookup, out, why);
     }
-    return result;
+}
+
+static uint32_t count_from(enum search_source source)
+{
+    uint32_t count = 0;
+    for (size_t i = 0; i < SEARCH_CANDIDATES_MAX; i++) {
+        count += (search.candidates[i].sources & source) != 0;
+    }
+    return count;
 }
 
 static void wait_for_questions(int count)
@@ -43,79 +51,95 @@ static void wait_for_questions(int count)
 static int set_up(void **state)
 {
     (void)state;
+    memset(&search, 0, sizeof search);
     atomic_store(&name_server_questions, 0);
     atomic_store(&is_name_server_slow, false);
     atomic_store(&moving_host_ip, "10.0.0.7");
     return 0;
 }
 
-static void each_result_is_taken_once(void **state)
+static void each_result_is_taken_once_and_a_failure_keeps_it(void **state)
 {
     (void)state;
-    struct address address = {0};
-    struct error why = {0};
-    struct task *lookup = lookup_new(&NAMED);
-    assert_int_equal(lookup_take(lookup, &address, &why), LOOKUP_NONE);
-    task_start(lookup);
-    assert_int_equal(wait_for_result(lookup, &address, &why), LOOKUP_FOUND);
+    struct lookup *lookup = lookup_new(&NAMED, "n1");
+    assert_false(lookup_take(lookup, &search));
+    lookup_start(lookup);
+    wait_for_result(lookup);
     const struct address expected = address_of_ipv4(0x0a000007, 0);
-    assert_true(address_has_same_ip(&address, &expected));
-    assert_int_equal(address.port, 13000);
-    assert_string_equal(address.name, "");
-    assert_int_equal(lookup_take(lookup, &address, &why), LOOKUP_NONE);
+    assert_memory_equal(&search.candidates[0].ip, &expected.ip, sizeof expected.ip);
+    assert_false(lookup_take(lookup, &search));
     atomic_store(&moving_host_ip, NULL);
-    task_start(lookup);
-    assert_int_equal(wait_for_result(lookup, &address, &why), LOOKUP_FAILED);
-    assert_non_null(strstr(why.text, MOVING_HOST));
-    task_destroy(&lookup);
+    lookup_start(lookup);
+    wait_for_questions(4);
+    wait_for_result(lookup);
+    assert_int_equal(count_from(SEARCH_NAME), 1);
+    lookup_destroy(&lookup);
     assert_null(lookup);
+}
+
+static void the_other_family_is_asked_for_from_the_second_time_on(void **state)
+{
+    (void)state;
+    struct lookup *lookup = lookup_new(&NAMED, "n1");
+    atomic_store(&moving_host_ip, "fd00::1 10.0.0.7 10.0.0.8");
+    lookup_start(lookup);
+    wait_for_result(lookup);
+    assert_int_equal(count_from(SEARCH_NAME), 2);
+    assert_int_equal(atomic_load(&name_server_questions), 1);
+    lookup_start(lookup);
+    wait_for_questions(3);
+    while (count_from(SEARCH_NAME_REST) == 0) {
+        wait_for_result(lookup);
+    }
+    assert_int_equal(count_from(SEARCH_NAME | SEARCH_NAME_REST), 3);
+    lookup_destroy(&lookup);
 }
 
 static void a_slow_name_server_is_asked_once_and_waited_for_by_nobody(void **state)
 {
     (void)state;
-    struct address address = {0};
-    struct error why = {0};
-    struct task *lookup = lookup_new(&NAMED);
+    const struct address numeric = {.port = 13000, .name = "10.0.0.9"};
+    struct lookup *lookup = lookup_new(&NAMED, "n1");
+    struct lookup *other = lookup_new(&numeric, "n2");
     atomic_store(&is_name_server_slow, true);
-    task_start(lookup);
-    wait_for_questions(1);
-    task_start(lookup);
-    assert_int_equal(lookup_take(lookup, &address, &why), LOOKUP_NONE);
-    atomic_store(&is_name_server_slow, false);
-    assert_int_equal(wait_for_result(lookup, &address, &why), LOOKUP_FOUND);
-    assert_int_equal(atomic_load(&name_server_questions), 1);
+    for (int i = 0; i < 3; i++) {
+        lookup_start(lookup);
+    }
+    wait_for_questions(2); // one for each family
+    assert_false(lookup_take(lookup, &search));
+    lookup_start(other);
+    wait_for_result(other);
+    assert_int_equal(count_from(SEARCH_NAME), 1);
+    lookup_destroy(&other);
     // Its owner goes while it runs: the thread frees it (ASan would tell).
-    atomic_store(&is_name_server_slow, true);
-    task_start(lookup);
-    wait_for_questions(2);
-    task_destroy(&lookup);
+    lookup_destroy(&lookup);
     atomic_store(&is_name_server_slow, false);
 }
 
-static void without_a_thread_it_fails_in_words_and_may_be_tried_again(void **state)
+static void without_a_thread_it_fails_and_may_be_tried_again(void **state)
 {
     (void)state;
-    struct address address = {0};
-    struct error why = {0};
-    struct task *lookup = lookup_new(&NAMED);
+    struct lookup *lookup = lookup_new(&NAMED, "n1");
     atomic_store(&threads_left, 0);
-    task_start(lookup);
+    lookup_start(lookup);
     atomic_store(&threads_left, 1000);
-    assert_int_equal(lookup_take(lookup, &address, &why), LOOKUP_FAILED);
-    assert_non_null(strstr(why.text, "the DNS lookup thread"));
-    task_start(lookup);
-    assert_int_equal(wait_for_result(lookup, &address, &why), LOOKUP_FOUND);
-    task_destroy(&lookup);
+    assert_true(lookup_take(lookup, &search));
+    assert_int_equal(count_from(SEARCH_NAME), 0);
+    lookup_start(lookup);
+    while (count_from(SEARCH_NAME) == 0) {
+        wait_for_result(lookup);
+    }
+    lookup_destroy(&lookup);
 }
 
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test_setup(each_result_is_taken_once, set_up),
-        cmocka_unit_test_setup(a_slow_name_server_is_asked_once_and_waited_for_by_nobody,
+        cmocka_unit_test_setup(each_result_is_taken_once_and_a_failure_keeps_it, set_up),
+        cmocka_unit_test_setup(the_other_family_is_asked_for_from_the_second_time_on,
                                set_up),
-        cmocka_unit_test_setup(without_a_thread_it_fails_in_words_and_may_be_tried_again,
+        cmocka_unit_test_setup(without_a_thread_it_fails_and_may_be_tried_again, set_up),
+        cmocka_unit_test_setup(a_slow_name_server_is_asked_once_and_waited_for_by_nobody,
                                set_up),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);

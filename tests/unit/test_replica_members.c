@@ -19,6 +19,8 @@ static struct {
     uint32_t counts[PAXOS_MESSAGE_TYPES];
     uint32_t no_promise; // the promises of this seat are lost
     uint32_t refusals;
+    uint32_t cut;                     // mask of two seats between which all is lost
+    struct paxos_message hello_reply; // the last of seat 2 to a Hello of seat 0
     struct paxos_message rosters[NODES_MAX]; // the last one of each seat
     struct cs_buffer forward;                // the first one
 } tap;
@@ -33,6 +35,14 @@ static bool watch(void *context, const struct nodes_frame *queued)
     }
     if (frame.kind != WIRE_CORE) {
         return true;
+    }
+    if ((1u << queued->from | 1u << queued->to) == tap.cut) {
+        return false;
+    }
+    if (frame.core.type == PAXOS_HELLO_REPLY && queued->from == 2 &&
+        frame.core.hello_reply.author == 2 && frame.core.hello_reply.about == 0 &&
+        queued->to == 0) {
+        tap.hello_reply = frame.core;
     }
     tap.counts[frame.core.type]++;
     if (frame.core.type == PAXOS_ROSTER) {
@@ -310,6 +320,91 @@ static void silent_quorum_moves_only_after_a_clean_stop(void **state)
     assert_string_equal(route, "moved");
 }
 
+/* ---- the search (G9) ---- */
+
+static bool is_called_back(uint32_t seat, const char *address, const struct card *stopped)
+{
+    call_from(seat, address, stopped);
+    return replica_last_sender(at(0)).may_be_dialed;
+}
+
+/* Seat 0 gets this message, and returns what it makes of its sender. */
+static struct frame_sender show(const struct paxos_message *message)
+{
+    struct cs_buffer bytes = {0};
+    wire_pack_core(&bytes, message, NULL, NULL);
+    nodes_deliver(nodes, 0, view_of_buffer(&bytes));
+    buffer_fini(&bytes);
+    return replica_last_sender(at(0));
+}
+
+static void only_the_member_is_called_back_while_it_is_heard(void **state)
+{
+    (void)state;
+    (void)begin_with_cards();
+    const struct card last = *replica_card(at(0), 2);
+    struct paxos_message roster = tap.rosters[2];
+    assert_false(show(&roster).may_be_dialed); // it responds where it is dialed
+    assert_false(is_called_back(2, "n3", &last));
+    tap.cut = 1u << 0 | 1u << 2;
+    nodes_run(nodes, (uint64_t)2 * SILENT_MS);
+    assert_false(is_called_back(2, "n3", &last)); // a clone: seat 1 relays the member
+    assert_true(show(&roster).may_be_dialed);
+    assert_int_equal(replica_last_sender(at(0)).seat, 2);
+    roster.cluster_id.low++;
+    assert_false(show(&roster).may_be_dialed);
+    roster.cluster_id.low--;
+    roster.from_incarnation.low++;
+    assert_false(show(&roster).may_be_dialed);
+}
+
+static void rival_is_called_back_only_on_the_grounds_of_a_move(void **state)
+{
+    (void)state;
+    (void)begin_with_cards();
+    const struct card last = *replica_card(at(0), 2);
+    fall_silent(1u << 2);
+    assert_true(is_called_back(2, "n3", NULL));
+    fall_silent(1u << 1);
+    assert_false(
+        is_called_back(2, "n3", NULL)); // although the settings list what it states
+    assert_true(is_called_back(2, "n3", &last));
+}
+
+static void clone_at_a_searched_address_does_not_displace_a_relayed_member(void **state)
+{
+    (void)state;
+    (void)begin_with_cards();
+    struct paxos_message response = tap.hello_reply;
+    const uint64_t boot = response.boot++;
+    tap.cut = 1u << 0 | 1u << 2;
+    nodes_run(nodes, SILENT_MS);
+    assert_int_equal(show(&response).kinship, KIN_CLONE);
+    assert_int_equal(paxos_member_of(replica_core(at(0)), 2).boot, boot);
+    fall_silent(1u << 2);
+    (void)show(&response);
+    assert_int_equal(paxos_member_of(replica_core(at(0)), 2).boot, boot + 1);
+}
+
+static void address_from_the_url_is_only_tried_and_only_for_a_silent_member(void **state)
+{
+    (void)state;
+    const char *route = begin_with_cards();
+    uint32_t stored = nodes->node[0].books_stored;
+    assert_int_equal(replica_tell_address(at(0), "n3", "told", true), PAXOS_MEMBERS_MAX);
+    nodes_run(nodes, 500);
+    assert_string_equal(route, "n3");
+    fall_silent(1u << 1 | 1u << 2);
+    assert_int_equal(replica_tell_address(at(0), "n3", "told", true), 2);
+    (void)replica_tell_address(at(0), "n3", "hearsay", false);
+    nodes_run(nodes, 500);
+    assert_string_equal(route, "told");
+    assert_string_equal(replica_peer_address(at(0), 2), "told");
+    nodes_run(nodes, WHEREABOUTS_TOLD_MS + SILENT_MS);
+    assert_string_equal(route, "n3");
+    assert_int_equal(nodes->node[0].books_stored, stored);
+}
+
 static void applicant_that_is_not_reached_leaves_no_trace(void **state)
 {
     (void)state;
@@ -434,6 +529,13 @@ int main(void)
             stated_address_is_only_tried_and_only_for_a_silent_member, end),
         cmocka_unit_test_teardown(caller_with_another_quorum_is_not_tried, end),
         cmocka_unit_test_teardown(silent_quorum_moves_only_after_a_clean_stop, end),
+        cmocka_unit_test_teardown(only_the_member_is_called_back_while_it_is_heard, end),
+        cmocka_unit_test_teardown(rival_is_called_back_only_on_the_grounds_of_a_move,
+                                  end),
+        cmocka_unit_test_teardown(
+            clone_at_a_searched_address_does_not_displace_a_relayed_member, end),
+        cmocka_unit_test_teardown(
+            address_from_the_url_is_only_tried_and_only_for_a_silent_member, end),
         cmocka_unit_test_teardown(applicant_that_is_not_reached_leaves_no_trace, end),
         cmocka_unit_test_teardown(new_member_never_has_the_name_of_its_predecessor, end),
         cmocka_unit_test_teardown(small_node_without_a_vote_stops_no_write, end),

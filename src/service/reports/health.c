@@ -1,5 +1,6 @@
 #include "service/reports/health.h"
 #include "paxos/fitness.h"
+#include "replica/whereabouts.h"
 #include "service/members/obstacles.h"
 #include "service/pending/errors.h"
 
@@ -40,6 +41,24 @@ enum cs_status health_find_readiness(const struct replica *replica, struct error
         errors_set_status(replica, status, NULL, out);
     }
     return status;
+}
+
+enum cs_status health_probe(const struct replica *replica, struct error *out)
+{
+    enum cs_status status = health_find_readiness(replica, out);
+    uint32_t awaited = replica_awaited_voters(replica);
+    if (status != CS_OK || awaited == 0) {
+        return status;
+    }
+    (void)error_set(out,
+                    "%s serves requests, but is not in touch with %s yet, so the cluster "
+                    "may not survive the stop of another node. It waits for at most %d "
+                    "s. Check that each resolves the other's name and reaches its peer "
+                    "port",
+                    replica_own_name(replica),
+                    replica_name(replica, (uint32_t)__builtin_ctz(awaited)),
+                    WHEREABOUTS_PATIENCE_MS / 1000);
+    return CS_STARTING;
 }
 
 bool health_is_ready(const struct replica *replica)

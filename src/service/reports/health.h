@@ -13,6 +13,8 @@
 
 /* CS_OK if a write and a linearizable read would be served now. `out` gets the message. */
 enum cs_status health_find_readiness(const struct replica *replica, struct error *out);
+/* For /-/ready: the same, but a node that has just started must also reach the voters (H2). */
+enum cs_status health_probe(const struct replica *replica, struct error *out);
 bool health_is_ready(const struct replica *replica);
 /* Explains why a node with a leader is not ready. Returns false if it is ready or has no leader. */
 bool health_add_delay(const struct replica *replica, struct error *out);

@@ -3,6 +3,7 @@
 #include "base/check.h"
 #include "base/json.h"
 #include "paxos/member.h"
+#include "replica/whereabouts.h"
 #include "service/members/seats.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
@@ -250,7 +251,7 @@ write_member(const struct status_facts *facts, uint32_t seat, struct json *json)
     write_address(json, "url", card->http);
     write_address(json, "client", card->client);
     write_address(json, "client_secure", card->secure);
-    write_address(json, "peer", card->peer);
+    write_address(json, "peer", replica_peer_address(replica, seat));
     json_put_text(json, "membership", seats_membership_word(replica, seat));
     json_close_object(json);
 }
@@ -273,6 +274,9 @@ static enum cs_status respond_members(const struct status_facts *facts,
     json_put_u64(&json, "level", kv_level(replica_state(replica)));
     json_put_u64(&json, "generation", generation_of(replica));
     json_put_bool(&json, "restored", replica_settings_of(replica)->core.is_restored);
+    if (facts->settings->realm != NULL && facts->settings->realm[0] != '\0') {
+        json_put_text(&json, "realm", facts->settings->realm);
+    }
     json_close_object(&json);
     return CS_OK;
 }
@@ -485,7 +489,7 @@ static enum cs_status respond_ready(const struct status_facts *facts,
                                     struct cs_buffer *text)
 {
     struct error why = {0};
-    enum cs_status status = health_find_readiness(facts->replica, &why);
+    enum cs_status status = health_probe(facts->replica, &why);
     buffer_append(text, why.text, strlen(why.text));
     return status;
 }

@@ -1,0 +1,48 @@
+/*
+ * whereabouts.h - what the replica knows for the search for its peers (G9): who is missed, whose
+ * calling address may be dialed, and whether it is in touch with the voters after its start (H2).
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_REPLICA_WHEREABOUTS_H
+#define CONSENS_REPLICA_WHEREABOUTS_H
+
+#include "wire/card.h"
+
+struct replica;
+
+enum {
+    // H2 holds a node back for at most this long. It is the time of Kubernetes' DNS cache.
+    WHEREABOUTS_PATIENCE_MS = 30 * 1000,
+    WHEREABOUTS_TOLD_MS = 15 * 1000, // replica_tell_address() counts for this long
+};
+
+enum kinship { KIN_UNKNOWN, KIN_OF_CLUSTER, KIN_FOREIGN, KIN_CLONE };
+
+struct frame_sender {
+    enum kinship kinship; // only of a reply
+    bool may_be_dialed;   // the address from which it calls may be tried for `seat`
+    uint32_t seat;
+};
+
+/* Of the frame of the last replica_on_frame(). */
+struct frame_sender replica_last_sender(const struct replica *replica);
+/* The mask of the peers that do not respond at the address that this node dials. */
+uint32_t replica_missed_peers(const struct replica *replica);
+
+/*
+ * The node behind this node's --join=URL lists the member `name` at this peer address, and
+ * `is_own` if it is that member. The address is tried while the member is silent. Returns the
+ * member's seat if it is silent, otherwise PAXOS_MEMBERS_MAX.
+ */
+uint32_t replica_tell_address(struct replica *replica,
+                              const char *name,
+                              const char *address,
+                              bool is_own);
+/* That address while it counts, otherwise the one on the member's card. */
+const char *replica_peer_address(const struct replica *replica, uint32_t seat);
+
+/* The mask of the voters for which this node waits before it is ready (H2). */
+uint32_t replica_awaited_voters(const struct replica *replica);
+
+#endif
