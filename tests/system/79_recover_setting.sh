@@ -96,7 +96,8 @@ if [ "${FAULTS:-}" = all ]; then
         pids[3]=$!
     }
     begin_later --join="$(url 1)"
-    until_true 30 has_voters 3 4
+    until_true 30 has_voters 1 4
+    until_true 30 is_ready 3
     value=n3:$(field 3 cluster_id)
     set_value "$value"
     for i in 0 1 2; do kill_nine "$i"; done
