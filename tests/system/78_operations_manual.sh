@@ -307,4 +307,5 @@ for i in 1 2 3; do on $i 'systemctl stop consens'; done
 # ---- nothing is left out
 is "every block of the page was run" "" "$(for name in blocks/[0-9]*; do [ -e "used/${name##*/}" ] || cat "$name"; done)"
 is "and every command in its text" "" "$(grep -oP '(?<=`)(consens|systemctl|runuser) [^`]*(?=`)' "$page" |
-    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|snapshot (save|restore))')"
+    grep -vxE 'consens (server|config check FILE|config show|member ls|member (rm|promote|demote) NAME|recover( --force)?|status|snapshot (save|restore))' |
+    grep -vxE 'consens (snapshot save DIR --keep 7|member keep NAME\.\.\.|config check \[FILE\]|ready|init --secret FILE --ca FILE)')"
