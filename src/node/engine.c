@@ -342,11 +342,11 @@ static void reconnect_peers(struct engine *engine)
     if (replica_view(engine->replica)->is_switched) {
         peers_switch(engine->peers);
     }
-    finder_tick(engine, clock_now_ms());
     if (peers_reconnect(engine->peers, clock_now_ms())) {
         poll_set_replace_socket(&engine->input.set, engine->input.frames,
                                 peers_socket(engine->peers));
     }
+    finder_tick(engine, clock_now_ms());
 }
 
 static void drain_replies(struct engine *engine)

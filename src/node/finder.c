@@ -150,6 +150,7 @@ void finder_tick(struct engine *engine, uint64_t now_ms)
     struct finder *finder = &engine->finder;
     uint32_t missed = replica_missed_peers(engine->replica);
     peers_note_missed(engine->peers, missed);
+    replica_note_roaming(engine->replica, peers_roaming(engine->peers));
     missed &= replica_view(engine->replica)->peers;
     if ((missed & ~finder->missed) != 0) {
         finder->missed_ms = now_ms;

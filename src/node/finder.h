@@ -31,7 +31,7 @@ void finder_take_call(struct engine *engine,
                       uint64_t now_ms);
 void finder_take_reply(struct engine *engine, struct cs_view frame, uint64_t now_ms);
 
-/* Call it in each turn. */
+/* Call it after each peers_reconnect(). */
 void finder_tick(struct engine *engine, uint64_t now_ms);
 
 #endif

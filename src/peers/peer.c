@@ -307,6 +307,11 @@ void peer_note_missed(struct peer *peer, bool is_missed)
     peer->is_missed = is_missed;
 }
 
+bool peer_is_roaming(const struct peer *peer)
+{
+    return peer->search.is_roaming;
+}
+
 void peer_hint(struct peer *peer, struct in6_addr ip)
 {
     search_hint(&peer->search, ip, peer->now_ms);

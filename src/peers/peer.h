@@ -71,7 +71,8 @@ bool peer_take_reply(struct peer *peer, struct cs_buffer *out_frame);
 /* Tries to reach the peer unless it is connected. Call it often. */
 void peer_reconnect(struct peer *peer, uint64_t now_ms);
 
-/* See peers_note_missed(), peers_note_responder() and peers_hint(). */
+/* See the functions of peers.h for the search. */
+bool peer_is_roaming(const struct peer *peer);
 void peer_note_missed(struct peer *peer, bool is_missed);
 void peer_note_responder(struct peer *peer, const char *stranger);
 void peer_hint(struct peer *peer, struct in6_addr ip);

@@ -36,6 +36,7 @@ struct peers {
     struct cs_buffer reply;       // of the last peers_receive_reply()
     uint32_t reply_seat;          // likewise
     uint32_t missed;              // see peers_note_missed()
+    uint32_t roaming;             // see peers_roaming()
     struct address listener;      // port 0: none
     bool can_reply;               // the last frame came from the port
     bool has_secure_peer;
@@ -343,6 +344,11 @@ void peers_note_missed(struct peers *peers, uint32_t seats)
     peers->missed = seats;
 }
 
+uint32_t peers_roaming(const struct peers *peers)
+{
+    return peers->roaming;
+}
+
 void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip)
 {
     CHECK(seat < PEERS_SEATS_MAX);
@@ -420,12 +426,14 @@ static void warn_if_hidden(struct peers *peers)
 static void reconnect_others(struct peers *peers, uint64_t now_ms)
 {
     peers->has_secure_peer = false;
+    peers->roaming = 0;
     for (uint32_t seat = 0; seat < PEERS_SEATS_MAX; seat++) {
         maybe_open_other(peers, seat);
         struct peer *peer = peers->others[seat];
         if (peer != NULL) {
             peer_note_missed(peer, (peers->missed >> seat & 1u) != 0);
             peer_reconnect(peer, now_ms);
+            peers->roaming |= (uint32_t)peer_is_roaming(peer) << seat;
             peers->has_secure_peer = peers->has_secure_peer || peer_is_secure(peer);
         }
     }

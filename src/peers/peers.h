@@ -101,6 +101,8 @@ bool peers_receive_reply(struct peers *peers, struct cs_view *out_frame);
 void peers_note_responder(struct peers *peers, const char *stranger);
 /* The mask of the seats whose members do not respond. Their other addresses are tried. */
 void peers_note_missed(struct peers *peers, uint32_t seats);
+/* The mask of the seats for which that has begun. It changes only in peers_reconnect(). */
+uint32_t peers_roaming(const struct peers *peers);
 /* The seat's member may be at this address, with the port of its route. */
 void peers_hint(struct peers *peers, uint32_t seat, struct in6_addr ip);
 /* The same for the address from which the frame of the last peers_receive() came. */

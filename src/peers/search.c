@@ -101,6 +101,7 @@ static void settle(struct search *search, uint64_t now_ms)
         search->candidates[i].sources &= NAMES;
     }
     current->sources = current->sources != 0 ? current->sources : SEARCH_FOUND;
+    search->is_roaming = false;
     current->pause_ms = 0;
     current->stranger = 0;
     search->best_sign = SEARCH_SILENT;
@@ -181,6 +182,7 @@ bool search_step(struct search *search,
     if (search->is_dialing) {
         leave(&search->candidates[search->current], sign, now_ms);
     }
+    search->is_roaming = search->is_dialing;
     search->is_dialing = true;
     search->current = next;
     search->best_sign = SEARCH_SILENT;

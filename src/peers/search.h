@@ -56,6 +56,7 @@ struct search_candidate {
 struct search { // all zero at first
     struct search_candidate candidates[SEARCH_CANDIDATES_MAX];
     bool is_dialing;
+    bool is_roaming; // it has left an address since the peer was last heard
     uint32_t current;
     enum search_sign best_sign; // of this turn
     uint64_t until_ms;          // of this turn

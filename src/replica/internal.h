@@ -495,6 +495,7 @@ struct members {
     struct contact contacts[PAXOS_MEMBERS_MAX];
     struct cs_buffer cards;     // scratch
     struct frame_sender sender; // of the last frame
+    uint32_t roaming;           // see replica_note_roaming()
     uint64_t led_ms;            // when this node first had a leader
     bool is_in_touch;           // H2 has been met, or has timed out
 };

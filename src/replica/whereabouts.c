@@ -29,6 +29,11 @@ uint32_t replica_missed_peers(const struct replica *replica)
     return missed;
 }
 
+void replica_note_roaming(struct replica *replica, uint32_t seats)
+{
+    replica->members.roaming = seats;
+}
+
 /* ---- callers ---- */
 
 /* True if the member has been heard since it last responded, so only the way to it is broken. */
@@ -43,7 +48,7 @@ bool whereabouts_admit(struct replica *replica, const struct paxos_message *mess
 {
     uint32_t seat = message->from;
     bool is_response = message->type == PAXOS_HELLO_REPLY || paxos_is_reply(message);
-    if (!is_response || seat >= NO_SEAT) {
+    if (!is_response || seat >= NO_SEAT || !mask_has(replica->members.roaming, seat)) {
         return true;
     }
     uint64_t boot = paxos_member_of(replica->core, seat).boot;

@@ -29,6 +29,8 @@ struct frame_sender {
 struct frame_sender replica_last_sender(const struct replica *replica);
 /* The mask of the peers that do not respond at the address that this node dials. */
 uint32_t replica_missed_peers(const struct replica *replica);
+/* The mask of those for which the transport tries other addresses, where a clone may be. */
+void replica_note_roaming(struct replica *replica, uint32_t seats);
 
 /*
  * The node behind this node's --join=URL lists the member `name` at this peer address, and

@@ -61,7 +61,9 @@ static void each_address_of_a_name_gets_a_turn_until_the_peer_is_heard(void **st
     expect_next(SEARCH_SILENT, 2, SEARCH_CONNECT_MS);
     expect_next(SEARCH_STRANGER, 3, 0);
     expect_next(SEARCH_SILENT, 1, SEARCH_CONNECT_MS);
+    assert_true(search.is_roaming);
     expect_stay(SEARCH_HEARD);
+    assert_false(search.is_roaming);
     expect_next(SEARCH_SILENT, 2, SEARCH_HOLD_MS - STEP_MS);
 }
 

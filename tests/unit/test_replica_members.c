@@ -379,6 +379,7 @@ static void clone_at_a_searched_address_does_not_displace_a_relayed_member(void 
     const uint64_t boot = response.boot++;
     tap.cut = 1u << 0 | 1u << 2;
     nodes_run(nodes, SILENT_MS);
+    replica_note_roaming(at(0), 1u << 2);
     assert_int_equal(show(&response).kinship, KIN_CLONE);
     assert_int_equal(paxos_member_of(replica_core(at(0)), 2).boot, boot);
     fall_silent(1u << 2);
