@@ -300,6 +300,8 @@ struct paxos_fetch {
 #define PAXOS_ROUND_OFFERS ((uint64_t)1 << 40)
 // A release that supports this cluster level counts from here (K3).
 #define PAXOS_ROUND_OF_LEVEL(level) (((uint64_t)(level) + 1) * PAXOS_ROUND_OFFERS)
+// It adds this for each of those levels that cluster/max-level withholds, up to 15.
+#define PAXOS_ROUND_HELD ((uint64_t)1 << 36)
 
 // A heartbeat with this bit is a marker (A11): it starts no round, and the other bits are its send
 // time. All releases echo the number in their reply.

@@ -42,6 +42,7 @@ static const char NODE_SHOWN[] = "cluster/node/NAME";
 static const struct schema_key KEYS[] = {
     {"cluster/name", AT(cluster_name), {VALUE_TEXT, 0, NAME_MAX_BYTES, 0}, "consens"},
     {"cluster/realm", AT(realm), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
+    {"cluster/max-level", AT(level_max), {VALUE_COUNT, 1, 255, 0}, ""},
     {"cluster/secret", AT(secret), PATH, ""},
     {"cluster/insecure", AT(is_insecure), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"cluster/node/*/http", AT_NODE(http), ADDRESS, "127.0.0.1:3000"},
@@ -54,6 +55,7 @@ static const struct schema_key KEYS[] = {
     {"server/join", AT(is_join), {VALUE_JOIN, 0, SETTINGS_TEXT_BYTES - 1, 0}, "0"},
     {"server/restore", AT(restore), PATH, ""},
     {"server/recover", AT(recover), {VALUE_TEXT, 0, SETTINGS_TEXT_BYTES - 1, 0}, ""},
+    {"server/rejoin", AT(is_rejoin), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"server/heartbeat", AT(heartbeat_ms), {VALUE_DURATION, 10, 5000, 0}, "50ms"},
     {"server/watch-progress-notify-interval",
      AT(progress_interval_ms),

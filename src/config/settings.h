@@ -31,6 +31,7 @@ enum {
 
 struct fault_switch;
 struct keyring;
+struct rejoining;
 
 enum settings_security {
     SETTINGS_OPEN,   // no secret: neither encryption nor authentication
@@ -89,6 +90,8 @@ struct settings {
     char restore[SETTINGS_PATH_BYTES]; // a backup, for founders that are all empty
     char recover[SETTINGS_TEXT_BYTES]; // config/recovery.h; or ""
     bool audits_writes;
+    bool is_rejoin;     // the directory of a removed member asks to be admitted again
+    uint32_t level_max; // the cluster level does not rise above it; 0: not set
     uint32_t log_durability; // enum settings_durability
     uint32_t log_interval_ms;
     uint64_t log_segment_bytes;
@@ -108,6 +111,7 @@ struct settings {
     char step_trace[1024];             // file that traces the steps of the core, or ""
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
     struct keyring *keyring;           // of a running node with a secret; otherwise NULL
+    struct rejoining *rejoining;       // of a running node; otherwise NULL
 };
 
 struct settings_source {

@@ -311,7 +311,12 @@ void value_format(const struct value_rule *rule,
         break;
     case VALUE_BOOL:
     case VALUE_COUNT:
-        (void)snprintf(out_text, text_bytes, "%llu", (unsigned long long)value->number);
+        if (value->number < rule->min) { // an optional key that is not set
+            (void)snprintf(out_text, text_bytes, "\"\"");
+        } else {
+            (void)snprintf(out_text, text_bytes, "%llu",
+                           (unsigned long long)value->number);
+        }
         break;
     case VALUE_BYTES:
         format_number(value->number, BYTE_UNITS, BYTE_UNIT_COUNT, out_text, text_bytes);

@@ -304,6 +304,7 @@ static void fill_core_settings(const struct engine *engine,
         .is_replica = settings->is_replica,
         .restores = engine->declared.holds_forming,
         .adopts = engine->recovery.is_adopted,
+        .level_max = settings->level_max,
     };
     memcpy(out_settings->names, seating->names, sizeof seating->names);
     log_line(LOG_LEVEL_INFO, "event=seed value=%llu",
@@ -452,6 +453,10 @@ static void create_replica(struct engine *engine, const struct kv *kv)
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);
     fill_core_settings(engine, &settings.core);
+    if (rejoining_is_applying(engine->settings)) {
+        settings.returning.is_applying = true;
+        settings.returning.former = engine->settings->rejoining->former;
+    }
     // Later snapshots have no origin. But a restore marks the cluster id, or else makes revisions
     // larger than any other cluster has (C10).
     settings.core.is_restored =

@@ -21,6 +21,7 @@
 #include "node/membership.h"
 #include "node/operator_log.h"
 #include "node/realm.h"
+#include "node/rejoining.h"
 #include "node/security.h"
 #include "node/step_trace.h"
 #include "peers/peers.h"

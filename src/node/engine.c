@@ -423,6 +423,7 @@ static void turn(struct engine *engine)
     book_store_tick(&engine->book_store, now_ms);
     engine->exit_code = (int)membership_watch(engine, now_ms);
     declared_watch(engine, now_ms);
+    rejoining_watch(engine, now_ms);
 }
 
 /* True if later starts must also end, before the node can vote. */
@@ -472,18 +473,22 @@ static void halt(struct engine *engine)
     bool is_reseated = reason == PAXOS_HALT_RESEATED;
     bool is_clone =
         reason == PAXOS_HALT_TWIN && engine->membership.seating.home.has_moved;
+    bool rejoins = is_removed && rejoining_begin(engine->settings);
     explain_halt(engine, &why);
     log_line(is_removed || is_reseated ? LOG_LEVEL_INFO : LOG_LEVEL_ERROR,
              "event=halt reason=%s", paxos_halt_name(reason));
-    log_message("%s", why.text);
+    if (!rejoins) {
+        log_message("%s", why.text);
+    }
     if (is_removed) {
         finish_responses(engine);
     }
     routers_leave(engine);
-    engine->exit_code = is_removed ? ENGINE_EXIT_REMOVED
-                        : is_reseated || (paxos_halt_is_stale(reason) && !is_clone)
-                            ? ENGINE_EXIT_AGAIN
-                            : ENGINE_EXIT_DAMAGED;
+    engine->exit_code =
+        is_removed && !rejoins ? ENGINE_EXIT_REMOVED
+        : rejoins || is_reseated || (paxos_halt_is_stale(reason) && !is_clone)
+            ? ENGINE_EXIT_AGAIN
+            : ENGINE_EXIT_DAMAGED;
     int error =
         must_stay_halted(reason) || is_clone ? halted_write(&engine->files, why.text) : 0;
     if (error != 0) {

@@ -5,8 +5,6 @@
 #include "replica/slot.h"
 #include "wal/halted.h"
 
-#define REMOVED_MARK "removed: " // begins the file `halted` of a former member
-
 static const char *own_name(const struct engine *engine)
 {
     return engine->settings->nodes[engine->settings->node_index].name;
@@ -17,7 +15,7 @@ static const char *own_name(const struct engine *engine)
 enum engine_exit
 explain_halted_before(const struct engine *engine, const char *why, struct error *out)
 {
-    if (view_begins_with(view_of_text(why), view_of_text(REMOVED_MARK))) {
+    if (halted_is_removal(why)) {
         (void)error_set(out, "%s", why);
         return ENGINE_EXIT_REMOVED;
     }
@@ -282,7 +280,7 @@ void explain_halt(const struct engine *engine, struct error *out)
         break;
     case PAXOS_HALT_REMOVED:
         (void)error_set(out,
-                        REMOVED_MARK
+                        HALTED_REMOVED
                         "%s is no longer a member of its cluster, and stops. "
                         "Its data directory %s is not needed any more. To join again, "
                         "move it aside and start the node with --join=URL",

@@ -103,6 +103,16 @@ static bool is_in_touch(const struct seating_sources *sources,
     return is_known;
 }
 
+static bool is_absent(const struct settings *settings, const struct address_book *listed)
+{
+    bool is_found = false;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        is_found = is_found || strcmp(listed->cards[seat].name,
+                                      settings->nodes[settings->node_index].name) == 0;
+    }
+    return !is_found;
+}
+
 /* True if a fellow member has lost its disk and serves alone. It halts once it is called (Z8). */
 static bool is_wiped_member(const struct paxos_config *config,
                             const struct join_listing *listing)
@@ -148,7 +158,8 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
     if (memcmp(&listing.cluster_id, &config->cluster_id, sizeof listing.cluster_id) !=
         0) {
         if (is_wiped_member(config, &listing) ||
-            is_declared_recovery(sources, &listing)) {
+            is_declared_recovery(sources, &listing) ||
+            (listing.is_restored && rejoining_begin(settings))) {
             return ENGINE_EXIT_OK;
         }
         (void)error_set(
@@ -159,7 +170,8 @@ static enum engine_exit ask_as_member(struct seating_sources *sources,
             settings->data_directory, settings->join_url);
         return ENGINE_EXIT_DAMAGED;
     }
-    if (!is_in_touch(sources, &listing.book)) {
+    if (!is_in_touch(sources, &listing.book) &&
+        !(is_absent(settings, &listing.book) && rejoining_begin(settings))) {
         (void)error_set(
             out_error,
             "all members that the data directory %s knows have left the cluster "
@@ -219,6 +231,11 @@ enum engine_exit membership_find_seat(struct engine *engine, struct error *out_e
         code = ENGINE_EXIT_DAMAGED;
     } else if (settings->join_url[0] != '\0' && is_empty && !sources->is_reseated) {
         code = ask_as_newcomer(sources, out_error);
+        if (code != ENGINE_EXIT_OK && rejoining_is_applying(settings)) {
+            log_message("%s. It calls the members that it knows instead",
+                        out_error->text);
+            code = ENGINE_EXIT_OK;
+        }
     } else if (settings->join_url[0] != '\0' && !settings->is_restart) {
         code = ask_as_member(sources, out_error);
     }
@@ -228,6 +245,14 @@ enum engine_exit membership_find_seat(struct engine *engine, struct error *out_e
     if (!seating_choose(sources, &engine->membership.seating)) {
         explain_misplaced(engine, out_error);
         return ENGINE_EXIT_DAMAGED;
+    }
+    // Alone, an empty directory would found a cluster (Z14).
+    if (rejoining_is_applying(settings) &&
+        mask_count(engine->membership.seating.members) == 1) {
+        (void)error_set(out_error,
+                        "server/rejoin knows no member to ask. List the members in the "
+                        "settings, or start the node with --join=URL");
+        return ENGINE_EXIT_SETTINGS;
     }
     if (!is_empty && !settings->is_restart) {
         warn_of_other_list(settings, &engine->membership.seating);
@@ -318,6 +343,7 @@ enum engine_exit membership_watch(struct engine *engine, uint64_t now_ms)
     struct paxos_standing standing = paxos_standing_of(core);
     // A node that its settings list may be early, or may wait for its predecessor to stop.
     bool may_give_up = book->cards[book->own_seat].has_joined &&
+                       !rejoining_is_applying(engine->settings) &&
                        paxos_config_of(core)->member_count == 0;
     membership->started_ms =
         membership->started_ms != 0 ? membership->started_ms : now_ms;

@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
+#include "service/members/levels.h"
 #include "service/reports/health.h"
 
 #include <stdio.h>
@@ -187,9 +188,9 @@ static void log_once(const char *event, const struct error *warning, uint64_t *l
 }
 
 static void
-log_clones(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
+log_warnings(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
 {
-    if (now_ms < logged->clones_next_ms) {
+    if (now_ms < logged->warnings_next_ms) {
         return;
     }
     struct error running = {0};
@@ -198,7 +199,10 @@ log_clones(struct operator_log *logged, const struct replica *replica, uint64_t 
     (void)clones_add_refused(replica, &refused);
     log_once("clone_heard", &running, &logged->clones);
     log_once("address_refused", &refused, &logged->refused);
-    logged->clones_next_ms = now_ms + ADVICE_EVERY_MS;
+    struct error passed = {0};
+    (void)levels_add_passed(replica, &passed);
+    log_once("max_level_passed", &passed, &logged->passed);
+    logged->warnings_next_ms = now_ms + ADVICE_EVERY_MS;
 }
 
 void operator_log_update(struct operator_log *logged,
@@ -208,7 +212,7 @@ void operator_log_update(struct operator_log *logged,
 {
     log_quorum(logged, replica, now_ms);
     log_advice(logged, replica, now_ms);
-    log_clones(logged, replica, now_ms);
+    log_warnings(logged, replica, now_ms);
     log_replaced_entries(logged, replica);
     log_other_release(logged, replica);
     log_snapshots(logged, replica, now_ms);

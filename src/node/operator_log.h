@@ -20,9 +20,10 @@ struct operator_log {            // the state that was last logged
     bool is_volume_small;
     bool has_logged_tokens;
     uint32_t differing; // replica_differing()
-    uint64_t clones_next_ms;
+    uint64_t warnings_next_ms;
     uint64_t clones;  // digest of the warning last logged; 0 if none
     uint64_t refused; // likewise
+    uint64_t passed;  // likewise
     uint64_t advice_next_ms;
     uint64_t advice_seen; // digest of the advice at the last check; 0 if none
     uint64_t advice;      // digest of the advice last logged

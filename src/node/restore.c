@@ -103,6 +103,9 @@ int restore_directory(const struct settings *settings,
                         settings->nodes[settings->node_index].name);
         return ENGINE_EXIT_SETTINGS;
     }
+    if (order->has_jump && !backup_check_level(settings, "--bump-revision", out_error)) {
+        return BACKUP_UNFIT;
+    }
     uint64_t revision = kv_revision(backup->kv);
     uint64_t jump_max =
         revision < ORIGIN_REVISION_MAX ? ORIGIN_REVISION_MAX - revision : 0;

@@ -21,6 +21,7 @@
 #include "node/etcd_port.h"
 #include "node/founding.h"
 #include "node/notify.h"
+#include "node/rejoining.h"
 #include "node/resources.h"
 #include "node/trim.h"
 #include "overrides/pid_cache.h"
@@ -239,7 +240,8 @@ static int wait_for_engine(struct run *run)
         exit_now(run->exit_code);
     }
     founding_refresh(run->engine); // a node that has just joined may be about to restart
-    return run->exit_code;
+    return is_stopping && run->exit_code == ENGINE_EXIT_AGAIN ? ENGINE_EXIT_OK
+                                                              : run->exit_code;
 }
 
 // Ends the process on failure.
@@ -308,6 +310,26 @@ static int serve_once(void *context,
 }
 
 // The node restarts in place, for example as a learner on a stale directory (M1).
+static int serve_runs(void *context, struct settings *settings, const char *version)
+{
+    struct restart restart = {0};
+    struct rejoining rejoining = {0};
+    int code = ENGINE_EXIT_AGAIN;
+    settings->rejoining = &rejoining;
+    while (code == ENGINE_EXIT_AGAIN) {
+        struct error error = {0};
+        code = (int)rejoining_prepare(&rejoining, settings, &error);
+        code = code == ENGINE_EXIT_OK
+                   ? serve_once(context, rejoining_choose(&rejoining, settings), version,
+                                &restart)
+                   : fail(&error, code);
+        settings->is_restart = true;
+    }
+    rejoining_fini(&rejoining);
+    settings->rejoining = NULL;
+    return code;
+}
+
 static int serve(struct settings *settings, const char *version)
 {
     struct error error = {0};
@@ -327,11 +349,7 @@ static int serve(struct settings *settings, const char *version)
     void *context = resources_open_context(needs.io_threads, &error);
     int code = ENGINE_EXIT_OS_ERROR;
     if (context != NULL && self_test_libzmq(context, &error)) {
-        struct restart restart = {0};
-        do {
-            code = serve_once(context, settings, version, &restart);
-            settings->is_restart = true;
-        } while (code == ENGINE_EXIT_AGAIN);
+        code = serve_runs(context, settings, version);
     } else {
         (void)fail(&error, code);
     }

@@ -280,7 +280,7 @@ void election_tick(struct paxos_core *core)
         return;
     }
     links_end_round(core);
-    if (election->round % PAXOS_ROUND_OFFERS != 0) { // not the first one
+    if (election->round % PAXOS_ROUND_HELD != 0) { // not the first one
         follow_largest(core);
         return_to_promised(core);
         judge_happiness(core);

@@ -39,6 +39,7 @@ struct paxos_member {
     bool abstains;      // it has lost slots (P5) or is a learner (M1)
     bool has_snapshots; // its release supports snapshots (S6)
     uint32_t level;     // the highest that its release supports (K3); 0 until it is heard
+    uint32_t level_max; // the same, or less with cluster/max-level
     bool is_answering;  // it replied to a heartbeat within the stall time
     uint32_t round_trip_ms; // of heartbeats (E9)
     cs_slot durable;        // length of its log on disk

@@ -191,3 +191,8 @@ uint32_t replica_needed_level(const struct replica *replica)
 {
     return replica->levels.needed;
 }
+
+const struct returning *replica_returning(const struct replica *replica)
+{
+    return &replica->settings.returning;
+}

@@ -8,6 +8,7 @@
 #define CONSENS_REPLICA_INSPECT_H
 
 #include "kv/kv.h"
+#include "replica/returning.h"
 #include "wal/wal.h"
 #include "wire/card.h"
 #include "wire/exposition.h"
@@ -53,12 +54,14 @@ struct replica_settings {
     uint64_t snapshot_part_bytes; // sent to a peer in one frame: n * 4 KiB; 0: 1 MiB
     uint64_t state_bytes_max;     // the memory limit of kv_bytes() (S9); 0: none
     uint32_t checkpoint_slots;    // between comparisons of states; 0: CHECKPOINT_SLOTS
+    struct returning returning;   // the replica updates its copy
     uint32_t level_max;           // the highest level that it proposes; 0: LEVEL_OWN
 };
 
 const struct replica_settings *replica_settings_of(const struct replica *replica);
 /* Never NULL; its name is "" while it is unknown. A vacated seat keeps its last card. */
 const struct card *replica_card(const struct replica *replica, uint32_t seat);
+const struct returning *replica_returning(const struct replica *replica);
 const struct address_book *replica_book(const struct replica *replica);
 /* The address from which a silent member calls, if this node refuses to dial it (Z9); or NULL. */
 const char *replica_refused_address(const struct replica *replica, uint32_t seat);

@@ -15,6 +15,7 @@ enum {
     WRAP_BITS = 43,
     REVISIONS_PER_US = 2, // more than any cluster writes
     SESSION_GAP_BITS = 44,
+    RESTORED_BITS = 20,
 };
 
 #define EPOCH_US ((uint64_t)1735689600 * 1000 * 1000) // 2025: an earlier clock is unset
@@ -47,6 +48,14 @@ bool origin_has_chosen_jump(struct paxos_id id)
     return id.low >> 32 == MARK_CHOSEN || id.low >> 32 == MARK_CHOSEN_CLUSTER;
 }
 
+static struct paxos_id mark_restored(struct paxos_id id)
+{
+    const uint64_t words[] = {MARK, id.low};
+    id.high = digest_words(words, 2).low << (64 - RESTORED_BITS) |
+              low_bits(id.high, 64 - RESTORED_BITS);
+    return id;
+}
+
 struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
                                        uint64_t site,
                                        uint64_t wall_us,
@@ -64,7 +73,13 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
                                          : random.low >> (64 - WRAP_BITS);
     random.low =
         (clock + offset) << (64 - START_BITS) | low_bits(random.low, 64 - START_BITS);
-    return random;
+    return mark_restored(random);
+}
+
+bool origin_is_restored_cluster(struct paxos_id id)
+{
+    return id.low >> 32 == MARK_CHOSEN_CLUSTER ||
+           (id.high != 0 && mark_restored(id).high == id.high);
 }
 
 struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost)

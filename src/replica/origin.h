@@ -6,7 +6,8 @@
  * begin. After a chosen jump (--bump-revision), the revisions stay where the restore has put them.
  *
  *   origin      high: digest of the backup    low: 32 bits of a mark, 32 of the word's digest
- *   cluster id  high: random                  low: 52 bits of the start revision, 12 random
+ *   cluster id  high: 20 bits of the digest   low: 52 bits of the start revision, 12 random
+ *               of `low`, 44 random
  *
  * With a chosen jump, the origin has a second mark, and the jump seeds the word's digest. The low
  * half of the cluster id is then 32 bits of a third mark, and 32 random ones.
@@ -51,6 +52,9 @@ struct paxos_id origin_draw_cluster_id(struct paxos_id origin,
  */
 struct paxos_id origin_mark_successor(struct paxos_id id, struct paxos_id lost);
 bool origin_is_successor(struct paxos_id id, struct paxos_id lost);
+
+/* True for such an id from release 0.6.0 on, and for one in 2^20 other ids. */
+bool origin_is_restored_cluster(struct paxos_id id);
 
 /* Moves a restored state to the first revision and session number of its cluster. */
 void origin_enter_cluster(struct kv *kv, struct paxos_id cluster_id);

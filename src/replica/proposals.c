@@ -126,13 +126,13 @@ static void propose_queue(struct replica *replica)
 
 /* ---- the cluster level, which rises only when every member supports the new one (K3) ---- */
 
-/* The lowest level that a member has reported. An unheard member counts as LEVEL_PLAIN. */
+/* The lowest level that a member allows. An unheard member counts as LEVEL_PLAIN. */
 static uint32_t find_common_level(const struct replica *replica)
 {
     uint32_t common = UINT32_MAX;
     for (uint32_t seat = 0; replica->view.members >> seat != 0; seat++) {
         if (mask_has(replica->view.members, seat)) {
-            uint32_t level = paxos_member_of(replica->core, seat).level;
+            uint32_t level = paxos_member_of(replica->core, seat).level_max;
             common = level < common ? level : common;
         }
     }

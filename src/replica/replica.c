@@ -210,7 +210,9 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .now_ms = replica->now_ms,
         .message = message,
     };
-    if (!whereabouts_admit(replica, message)) {
+    if (!whereabouts_admit(replica, message) ||
+        !returning_admits(&replica->settings.returning, replica->core, message,
+                          replica->now_ms)) {
         return;
     }
     if (message->type == PAXOS_FETCH && message->fetch.first <= replica->view.base &&

@@ -53,3 +53,8 @@ bool halted_read(const struct files *files, char out_text[HALTED_BYTES])
     }
     return true;
 }
+
+bool halted_is_removal(const char *text)
+{
+    return view_begins_with(view_of_text(text), view_of_text(HALTED_REMOVED));
+}

@@ -11,7 +11,8 @@
 
 #include "fs/files.h"
 
-#define HALTED_NAME "halted"
+#define HALTED_NAME    "halted"
+#define HALTED_REMOVED "removed: " // begins the text of a former member
 
 enum { HALTED_BYTES = FILES_ALIGN_BYTES };
 
@@ -20,5 +21,7 @@ int halted_write(const struct files *files, const char *text);
 
 /* Returns false if the file does not exist. If it cannot be read, `out_text` reports that. */
 bool halted_read(const struct files *files, char out_text[HALTED_BYTES]);
+
+bool halted_is_removal(const char *text);
 
 #endif

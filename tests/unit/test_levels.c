@@ -98,6 +98,23 @@ static void a_member_that_is_down_holds_the_level(void **state)
     assert_non_null(strstr(status, "\"level\":6,\"cluster_level\":1"));
 }
 
+static void one_member_with_max_level_holds_the_level(void **state)
+{
+    (void)state;
+    struct paxos_core *holder = nodes->node[EARLIER].replica->core;
+    holder->election.round = PAXOS_ROUND_OF_LEVEL(LEVEL_OWN) + PAXOS_ROUND_HELD;
+    nodes_run(nodes, 2000);
+    assert_int_equal(kv_level(nodes->node[0].replica->kv), LEVEL_OWN - 1);
+    assert_int_equal(paxos_member_of(nodes->node[0].replica->core, EARLIER).level,
+                     LEVEL_OWN);
+    const char *status =
+        (const char *)nodes_await(nodes, nodes_ask(nodes, 0, OP_STATUS), 10)->value.data;
+    assert_non_null(strstr(status, "\"level_held_by\":[\"n3\"]"));
+    set_level(EARLIER, LEVEL_OWN);
+    nodes_run(nodes, 1000);
+    assert_int_equal(kv_level(nodes->node[0].replica->kv), LEVEL_OWN);
+}
+
 static void a_marker_tells_no_level(void **state)
 {
     (void)state;
@@ -247,6 +264,7 @@ int main(void)
         cmocka_unit_test(each_known_level_names_its_first_release),
         TEST(one_slot_raises_the_level_after_the_last_upgrade),
         TEST(a_member_that_is_down_holds_the_level),
+        TEST(one_member_with_max_level_holds_the_level),
         TEST(a_marker_tells_no_level),
         TEST(a_snapshot_keeps_the_level),
         TEST(a_node_halts_at_a_later_level_and_names_the_release),

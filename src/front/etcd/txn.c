@@ -223,12 +223,13 @@ take_outcome(struct etcd_call *call, void *context, const struct response *respo
         return;
     }
     if (response->result.status == CS_OLD_RELEASE && state->plan.path_count == 0) {
-        call_end(call,
-                 OWN_FAILURE(FAILED_PRECONDITION,
-                             "until all nodes run release 0.6.0, a txn that writes "
-                             "reads no past revision, and has at most 16 paths with "
-                             "1024 compares, 1024 operations and 1.5 MiB in total: "
-                             "split it, or finish the upgrade"));
+        call_end(
+            call,
+            OWN_FAILURE(FAILED_PRECONDITION,
+                        "until all nodes run release 0.6.0, a txn that writes "
+                        "reads no past revision, and has at most 16 paths with "
+                        "1024 compares, 1024 operations and 1.5 MiB in total: "
+                        "split it, or finish the upgrade and remove cluster/max-level"));
     }
     if (!call_check(call, response)) {
         return;

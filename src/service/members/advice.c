@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "service/members/readmission.h"
 #include "service/members/seats.h"
 #include "wal/fields.h"
 
@@ -309,6 +310,9 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 
 bool advice_add(const struct replica *replica, struct error *out)
 {
+    if (readmission_add(replica, out)) {
+        return true;
+    }
     // Members with a leader have replied to this learner, so the cluster needs no recovery.
     uint32_t obstacle = paxos_standing_of(replica_core(replica)).obstacle;
     if (obstacle != PAXOS_OBSTACLE_NONE && obstacle != PAXOS_OBSTACLE_NO_LEADER) {

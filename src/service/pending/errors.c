@@ -2,6 +2,7 @@
 #include "base/plural.h"
 #include "paxos/member.h"
 #include "service/members/advice.h"
+#include "service/members/levels.h"
 #include "service/members/seats.h"
 
 uint32_t errors_add_unreachable(const struct replica *replica, struct error *out)
@@ -333,6 +334,9 @@ void errors_set_status(const struct replica *replica,
         add_disk_full(replica, waiter, out);
     } else if (status == CS_MEMORY_FULL) {
         add_memory_full(replica, out);
+    } else if (status == CS_OLD_RELEASE && levels_find_holders(replica) != 0) {
+        error_add(out, "this request needs a higher cluster level, but ");
+        (void)levels_add_held(replica, out);
     } else {
         error_add(out, "%s", status_text(status));
     }

@@ -4,6 +4,7 @@
 #include "base/json.h"
 #include "paxos/member.h"
 #include "replica/whereabouts.h"
+#include "service/members/levels.h"
 #include "service/members/seats.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
@@ -37,6 +38,20 @@ static uint32_t generation_of(const struct replica *replica)
     return paxos_latest_of(replica_core(replica))->generation;
 }
 
+static void write_holders(const struct replica *replica, struct json *json)
+{
+    uint32_t holders = levels_find_holders(replica);
+    if (holders == 0) {
+        return;
+    }
+    json_open_array(json, "level_held_by");
+    SEATS_FOREACH(seat, holders)
+    {
+        json_put_text(json, NULL, replica_name(replica, seat));
+    }
+    json_close_array(json);
+}
+
 static void write_identity(const struct status_facts *facts, struct json *json)
 {
     const struct replica *replica = facts->replica;
@@ -53,6 +68,7 @@ static void write_identity(const struct status_facts *facts, struct json *json)
     json_put_text(json, "version", settings->version);
     json_put_u64(json, "level", LEVEL_OWN);
     json_put_u64(json, "cluster_level", kv_level(replica_state(replica)));
+    write_holders(replica, json);
 }
 
 static void write_progress(const struct replica *replica, struct json *json)

@@ -6,6 +6,7 @@
 #include "paxos/member.h"
 #include "service/members/advice.h"
 #include "service/members/clones.h"
+#include "service/members/levels.h"
 #include "service/members/seats.h"
 #include "service/pending/errors.h"
 #include "service/reports/health.h"
@@ -158,7 +159,7 @@ static void warn_of_cluster(const struct replica *replica, struct list *list)
     static bool (*const ADD[])(const struct replica *, struct error *) = {
         add_unreachable,    add_learners,       add_stuck,         health_add_delay,
         add_slow_disk,      add_slow_link,      errors_add_repair, advice_add,
-        clones_add_running, clones_add_refused,
+        clones_add_running, clones_add_refused, levels_add_held,   levels_add_passed,
     };
     for (size_t i = 0; i < sizeof ADD / sizeof ADD[0]; i++) {
         warn(list, ADD[i](replica, &list->next) ? list->next.text : NULL);

@@ -1,0 +1,55 @@
+#include "service/members/readmission.h"
+
+#include "paxos/member.h"
+
+static void add_id(struct paxos_id id, struct error *out)
+{
+    error_add(out, "%016llx%016llx", (unsigned long long)id.high,
+              (unsigned long long)id.low);
+}
+
+static const char *reason_of(const struct replica *replica)
+{
+    if (!replica_view(replica)->is_switched) {
+        return "No member responds. Start the members, or check their addresses and the "
+               "secret";
+    }
+    switch (paxos_standing_of(replica_core(replica)).obstacle) {
+    case PAXOS_OBSTACLE_NO_LEADER:
+        return "The cluster has no leader. It goes on once a majority of the voters run";
+    case PAXOS_OBSTACLE_FULL:
+        return "The cluster has the maximum number of members. Remove one";
+    case PAXOS_OBSTACLE_NAME:
+        return "A running member has its name. Stop one of the two";
+    case PAXOS_OBSTACLE_UNREACHED:
+        return "The leader has not reached it yet. If that lasts, check this node's peer "
+               "address and the firewall";
+    default:
+        return "The leader is about to admit it";
+    }
+}
+
+bool readmission_add(const struct replica *replica, struct error *out)
+{
+    const struct returning *returning = replica_returning(replica);
+    if (!returning->is_applying) {
+        return false;
+    }
+    struct paxos_id foreign = returning_foreign(returning, replica_now_ms(replica));
+    error_add(out,
+              "%s was removed from its cluster, and keeps its old data until it is "
+              "admitted again (server/rejoin). ",
+              replica_own_name(replica));
+    if (id_is_none(foreign)) {
+        error_add(out, "%s", reason_of(replica));
+        return true;
+    }
+    error_add(out, "Another cluster responds at the members' addresses: its id is ");
+    add_id(foreign, out);
+    error_add(out, ", not ");
+    add_id(returning->former, out);
+    error_add(out, ". To join that one, stop this node, move its data directory aside or "
+                   "delete its volume, and start it with --join. If the members have "
+                   "lost their data, consens recover saves this node's");
+    return true;
+}
