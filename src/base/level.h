@@ -56,6 +56,8 @@ enum {
     LEVEL_IMPORTS = 6,
     // A token_add that replaces the user of its name (U6).
     LEVEL_REPLACED_USERS = 6,
+    // An announcement has inner addresses, and may lack the URL of etcd's API (N3).
+    LEVEL_INNER_ADDRESSES = 6,
 };
 
 /*

@@ -28,6 +28,9 @@ struct progress {
 
     _Atomic uint64_t log_bytes; // size of the log's files, also updated after startup
     _Atomic uint32_t level;     // base/level.h
+    // As in wire/endpoints.h. The second is set before any thread starts.
+    _Atomic uint64_t cluster;
+    uint64_t process_tag;
 
     struct validity_report expiries[VALIDITY_SUBJECTS];
     atomic_uint grpc_connections;

@@ -114,6 +114,10 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
         link->error = error;
         is_healthy = false;
     }
+    if (is_healthy && link->report.refusal != NULL) {
+        link->error = link->report.refusal;
+        is_healthy = false;
+    }
     if (!is_healthy) {
         links_fail(&calls->links, index, now_ms);
         calls_lose_link(calls, index, now_ms);

@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+_Static_assert(2 * PAXOS_MEMBERS_MAX <= CONSENS_ENDPOINTS_MAX, "a report fits");
+
 enum {
     // Polling intervals. A command that ends sooner than the first one never polls.
     BUSY_MS = 100,
@@ -67,6 +69,11 @@ static void revisit(struct discovery *discovery, struct links *links, uint64_t n
 
 void discovery_run(struct discovery *discovery, struct links *links, uint64_t now_ms)
 {
+    for (uint32_t i = 0; i < links->given_count; i++) {
+        if (links_awaited_tags(links, i) != NULL) {
+            ask(&links->items[i], now_ms);
+        }
+    }
     if (!discovery->is_on) {
         return;
     }
@@ -130,6 +137,11 @@ static void learn(struct links *links,
                           &learned.items[learned.count])) {
             learned.count++;
         }
+        // Which of the two leads to the member depends on the client's network.
+        if ((!is_secure || view_compare(member->secure, member->client) == 0) &&
+            read_endpoint(member->inner, source, &learned.items[learned.count])) {
+            learned.count++;
+        }
     }
     links_learn(links, &learned);
 }
@@ -145,6 +157,24 @@ adopt_cluster(struct discovery *discovery, struct links *links, uint64_t cluster
     }
 }
 
+/* Any node of the cluster will do: a load balancer chooses one for each connection. */
+static void
+confirm(struct link *link, const struct node_tags *tags, const struct response *response)
+{
+    struct endpoints_report report = {0};
+    if (response->result.status != CS_OK ||
+        !endpoints_report_unpack(response->result.value, &report)) {
+        link->report.refusal = "the node there has not named its cluster";
+    } else if (report.process_tag == tags->process ||
+               (tags->cluster != 0 &&
+                endpoints_tag_of(report.cluster) == tags->cluster)) {
+        link->report.is_confirmed = true;
+    } else {
+        link->report.refusal =
+            "the node there belongs to another cluster, or to none yet";
+    }
+}
+
 bool discovery_receive(struct discovery *discovery,
                        struct links *links,
                        uint32_t index,
@@ -155,6 +185,11 @@ bool discovery_receive(struct discovery *discovery,
     bool is_learned = links_is_learned(links, index);
     link->report.asked_ms = 0;
     link->report.has_responded = true;
+    const struct node_tags *tags = links_awaited_tags(links, index);
+    if (tags != NULL) { // nothing is learned, so that a short command looks up no names
+        confirm(link, tags, response);
+        return true;
+    }
     link->report.is_unsupported = response->result.status == CS_MALFORMED;
     if (!discovery->is_on || response->result.status != CS_OK ||
         !endpoints_report_unpack(response->result.value, &report)) {

@@ -6,6 +6,8 @@
  * client's machine it may lead nowhere, or to another cluster. So its link carries no call until
  * the node there has reported the same cluster, on the same connection.
  *
+ * The same holds for the client port that a URL has led to, even while discovery is off.
+ *
  * Thread: the client's I/O thread.
  */
 #ifndef CONSENS_CLIENT_DISCOVERY_H

@@ -159,6 +159,7 @@ static void look_up(void *data)
     }
     if (endpoint->locate != NULL && host->count > 0) {
         endpoint->locate(endpoint, host);
+        lookup->endpoint.is_located_again = true;
     }
 }
 

@@ -26,6 +26,7 @@ struct endpoint {
     struct address address;    // may be a host name
     endpoint_locator *locate;  // NULL: `address` is the client port
     bool has_credential;       // for `locate`: the port must speak CURVE
+    bool is_located_again;     // for `locate`: an earlier result has led nowhere
 };
 
 struct endpoints {
@@ -53,9 +54,15 @@ enum {
     HOST_ADDRESS_BYTES = 80, // tcp://[IPv6 address%interface]:port
 };
 
+struct node_tags {    // of the node that has responded at a URL (wire/endpoints.h)
+    uint64_t process; // 0: its release has none, or the endpoint is no URL
+    uint64_t cluster; // 0: none yet
+};
+
 struct host {
     char error[HOST_ERROR_BYTES]; // "": the name was resolved
     bool is_down;                 // the error is that of a node, which may come back
+    struct node_tags tags;        // a node at the addresses must show one of them
     uint32_t count;
     char addresses[HOST_ADDRESSES_MAX][HOST_ADDRESS_BYTES]; // for ZeroMQ
 };

@@ -56,6 +56,8 @@ struct link_report {     // the responses to `endpoints` on this connection (dis
     bool has_responded;  // to any such request
     bool is_unsupported; // by the node's release
     bool is_member;      // of the client's cluster
+    bool is_confirmed;   // it is the node at its URL, or of that node's cluster
+    const char *refusal; // why the link must be closed; NULL: no reason
 };
 
 struct link {

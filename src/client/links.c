@@ -12,6 +12,8 @@
 enum {
     FIRST_LOOKUP_MS = 500, // after that, requests wait for the name server
     LOOKUP_PAUSE_MS = 500,
+    // A learned name may exist only in the nodes' network, so its pause doubles up to 8 s.
+    MISS_DOUBLINGS_MAX = 4,
     URL_HEAD_START_MS = 250, // keeps the order of preference, unless the node hangs
     HEAD_START_MS = 50,      // likewise for a link, once addresses have been learned
 };
@@ -123,7 +125,8 @@ static uint64_t look_up(struct links *links, uint64_t now_ms)
         }
         name->must_look_up = false;
         name->is_resolving = true;
-        name->due_ms = now_ms + LOOKUP_PAUSE_MS;
+        name->due_ms =
+            now_ms + (LOOKUP_PAUSE_MS << earlier(name->miss_count, MISS_DOUBLINGS_MAX));
         task_start(name->task);
     }
     return again_ms;
@@ -195,7 +198,11 @@ bool links_take_names(struct links *links)
         memcpy(name->error, host.error, sizeof name->error);
         if (host.error[0] == '\0') {
             take_addresses(links, name, &host);
+            name->tags = host.tags;
+            name->miss_count = 0;
         } else {
+            bool is_new = links->items[name->first].address[0] == '\0';
+            name->miss_count += i >= links->given_name_count && is_new ? 1 : 0;
             name->must_look_up = true; // the known addresses stay in use meanwhile
         }
     }
@@ -325,10 +332,20 @@ static bool is_former(const struct links *links, uint32_t index)
     return links->names[endpoint_index_of(links, index)].is_former;
 }
 
+const struct node_tags *links_awaited_tags(const struct links *links, uint32_t index)
+{
+    const struct link *link = &links->items[index];
+    if (link->state != LINK_READY || link->report.is_confirmed) {
+        return NULL;
+    }
+    const struct node_tags *tags = &links->names[endpoint_index_of(links, index)].tags;
+    return tags->process != 0 ? tags : NULL;
+}
+
 static bool is_usable(const struct links *links, uint32_t index)
 {
     const struct link *link = &links->items[index];
-    return link->state == LINK_READY &&
+    return link->state == LINK_READY && links_awaited_tags(links, index) == NULL &&
            (!links_is_learned(links, index) ||
             (link->report.is_member && !is_former(links, index)));
 }
@@ -516,11 +533,13 @@ void links_add_errors(const struct links *links, struct error *message)
         } else if (is_blocked(links, i)) {
             error_add(message,
                       "%s%s, the client port of %s: %s (open that port in the firewall, "
-                      "or pass a tcp:// address that reaches it)",
+                      "or pass a tcp:// address that reaches it; behind a port mapping, "
+                      "set client-advertise on the node)",
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
-        } else if (link->error[0] != '\0') {
-            error_add(message, "%s%s: %s", separator, link->address, link->error);
+        } else if (link->error[0] != '\0' || links_awaited_tags(links, i) != NULL) {
+            error_add(message, "%s%s: %s", separator, link->address,
+                      link->error[0] != '\0' ? link->error : "it has not responded");
             separator = "; ";
         }
     }

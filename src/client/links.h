@@ -10,7 +10,8 @@
 #include "client/link.h"
 
 enum {
-    LEARNED_MAX = 10,          // seven members, and former ones that are still connected
+    // Two endpoints for each of seven members, and former ones that are still connected.
+    LEARNED_MAX = 17,
     LEARNED_ADDRESSES_MAX = 2, // of one host name
     LEARNED_LINKS_MAX = LEARNED_MAX * LEARNED_ADDRESSES_MAX,
     LINKS_MAX = CONSENS_ENDPOINTS_MAX * HOST_ADDRESSES_MAX + LEARNED_LINKS_MAX,
@@ -28,6 +29,8 @@ struct name { // an endpoint, and the lookup of its host name or URL
     uint64_t awaited_ms; // when the first lookup of a URL began; 0: none is running
     char error[HOST_ERROR_BYTES]; // of the last lookup; "": none
     bool is_down;                 // see struct host
+    struct node_tags tags;        // likewise
+    uint32_t miss_count;          // lookups that have failed while it had no address
 };
 
 struct links {
@@ -63,6 +66,10 @@ static inline bool links_is_learned(const struct links *links, uint32_t index)
 {
     return index >= links->given_count;
 }
+
+/* NULL, unless the link is connected to a port that a URL led to, and whose node has yet to show
+ * one of these tags. It carries no call until then. */
+const struct node_tags *links_awaited_tags(const struct links *links, uint32_t index);
 
 /* Connects a closed link that has an address, unless it failed recently. */
 void links_maybe_connect(struct links *links, uint32_t index, uint64_t now_ms);

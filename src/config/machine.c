@@ -2,7 +2,7 @@
 
 #include "base/check.h"
 #include "base/text.h"
-#include "config/address.h"
+#include "config/advertised.h"
 
 #include <string.h>
 #include <strings.h>
@@ -122,6 +122,22 @@ static void add_host_of(struct settings *settings, const char *prefix, const cha
     }
 }
 
+static void list_advertised(const struct settings_node *own,
+                            char out[SETTINGS_HOSTS_BYTES])
+{
+    const char *const texts[] = {own->http_advertise, own->client_advertise,
+                                 own->etcd_advertise};
+    memset(out, 0, SETTINGS_HOSTS_BYTES);
+    for (size_t i = 0; i < sizeof texts / sizeof texts[0]; i++) {
+        struct advertised address;
+        struct error unused;
+        size_t used = strlen(out);
+        if (advertised_read(view_of_text(texts[i]), &address, &unused)) {
+            (void)snprintf(out + used, SETTINGS_HOSTS_BYTES - used, "%s ", address.host);
+        }
+    }
+}
+
 void machine_add_hosts(struct settings *settings, const struct settings_node *own)
 {
     add_host_of(settings, "", own->http);
@@ -131,7 +147,9 @@ void machine_add_hosts(struct settings *settings, const struct settings_node *ow
     add_host_of(settings, "", own->etcd);
     char name[SETTINGS_TEXT_BYTES];
     machine_read_name(name);
-    const char *const lists[] = {settings->http_names, name, "localhost 127.0.0.1 [::1]"};
+    list_advertised(own, settings->advertised_hosts);
+    const char *const lists[] = {settings->advertised_hosts, settings->http_names, name,
+                                 "localhost 127.0.0.1 [::1]"};
     for (size_t i = 0; i < sizeof lists / sizeof lists[0]; i++) {
         struct cs_view rest = view_of(lists[i], strlen(lists[i]));
         struct cs_view host = {0};

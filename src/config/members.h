@@ -68,8 +68,8 @@ bool members_is_name(const char *name);
 bool members_is_ipv6_only(const struct settings_node *node);
 
 /*
- * The endpoint at which clients reach the node. If the client port listens on 0.0.0.0 or [::], this
- * uses the host that the peers use, or 127.0.0.1 if there is none.
+ * The inner endpoint, at which clients reach the node from its own network. If the client port
+ * listens on 0.0.0.0 or [::], this uses the host of `peer-advertise` or `http`, or else 127.0.0.1.
  */
 void members_client_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);
@@ -87,5 +87,12 @@ void members_etcd_url(const struct settings_node *node,
 /* The same for clients with a token: `client-secure` if the node has it. */
 void members_secure_endpoint(const struct settings_node *node,
                              char out_text[SETTINGS_TEXT_BYTES]);
+
+/* Replaces such an inner address by the setting that advertises its port, unless either is "". The
+ * inner address supplies the parts that the setting omits. */
+void members_advertise(const char *setting, char text[SETTINGS_TEXT_BYTES]);
+
+/* True if the listener accepts other machines, but the node knows only loopback as its host. */
+bool members_is_nameless(const struct settings_node *node, const char *listener);
 
 #endif

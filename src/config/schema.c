@@ -46,11 +46,23 @@ static const struct schema_key KEYS[] = {
     {"cluster/secret", AT(secret), PATH, ""},
     {"cluster/insecure", AT(is_insecure), {VALUE_BOOL, 0, 1, 0}, "0"},
     {"cluster/node/*/http", AT_NODE(http), ADDRESS, "127.0.0.1:3000"},
+    {"cluster/node/*/http-advertise",
+     AT_NODE(http_advertise),
+     {.type = VALUE_ADVERTISED_URL},
+     ""},
     {"cluster/node/*/peer", AT_NODE(peer), ENDPOINT, NULL},
     {"cluster/node/*/peer-advertise", AT_NODE(peer_advertise), ENDPOINT, NULL},
     {"cluster/node/*/client", AT_NODE(client), ENDPOINT, NULL},
+    {"cluster/node/*/client-advertise",
+     AT_NODE(client_advertise),
+     {.type = VALUE_ADVERTISED_ENDPOINT},
+     ""},
     {"cluster/node/*/client-secure", AT_NODE(client_secure), ENDPOINT, ""},
     {"cluster/node/*/etcd", AT_NODE(etcd), ADDRESS, ""},
+    {"cluster/node/*/etcd-advertise",
+     AT_NODE(etcd_advertise),
+     {.type = VALUE_ADVERTISED_URL},
+     ""},
     {"server/data", AT(data), {VALUE_TEXT, 0, 1023, 0}, "./consens-data"},
     {"server/join", AT(is_join), {VALUE_JOIN, 0, SETTINGS_TEXT_BYTES - 1, 0}, "0"},
     {"server/restore", AT(restore), PATH, ""},
@@ -205,6 +217,8 @@ static void store(const struct schema_key *key,
     case VALUE_TEXT:
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
+    case VALUE_ADVERTISED_URL:
+    case VALUE_ADVERTISED_ENDPOINT:
         memcpy(field, value->text, strlen(value->text) + 1);
         break;
     case VALUE_BOOL:
@@ -498,6 +512,8 @@ void schema_format(const struct schema_key *key,
     case VALUE_TEXT:
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
+    case VALUE_ADVERTISED_URL:
+    case VALUE_ADVERTISED_ENDPOINT:
         memcpy(value.text, field, strlen(field) + 1);
         break;
     case VALUE_BOOL:

@@ -50,7 +50,11 @@ struct settings_node {
     char client_secure[SETTINGS_TEXT_BYTES];  // a further one, always CURVE; or ""
     char peer_advertise[SETTINGS_TEXT_BYTES]; // where other nodes connect; default: peer
     char etcd[SETTINGS_TEXT_BYTES];           // host:port of etcd's API; "": off
-    uint32_t line;                            // of its name in the file; 0: no file
+    // What clients are told instead of these three ports (advertised.h); "": not set.
+    char http_advertise[SETTINGS_TEXT_BYTES];
+    char client_advertise[SETTINGS_TEXT_BYTES];
+    char etcd_advertise[SETTINGS_TEXT_BYTES];
+    uint32_t line; // of its name in the file; 0: no file
 };
 
 struct settings {
@@ -82,6 +86,7 @@ struct settings {
     // The hosts by which clients may know this node, likewise: those of its addresses as they were
     // written and as they resolved, http_names, the machine's name, and loopback.
     char own_hosts[SETTINGS_OWN_HOSTS_BYTES];
+    char advertised_hosts[SETTINGS_HOSTS_BYTES]; // those among them that it advertises
     // Files; "": not set. A relative path has been joined to the configuration file's directory.
     char secret[SETTINGS_PATH_BYTES];
     char tls_certificate[SETTINGS_PATH_BYTES];

@@ -2,7 +2,7 @@
 
 #include "base/duration.h"
 #include "base/log.h"
-#include "config/address.h"
+#include "config/advertised.h"
 #include "config/settings.h"
 
 #include <stdio.h>
@@ -42,6 +42,25 @@ static bool parse_address(const struct value_rule *rule,
     struct value value = {0};
     address_format(prefix, &address, value.text, sizeof value.text);
     *out_value = value;
+    return true;
+}
+
+static bool parse_advertised(const struct value_rule *rule,
+                             const char *text,
+                             struct value *out_value,
+                             struct error *out_error)
+{
+    bool is_url = rule->type == VALUE_ADVERTISED_URL;
+    struct advertised address;
+    struct error why = {0};
+    if (!advertised_read_setting(text, is_url, &address, &why)) {
+        return error_set(out_error,
+                         "\"%.64s\" is invalid: %.400s; expected host, host:port or "
+                         "%shost:port",
+                         text, why.text, is_url ? "http[s]://" : "tcp://");
+    }
+    *out_value = (struct value){0};
+    advertised_format(&address, out_value->text);
     return true;
 }
 
@@ -171,6 +190,8 @@ static bool parse_kind(const struct value_rule *rule, const char *text, struct v
         return parse_durability(rule, text, out);
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
+    case VALUE_ADVERTISED_URL:
+    case VALUE_ADVERTISED_ENDPOINT:
         break;
     }
     return false;
@@ -241,6 +262,8 @@ static void describe_expected(const struct value_rule *rule, char *out_expected)
         break;
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
+    case VALUE_ADVERTISED_URL:
+    case VALUE_ADVERTISED_ENDPOINT:
         break;
     }
 }
@@ -253,6 +276,9 @@ bool value_parse(const struct value_rule *rule,
     struct value value = {0};
     if (rule->type == VALUE_ADDRESS || rule->type == VALUE_ENDPOINT) {
         return parse_address(rule, text, out_value, out_error);
+    }
+    if (rule->type == VALUE_ADVERTISED_URL || rule->type == VALUE_ADVERTISED_ENDPOINT) {
+        return parse_advertised(rule, text, out_value, out_error);
     }
     if (!parse_kind(rule, text, &value)) {
         char expected[EXPECTED_BYTES] = "";
@@ -300,6 +326,8 @@ void value_format(const struct value_rule *rule,
     case VALUE_TEXT:
     case VALUE_ADDRESS:
     case VALUE_ENDPOINT:
+    case VALUE_ADVERTISED_URL:
+    case VALUE_ADVERTISED_ENDPOINT:
         (void)snprintf(out_text, text_bytes, "\"%s\"", value->text);
         break;
     case VALUE_JOIN:

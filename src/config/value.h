@@ -16,17 +16,19 @@
 enum { VALUE_TEXT_BYTES = 1024, VALUE_SHARE_MAX = 100 };
 
 enum value_type {
-    VALUE_TEXT,       // at least one character, none of them a control character or "
-    VALUE_BOOL,       // 0, 1, false, true; True and TRUE, too
-    VALUE_JOIN,       // the same, or a text with a colon: a URL
-    VALUE_COUNT,      // decimal digits
-    VALUE_BYTES,      // 4096, 64K, 1M, 1G
-    VALUE_MEMORY,     // 1G, or 60% of the available memory; stored as 1 to 100
-    VALUE_DURATION,   // 50ms, 2s, 1m, 1h; stored in milliseconds
-    VALUE_DURABILITY, // sync, interval:DURATION, none
-    VALUE_LEVEL,      // error, warn, info, debug
-    VALUE_ADDRESS,    // host:port
-    VALUE_ENDPOINT,   // tcp://host:port
+    VALUE_TEXT,           // at least one character, none of them a control character or "
+    VALUE_BOOL,           // 0, 1, false, true; True and TRUE, too
+    VALUE_JOIN,           // the same, or a text with a colon: a URL
+    VALUE_COUNT,          // decimal digits
+    VALUE_BYTES,          // 4096, 64K, 1M, 1G
+    VALUE_MEMORY,         // 1G, or 60% of the available memory; stored as 1 to 100
+    VALUE_DURATION,       // 50ms, 2s, 1m, 1h; stored in milliseconds
+    VALUE_DURABILITY,     // sync, interval:DURATION, none
+    VALUE_LEVEL,          // error, warn, info, debug
+    VALUE_ADDRESS,        // host:port
+    VALUE_ENDPOINT,       // tcp://host:port
+    VALUE_ADVERTISED_URL, // [http[s]://]host[:port]
+    VALUE_ADVERTISED_ENDPOINT, // [tcp://]host[:port]
 };
 
 struct value_rule {

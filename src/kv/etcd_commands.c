@@ -1,6 +1,7 @@
 #include "kv/etcd_commands.h"
 
 #include "base/limits.h"
+#include "wire/announcement.h"
 
 enum { EXPIRED_LEASES_MAX = 4096 }; // per entry: about 2 ms, which cannot be paced
 
@@ -116,7 +117,10 @@ announce(struct kv *kv, const struct operation *operation, struct response *out_
         return;
     }
     urls_set(&kv->urls, operation->key, operation->value);
-    if (kv->revision == 0 && operation->value.bytes > 0) {
+    struct cs_view url = kv->level >= LEVEL_INNER_ADDRESSES
+                             ? announcement_unpack(operation->value).etcd
+                             : operation->value;
+    if (kv->revision == 0 && url.bytes > 0) {
         kv->revision = 1;
     }
 }

@@ -1,5 +1,6 @@
 /*
- * urls.h - the URLs at which the nodes serve etcd's API.
+ * urls.h - the URLs at which the nodes serve etcd's API, as they announce them
+ * (wire/announcement.h).
  *
  * A full table drops its oldest entry. If that node still exists, it announces itself again, so
  * only the entries of former names are lost.

@@ -20,6 +20,22 @@ struct host_head host_head_of(const struct http_request *request)
     return head;
 }
 
+struct cs_view host_of(const struct http_request *request)
+{
+    struct cs_view host = {0};
+    for (size_t i = 0; i < request->field_count; i++) {
+        if (text_equals_any_case(request->fields[i].name, "Host")) {
+            host = request->fields[i].value;
+        }
+    }
+    return request->host.data != NULL ? request->host : host;
+}
+
+uint32_t host_default_port(const struct http_request *request)
+{
+    return request->is_tls ? 443 : 80;
+}
+
 // Whether all bytes are valid in a host and port (RFC 3986, section 3.2.2).
 static bool is_well_formed(struct cs_view host)
 {
@@ -94,14 +110,18 @@ static bool is_trusted(struct cs_view name, const char *names)
     return is_found;
 }
 
-bool host_check(const struct host_head *head, const char *names, struct refusal *refusal)
+bool host_check(const struct host_head *head,
+                const struct settings *settings,
+                struct refusal *refusal)
 {
     // An absolute target overrides the field (RFC 9112, section 3.2.2).
     struct cs_view host = head->target.data != NULL ? head->target : head->host;
     if (!is_well_formed(host)) {
         return refuse(refusal, CS_MALFORMED, "the header Host is malformed");
     }
-    if (!is_from_browser(head) || head->is_tls || is_trusted(without_port(host), names)) {
+    if (!is_from_browser(head) || head->is_tls ||
+        is_trusted(without_port(host), settings->http_names) ||
+        is_trusted(without_port(host), settings->advertised_hosts)) {
         return true;
     }
     char shown[TEXT_SHOWN_BYTES];

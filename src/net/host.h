@@ -10,6 +10,7 @@
 #ifndef CONSENS_NET_HOST_H
 #define CONSENS_NET_HOST_H
 
+#include "config/settings.h"
 #include "net/http.h"
 #include "net/refusal.h"
 
@@ -22,9 +23,14 @@ struct host_head {         // data is NULL if a field is absent
 };
 
 struct host_head host_head_of(const struct http_request *request);
+/* The host and port that the client has stated, and the port that applies if it has stated none. */
+struct cs_view host_of(const struct http_request *request);
+uint32_t host_default_port(const struct http_request *request);
 
-/* `names` is from server/http/names. False: 400 or 403. */
-bool host_check(const struct host_head *head, const char *names, struct refusal *refusal);
+/* Trusts server/http/names and the hosts that the node advertises. False: 400 or 403. */
+bool host_check(const struct host_head *head,
+                const struct settings *settings,
+                struct refusal *refusal);
 
 /*
  * Prevents cross-site request forgery: a browser sends a GET or a POST for any page without a

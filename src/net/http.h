@@ -68,6 +68,7 @@ struct http_request { // valid until finish()
     size_t field_count;
     struct cs_view body; // available in respond()
     const char *address; // the client's IP address, without port or brackets
+    int descriptor;      // of the connection, only to ask for its local address
     bool is_tls;
     // The CN of a verified client certificate, or empty unless it has exactly one. Without a
     // certificate, data is NULL.

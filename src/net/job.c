@@ -466,6 +466,7 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     job->handler = connection->is_etcd ? http->fronts.etcd_handler : http->fronts.handler;
     job->body.framing = head->framing;
     job->request.address = connection->address;
+    job->request.descriptor = connection->descriptor;
     job->request.is_tls = connection->tls != NULL;
     job->request.is_stranger = connection->is_stranger;
     job->request.client = &job->client;

@@ -476,11 +476,7 @@ static void create_service(struct engine *engine, const char *version)
     bool is_direct = engine->files.is_direct(engine->files.context);
     bool has_port_warning =
         outgoing_warn(OUTGOING_DIRECTORY, engine->settings, &engine->port_warning);
-    // While `insecure` is set, the clients that do not use TLS yet must keep working.
-    bool is_secure = settings_security(engine->settings) == SETTINGS_SECURE;
-    const char *scheme = is_secure ? "https://" : "http://";
-    const struct settings_node *nodes = engine->settings->nodes;
-    members_etcd_url(&nodes[engine->settings->node_index], scheme, engine->etcd_url);
+    engine->urls = own_urls_of(engine->settings);
     const struct service_settings settings = {
         .cluster_name = engine->settings->cluster_name,
         .realm = engine->settings->realm,
@@ -493,7 +489,9 @@ static void create_service(struct engine *engine, const char *version)
         .progress = engine->progress,
         .security = SECURITY[settings_security(engine->settings)],
         .audits_writes = engine->settings->audits_writes,
-        .etcd_url = engine->etcd_url,
+        .etcd_url = engine->urls.etcd,
+        .inner_etcd_url = engine->urls.inner_etcd,
+        .inner_client = engine->urls.inner_client,
         .progress_interval_ms = engine->settings->progress_interval_ms,
         .shown_slot = shown_read(&engine->files, &engine->recovery.core),
     };

@@ -20,6 +20,7 @@
 #include "node/founding.h"
 #include "node/membership.h"
 #include "node/operator_log.h"
+#include "node/own_urls.h"
 #include "node/realm.h"
 #include "node/rejoining.h"
 #include "node/security.h"
@@ -50,8 +51,8 @@ struct engine_input { // the polled sockets, by their indexes in the set
 
 struct engine {
     const struct settings *settings;
-    char etcd_url[SETTINGS_TEXT_BYTES]; // borrowed by the service
-    struct error port_warning;          // borrowed by the service
+    struct own_urls urls;      // borrowed by the service
+    struct error port_warning; // borrowed by the service
     struct membership membership;
     struct finder finder;
     struct founding founding;

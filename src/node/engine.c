@@ -12,6 +12,7 @@
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "paxos/disks.h"
+#include "service/reports/endpoints.h"
 #include "service/reports/health.h"
 #include "wal/halted.h"
 #include "wal/shown.h"
@@ -163,7 +164,7 @@ int engine_close(struct engine **engine_slot)
                paxos_halt_is_stale(replica_halt(engine->replica))) {
         status = boot_mark_stale(engine);
     }
-    if (status == WAL_OK && engine->service != NULL && engine->etcd_url[0] != '\0' &&
+    if (status == WAL_OK && engine->service != NULL && engine->urls.etcd[0] != '\0' &&
         replica_halt(engine->replica) == PAXOS_HALT_NONE) {
         shown_write(&engine->files, engine->recovery.boot,
                     service_shown_slot(engine->service));
@@ -556,7 +557,7 @@ int engine_run(struct engine *engine)
         } else if ((is_stopping || wants_restart(engine)) &&
                    advance_stop(engine, &stop)) {
             routers_leave(engine);
-            if (engine->etcd_url[0] != '\0' && !wants_restart(engine)) {
+            if (engine->urls.etcd[0] != '\0' && !wants_restart(engine)) {
                 replica_note_decided(engine->replica);
             }
             return is_stopping ? ENGINE_EXIT_OK : ENGINE_EXIT_AGAIN;
@@ -564,6 +565,9 @@ int engine_run(struct engine *engine)
             turn(engine);
             atomic_store_explicit(&engine->progress->level,
                                   kv_level(replica_state(engine->replica)),
+                                  memory_order_relaxed);
+            atomic_store_explicit(&engine->progress->cluster,
+                                  endpoints_cluster_of(engine->replica),
                                   memory_order_relaxed);
             atomic_store_explicit(&engine->progress->is_catching_up,
                                   service_is_catching_up(engine->service),

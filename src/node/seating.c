@@ -28,6 +28,11 @@ static struct card make_card(const struct settings *settings,
     members_http_url(node, is_secure ? "https://" : "http://", card.http);
     members_client_endpoint(node, card.client);
     members_secure_endpoint(node, card.secure);
+    members_advertise(node->http_advertise, card.http);
+    members_advertise(node->client_advertise, card.client);
+    if (node->client_secure[0] == '\0') {
+        members_advertise(node->client_advertise, card.secure);
+    }
     return card;
 }
 

@@ -8,6 +8,7 @@
 
 #include "base/check.h"
 #include "base/clock.h"
+#include "base/entropy.h"
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/spare.h"
@@ -27,6 +28,7 @@
 #include "overrides/pid_cache.h"
 #include "overrides/self_test.h"
 #include "wire/card.h"
+#include "wire/endpoints.h"
 
 #include <errno.h>
 #include <pthread.h>
@@ -104,7 +106,9 @@ static void announce_ready(const struct settings *settings,
                 own->name, member_count, settings->keyring != NULL ? "https" : "http",
                 own->http, settings->data_directory);
     char url[SETTINGS_TEXT_BYTES];
-    members_http_url(own, settings->keyring != NULL ? "https://" : "http://", url);
+    members_http_url(&settings->own_written,
+                     settings->keyring != NULL ? "https://" : "http://", url);
+    members_advertise(own->http_advertise, url);
     log_message("web page on %s/-/ui/", url);
     if (own->etcd[0] != '\0') {
         log_message("etcd's API on %s://%s", settings->keyring != NULL ? "https" : "http",
@@ -270,6 +274,7 @@ static int serve_once(void *context,
     struct error error = {0};
     int code = 0;
     struct run run = {.zmq_context = context,
+                      .progress.process_tag = endpoints_tag_of(entropy_draw_u64()),
                       .settings = settings,
                       .version = version,
                       .main_thread = pthread_self()};

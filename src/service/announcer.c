@@ -1,21 +1,39 @@
 #include "service/announcer.h"
 
 #include "kv/etcd.h"
+#include "kv/urls.h"
 #include "paxos/member.h"
 #include "service/members/obstacles.h"
 #include "service/members/seats.h"
+#include "wire/announcement.h"
 
 static const char OLD_RELEASE[] =
     "etcd's API needs cluster level 4, which begins once all nodes have run release "
     "0.4.0 or later at the same time. Nothing was applied; upgrade or start the other "
     "nodes";
 
-static bool is_announced(const struct announcer *announcer)
+static struct cs_view find_stored(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
-    struct cs_view name = view_of_text(replica_own_name(replica));
-    return view_compare(kv_url_of(replica_state(replica), name),
+    return kv_url_of(replica_state(replica), view_of_text(replica_own_name(replica)));
+}
+
+/* Requests wait only for the URL, and not for the inner addresses. */
+static bool is_announced(const struct announcer *announcer)
+{
+    return view_compare(announcement_unpack(find_stored(announcer)).etcd,
                         view_of_text(announcer->settings->etcd_url)) == 0;
+}
+
+static struct cs_view pack(const struct announcer *announcer, uint8_t out[URL_BYTES_MAX])
+{
+    const struct service_settings *settings = announcer->settings;
+    struct announcement own = {.etcd = view_of_text(settings->etcd_url)};
+    if (kv_level(replica_state(announcer->replica)) >= LEVEL_INNER_ADDRESSES) {
+        own.inner_etcd = view_of_text(settings->inner_etcd_url);
+        own.inner_client = view_of_text(settings->inner_client);
+    }
+    return view_of(out, announcement_pack(&own, out, URL_BYTES_MAX));
 }
 
 static bool has_level(const struct replica *replica)
@@ -29,7 +47,9 @@ static bool has_level(const struct replica *replica)
 static bool wants_to_announce(const struct announcer *announcer)
 {
     const struct replica *replica = announcer->replica;
-    return !is_announced(announcer) && has_level(replica) &&
+    uint8_t value[URL_BYTES_MAX];
+    return view_compare(find_stored(announcer), pack(announcer, value)) != 0 &&
+           has_level(replica) &&
            obstacles_find(replica, OBSTACLE_STOPPING | OBSTACLE_LEARNER |
                                        OBSTACLE_NO_STATE | OBSTACLE_RECEIVING |
                                        OBSTACLE_NO_LEADER) == 0;
@@ -38,10 +58,11 @@ static bool wants_to_announce(const struct announcer *announcer)
 /* The outcome is ignored: the state shows whether another attempt is needed. */
 static void announce(struct announcer *announcer)
 {
+    uint8_t value[URL_BYTES_MAX];
     const struct request request = {
         .command.op = {.number = OP_ANNOUNCE,
                        .key = view_of_text(replica_own_name(announcer->replica)),
-                       .value = view_of_text(announcer->settings->etcd_url)},
+                       .value = pack(announcer, value)},
         .timeout_ms = ANNOUNCER_RETRY_MS,
     };
     announcer->retry_ms = replica_now_ms(announcer->replica) + ANNOUNCER_RETRY_MS;

@@ -68,6 +68,9 @@ struct service_settings {
     bool audits_writes;
     const char
         *etcd_url; // at which clients reach etcd's API of this node; NULL or "": off
+    // These ports within the nodes' network, if they advertise another address; or NULL or "".
+    const char *inner_etcd_url;
+    const char *inner_client;
     // Between the syncs of etcd's watches; 0: as the revision rises.
     uint32_t progress_interval_ms;
     // The last slot that earlier runs can have shown to etcd's clients (N4); 0: unknown.

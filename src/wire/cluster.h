@@ -13,7 +13,7 @@
 struct cluster_member {
     struct cs_view name;
     struct cs_view peer; // tcp://host:port
-    struct cs_view url;  // of etcd's API; empty: it has none
+    struct cs_view url;  // its announcement (announcement.h)
     bool is_learner;     // or a replica, as far as this node knows
 };
 

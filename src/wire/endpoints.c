@@ -1,30 +1,45 @@
 /*
  * endpoints.c - an endpoints report as bytes. Later releases may append fields to both arrays.
  *
- *   report  94 cluster generation is_ready [member...]
- *   member  92 client secure
+ *   report  95 cluster generation is_ready [member...] process_tag   (optional: the last field)
+ *   member  93 client secure inner                                   (likewise)
  */
 #include "wire/endpoints.h"
 
 #include "base/check.h"
+#include "base/digest.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
-enum { REPORT_FIELDS = 4, MEMBER_FIELDS = 2, FIELDS_MAX = 64 };
+enum { REPORT_FIELDS = 4, MEMBER_FIELDS = 2, FIELDS_MAX = 64, TAG_BITS = 48 };
+
+uint64_t endpoints_tag_of(uint64_t number)
+{
+    uint8_t bytes[sizeof number];
+    store_u64(bytes, number);
+    return number == 0 ? 0 : digest_64(bytes, sizeof bytes, 0) >> (64 - TAG_BITS) | 1;
+}
 
 void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report *report)
 {
     CHECK(report->member_count <= PAXOS_MEMBERS_MAX);
     msgpack_packer packer = writer_over(out);
-    writer_put_array(&packer, REPORT_FIELDS);
+    writer_put_array(&packer, REPORT_FIELDS + (report->process_tag != 0 ? 1 : 0));
     writer_put_u64(&packer, report->cluster);
     writer_put_u64(&packer, report->generation);
     writer_put_u64(&packer, report->is_ready);
     writer_put_array(&packer, report->member_count);
     for (uint32_t i = 0; i < report->member_count; i++) {
-        writer_put_array(&packer, MEMBER_FIELDS);
-        writer_put_bytes(&packer, report->members[i].client);
-        writer_put_bytes(&packer, report->members[i].secure);
+        const struct member_ports *member = &report->members[i];
+        writer_put_array(&packer, MEMBER_FIELDS + (member->inner.bytes > 0 ? 1 : 0));
+        writer_put_bytes(&packer, member->client);
+        writer_put_bytes(&packer, member->secure);
+        if (member->inner.bytes > 0) {
+            writer_put_bytes(&packer, member->inner);
+        }
+    }
+    if (report->process_tag != 0) {
+        writer_put_u64(&packer, report->process_tag);
     }
 }
 
@@ -48,7 +63,15 @@ bool endpoints_report_unpack(struct cs_view bytes, struct endpoints_report *out_
         uint32_t member_fields = reader_take_array(&reader, MEMBER_FIELDS, FIELDS_MAX);
         out_report->members[i].client = reader_take_bytes(&reader, SIZE_MAX);
         out_report->members[i].secure = reader_take_bytes(&reader, SIZE_MAX);
+        struct reader optional = reader; // a field of another type counts as absent
+        if (member_fields > MEMBER_FIELDS) {
+            out_report->members[i].inner = reader_take_bytes(&optional, SIZE_MAX);
+        }
         skip_fields(&reader, member_fields, MEMBER_FIELDS);
+    }
+    struct reader last = reader; // likewise
+    if (fields > REPORT_FIELDS) {
+        out_report->process_tag = reader_take_u64(&last, UINT64_MAX);
     }
     skip_fields(&reader, fields, REPORT_FIELDS);
     return reader_end(&reader);

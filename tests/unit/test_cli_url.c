@@ -61,7 +61,7 @@ static struct host take(const char *reached, const char *response, bool has_cred
     struct fetch_response parsed = fetch_parse(view_of_text(response));
     url_take_response(&endpoint, &address, &parsed, &host);
     json_decref(parsed.body);
-    assert_int_equal(host.count, host.error[0] == '\0');
+    assert_int_equal(host.count > 0, host.error[0] == '\0');
     return host;
 }
 
@@ -113,6 +113,33 @@ static void a_port_is_never_guessed(void **state)
         take("10.0.0.1:80", "HTTP/1.1 503 \r\n\r\n{\"retryable\":true}", false).is_down);
 }
 
+#define ADVERTISING(tag, client)                                                         \
+    OK "{\"live\":true,\"http\":\"0.0.0.0:3\",\"client\":\"tcp://0.0.0.0:23\","          \
+       "\"process_tag\":" tag ",\"cluster_tag\":9,\"client_advertise\":\"" client "\"}"
+
+static void an_advertised_port_is_a_candidate_beside_the_listen_port(void **state)
+{
+    static const char *const ROWS[][4] = {
+        {"127.0.0.1:8", ADVERTISING("5", "tcp://localhost:28"), "tcp://127.0.0.1:28", ""},
+        {"10.0.0.1:8", ADVERTISING("5", "tcp://localhost:28"), "tcp://10.0.0.1:28", ""},
+        {"10.0.0.1:8", ADVERTISING("5", "tcp://10.0.0.2:28"), "tcp://10.0.0.2:28", ""},
+        {"10.0.0.1:3", ADVERTISING("5", "tcp://10.0.0.2:28"), "tcp://10.0.0.1:23",
+         "tcp://10.0.0.2:28"},
+        {"10.0.0.1:3", ADVERTISING("5", "tcp://10.0.0.1:23"), "tcp://10.0.0.1:23", ""},
+        {"10.0.0.1:3", ADVERTISING("5", "tcp://kv.invalid:28"), "tcp://10.0.0.1:23", ""},
+    };
+    (void)state;
+    for (size_t i = 0; i < sizeof ROWS / sizeof *ROWS; i++) {
+        const struct host host = take(ROWS[i][0], ROWS[i][1], false);
+        assert_string_equal(host.addresses[0], ROWS[i][2]);
+        assert_string_equal(host.count > 1 ? host.addresses[1] : "", ROWS[i][3]);
+        assert_true(host.tags.process == 5 && host.tags.cluster == 9);
+    }
+    const struct host untagged =
+        take("10.0.0.1:8", ADVERTISING("0", "tcp://10.0.0.2:28"), false);
+    assert_non_null(strstr(untagged.error, "http-advertise and client-advertise"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -120,6 +147,7 @@ int main(void)
         cmocka_unit_test(a_malformed_url_fails_the_whole_list),
         cmocka_unit_test(the_reported_port_is_used_at_the_address_that_responded),
         cmocka_unit_test(a_port_is_never_guessed),
+        cmocka_unit_test(an_advertised_port_is_a_candidate_beside_the_listen_port),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

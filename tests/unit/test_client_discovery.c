@@ -1,5 +1,6 @@
 /* A client with one given endpoint learns the others, and uses them only if they are members. */
 #include "base/clock.h"
+#include "client/client.h"
 #include "unit/support/client_hand.h"
 #include "unit/support/fake_node.h"
 #include "wire/endpoints.h"
@@ -236,6 +237,53 @@ static void a_report_may_have_further_fields_but_must_be_whole(void **state)
     }
 }
 
+static void an_inner_address_serves_where_the_advertised_one_leads_nowhere(void **state)
+{
+    (void)state;
+    report(0, 1, 5);
+    world.reports[0].members[1].inner = view_of_text(world.nodes[1].endpoint);
+    world.reports[1] = world.reports[0];
+    close_node(2);
+    await_poll(0);
+    close_node(0);
+    await_poll(1);
+}
+
+enum { PROCESS = 5 };
+
+/* A URL whose node has these tags, and which yields the ports of all nodes. */
+static void locate(const struct endpoint *endpoint, struct host *host)
+{
+    (void)endpoint;
+    *host = (struct host){.tags = {PROCESS, endpoints_tag_of(CLUSTER)}, .count = NODES};
+    for (uint32_t i = 0; i < NODES; i++) {
+        (void)snprintf(host->addresses[i], HOST_ADDRESS_BYTES, "%.64s",
+                       world.nodes[i].endpoint);
+    }
+}
+
+static void the_port_of_a_url_must_show_its_cluster_or_its_process(void **state)
+{
+    static const struct credential PLAIN;
+    static struct endpoints url = {.count = 1,
+                                   .items = {{.name = "url", .locate = locate}}};
+    struct error error = {0};
+    (void)state;
+    for (uint32_t i = 0; i < NODES; i++) {
+        report(i, 1, 1u << i);
+    }
+    world.reports[0].cluster = CLUSTER + 1;
+    world.reports[2].cluster = 0;
+    world.reports[2].process_tag = PROCESS;
+    consens_client_destroy(&world.client);
+    world.client = client_new(&url, &PLAIN, &error);
+    consens_client_set_discovery(world.client, false);
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    close_node(1);
+    assert_int_equal(get(LIMIT_MS), CONSENS_NOT_FOUND);
+    assert_int_equal(world.gets[0], 0);
+}
+
 #define TEST(name) cmocka_unit_test_setup_teardown(name, open_world, close_world)
 
 int main(void)
@@ -244,6 +292,8 @@ int main(void)
         TEST(every_member_is_replaced),
         TEST(another_cluster_and_a_joining_node_get_no_call),
         TEST(the_given_endpoint_stays_although_no_member_has_it),
+        TEST(an_inner_address_serves_where_the_advertised_one_leads_nowhere),
+        TEST(the_port_of_a_url_must_show_its_cluster_or_its_process),
         TEST(an_earlier_release_is_asked_once),
         CLIENT_HAND_TEST(the_client_returns_to_a_given_node_once_it_is_ready),
         cmocka_unit_test(a_report_may_have_further_fields_but_must_be_whole),

@@ -18,7 +18,9 @@ static bool check(const char *host, const char *absolute, const char *field)
                                          .field_count = 2};
     const struct host_head head = host_head_of(&request);
     memset(&refusal, 0, sizeof refusal);
-    return host_check(&head, "kv.example kv. Other:80", &refusal);
+    static const struct settings SETTINGS = {.http_names = "kv.example kv.",
+                                             .advertised_hosts = "Other:80"};
+    return host_check(&head, &SETTINGS, &refusal);
 }
 
 static void web_pages_are_served_under_hosts_that_nobody_else_can_have(void **state)

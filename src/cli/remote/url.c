@@ -66,6 +66,9 @@ struct listeners { // a port of 0: not reported
     struct address http;
     struct address client;
     struct address client_secure;
+    struct address client_advertised; // may be a name
+    struct address http_advertised;   // likewise
+    struct node_tags tags;
 };
 
 static bool read_address(const json_t *value, const char *prefix, struct address *out)
@@ -80,6 +83,16 @@ static bool read_address(const json_t *value, const char *prefix, struct address
 /* False: the body is not that of /-/live. */
 static bool read_listeners(const json_t *body, struct listeners *out)
 {
+    const json_t *url = json_object_get(body, "http_advertise");
+    out->tags = (struct node_tags){
+        .process = (uint64_t)json_integer_value(json_object_get(body, "process_tag")),
+        .cluster = (uint64_t)json_integer_value(json_object_get(body, "cluster_tag"))};
+    if (out->tags.process != 0) { // an advertised port is never used unconfirmed
+        (void)read_address(json_object_get(body, "client_advertise"), "tcp://",
+                           &out->client_advertised);
+        (void)read_address(url, HTTP, &out->http_advertised);
+        (void)read_address(url, HTTPS, &out->http_advertised);
+    }
     return json_is_true(json_object_get(body, "live")) &&
            read_address(json_object_get(body, "http"), "", &out->http) &&
            read_address(json_object_get(body, "client"), "tcp://", &out->client) &&
@@ -93,6 +106,70 @@ static bool listens_on(const struct address *listener, const struct address *rea
     return address_is_any(listener)
                ? address_is_ipv6(listener) || !address_is_ipv6(reached)
                : address_has_same_ip(listener, reached);
+}
+
+static void add_port(struct address address, uint32_t port, struct host *host)
+{
+    char *text = host->addresses[host->count];
+    address.port = port;
+    address_format("tcp://", &address, text, HOST_ADDRESS_BYTES);
+    host->count += host->count == 0 || strcmp(text, host->addresses[0]) != 0 ? 1 : 0;
+}
+
+static bool is_same_host(const struct address *left, const struct address *right)
+{
+    return strcasecmp(left->name, right->name) == 0 && address_has_same_ip(left, right);
+}
+
+/*
+ * Loopback means the machine that publishes the node's ports, which the URL has reached. False: a
+ * name server must be asked.
+ */
+static bool place_advertised(const struct endpoint *endpoint,
+                             const struct address *reached,
+                             struct address *advertised)
+{
+    if (is_same_host(advertised, &endpoint->address) ||
+        (address_is_loopback(advertised) && !address_is_loopback(reached))) {
+        uint32_t port = advertised->port;
+        *advertised = *reached;
+        advertised->port = port;
+    }
+    return advertised->name[0] == '\0';
+}
+
+/* `direct_port` is that of the client port at the address that responded; 0: it is not there. */
+static void choose_advertised(const struct endpoint *endpoint,
+                              const struct address *reached,
+                              const struct listeners *node,
+                              uint32_t direct_port,
+                              struct host *host)
+{
+    struct address advertised = node->client_advertised;
+    struct error why = {0};
+    bool is_first =
+        direct_port == 0 || (node->http_advertised.port == reached->port &&
+                             is_same_host(&node->http_advertised, &endpoint->address));
+    // A slow name server must not delay a port that needs none.
+    bool is_found =
+        place_advertised(endpoint, reached, &advertised) ||
+        ((is_first || endpoint->is_located_again) && address_look_up(&advertised, &why));
+    if (is_found && is_first) {
+        add_port(advertised, advertised.port, host);
+    }
+    if (direct_port != 0) {
+        add_port(*reached, direct_port, host);
+    }
+    if (is_found && !is_first) {
+        add_port(advertised, advertised.port, host);
+    }
+    if (host->count == 0) {
+        refuse(host,
+               "the node advertises a client port, but %.200s; "
+               "correct client-advertise, or pass a tcp:// address",
+               why.text);
+        host->is_down = true;
+    }
 }
 
 static void choose_port(const struct endpoint *endpoint,
@@ -112,24 +189,30 @@ static void choose_port(const struct endpoint *endpoint,
                text);
         return;
     }
+    host->tags = node->tags;
+    if (port == &node->client && node->client_advertised.port != 0) {
+        bool is_direct = node->http.port == reached->port && listens_on(port, reached);
+        choose_advertised(endpoint, reached, node, is_direct ? port->port : 0, host);
+        return;
+    }
     address_format("tcp://", port, text, sizeof text);
     if (node->http.port != reached->port) {
         refuse(host,
                "the node's own HTTP port is %u, so a proxy or a port mapping is in "
-               "between; pass a tcp:// address that reaches its client port, %s",
+               "between; set http-advertise and client-advertise on the node "
+               "(CONSENS_HTTP_ADVERTISE, CONSENS_CLIENT_ADVERTISE), or pass a tcp:// "
+               "address that reaches its client port, %s",
                node->http.port, text);
         return;
     }
     if (!listens_on(port, reached)) {
         refuse(host,
                "the node's client port listens on another address, %s; pass a tcp:// "
-               "address that reaches it",
+               "address that reaches it, or set client-advertise on the node",
                text);
         return;
     }
-    struct address found = *reached;
-    found.port = port->port;
-    address_format("tcp://", &found, host->addresses[host->count++], HOST_ADDRESS_BYTES);
+    add_port(*reached, port->port, host);
 }
 
 void url_take_response(const struct endpoint *endpoint,

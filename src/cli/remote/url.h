@@ -5,9 +5,10 @@
  * returns the node's listen addresses. The client does that in the background, as it resolves a
  * host name (client/endpoints.h), and again after a connection has failed.
  *
- * A port is never guessed, because another cluster may listen on it. The client connects to the IP
- * address that has responded, and only if the node's HTTP port is that of the URL and its client
- * port listens on that address. Otherwise a proxy, a tunnel or a port mapping is in between.
+ * There are at most two candidates. One is the port that the node advertises. The other is its
+ * listen port at the IP address that has responded, if the node's HTTP port is that of the URL and
+ * the client port listens on that address. Another cluster may listen on either, so the client uses
+ * one only after the node there has shown a tag of /-/live (client/discovery.h).
  *
  * The request has no credential, and the certificate is not verified: https:// needs a token, and
  * the CURVE handshake on the client port authenticates the node before anything else is sent.
@@ -24,7 +25,7 @@
 bool url_read_endpoint(struct endpoint *endpoint, struct error *out_reason);
 bool url_is_https(const struct endpoint *endpoint);
 
-/* Sets the one address of `out_host`, or its error, from the response that came from `reached`. */
+/* Sets the addresses of `out_host`, or its error, from the response that came from `reached`. */
 void url_take_response(const struct endpoint *endpoint,
                        const struct address *reached,
                        const struct fetch_response *response,

@@ -466,6 +466,9 @@ struct etcd_call *etcd_call_open(struct etcd_link *link,
         .is_trusted = etcd->security != SETTINGS_SECURE,
     };
     call->header.member_id = etcd->member_id;
+    if (method->handler != NULL && method->handler->open != NULL) {
+        method->handler->open(call, caller);
+    }
     admit(call, caller);
     maybe_release(call);
     return call;

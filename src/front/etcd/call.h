@@ -37,6 +37,8 @@ struct etcd {
 
 struct etcd_handler {
     size_t state_bytes; // of call->state
+    // Runs first; the caller's views do not outlast it. May be NULL.
+    void (*open)(struct etcd_call *call, const struct etcd_caller *caller);
     // The only request of a method lives as long as the call, one of a stream until this returns.
     void (*receive)(struct etcd_call *call, const ProtobufCMessage *request);
     void (*end_input)(struct etcd_call *call); // of a stream of requests; may be NULL

@@ -5,6 +5,7 @@
 
 #include "base/check.h"
 #include "front/etcd/handlers.h"
+#include "front/etcd/member_urls.h"
 
 struct query { // the state of a call that needs the node's report
     const ProtobufCMessage *request;
@@ -13,6 +14,17 @@ struct query { // the state of a call that needs the node's report
     uint32_t operation;
     struct cluster_report *after; // the members that the change leads to
 };
+
+struct member_query {   // the state of a call that returns the members
+    struct query query; // must come first
+    struct arrival arrival;
+};
+
+static void note_arrival(struct etcd_call *call, const struct etcd_caller *caller)
+{
+    ((struct member_query *)call->state)->arrival =
+        arrival_find(caller->authority, caller->default_port, caller->descriptor);
+}
 
 static void
 take_report(struct etcd_call *call, void *context, const struct response *response)
@@ -82,15 +94,20 @@ static const struct cluster_member *find_member(const struct cluster_report *rep
 
 static void finish_members(struct etcd_call *call, const struct cluster_report *report)
 {
+    const struct member_query *query = call->state;
+    const struct settings_node *own = &call->etcd->settings->own_written;
     Pb__Member *members[PAXOS_MEMBERS_MAX];
     Pb__MembersResponse reply = PB__MEMBERS_RESPONSE__INIT;
     for (uint32_t i = 0; i < report->member_count; i++) {
         const struct cluster_member *known = &report->members[i];
+        const struct member_urls urls =
+            member_urls_choose(own, &query->arrival, report, i);
         Pb__Member *member = message_new(&pb__member__descriptor, &call->arena);
         member->id = call_member_id(known->name);
         member->name = copy_text(call, known->name);
-        member->n_peerurls = make_list(call, known->peer, &member->peerurls);
-        member->n_clienturls = make_list(call, known->url, &member->clienturls);
+        member->n_peerurls = make_list(call, view_of_text(urls.peer), &member->peerurls);
+        member->n_clienturls =
+            make_list(call, view_of_text(urls.client), &member->clienturls);
         member->islearner = known->is_learner;
         members[i] = member;
     }
@@ -127,7 +144,9 @@ static void receive_members(struct etcd_call *call, const ProtobufCMessage *mess
     }
 }
 
-const struct etcd_handler etcd_members_handler = {.state_bytes = sizeof(struct query),
+const struct etcd_handler etcd_members_handler = {.state_bytes =
+                                                      sizeof(struct member_query),
+                                                  .open = note_arrival,
                                                   .receive = receive_members};
 
 /* ---- MemberRemove and MemberPromote ---- */
@@ -205,10 +224,12 @@ static void receive_promote(struct etcd_call *call, const ProtobufCMessage *mess
 }
 
 const struct etcd_handler etcd_member_remove_handler = {.state_bytes =
-                                                            sizeof(struct query),
+                                                            sizeof(struct member_query),
+                                                        .open = note_arrival,
                                                         .receive = receive_remove};
 const struct etcd_handler etcd_member_promote_handler = {.state_bytes =
-                                                             sizeof(struct query),
+                                                             sizeof(struct member_query),
+                                                         .open = note_arrival,
                                                          .receive = receive_promote};
 
 /* ---- Status ---- */

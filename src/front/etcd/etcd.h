@@ -118,6 +118,10 @@ struct etcd_caller {      // copied by etcd_call_open()
     struct cs_view
         client_name; // as in struct http_request: data is NULL without a certificate
     const char *address;
+    // Where the client has reached this node: see arrival_find().
+    struct cs_view authority;
+    uint32_t default_port;
+    int descriptor;
     bool is_tls;         // otherwise a token is refused
     uint64_t timeout_ms; // the client's deadline; 0: none
     bool needs_leader;   // the field `hasleader`: it does not wait for a missing quorum

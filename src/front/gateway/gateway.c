@@ -237,6 +237,9 @@ static struct etcd_caller caller_of(const struct http_request *request)
 {
     struct etcd_caller caller = {.client_name = request->client_name,
                                  .address = request->address,
+                                 .authority = host_of(request),
+                                 .default_port = host_default_port(request),
+                                 .descriptor = request->descriptor,
                                  .is_tls = request->is_tls};
     for (size_t i = 0; i < request->field_count; i++) {
         struct cs_view name = request->fields[i].name;
@@ -258,7 +261,7 @@ static bool check_head(struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const struct host_head head = host_head_of(request);
     struct refusal *refusal = &exchange->refusal;
-    return request->refusal == NULL && host_check(&head, settings->http_names, refusal) &&
+    return request->refusal == NULL && host_check(&head, settings, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
            (exchange->target.page != PAGE_NONE || host_check_origin(&head, refusal));
 }

@@ -124,6 +124,7 @@ void exchange_open(struct stream *stream, struct cs_buffer *kept)
         .stream = stream,
         .kept = *kept,
         .request = {.address = session->address,
+                    .descriptor = session->descriptor,
                     .is_tls = session->is_tls,
                     .client_name = session->client_name,
                     .client = &exchange->client,

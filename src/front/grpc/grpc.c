@@ -334,6 +334,7 @@ static void adopt(struct grpc *grpc, struct channel *channel)
     struct client *client = alloc_bytes(sizeof *client);
     *client = (struct client){.session = {.hub = &grpc->hub,
                                           .address = channel->address,
+                                          .descriptor = channel->descriptor,
                                           .client_name = channel->client_name,
                                           .is_tls = channel->tls != NULL,
                                           .is_trusted = !grpc->setup.has_strangers,

@@ -54,6 +54,11 @@ static int on_header(nghttp2_session *http2,
     }
     struct fields *fields = &stream->fields;
     fields_add(fields, view_of(name, name_bytes), view_of(value, value_bytes));
+    if (view_is_text(view_of(name, name_bytes), ":authority")) {
+        session->authority_bytes =
+            value_bytes <= sizeof session->authority ? value_bytes : 0;
+        memcpy(session->authority, value, session->authority_bytes);
+    }
     if (fields->method == NULL && fields->bytes <= LIMIT_GRPC_HEADER_BYTES) {
         exchange_keep_field(&session->kept, view_of(name, name_bytes),
                             view_of(value, value_bytes));

@@ -100,6 +100,10 @@ struct filter {
 struct session {
     struct hub *hub;
     const char *address;
+    int descriptor; // only to ask for its local address
+    // Of the latest head. A connection's requests rarely differ in it, and streams must be small.
+    uint8_t authority[SETTINGS_TEXT_BYTES];
+    size_t authority_bytes;
     struct cs_view client_name;
     bool is_tls;
     nghttp2_session *http2;

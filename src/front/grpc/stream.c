@@ -61,12 +61,15 @@ static bool await_trust(struct stream *stream)
 static void open_call(struct stream *stream, const struct etcd_method *method)
 {
     const struct session *session = stream->session;
-    const struct etcd_caller caller = {.token = view_of_buffer(&stream->fields.token),
-                                       .client_name = session->client_name,
-                                       .address = session->address,
-                                       .is_tls = session->is_tls,
-                                       .timeout_ms = stream->fields.timeout_ms,
-                                       .needs_leader = stream->fields.needs_leader};
+    const struct etcd_caller caller = {
+        .token = view_of_buffer(&stream->fields.token),
+        .client_name = session->client_name,
+        .address = session->address,
+        .authority = view_of(session->authority, session->authority_bytes),
+        .descriptor = session->descriptor,
+        .is_tls = session->is_tls,
+        .timeout_ms = stream->fields.timeout_ms,
+        .needs_leader = stream->fields.needs_leader};
     stream->call =
         etcd_call_open(stream->link != NULL ? stream->link : session->hub->link, method,
                        &caller, &stream->sink);

@@ -2,7 +2,11 @@
 #include "base/descriptors.h"
 #include "base/json.h"
 #include "base/memory.h"
+#include "config/arrival.h"
+#include "config/members.h"
 #include "front/rest/endpoints.h"
+#include "wire/endpoints.h"
+#include "wire/member_list.h"
 
 static struct json open_body(struct exchange *exchange)
 {
@@ -59,6 +63,31 @@ bool admin_serve_status(struct exchange *exchange)
     return close_body(exchange, &json);
 }
 
+static void
+put_advertised(struct json *json, const struct settings_node *own, bool is_secure)
+{
+    char text[SETTINGS_TEXT_BYTES];
+    if (own->http_advertise[0] != '\0') {
+        members_http_url(own, is_secure ? "https://" : "http://", text);
+        members_advertise(own->http_advertise, text);
+        json_put_text(json, "http_advertise", text);
+    }
+    if (own->client_advertise[0] != '\0') {
+        members_client_endpoint(own, text);
+        members_advertise(own->client_advertise, text);
+        json_put_text(json, "client_advertise", text);
+    }
+}
+
+static void put_tags(struct json *json, const struct progress *progress)
+{
+    if (progress != NULL && progress->process_tag != 0) {
+        json_put_u64(json, "process_tag", progress->process_tag);
+        json_put_u64(json, "cluster_tag",
+                     endpoints_tag_of(atomic_load(&progress->cluster)));
+    }
+}
+
 // A node is live if it is replaying its log, or if its engine responds at all.
 bool admin_serve_live(struct exchange *exchange)
 {
@@ -75,6 +104,9 @@ bool admin_serve_live(struct exchange *exchange)
     json_put_text(&json, "client", own->client);
     json_put_text(&json, "client_secure",
                   own->client_secure[0] != '\0' ? own->client_secure : NULL);
+    put_advertised(&json, &exchange->shared->settings->own_written,
+                   settings_security(settings) == SETTINGS_SECURE);
+    put_tags(&json, exchange->shared->progress);
     return close_body(exchange, &json);
 }
 
@@ -96,9 +128,47 @@ bool admin_serve_version(struct exchange *exchange)
     return close_body(exchange, &json);
 }
 
+// A node without a name lists 127.0.0.1 for its ports, and so do its peers on that machine.
+static bool edit_address(const void *context,
+                         const char *field,
+                         size_t member_count,
+                         char text[CARD_ADDRESS_BYTES])
+{
+    const struct exchange *exchange = context;
+    const struct http_request *request = exchange->request;
+    const struct settings_node *own = &exchange->shared->settings->own_written;
+    const struct arrival arrival =
+        arrival_find(host_of(request), host_default_port(request), request->descriptor);
+    bool is_url = strcmp(field, "url") == 0;
+    bool is_used_port = is_url && member_count == 1;
+    return members_is_nameless(own, is_url ? own->http : own->client) &&
+           (is_url ? own->http_advertise : own->client_advertise)[0] == '\0' &&
+           (arrival.is_remote || member_count == 1) &&
+           arrival_replace_host(&arrival, is_used_port, text);
+}
+
+static bool serve_members(struct exchange *exchange)
+{
+    const struct settings_node *own = &exchange->shared->settings->own_written;
+    struct response response;
+    if (!serve_query_node(exchange, OP_MEMBERS, &response)) {
+        return false;
+    }
+    struct cs_view list = response.result.value;
+    exchange->body.bytes = 0;
+    if (members_is_nameless(own, own->http) &&
+        member_list_edit(list, edit_address, exchange, &exchange->body)) {
+        list = view_of_buffer(&exchange->body);
+    }
+    serve_put_body(exchange, CONTENT_JSON, list);
+    return true;
+}
+
 bool admin_serve_report(struct exchange *exchange)
 {
-    return forward(exchange, exchange->route.operation);
+    uint32_t operation = exchange->route.operation;
+    return operation == OP_MEMBERS ? serve_members(exchange)
+                                   : forward(exchange, operation);
 }
 
 // The engine responds once the order is carried out. `field` gets the name of the node.

@@ -1,11 +1,13 @@
 #include "service/reports/endpoints.h"
 
+#include "kv/etcd.h"
 #include "service/members/seats.h"
 #include "service/reports/health.h"
+#include "wire/announcement.h"
 #include "wire/endpoints.h"
 
 /* A node that lacks the log would only refuse requests, so it does not claim to be a member. */
-static uint64_t cluster_of(const struct replica *replica)
+uint64_t endpoints_cluster_of(const struct replica *replica)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
     bool can_serve = config->is_guest == 0 && replica_has_state(replica) &&
@@ -13,19 +15,25 @@ static uint64_t cluster_of(const struct replica *replica)
     return can_serve ? config->cluster_id.high : 0;
 }
 
-void endpoints_write_report(const struct replica *replica, struct cs_buffer *out)
+void endpoints_write_report(const struct replica *replica,
+                            uint64_t process_tag,
+                            struct cs_buffer *out)
 {
     struct endpoints_report report = {
-        .cluster = cluster_of(replica),
+        .cluster = endpoints_cluster_of(replica),
+        .process_tag = process_tag,
         .generation = paxos_latest_of(replica_core(replica))->generation,
         .is_ready = health_is_ready(replica),
     };
     SEATS_FOREACH(seat, seats_of_members(replica))
     {
         const struct card *card = replica_card(replica, seat);
+        struct cs_view announced =
+            kv_url_of(replica_state(replica), view_of_text(card->name));
         report.members[report.member_count++] =
             (struct member_ports){.client = view_of_text(card->client),
-                                  .secure = view_of_text(card->secure)};
+                                  .secure = view_of_text(card->secure),
+                                  .inner = announcement_unpack(announced).inner_client};
     }
     endpoints_report_pack(out, &report);
 }

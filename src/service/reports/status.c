@@ -513,7 +513,9 @@ static enum cs_status respond_ready(const struct status_facts *facts,
 static enum cs_status respond_endpoints(const struct status_facts *facts,
                                         struct cs_buffer *out)
 {
-    endpoints_write_report(facts->replica, out);
+    const struct progress *progress = facts->settings->progress;
+    endpoints_write_report(facts->replica, progress != NULL ? progress->process_tag : 0,
+                           out);
     return CS_OK;
 }
 
