@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/log.h"
 #include "node/boot.h"
+#include "node/rejoining.h"
 #include "node/restore.h"
 #include "node/state_file.h"
 #include "node/survivor.h"
@@ -273,6 +274,7 @@ static struct restore_facts gather_facts(const struct engine *engine, uint64_t n
     struct error unused;
     struct restore_facts facts = {
         .is_founder = !engine->settings->is_unlisted &&
+                      !rejoining_is_applying(engine->settings) &&
                       !seating->book.cards[seating->book.own_seat].has_joined,
         .is_restored = origin_is_one(engine->recovery.base.origin),
         .has_config = config->member_count > 0,
