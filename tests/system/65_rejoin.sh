@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
 # server/rejoin (Z14): a cluster shrinks and grows again on the old data directories.
+# FAULTS=all adds a cluster of one that is lost, replaced and restored.
 . "$(dirname "$0")/lib.sh"
 free_ports 5
 cd "$work" || exit 1
@@ -86,6 +87,8 @@ stop 3
 start 5 3
 grown 'a rejoined node restarts as a member' 5
 is 'no directory was taken for a copy' '' "$(grep -l 'is a copy' node-*.log)"
+
+[ "${FAULTS:-}" = all ] || exit 0
 
 # ---- down to one: n3 and n4 never hear of their removal ----
 keep n0 n1 n2

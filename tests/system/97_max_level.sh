@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # CONSENS_MAX_LEVEL=5: all nodes of a cluster of release 0.5.0 are upgraded, work, and return to that
 # release on the same directories. EARLIER=PROGRAM names a build of 0.5.0, if there is one already.
+# FAULTS=all adds a secure cluster.
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 earlier=${EARLIER:-$("$here/../released/build.sh" 4ccf815)} || exit 1
@@ -82,8 +83,10 @@ roll_back() { # open or secure
     is "$1: 0.5.0 restores the backup" 0 $?
 }
 
-roll_back secure
-for i in 0 1 2 3; do kill_nine $i; done
+if [ "${FAULTS:-}" = all ]; then
+    roll_back secure
+    for i in 0 1 2 3; do kill_nine $i; done
+fi
 roll_back open
 
 level_max=6
