@@ -123,11 +123,11 @@ void join_round_init(struct join_round *round, const struct settings *settings)
     const char *url = settings->join_url;
     struct error unused;
     uint64_t generation = 0;
-    *round = (struct join_round){
-        .is_https = view_begins_with(view_of_text(url), view_of_text("https://"))};
+    *round = (struct join_round){.is_https =
+                                     strncmp(url, "https://", strlen("https://")) == 0};
     CHECK(address_read(round->is_https ? "https://" : "http://", url, &round->url,
                        &unused));
-    memcpy(round->realm, settings->realm, strlen(settings->realm));
+    memcpy(round->realm, settings->realm, sizeof round->realm);
     if (settings->keyring != NULL) {
         (void)keyring_refresh(settings->keyring, &generation, &round->secrets);
     }

@@ -96,12 +96,12 @@ void dealer_format_endpoint(const struct address *address,
                             char out[DEALER_ENDPOINT_BYTES])
 {
     char to[ADDRESS_TEXT_BYTES];
-    char from[ADDRESS_TEXT_BYTES];
     address_format("", address, to, sizeof to);
     if (listener->port != 0 && !address_is_any(listener) &&
         !address_has_same_ip(listener, address) &&
         address_is_ipv6(listener) == address_is_ipv6(address) &&
         (address_is_loopback(address) || is_own_source(address))) {
+        char from[ADDRESS_TEXT_BYTES];
         address_format("", &(struct address){.ip = listener->ip}, from, sizeof from);
         (void)snprintf(out, DEALER_ENDPOINT_BYTES, "tcp://%.56s;%.56s", from, to);
     } else {
