@@ -116,6 +116,7 @@ static void serve_link(struct calls *calls, uint32_t index, uint64_t now_ms)
     }
     if (is_healthy && link->report.refusal != NULL) {
         link->error = link->report.refusal;
+        link->last_refusal = link->report.refusal;
         is_healthy = false;
     }
     if (!is_healthy) {

@@ -169,6 +169,7 @@ confirm(struct link *link, const struct node_tags *tags, const struct response *
                (tags->cluster != 0 &&
                 endpoints_tag_of(report.cluster) == tags->cluster)) {
         link->report.is_confirmed = true;
+        link->last_refusal = NULL;
     } else {
         link->report.refusal =
             "the node there belongs to another cluster, or to none yet";

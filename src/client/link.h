@@ -73,7 +73,8 @@ struct link {
         is_monitor_quiet; // the last poll() saw no event: link_poll() can be skipped once
     struct link_health health;
     struct link_report report;
-    const char *error; // the reason for the last failure; "": none
+    const char *error;        // the reason for the last failure; "": none
+    const char *last_refusal; // of an earlier connection's report; NULL: none
     enum link_denial denial;
     uint64_t failure_number;       // of its last failure, among those of all links
     struct credential *credential; // shared by all links

@@ -537,9 +537,13 @@ void links_add_errors(const struct links *links, struct error *message)
                       "set client-advertise on the node)",
                       separator, link->address, link->endpoint, link->error);
             separator = "; ";
-        } else if (link->error[0] != '\0' || links_awaited_tags(links, i) != NULL) {
+        } else if (link->error[0] != '\0') {
+            error_add(message, "%s%s: %s", separator, link->address, link->error);
+            separator = "; ";
+        } else if (links_awaited_tags(links, i) != NULL) {
             error_add(message, "%s%s: %s", separator, link->address,
-                      link->error[0] != '\0' ? link->error : "it has not responded");
+                      link->last_refusal != NULL ? link->last_refusal
+                                                 : "it has not responded");
             separator = "; ";
         }
     }

@@ -28,7 +28,7 @@ bool advertised_read(struct cs_view text, struct advertised *out, struct error *
 {
     char written[ADDRESS_NAMED_TEXT_BYTES] = "";
     struct address address;
-    *out = (struct advertised){.scheme = take_scheme(&text)};
+    *out = (struct advertised){.scheme = text.bytes > 0 ? take_scheme(&text) : ""};
     if (text.bytes > 0 && text.data[text.bytes - 1] == '/') {
         text.bytes--;
     }

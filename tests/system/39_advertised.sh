@@ -64,8 +64,10 @@ is '... and in /-/members' 'http://10.79.0.4:3000 tcp://10.79.0.4:23000' \
     "$(curl -s -m 10 10.79.0.4:3000/-/members | urls 'url|client')"
 like 'the refusal of a mapped port names the settings' 'http-advertise and client-advertise' \
     "$(cs put k v --endpoints http://localhost:8080)"
-like 'another cluster on the listen port is noticed' 'another cluster' \
-    "$(cs put k v --endpoints http://localhost:3000 --timeout 2s)"
+# A command tries until its timeout, and on a busy machine no node may respond within a short one.
+notices() { cs put k v --endpoints "$1" --timeout 1s | grep -q 'another cluster'; }
+until_true 30 notices http://localhost:3000
+is 'another cluster on the listen port is noticed' 0 $?
 
 kill_nine 4
 run_node 4 CONSENS_INSECURE=1 CONSENS_HTTP_ADVERTISE=kv.example:8080 CONSENS_CLIENT_ADVERTISE=tcp://localhost:28080
@@ -75,8 +77,8 @@ is '... also past another cluster' updated "$(cs put k v --endpoints http://loca
 is 'a browser may use an advertised host' '200 403' \
     "$(for host in kv other; do code localhost:8080/k -H "Host: $host.example" -H 'Sec-Fetch-Site: none' && echo; done | xargs)"
 map "${single[@]}" 127.0.0.1:28080=10.79.0.5:23000
-like 'another cluster on the advertised port is noticed' 'another cluster' \
-    "$(cs put k v --endpoints http://localhost:8080 --timeout 2s)"
+until_true 30 notices http://localhost:8080
+is 'another cluster on the advertised port is noticed' 0 $?
 is '... and has got no write' 404 "$(code 10.79.0.5:3000/k)"
 kill_nine 4
 kill_nine 5
@@ -112,9 +114,13 @@ is '... and through a balancer' v0 "$(inside 5 timeout 20 "$consens" get k --end
 
 # Each of these knows only n1, which then fails.
 timeout 120 "$consens" watch k --endpoints https://localhost:3001 >by-url 2>&1 &
+helpers+=($!)
 timeout 120 "$consens" watch k --endpoints tcp://localhost:23001 >by-port 2>&1 &
+helpers+=($!)
 inside 5 timeout 120 "$consens" watch k --endpoints https://n1:3000 >within 2>&1 &
+helpers+=($!)
 inside 1 timeout 120 "$consens" watch k --endpoints https://localhost:3000 >on-node 2>&1 &
+helpers+=($!)
 all_see() { cs put k "$1" --endpoints https://localhost:3002 >/dev/null && [ "$(grep -l "$1" by-url by-port within on-node | wc -l)" = 4 ]; }
 until_true 30 all_see before
 learned_ms=$(($(now_ms) + 1500)) # a client asks for the members at least once a second
