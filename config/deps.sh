@@ -13,7 +13,8 @@ check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-util
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck
     pyflakes3 iproute2 nftables mount e2fsprogs passwd pkgconf|pkg-config g++ mandoc bsdextrautils zsh fish
     git systemd strace jq etcd-server etcd-client python3-etcd3 python3-etcd3gw patroni python3-etcd
-    postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy'
+    postgresql prometheus promtool|prometheus python3-grpcio python3-protobuf nginx haproxy caddy
+    python3-yaml dnsmasq-base'
 # On arm64 the native compiler has the cross compiler's name.
 [ "$(uname -m)" = aarch64 ] || full_packages="$full_packages gcc-aarch64-linux-gnu libc6-dev-arm64-cross"
 # Node may have come from elsewhere than Debian.
@@ -30,14 +31,15 @@ for purpose in "$@"; do
     case $purpose in
     run) wanted="$wanted $run_packages" why="to build and run consens" ;;
     deb) wanted="$wanted $deb_packages" why="to build the packages of consens" ;;
+    image) wanted="$wanted make binutils" why="to build the container image of consens" ;;
     check) wanted="$wanted $check_packages" why="to build and test consens" ;;
     check-full) wanted="$wanted $deb_packages $full_packages $ui_packages $node_packages" why="to build, test and lint consens" ;;
     check-release) wanted="$wanted $release_packages" why="to test a release of consens" ;;
     ui) wanted="$wanted $ui_packages $node_packages" why="to test the web page of consens" ;;
     soak) wanted="$wanted $soak_packages" why="to search for faults in consens" ;;
     bench) wanted="$wanted $bench_packages" why="to build consens and measure it beside etcd and Redis" ;;
-    kubernetes) wanted="$wanted jq" why="to test consens under Kubernetes" ;;
-    *) echo "usage: deps.sh run|deb|check|check-full|check-release|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
+    kubernetes) wanted="$wanted jq iproute2 nftables dnsmasq-base" why="to test consens under Kubernetes" ;;
+    *) echo "usage: deps.sh run|deb|image|check|check-full|check-release|ui|soak|bench|kubernetes..." >&2 && exit 2 ;;
     esac
 done
 

@@ -4,14 +4,7 @@
 export no_proxy='*'
 
 PATH=$PATH:$PWD/build/kubernetes/bin
-if ! command -v kube-apiserver >/dev/null; then
-    if ! command -v micromamba >/dev/null; then
-        echo "FAIL kube-apiserver is not on the PATH. Install it, for example from the conda-forge" \
-            "package kubernetes-server, or install micromamba, which this test then uses."
-        exit 1
-    fi
-    micromamba create -qy -p "$PWD/build/kubernetes" -c conda-forge kubernetes-server=1.34 || exit 1
-fi
+tests/kubernetes/tools.sh kube-apiserver || exit 1
 kube-apiserver --version
 
 DIRECT=0 CACHED=1

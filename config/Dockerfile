@@ -1,0 +1,29 @@
+# The image of consens. In the root of the source tree:
+#
+#   docker build -f config/Dockerfile -t consens .
+
+FROM debian:13-slim AS build
+WORKDIR /consens
+COPY config/deps.sh config/deps.sh
+RUN config/deps.sh run image
+COPY Makefile LICENSE ./
+COPY config config
+COPY include include
+COPY src src
+COPY tests/tests.mk tests/tests.mk
+RUN make -j"$(nproc)" program && config/image.sh build/consens /image
+
+FROM scratch
+COPY --from=build /image /
+LABEL org.opencontainers.image.title="consens" \
+      org.opencontainers.image.description="A replicated key-value and coordination store" \
+      org.opencontainers.image.licenses="EPL-2.0"
+ENV PATH=/usr/bin CONSENS_DATA=/data CONSENS_HTTP=0.0.0.0:3000
+# Group 0 may write the volumes, so any other user ID works too.
+USER 65532:0
+VOLUME ["/data"]
+# HTTP, peers, the client protocol, and etcd's API if CONSENS_ETCD turns it on.
+EXPOSE 3000 13000 23000 2379
+HEALTHCHECK --interval=5s --timeout=10s --start-period=1m CMD ["consens", "ready"]
+ENTRYPOINT ["consens"]
+CMD ["server"]
