@@ -485,11 +485,10 @@ static void halt(struct engine *engine)
         finish_responses(engine);
     }
     routers_leave(engine);
-    engine->exit_code =
-        is_removed && !rejoins ? ENGINE_EXIT_REMOVED
-        : rejoins || is_reseated || (paxos_halt_is_stale(reason) && !is_clone)
-            ? ENGINE_EXIT_AGAIN
-            : ENGINE_EXIT_DAMAGED;
+    bool goes_on = rejoins || is_reseated || (paxos_halt_is_stale(reason) && !is_clone);
+    engine->exit_code = goes_on      ? ENGINE_EXIT_AGAIN
+                        : is_removed ? ENGINE_EXIT_REMOVED
+                                     : ENGINE_EXIT_DAMAGED;
     int error =
         must_stay_halted(reason) || is_clone ? halted_write(&engine->files, why.text) : 0;
     if (error != 0) {

@@ -14,6 +14,7 @@
 enum {
     NAMES_BYTES = 512,
     ADVICE_EVERY_MS = 1000,
+    SURVIVOR_AFTER_MS = 5000, // without a quorum; restarts must not suggest a recovery
     SNAPSHOTS_EVERY_MS = 60 * 1000, // minimum interval between snapshot summaries
 };
 
@@ -32,8 +33,15 @@ list_names(const struct replica *replica, uint32_t seats, char out_names[NAMES_B
     }
 }
 
-static void log_recover_value(const struct replica *replica)
+static void
+log_survivor(struct operator_log *logged, const struct replica *replica, uint64_t now_ms)
 {
+    uint64_t since_ms = logged->no_quorum_since_ms;
+    if (since_ms == 0 || since_ms == logged->survivor_since_ms ||
+        now_ms < since_ms + SURVIVOR_AFTER_MS) {
+        return;
+    }
+    logged->survivor_since_ms = since_ms;
     struct error value = {0};
     advice_add_recover_value(replica, &value);
     if (value.text[0] != '\0') {
@@ -56,7 +64,6 @@ log_quorum(struct operator_log *logged, const struct replica *replica, uint64_t 
         const struct paxos_view *view = replica_view(replica);
         list_names(replica, view->voters & view->peers & ~view->heard_mask, names);
         log_line(LOG_LEVEL_WARN, "event=quorum_lost unheard=%s", names);
-        log_recover_value(replica);
     } else {
         log_line(LOG_LEVEL_INFO, "event=quorum_back after_ms=%llu",
                  (unsigned long long)(now_ms - logged->no_quorum_since_ms));
@@ -211,6 +218,7 @@ void operator_log_update(struct operator_log *logged,
                          uint64_t now_ms)
 {
     log_quorum(logged, replica, now_ms);
+    log_survivor(logged, replica, now_ms);
     log_advice(logged, replica, now_ms);
     log_warnings(logged, replica, now_ms);
     log_replaced_entries(logged, replica);

@@ -12,6 +12,7 @@
 
 struct operator_log {            // the state that was last logged
     uint64_t no_quorum_since_ms; // 0 while there is a quorum
+    uint64_t survivor_since_ms;  // that time, once `survivor` has been logged for it
     uint64_t entries_replaced;
     bool has_logged_release; // only once: such frames arrive many times a second
     uint64_t snapshots;

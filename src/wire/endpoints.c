@@ -7,7 +7,6 @@
 #include "wire/endpoints.h"
 
 #include "base/check.h"
-#include "base/digest.h"
 #include "wire/reader.h"
 #include "wire/writer.h"
 
@@ -15,9 +14,9 @@ enum { REPORT_FIELDS = 4, MEMBER_FIELDS = 2, FIELDS_MAX = 64, TAG_BITS = 48 };
 
 uint64_t endpoints_tag_of(uint64_t number)
 {
-    uint8_t bytes[sizeof number];
-    store_u64(bytes, number);
-    return number == 0 ? 0 : digest_64(bytes, sizeof bytes, 0) >> (64 - TAG_BITS) | 1;
+    // The top bits of the product depend on all of the number's. libconsens links no hash library.
+    uint64_t mixed = number * UINT64_C(0x9e3779b97f4a7c15);
+    return number == 0 ? 0 : mixed >> (64 - TAG_BITS) | 1;
 }
 
 void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report *report)
