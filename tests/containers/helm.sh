@@ -181,7 +181,8 @@ part_rescue() {
     kubectl wait job/backup --for=condition=Complete --timeout=60s >/dev/null
     is 'the backup job completes' 0 $?
     kubectl delete job backup >/dev/null
-    FILE=$(ls "volumes/$(kubectl get pvc backups -o jsonpath='{.spec.volumeName}')" | grep snapshot)
+    FILE=$(find "volumes/$(kubectl get pvc backups -o jsonpath='{.spec.volumeName}')" -type f -printf %f)
+    like 'and leaves one file' '^consens-[^.]*.snapshot$' "$FILE"
 
     client app/greeting -XPUT -d newer >/dev/null
     lose_volume 0 2

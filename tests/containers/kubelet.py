@@ -230,7 +230,7 @@ def route(cache):
         for port in service["spec"]["ports"]:
             targets[address, port["port"]] = [(end["addresses"][0], each["port"]) for end, ports in ends for each in ports
                                               if each["name"] == port["name"]]
-    expiry = time.monotonic() + float((WORK / "dns-delay").read_text())
+    expiry = time.monotonic() + float((WORK / "dns-delay").read_text() or 0)
     for name in {*wanted, *cache}:
         address, until = cache.get(name, (None, expiry))
         cache[name] = (wanted.get(name), expiry) if address == wanted.get(name) or until <= time.monotonic() else (address, until)

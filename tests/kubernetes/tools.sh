@@ -12,5 +12,5 @@ for program; do
         exit 1
     fi
     [ -d "$prefix" ] && verb=install || verb=create
-    micromamba $verb -qy -p "$prefix" -c conda-forge "${packages[$program]}"
+    micromamba "$verb" -qy -p "$prefix" -c conda-forge "${packages[$program]}"
 done
