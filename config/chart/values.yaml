@@ -54,13 +54,20 @@ priorityClassName: ""
 podLabels: {}
 podAnnotations: {}
 
+# The pods of Helm's hooks and of backups.
+jobs:
+  resources:
+    requests:
+      cpu: 10m
+      memory: 32Mi
+  podAnnotations: {}
+
 # On OpenShift, set runAsUser, runAsGroup and fsGroup to null.
 podSecurityContext:
   runAsNonRoot: true
   runAsUser: 65532
   runAsGroup: 65532
   fsGroup: 65532
-  fsGroupChangePolicy: OnRootMismatch
   seccompProfile:
     type: RuntimeDefault
 

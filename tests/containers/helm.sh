@@ -2,9 +2,9 @@
 # helm.sh [PART...]: the chart under real Helm and Kubernetes' real control plane, with kubelet.py for the rest. The parts are
 # `files` (the chart and the compose file are valid), `life` (upgrades, resizing and faults under a checked load) and `rescue`
 # (a rollback, one node, recovery, a restore). The commands are those of config/containers.md. It needs root.
-if [ $$ != 1 ]; then
+if [ -z "${IS_ISOLATED:-}" ]; then
     cd "$(dirname "$0")/../.." && tests/kubernetes/tools.sh kube-apiserver kubectl helm docker-compose || exit 1
-    exec unshare -mnpf --mount-proc --kill-child bash tests/containers/helm.sh "$@"
+    IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 1800 bash tests/containers/helm.sh "$@"
 fi
 # shellcheck source=tests/system/lib.sh
 . tests/system/lib.sh
@@ -174,7 +174,8 @@ part_rescue() {
         settles 'three become one' 1
         upgrade
         settles 'and three again' 3
-        serves_throughout '3 -> 5 -> 3 -> 1 -> 3'
+        is 'without a warning' '[]' "$(inside 0 status --json | jq -c .warnings)"
+        counts_on '3 -> 5 -> 3 -> 1 -> 3'
         finish_counting
     }
     kubectl create job backup --from=cronjob/consens-backup >/dev/null
@@ -192,8 +193,10 @@ part_rescue() {
     follow 'recover='
     settles 'that value gives three voters' 3
     is 'with the last write' newer "$(client app/greeting)"
-    upgrade
-    settles 'it can be removed' 3
+    upgrade --set "recover=$NODE:$CLUSTER_ID,tokens.app.read={other}"
+    is 'while it is left in place, the rights of a token can change' 'not found' "$(client other)"
+    upgrade --set podSecurityContext.runAsUser=1234
+    settles 'it can be removed, and the user ID can change' 3
 
     follow "restore=\$FILE"
     settles 'a restore gives three voters' 3

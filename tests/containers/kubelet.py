@@ -81,8 +81,9 @@ class Pod(threading.Thread):
                 (folder / key).symlink_to(".." + key)
                 os.chown(folder / key, 0, self.security["fsGroup"])
                 os.chmod(folder / key, volume["secret"]["defaultMode"])
-        os.chown(folder, 0, self.security["fsGroup"])
-        os.chmod(folder, 0o2775)
+        for path in [folder] if "secret" in volume else [folder, *folder.rglob("*")]:  # as fsGroup does at each mount
+            os.chown(path, -1, self.security["fsGroup"])
+            path.chmod(path.stat().st_mode | (0o2770 if path.is_dir() else 0o660))
         return folder
 
     def value_of(self, variable):

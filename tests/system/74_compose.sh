@@ -2,7 +2,7 @@
 # The image's files, started as config/compose.yaml says, and the commands of config/containers.md for both.
 # IMAGE names a directory with those files; by default they are assembled from this machine's.
 # needs: root
-[ $$ = 1 ] || exec unshare -mnpf --mount-proc --kill-child bash "$0"
+[ -n "${IS_ISOLATED:-}" ] || IS_ISOLATED=1 exec unshare -mnpf --mount-proc --kill-child timeout 280 bash "$0"
 # shellcheck source=tests/system/lib.sh
 . "$(dirname "$0")/lib.sh"
 # shellcheck source=tests/containers/lib.sh

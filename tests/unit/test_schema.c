@@ -143,8 +143,8 @@ static void an_unknown_key_near_to_nothing_gets_the_list(void **state)
     assert_refused(
         "server\n    frobnicate\n",
         "three.cfg:2: unknown key \"frobnicate\" in server; valid keys: data, join, "
-        "restore, recover, heartbeat, watch-progress-notify-interval, http, tls, log, "
-        "limits");
+        "restore, recover, rejoin, heartbeat, watch-progress-notify-interval, http, tls, "
+        "log, limits");
 }
 
 static void a_key_under_the_wrong_parent_is_sent_home(void **state)

@@ -113,10 +113,7 @@ securityContext:
 {{/* A container of a job, up to its list of mounts, which the caller may continue. */}}
 {{- define "consens.command" -}}
 {{ include "consens.container" . }}
-resources:
-  requests:
-    cpu: 10m
-    memory: 32Mi
+resources: {{- toYaml .Values.jobs.resources | nindent 2 }}
 env: {{- include "consens.env" . | nindent 2 }}
 volumeMounts: {{- include "consens.mounts" . | nindent 2 }}
 {{- end }}
@@ -126,6 +123,12 @@ labels:
   {{- include "consens.releaseLabels" . | nindent 2 }}
   app.kubernetes.io/component: job
   {{- with .Values.podLabels }}{{ toYaml . | nindent 2 }}{{ end }}
+annotations: {{- toYaml .Values.jobs.podAnnotations | nindent 2 }}
+{{- end }}
+
+{{/* The values that take effect only when all pods restart together. */}}
+{{- define "consens.rescue" -}}
+{{ .Values.recover }}{{ if .Values.adopt }} adopt{{ end }}
 {{- end }}
 
 {{/* `member keep` with the names of all replicas, as the beginning of a list of arguments. */}}

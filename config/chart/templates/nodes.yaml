@@ -3,7 +3,7 @@
 {{- range until (int .Values.replicas) -}}
 {{- $hosts = append $hosts (printf "%s-%d.%s-peers.%s.svc" $name . $name $.Release.Namespace) -}}
 {{- end -}}
-# The list is not part of the pod template, so that a change of `replicas` restarts no node.
+# The list is not part of the pod template, so that resizing restarts no node.
 apiVersion: v1
 kind: ConfigMap
 metadata:

@@ -1,8 +1,10 @@
 {{- /*
-Afterwards the members and the tokens are made to match the values. With `recover` or `adopt` the
-cluster is down until its pods are restarted, so there is nothing to wait for.
+Afterwards the members and the tokens are made to match the values. The upgrade that sets `recover`
+or `adopt` skips this job: the cluster is down until its pods are restarted.
 */ -}}
-{{- if not (or .Values.recover .Values.adopt) -}}
+{{- $rescue := include "consens.rescue" . -}}
+{{- $running := lookup "apps/v1" "StatefulSet" .Release.Namespace (include "consens.name" .) -}}
+{{- if or (not $rescue) (eq $rescue (dig "metadata" "annotations" "consens/rescue" $rescue $running)) -}}
 {{- $tokens := include "consens.tokens" . | fromYaml -}}
 apiVersion: batch/v1
 kind: Job

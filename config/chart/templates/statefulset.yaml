@@ -14,6 +14,8 @@ metadata:
   name: {{ $name }}
   namespace: {{ .Release.Namespace | quote }}
   labels: {{- include "consens.labels" . | nindent 4 }}
+  annotations:
+    consens/rescue: {{ include "consens.rescue" . | quote }}
 spec:
   replicas: {{ .Values.replicas }}
   serviceName: {{ $name }}-peers
@@ -26,9 +28,10 @@ spec:
       labels:
         {{- include "consens.nodeLabels" . | nindent 8 }}
         {{- with .Values.podLabels }}{{ toYaml . | nindent 8 }}{{ end }}
-      {{- with .Values.podAnnotations }}
-      annotations: {{- toYaml . | nindent 8 }}
-      {{- end }}
+      annotations:
+        # A single node restarts when the cluster grows: its settings must name the others.
+        consens/single: {{ eq (int .Values.replicas) 1 | quote }}
+        {{- with .Values.podAnnotations }}{{ toYaml . | nindent 8 }}{{ end }}
     spec:
       {{- include "consens.pod" . | nindent 6 }}
       affinity:

@@ -201,8 +201,8 @@ static void choose_port(const struct endpoint *endpoint,
                "the node's own HTTP port is %u, so a proxy or a port mapping is in "
                "between; set http-advertise and client-advertise on the node "
                "(CONSENS_HTTP_ADVERTISE, CONSENS_CLIENT_ADVERTISE), or pass a tcp:// "
-               "address that reaches its client port, %s",
-               node->http.port, text);
+               "address that is mapped to its client port %u",
+               node->http.port, port->port);
         return;
     }
     if (!listens_on(port, reached)) {
