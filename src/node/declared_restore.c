@@ -79,19 +79,21 @@ static void format_time(time_t seconds, char out[TIME_BYTES])
     }
 }
 
-/* A backup holds no wall time, so its age is that of the file. Returns it in seconds. */
-static long long describe_backup(const char *path, uint64_t revision, struct error *out)
+/* A backup holds no wall time. Its file may have been copied long after it was saved. */
+static void describe_backup(const char *path,
+                            uint64_t revision,
+                            char out_modified[TIME_BYTES],
+                            struct error *out)
 {
-    time_t now_s = (time_t)(clock_wall_us() / 1000000);
     struct stat status;
-    time_t written_s = stat(path, &status) == 0 ? status.st_mtime : now_s;
     char now[TIME_BYTES];
-    char written[TIME_BYTES];
-    format_time(now_s, now);
-    format_time(written_s, written);
-    (void)error_set(out, "at %s from the backup %s (revision %llu, written %s)", now,
-                    path, (unsigned long long)revision, written);
-    return written_s < now_s ? (long long)(now_s - written_s) : 0;
+    format_time((time_t)(clock_wall_us() / 1000000), now);
+    (void)snprintf(out_modified, TIME_BYTES, "unknown");
+    if (stat(path, &status) == 0) {
+        format_time(status.st_mtime, out_modified);
+    }
+    (void)error_set(out, "at %s from the backup %s (revision %llu, file modified %s)",
+                    now, path, (unsigned long long)revision, out_modified);
 }
 
 /* ---- the directory ---- */
@@ -120,7 +122,8 @@ write_backup(struct engine *engine, struct backup *backup, struct error *out_err
     uint64_t revision = kv_revision(backup->kv);
     struct error note;
     struct error why = {0};
-    long long age_s = describe_backup(path, revision, &note);
+    char modified[TIME_BYTES];
+    describe_backup(path, revision, modified, &note);
     restore_prepare(backup->kv, &backup->head, "",
                     restore_choose_jump(&(struct restore_order){0}, backup));
     struct wal_base base = snapshot_base_of(&backup->head);
@@ -143,11 +146,11 @@ write_backup(struct engine *engine, struct backup *backup, struct error *out_err
     if (error == 0) {
         log_line(
             LOG_LEVEL_WARN,
-            "event=restored file=%s revision=%llu keys=%llu age_s=%lld meaning=\"all "
-            "founders were empty, so server/restore took effect. Writes after the "
-            "backup are lost\"",
+            "event=restored file=%s revision=%llu keys=%llu file_modified=%s "
+            "meaning=\"all founders were empty, so server/restore took effect. Writes "
+            "after the backup are lost\"",
             path, (unsigned long long)revision,
-            (unsigned long long)kv_item_count(backup->kv), age_s);
+            (unsigned long long)kv_item_count(backup->kv), modified);
     }
     return declared_check(engine, error, out_error);
 }

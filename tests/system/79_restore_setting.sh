@@ -43,7 +43,7 @@ says 'so are different files' 1 'n0: different backup'
 cp good file0
 serves 'the cluster forms once the files are right'
 is 'it has the data' 'saved saved' "$(get_until 0 key) $(get_until 2 key)"
-logs 'the log has revision and age' 0 "warn n0 event=restored .*revision=$revision .*age_s=[0-9]"
+logs 'the log has revision and file time' 0 "warn n0 event=restored .*revision=$revision .*file_modified=[0-9-]+T"
 says 'the status asks to remove the setting' 1 \
     "restored this cluster at 20.*file1 \\(revision $revision, .*Remove the setting" status
 says 'alerts see that' 1 '^consens_warnings [1-9]' metrics
