@@ -12,6 +12,7 @@
 #include <unistd.h>
 
 #define OUTLIVED_NAME "recover-outlived"
+#define TWICE_NAME    "recovered-twice"
 #define ASIDE_NAME    "setting-aside"
 #define GIVE_ONE_UP                                                                      \
     "Both may have accepted writes. Stop the nodes of the one that you "                 \
@@ -54,6 +55,15 @@ bool declared_recover_is_outside(const struct engine *engine)
                                       engine->settings->nodes[i].name) == 0;
     }
     return engine->declared.recover.value.node[0] != '\0' && !is_found;
+}
+
+static void write_note(const struct engine *engine, const char *name)
+{
+    int error = declared_write_note(engine, name, engine->settings->recover);
+    if (error != 0) {
+        log_line(LOG_LEVEL_WARN, "event=file_not_written file=%s reason=\"%s\"", name,
+                 files_strerror(error).text);
+    }
 }
 
 /* ---- the steps ---- */
@@ -121,6 +131,19 @@ static int set_aside(struct engine *engine)
     return error;
 }
 
+static enum engine_exit refuse_start(const struct engine *engine, struct error *out_error)
+{
+    (void)error_set(
+        out_error,
+        "server/recover has taken effect twice. The other recovered cluster has more "
+        "members, so this node serves no more. Its data is unchanged, and may hold "
+        "writes that the other cluster lacks; consens recover FILE saves it. To join "
+        "that cluster, start this node with an empty directory. To keep this one "
+        "instead, stop the other's nodes and delete %s",
+        path_of(engine, TWICE_NAME).text);
+    return ENGINE_EXIT_DAMAGED;
+}
+
 enum engine_exit declared_recover_prepare(struct engine *engine,
                                           enum declared_step step,
                                           struct error *out_error)
@@ -129,6 +152,12 @@ enum engine_exit declared_recover_prepare(struct engine *engine,
     struct error note;
     (void)recovery_parse(engine->settings->recover, &own->value);
     own->served_since_ms = 0;
+    if (step == DECLARED_YIELD) {
+        write_note(engine, TWICE_NAME);
+    }
+    if (step == DECLARED_YIELD || has(engine, TWICE_NAME)) {
+        return refuse_start(engine, out_error);
+    }
     bool has_note = declared_read_note(engine, OUTLIVED_NAME, &note);
     own->is_outlived = has_note && strcmp(note.text, engine->settings->recover) == 0;
     int error =
@@ -152,6 +181,29 @@ static bool has_leader(const struct engine *engine)
            paxos_news_of(replica_core(engine->replica)).has_leader;
 }
 
+/* Heartbeats carry the slots, and ROSTERs the ballot. A file copy sends neither. */
+static uint32_t find_newer(const struct engine *engine)
+{
+    const struct paxos_core *core = replica_core(engine->replica);
+    const struct paxos_view *view = replica_view(engine->replica);
+    const struct survivor_log own = {view->accepted, true, view->length, view->decided};
+    uint32_t newer = 0;
+    for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
+        if (seat == engine->membership.seating.book.own_seat) {
+            continue;
+        }
+        const struct paxos_member member = paxos_member_of(core, seat);
+        struct survivor_log other = {.accepted = paxos_accepted_of(core, seat)};
+        if (member.is_known && member.is_answering) {
+            other.has_slots = true;
+            other.length = member.durable;
+            other.decided = member.decided;
+        }
+        newer |= (uint32_t)declared_is_newer(&other, &own) << seat;
+    }
+    return newer;
+}
+
 static struct recover_facts gather_facts(struct engine *engine, uint64_t now_ms)
 {
     struct declared_recover *own = &engine->declared.recover;
@@ -160,7 +212,7 @@ static struct recover_facts gather_facts(struct engine *engine, uint64_t now_ms)
     uint32_t own_seat = engine->membership.seating.book.own_seat;
     uint32_t present = paxos_config_of(core)->is_guest == 0 ? 1u << own_seat : 0;
     uint32_t empty = 0;
-    own->had_quorum |= has_leader(engine);
+    own->newer = find_newer(engine);
     own->has_heard_successor |=
         origin_is_successor(paxos_news_of(core).foreign_id, lost_id(own));
     for (uint32_t seat = 0; seat < PAXOS_MEMBERS_MAX; seat++) {
@@ -175,14 +227,17 @@ static struct recover_facts gather_facts(struct engine *engine, uint64_t now_ms)
         own->has_heard_successor |= origin_is_successor(sight.cluster_id, lost_id(own));
     }
     uint32_t quorum = paxos_quorum_promise(mask_count(voters));
+    bool has_quorum = has_leader(engine) || mask_count(present & voters) >= quorum;
+    own->had_quorum |= has_quorum;
     return (struct recover_facts){
         .is_named = is_named(engine) && own->failure.text[0] == '\0',
         .joins = engine->settings->is_join,
-        .has_quorum = has_leader(engine) || mask_count(present & voters) >= quorum,
+        .has_quorum = has_quorum,
         .had_quorum = own->had_quorum,
         .is_outlived = own->is_outlived,
         .is_lost = mask_count(voters & ~empty) < quorum,
         .hears_successor = own->has_heard_successor,
+        .hears_newer = own->newer != 0,
     };
 }
 
@@ -193,7 +248,8 @@ static struct recover_facts gather_facts(struct engine *engine, uint64_t now_ms)
 static void note_outlived(struct engine *engine, uint64_t now_ms)
 {
     struct declared_recover *own = &engine->declared.recover;
-    if (own->is_outlived || own->has_heard_successor || !has_leader(engine)) {
+    bool counts = is_named(engine) ? own->had_quorum : has_leader(engine);
+    if (own->is_outlived || own->has_heard_successor || !counts) {
         own->served_since_ms = 0;
         return;
     }
@@ -202,12 +258,7 @@ static void note_outlived(struct engine *engine, uint64_t now_ms)
         return;
     }
     own->is_outlived = true;
-    int error = declared_write_note(engine, OUTLIVED_NAME, engine->settings->recover);
-    if (error != 0) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=file_not_written file=" OUTLIVED_NAME " reason=\"%s\"",
-                 files_strerror(error).text);
-    }
+    write_note(engine, OUTLIVED_NAME);
 }
 
 static bool names_member(const struct engine *engine)
@@ -252,11 +303,17 @@ static void explain_old(const struct engine *engine,
     } else if (!facts->is_named) {
         error_add(out, "waits for %s to recover the cluster. This node then joins it",
                   own->value.node);
-    } else if (own->timer.verdict.step == DECLARED_NONE) {
+    } else if (facts->had_quorum || facts->is_outlived) {
         error_add(
             out,
             "has no effect, because the cluster has had a quorum since it was set. "
             "To recover, start this node once without the setting, and then with it");
+    } else if (facts->hears_newer) {
+        error_add(out, "waits, because the log of ");
+        membership_add_names(replica_book(engine->replica), own->newer, out);
+        error_add(out,
+                  " is newer than this node's, and may hold acknowledged writes. Name "
+                  "that node in the setting, or stop it to give those writes up");
     } else {
         error_add(out, "takes effect within %d s, unless a quorum responds",
                   DECLARED_SILENCE_MS / 1000);
@@ -299,6 +356,21 @@ explain_other(const struct engine *engine, struct paxos_id id, struct error *out
     }
 }
 
+static struct sibling_facts gather_sibling(const struct engine *engine)
+{
+    const struct paxos_core *core = replica_core(engine->replica);
+    const struct paxos_config *config = paxos_config_of(core);
+    const struct paxos_news news = paxos_news_of(core);
+    struct paxos_id lost = lost_id(&engine->declared.recover);
+    bool is_sibling = origin_is_successor(config->cluster_id, lost) &&
+                      origin_is_successor(news.foreign_id, lost) &&
+                      !field_same_id(news.foreign_id, config->cluster_id);
+    return (struct sibling_facts){
+        .has_changed = config->generation > REFOUND_GENERATION,
+        .sibling_members = is_sibling ? news.foreign_members : 0,
+    };
+}
+
 enum declared_step declared_recover_watch(struct engine *engine, uint64_t now_ms)
 {
     struct declared_recover *own = &engine->declared.recover;
@@ -315,6 +387,8 @@ enum declared_step declared_recover_watch(struct engine *engine, uint64_t now_ms
         note_outlived(engine, now_ms);
         explain_old(engine, &facts, &warning);
     } else {
+        const struct sibling_facts facts = gather_sibling(engine);
+        step = declared_judge_sibling(&facts).step;
         explain_other(engine, id, &warning);
     }
     declared_notify(&own->notice, "recover_setting", &warning, now_ms);

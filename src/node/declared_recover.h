@@ -2,8 +2,9 @@
  * declared_recover.h - server/recover: one survivor begins a new cluster, and the others join it
  * (Z13).
  *
- * Two names in the data directory belong to it, besides those of refound.h:
- *   recover-outlived   A note: the cluster has served although the setting had this value.
+ * Three names in the data directory belong to it, besides those of refound.h:
+ *   recover-outlived   A note: the cluster has had a quorum while the setting had this value.
+ *   recovered-twice    A note: a larger cluster has the same predecessor. The node does not start.
  *   setting-aside      A subdirectory into which the node's files are moving. The next start moves
  *                      the rest, and renames it to before-recovery-N.
  *
@@ -20,6 +21,7 @@ struct declared_recover {
     bool had_quorum;
     bool is_outlived;
     bool has_heard_successor;
+    uint32_t newer;           // mask: the survivors with a newer log
     uint64_t served_since_ms; // 0: the cluster has no leader
     struct error failure;     // why the directory cannot be recovered, or ""
     struct declared_timer timer;

@@ -38,8 +38,27 @@ struct declared_verdict declared_judge_recover(const struct recover_facts *facts
     if (!facts->is_named || facts->has_quorum || facts->had_quorum) {
         return (struct declared_verdict){0};
     }
-    if (facts->is_lost) {
-        return (struct declared_verdict){DECLARED_RECOVER, DECLARED_LISTEN_MS};
+    return verdict_if(!facts->is_outlived && !facts->hears_newer, DECLARED_RECOVER,
+                      facts->is_lost ? DECLARED_LISTEN_MS : DECLARED_SILENCE_MS);
+}
+
+bool declared_is_newer(const struct survivor_log *other, const struct survivor_log *own)
+{
+    if (other->decided > own->length) {
+        return true;
     }
-    return verdict_if(!facts->is_outlived, DECLARED_RECOVER, DECLARED_SILENCE_MS);
+    if (other->has_slots && own->decided > other->length) {
+        return false;
+    }
+    int order = paxos_ballot_compare(other->accepted, own->accepted);
+    if (other->accepted.round != 0 && order != 0) {
+        return order > 0;
+    }
+    return other->length > own->length;
+}
+
+struct declared_verdict declared_judge_sibling(const struct sibling_facts *facts)
+{
+    bool is_larger = facts->sibling_members > 1; // so at most one of the two yields
+    return verdict_if(!facts->has_changed && is_larger, DECLARED_YIELD, 0);
 }

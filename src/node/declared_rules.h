@@ -7,6 +7,8 @@
 #ifndef CONSENS_NODE_DECLARED_RULES_H
 #define CONSENS_NODE_DECLARED_RULES_H
 
+#include <consens/paxos.h>
+
 #include <stdbool.h>
 #include <stdint.h>
 
@@ -23,6 +25,7 @@ enum declared_step { // all but the first take a restart within the process
     DECLARED_DISCARD,   // empty a directory that has never been part of a cluster
     DECLARED_RECOVER,   // begin a cluster of one with the directory's data
     DECLARED_SET_ASIDE, // keep the directory's data in a subdirectory, and join empty
+    DECLARED_YIELD,     // keep the directory as it is, and serve no more
 };
 
 struct declared_verdict {
@@ -55,8 +58,26 @@ struct recover_facts {    // of a node whose directory has the cluster id of the
     bool is_outlived;     // the cluster has served with this value in place
     bool is_lost;         // too many voters respond with empty directories
     bool hears_successor; // the recovery of this cluster runs
+    bool hears_newer;     // a survivor whose log is newer
 };
 
 struct declared_verdict declared_judge_recover(const struct recover_facts *facts);
+
+struct survivor_log {
+    struct paxos_ballot accepted; // round 0: unknown
+    bool has_slots;               // the next two are known; otherwise they are 0
+    cs_slot length;
+    cs_slot decided;
+};
+
+/* The manual's rule for choosing a survivor, as far as the other one's figures are known. */
+bool declared_is_newer(const struct survivor_log *other, const struct survivor_log *own);
+
+struct sibling_facts {        // of a node of the recovered cluster
+    bool has_changed;         // its members have, since the recovery
+    uint32_t sibling_members; // of another recovery of the same cluster; 0: none is heard
+};
+
+struct declared_verdict declared_judge_sibling(const struct sibling_facts *facts);
 
 #endif

@@ -145,7 +145,7 @@ static struct paxos_config draw_config(const struct settings *settings,
         .epoch = 1,
         .member_count = seat + 1,
         .started = 1,
-        .generation = 1,
+        .generation = REFOUND_GENERATION,
         .vacant = (1u << seat) - 1,
         .founders = incarnation.high ^ incarnation.low,
     };

@@ -19,6 +19,8 @@
 
 #define REFOUND_KEPT_FORMAT "before-recovery-%u"
 
+enum { REFOUND_GENERATION = 1 }; // of the new cluster's first Config
+
 enum {
     REFOUND_PATH_BYTES =
         sizeof((struct settings *)0)->data_directory + (size_t)2 * FILES_NAME_BYTES

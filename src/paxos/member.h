@@ -73,9 +73,12 @@ struct paxos_news {             // from the ROSTERs of the last 3 seconds
     struct paxos_id foreign_id; // of another cluster that has replied or called; or none
     bool is_called;             // that cluster has a member with this node's name
     bool has_leader;            // a member of this node's own cluster has a leader
+    uint32_t foreign_members;   // how many members the other cluster has
 };
 
 struct paxos_news paxos_news_of(const struct paxos_core *core);
+/* The accepted ballot in a peer's ROSTER of the last 3 seconds. Round 0: it has shown none. */
+struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t seat);
 
 /* False for a ROSTER of a rival (G5), and of a stranger while this node hears a quorum (G7). */
 bool paxos_trusts_roster(const struct paxos_core *core,

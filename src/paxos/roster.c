@@ -265,6 +265,13 @@ struct paxos_news paxos_news_of(const struct paxos_core *core)
     return news;
 }
 
+struct paxos_ballot paxos_accepted_of(const struct paxos_core *core, uint32_t seat)
+{
+    const struct peer *peer = &core->peers[seat];
+    return core->now_ms < peer->accepted_until_ms ? peer->accepted
+                                                  : (struct paxos_ballot){0};
+}
+
 static void hear_foreign(struct paxos_core *core, const struct paxos_message *message)
 {
     const struct paxos_config *config = &message->roster.config;
@@ -273,8 +280,11 @@ static void hear_foreign(struct paxos_core *core, const struct paxos_message *me
     bool is_same_id = id_equal(own->cluster_id, config->cluster_id);
     bool is_alone = core->is_start_durable && contacts_peers(core) == 0;
     bool is_called = seat == message->to && message->roster.is_reply == 0;
-    core->roster.foreign =
-        (struct paxos_news){config->cluster_id, seat != NO_SEAT, false};
+    core->roster.foreign = (struct paxos_news){
+        .foreign_id = config->cluster_id,
+        .is_called = seat != NO_SEAT,
+        .foreign_members = mask_count(paxos_config_members(config)),
+    };
     core->roster.foreign_until_ms = core->now_ms + MEMBER_SILENT_MS;
     // A copy of the only voter has dropped its learners, and they may still call.
     bool is_wrong = is_same_id ? (paxos_config_voters(config) & ~(1u << seat)) != 0
@@ -375,7 +385,10 @@ void roster_receive(struct paxos_core *core, const struct paxos_message *message
     }
     note_name(core, message);
     if (is_contact(core, message)) {
-        core->peers[message->from].answering = roster->answering;
+        struct peer *peer = &core->peers[message->from];
+        peer->answering = roster->answering;
+        peer->accepted = message->ballot;
+        peer->accepted_until_ms = core->now_ms + MEMBER_SILENT_MS;
     }
     bool is_behind = config->generation < core->config.generation;
     if (roster->is_reply == 0 && (is_behind || !is_contact(core, message))) {

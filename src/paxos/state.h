@@ -170,9 +170,11 @@ struct peer {
     uint64_t asked_round; // of its last heartbeat; identifies its release (S6, K3)
     // changes of members
     struct applicant applicant;
-    uint32_t answering;          // from its last ROSTER
-    uint64_t roster_sent_ms;     // to it
-    struct paxos_change refused; // its last request that this node refused
+    uint32_t answering;           // from its last ROSTER
+    struct paxos_ballot accepted; // from the same; it counts ...
+    uint64_t accepted_until_ms;   // ... until this time (Z13)
+    uint64_t roster_sent_ms;      // to it
+    struct paxos_change refused;  // its last request that this node refused
     // election
     bool has_replied;                   // to the heartbeat of this round
     struct paxos_heartbeat_reply reply; // the latest

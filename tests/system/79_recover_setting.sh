@@ -90,6 +90,27 @@ if [ "${FAULTS:-}" = all ]; then
     heals 'an interrupted recovery is finished' new
     is 'by its node' 3 "$(count_recoveries)"
 
+    set_value "n0:$(field 0 cluster_id)"
+    kill_all
+    cp -a d/n0 old0
+    rm -r d/n[12]
+    begin_all 0 1 2
+    heals 'a recovery precedes a second one' new
+    kill -STOP "${pids[1]}" "${pids[2]}"
+    put_back 0
+    begin_all 0
+    until_true 40 is_ready 0
+    kill -CONT "${pids[1]}" "${pids[2]}"
+    logs 'the second one yields' 0 'serves no more'
+    kill_nine 0
+    timeout 20 "$consens" server --config plain.cfg --data d --node n0 2>out
+    like 'also at later starts' '^65 .*recovered-twice' "$? $(grep twice out)"
+    "$consens" recover saved --config plain.cfg --data d --node n0 >out 2>&1
+    is 'its data can be saved' 0 $?
+    rm -r d/n0 old0
+    begin_all 0
+    heals 'its node joins with an empty directory' new
+
     ports[3]=$(/usr/bin/python3 -S "$here/ports.py" $$ 1)
     begin_later() { # OPTION...
         "$consens" server --data d --node n3 --http "127.0.0.1:${ports[3]}" "$@" >>node-3.log 2>&1 &
@@ -120,4 +141,17 @@ if [ "${FAULTS:-}" = all ]; then
     mv old0 d/n0
     for i in 0 1 2; do begin "$i" --join="$(url 3)"; done
     heals 'old data is also set aside with a URL to join' new
+
+    until_true 30 has_voters 1 4
+    set_value "n0:$(field 0 cluster_id)"
+    kill_nine 0
+    write 1 key newest >out
+    kill_nine 1
+    kill_nine 2
+    rm -r d/n[12]
+    begin_all 0 1 2
+    says 'a newer survivor holds the recovery up' 0 'the log of n3 is newer' status
+    kill_nine 3
+    until_true 40 is_ready 0
+    is 'until it is stopped' 0 $?
 fi

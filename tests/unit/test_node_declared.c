@@ -62,6 +62,9 @@ static void only_the_named_node_recovers_and_only_without_a_quorum(void **state)
     never(RECOVER(.is_named = true, .has_quorum = true));
     never(RECOVER(.is_named = true, .had_quorum = true, .is_lost = true));
     never(RECOVER(.is_named = true, .is_outlived = true));
+    never(RECOVER(.is_named = true, .is_outlived = true, .is_lost = true));
+    never(RECOVER(.is_named = true, .hears_newer = true));
+    never(RECOVER(.is_named = true, .hears_newer = true, .is_lost = true));
     never(RECOVER(.is_named = true, .is_lost = true, .hears_successor = true));
 }
 
@@ -74,6 +77,39 @@ static void a_cluster_that_serves_does_not_yield_to_a_recovery(void **state)
                   .has_quorum = true));
     is(RECOVER(.joins = true, .hears_successor = true, .is_outlived = true),
        DECLARED_SET_ASIDE, DECLARED_SILENCE_MS);
+}
+
+/* Compares with a log of round 5, length 20 and decided slot 10. */
+static bool is_newer(uint32_t round, cs_slot length, cs_slot decided)
+{
+    const struct survivor_log own = {{.round = 5}, true, 20, 10};
+    const struct survivor_log other = {{.round = round}, length != 0, length, decided};
+    return declared_is_newer(&other, &own);
+}
+
+static void survivors_are_compared_by_the_rule_of_the_manual(void **state)
+{
+    (void)state;
+    assert_false(is_newer(5, 20, 20));
+    assert_true(is_newer(5, 21, 10));
+    assert_true(is_newer(6, 10, 10));
+    assert_false(is_newer(6, 9, 9));
+    assert_false(is_newer(4, 30, 20));
+    assert_true(is_newer(4, 30, 21));
+    // Figures are missing:
+    assert_true(is_newer(0, 21, 10));
+    assert_true(is_newer(6, 0, 0));
+    assert_false(is_newer(5, 0, 0));
+    assert_false(is_newer(0, 0, 0));
+}
+
+static void only_a_lone_recovery_yields_and_only_to_a_larger_one(void **state)
+{
+    (void)state;
+    is(declared_judge_sibling(&(struct sibling_facts){false, 2}), DECLARED_YIELD, 0);
+    never(declared_judge_sibling(&(struct sibling_facts){false, 1}));
+    never(declared_judge_sibling(&(struct sibling_facts){false, 0}));
+    never(declared_judge_sibling(&(struct sibling_facts){true, 3}));
 }
 
 static void a_recovered_id_names_its_predecessor_and_keeps_its_revisions(void **state)
@@ -117,6 +153,8 @@ int main(void)
         cmocka_unit_test(a_restore_is_undone_only_while_no_cluster_can_start_with_it),
         cmocka_unit_test(only_the_named_node_recovers_and_only_without_a_quorum),
         cmocka_unit_test(a_cluster_that_serves_does_not_yield_to_a_recovery),
+        cmocka_unit_test(survivors_are_compared_by_the_rule_of_the_manual),
+        cmocka_unit_test(only_a_lone_recovery_yields_and_only_to_a_larger_one),
         cmocka_unit_test(a_recovered_id_names_its_predecessor_and_keeps_its_revisions),
         cmocka_unit_test(a_value_is_a_name_and_a_whole_id),
     };
