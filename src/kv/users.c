@@ -137,7 +137,7 @@ static struct stored *stored_from_user(const struct user *user, uint64_t id)
     return stored;
 }
 
-static uint64_t count_text_bytes(const struct user *user)
+uint64_t users_count_text_bytes(const struct user *user)
 {
     uint64_t bytes = user->name.bytes;
     for (uint32_t i = 0; i < user->grant_count; i++) {
@@ -165,9 +165,9 @@ static enum kv_cause find_obstacle(const struct users *users, const struct store
         find(users, USERS_BY_KEY, in[USERS_BY_KEY].key) != NULL) {
         return CAUSE_SECRET_IN_USE;
     }
-    bool is_full =
-        users->count >= LIMIT_USERS || stored->user.id >> USERS_ID_BITS != 0 ||
-        users->text_bytes + count_text_bytes(&stored->user) > LIMIT_USERS_TEXT_BYTES;
+    bool is_full = users->count >= LIMIT_USERS || stored->user.id >> USERS_ID_BITS != 0 ||
+                   users->text_bytes + users_count_text_bytes(&stored->user) >
+                       LIMIT_USERS_TEXT_BYTES;
     return is_full ? CAUSE_TOO_MANY_USERS : CAUSE_NONE;
 }
 
@@ -182,7 +182,7 @@ static void insert(struct users *users, struct stored *stored)
     }
     users->count++;
     users->bytes += HEAD_BYTES + stored->bytes;
-    users->text_bytes += count_text_bytes(&stored->user);
+    users->text_bytes += users_count_text_bytes(&stored->user);
     digest_add(&users->sum, users_digest_record(view_of(stored->fields, stored->bytes)));
 }
 
@@ -195,7 +195,7 @@ static void detach(struct users *users, struct stored *stored)
     }
     users->count--;
     users->bytes -= HEAD_BYTES + stored->bytes;
-    users->text_bytes -= count_text_bytes(&stored->user);
+    users->text_bytes -= users_count_text_bytes(&stored->user);
     digest_subtract(&users->sum,
                     users_digest_record(view_of(stored->fields, stored->bytes)));
 }

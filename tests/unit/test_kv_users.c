@@ -7,6 +7,7 @@
 #include "kv/state.h"
 #include "node/restore.h"
 #include "replica/internal.h"
+#include "service/access/new_users.h"
 #include "unit/support/nodes.h"
 #include "wire/slot_key.h"
 #include "wire/user.h"
@@ -216,6 +217,15 @@ static void the_number_of_users_is_limited(void **state)
     (void)add("eve");
 }
 
+static bool is_replaceable(struct user user)
+{
+    struct error message = {0};
+    const struct command command = adding(user);
+    assert_int_equal(apply(0, command), CS_PRECONDITION);
+    new_users_explain(kv, &command.op, &response, &message);
+    return strstr(message.text, USER_REPLACEABLE) != NULL;
+}
+
 static void the_prefixes_of_all_users_are_limited(void **state)
 {
     (void)state;
@@ -234,7 +244,12 @@ static void the_prefixes_of_all_users_are_limited(void **state)
         uint64_t bytes_max = kv_bytes(kv) + kv_growth(kv, &command);
         assert_int_equal(apply(0, command), i < fitting ? CS_CREATED : CS_TOO_MANY);
         assert_true(kv_bytes(kv) <= bytes_max);
+        user.name = view_of_text("ann");
+        assert_false(is_replaceable(user)); // the token has a name, or there is no room
     }
+    struct user small = user_of("ann");
+    small.is_monitor = true;
+    assert_true(is_replaceable(small));
     assert_true(kv_bytes(kv) > LIMIT_USERS_TEXT_BYTES / 2);
 }
 

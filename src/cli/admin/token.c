@@ -5,6 +5,7 @@
  * its digests.
  */
 #include "base/escape.h"
+#include "base/level.h"
 #include "base/log.h"
 #include "base/text.h"
 #include "cli/commands.h"
@@ -232,6 +233,115 @@ static bool read_declared(const char *path, struct token *out_token)
     return is_read;
 }
 
+/* Returns CLI_OK if *out_future has a response, which may be a refusal. */
+static int ask(const struct remote *remote,
+               consens_request_t *request,
+               consens_future_t **out_future)
+{
+    consens_client_t *client = NULL;
+    int code = remote_call(remote, request, &client, out_future);
+    consens_client_destroy(&client);
+    return code;
+}
+
+/* Runs a request without arguments. The caller releases *out_body, which may be NULL. */
+static int ask_json(const struct remote *remote, enum op operation, json_t **out_body)
+{
+    consens_future_t *future = NULL;
+    int code = ask(remote, request_of(operation, NULL, 0, NULL, 0), &future);
+    if (code == CLI_OK) {
+        const struct consens_answer *answer = consens_future_get(future);
+        code = remote_check(remote, answer);
+        *out_body = in_json_load(view_of(answer->value, answer->value_bytes));
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+/* Refuses to remove the caller, who could not add itself again. */
+static int remove_other(const struct remote *remote, const char *name)
+{
+    json_t *caller = NULL;
+    int code = ask_json(remote, OP_WHOAMI, &caller);
+    const char *own = json_string_value(json_object_get(caller, "name"));
+    bool is_own = caller == NULL || (own != NULL && strcmp(own, name) == 0);
+    json_decref(caller);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (is_own) {
+        log_message("consens token add: below cluster level 6, %s cannot replace itself. "
+                    "Nothing was changed; use the secret or another admin's token",
+                    name);
+        return CLI_CONFLICT;
+    }
+    consens_future_t *future = NULL;
+    code = ask(remote, request_of(OP_TOKEN_RM, name, strlen(name), NULL, 0), &future);
+    if (code == CLI_OK && consens_future_get(future)->code != CONSENS_NOT_FOUND) {
+        code = remote_check(remote, consens_future_get(future));
+    }
+    consens_future_destroy(&future);
+    return code;
+}
+
+static void print_outcome(const struct remote *remote,
+                          const struct consens_answer *answer)
+{
+    if (!remote->is_quiet) {
+        (remote->is_json ? remote_print_json : remote_print_word)(remote, answer);
+    }
+}
+
+static int replace_in_two_steps(const struct remote *remote,
+                                const char *name,
+                                const struct token *token)
+{
+    struct token_rights rights = remote->rights;
+    consens_future_t *future = NULL;
+    int code = remove_other(remote, name);
+    if (code != CLI_OK) {
+        return code;
+    }
+    rights.replaces = false;
+    code = ask(remote, request_add(name, &rights, token), &future);
+    code = code == CLI_OK ? remote_check(remote, consens_future_get(future)) : code;
+    if (code == CLI_OK) {
+        struct consens_answer answer = *consens_future_get(future);
+        answer.code = CONSENS_UPDATED;
+        answer.word = "updated";
+        print_outcome(remote, &answer);
+    } else {
+        log_message("consens token add: %s was removed, and may be missing now; run the "
+                    "command again",
+                    name);
+    }
+    consens_future_destroy(&future);
+    return console_flush(code);
+}
+
+/* `refusal` is the response to the add without replacement. */
+static int replace(const struct remote *remote,
+                   const char *name,
+                   const struct token *token,
+                   const struct consens_answer *refusal)
+{
+    json_t *status = NULL;
+    int code = ask_json(remote, OP_STATUS, &status);
+    json_int_t level = json_integer_value(json_object_get(status, "cluster_level"));
+    json_decref(status);
+    if (code != CLI_OK) {
+        return code;
+    }
+    if (level >= LEVEL_REPLACED_USERS) {
+        return remote_run(remote, request_add(name, &remote->rights, token),
+                          remote_print_word, remote_print_json);
+    }
+    if (strstr(refusal->detail, USER_REPLACEABLE) == NULL) {
+        return remote_check(remote, refusal);
+    }
+    return replace_in_two_steps(remote, name, token);
+}
+
 /* The first request does not ask to replace, so that it works at any cluster level. */
 static int declare(const struct remote *remote, const char *name)
 {
@@ -240,22 +350,19 @@ static int declare(const struct remote *remote, const char *name)
     if (!read_declared(rights.from, &token)) {
         return CLI_USAGE;
     }
-    consens_client_t *client = NULL;
     consens_future_t *future = NULL;
     rights.replaces = false;
-    int code = remote_call(remote, request_add(name, &rights, &token), &client, &future);
+    int code = ask(remote, request_add(name, &rights, &token), &future);
     if (code != CLI_OK) {
         return code;
     }
-    consens_client_destroy(&client);
     const struct consens_answer *answer = consens_future_get(future);
     if (remote->rights.replaces && answer->code == CONSENS_PRECONDITION_FAILED) {
-        code = remote_run(remote, request_add(name, &remote->rights, &token),
-                          remote_print_word, remote_print_json);
+        code = replace(remote, name, &token, answer);
     } else {
         code = remote_check(remote, answer);
-        if (code == CLI_OK && !remote->is_quiet) {
-            (remote->is_json ? remote_print_json : remote_print_word)(remote, answer);
+        if (code == CLI_OK) {
+            print_outcome(remote, answer);
             code = console_flush(code);
         }
     }

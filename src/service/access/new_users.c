@@ -2,6 +2,7 @@
 
 #include "base/level.h"
 #include "kv/cause.h"
+#include "kv/users.h"
 #include "wire/user.h"
 
 static const char IS_ROOT[] =
@@ -47,6 +48,17 @@ static void add_rights(struct error *message, const struct user *user)
     buffer_fini(&text);
 }
 
+static bool
+fits_instead(const struct kv *kv, const struct user *user, const struct user *namesake)
+{
+    uint64_t bytes = users_count_text_bytes(user);
+    for (const struct user *other = kv_user_after(kv, view_of(NULL, 0)); other != NULL;
+         other = kv_user_after(kv, other->name)) {
+        bytes += other != namesake ? users_count_text_bytes(other) : 0;
+    }
+    return bytes <= LIMIT_USERS_TEXT_BYTES;
+}
+
 void new_users_explain(const struct kv *kv,
                        const struct operation *operation,
                        struct response *response,
@@ -78,12 +90,16 @@ void new_users_explain(const struct kv *kv,
         message->text[0] = '\0';
         return;
     }
-    (void)error_set(message,
-                    "a token with this name exists, and %s: choose another name, remove "
-                    "it first, or replace it (--from FILE --replace)",
+    (void)error_set(message, "a token with this name exists, and %s: ",
                     is_same_token     ? "its rights differ"
                     : has_same_rights ? "the token itself differs"
                                       : "both the token and its rights differ");
+    if (!fits_instead(kv, &user, namesake)) {
+        error_add(message, "the new rights exceed the limit for all tokens together, so "
+                           "shorten them or remove other tokens");
+        return;
+    }
+    error_add(message, "choose another name, remove it first, or " USER_REPLACEABLE);
     if (!has_same_rights) {
         add_rights(message, namesake);
     }
