@@ -22,7 +22,9 @@ explain_halted_before(const struct engine *engine, const char *why, struct error
     (void)error_set(
         out,
         "%s halted in an earlier run, and a restart will not help. %s. Once its data "
-        "directory is safe to use again, remove %s/" HALTED_NAME " and start the node",
+        "directory is safe to use again, remove %s/" HALTED_NAME " and start the node. "
+        "Deleting its volume also ends the halt, but loses all data that no other node "
+        "holds",
         own_name(engine), why, engine->settings->data_directory);
     return ENGINE_EXIT_DAMAGED;
 }
@@ -202,7 +204,7 @@ void explain_clone(const struct engine *engine, struct error *out)
         "This node stops, and the cluster is not affected. To run clones as a separate "
         "cluster, list all of them with their new addresses in their configuration "
         "file. To move %s here, stop the original first, and start with an empty "
-        "directory and --join=URL",
+        "directory or a new volume, and --join=URL",
         engine->settings->data_directory, own, stored->cards[stored->own_seat].peer, own);
 }
 
@@ -232,7 +234,8 @@ static void explain_outvoted(const struct engine *engine, struct error *out)
         "the state of %s differs from the majority's after the same writes: this "
         "machine has faulty memory, or %s runs a different release. %s stops, and the "
         "other nodes continue. Its data in %s is also wrong: test the memory, then "
-        "start %s with --join on an empty data directory",
+        "start %s with --join on an empty data directory or a new volume. The other "
+        "nodes have all acknowledged writes",
         own, own, own, engine->settings->data_directory, own);
 }
 
@@ -245,7 +248,8 @@ static void explain_called(const struct engine *engine, struct error *out)
         "member: its data directory (%s) is an old copy, or was created after the disk "
         "was lost. Writes that %s has acknowledged since then exist only there; consens "
         "recover saves them as a backup. To return to the cluster, move the directory "
-        "aside and start with --join=URL. To stay alone, first run consens member rm %s "
+        "aside or delete the volume, which loses those writes, and start with --join=URL "
+        "or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone, first run consens member rm %s "
         "in the other cluster. If this was its only voter, put the original directory "
         "back, or run consens recover --force on a learner or replica",
         own, engine->settings->data_directory, own, own);
@@ -279,12 +283,13 @@ void explain_halt(const struct engine *engine, struct error *out)
         explain_lost(engine, out);
         break;
     case PAXOS_HALT_REMOVED:
-        (void)error_set(out,
-                        HALTED_REMOVED
-                        "%s is no longer a member of its cluster, and stops. "
-                        "Its data directory %s is not needed any more. To join again, "
-                        "move it aside and start the node with --join=URL",
-                        own, engine->settings->data_directory);
+        (void)error_set(
+            out,
+            HALTED_REMOVED
+            "%s is no longer a member of its cluster, and stops. "
+            "Its data directory %s is not needed any more. To join again, "
+            "move it aside or delete the volume, and start the node with --join=URL",
+            own, engine->settings->data_directory);
         break;
     case PAXOS_HALT_RESEATED:
         (void)error_set(out, "%s restarts to join with the member index %u", own, seat);

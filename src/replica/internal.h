@@ -544,6 +544,8 @@ struct replica {
     uint64_t other_release_ms;
     uint32_t halt; // enum paxos_halt; nothing is sent once it is set
     uint32_t halt_peer;
+    uint64_t stranded_until_ms; // stranded.c: this node's voter serves another cluster
+    uint64_t stranded_calls_until_ms; // such a node has called this one
 
     void *core_memory;
     struct paxos_core *core;

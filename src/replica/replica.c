@@ -7,6 +7,7 @@
 #include "kv/history.h"
 #include "kv/pace.h"
 #include "replica/internal.h"
+#include "replica/stranded.h"
 #include "wal/fields.h"
 #include "wal/superblock.h"
 
@@ -210,7 +211,7 @@ static void receive_core(struct replica *replica, struct shared *owner)
         .now_ms = replica->now_ms,
         .message = message,
     };
-    if (!whereabouts_admit(replica, message) ||
+    if (!whereabouts_admit(replica, message) || !stranded_admit(replica, message) ||
         !returning_admits(&replica->settings.returning, replica->core, message,
                           replica->now_ms)) {
         return;

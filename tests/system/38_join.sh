@@ -74,6 +74,24 @@ serve 2 --node n2 --http "127.0.0.1:${ports[0]}" --join="$(url 1)"
 until_true 20 grep -q 'event=halt reason=called' node-1.log
 is "a member whose URL leads to a lost disk starts, and that node halts" 0 $?
 
+# The replica of a lost only voter does not stop its successor, which has accepted a write.
+kill_nine 1
+kill_nine 2
+named 1 --data only
+until_true 20 is_ready 1
+named 2 --data stranded --replica --join="$(url 1)"
+expect "a single voter has a replica" "1 0 1" 2
+kill_nine 2
+kill_nine 1
+named 1 --data successor
+until_true 20 is_ready 1
+put_until 1 new v >/dev/null
+named 2 --data stranded
+warns() { curl -s -m 5 "$(url "$1")/-/status" | grep -q "$2"; }
+until_true 20 warns 2 'n2 holds the data of an earlier cluster' && until_true 20 warns 1 'earlier cluster call n1'
+is "both say that it holds the data of an earlier cluster" 0 $?
+is "and the successor serves" v "$(curl -s -m 5 "$(url 1)/new")"
+
 # ---- secure ----
 (umask 077 && printf '%064d\n' 1 >secret && printf '%064d\n' 2 >other)
 named 4 --secret secret

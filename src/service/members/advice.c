@@ -2,6 +2,7 @@
 
 #include "paxos/member.h"
 #include "replica/origin.h"
+#include "replica/stranded.h"
 #include "service/members/readmission.h"
 #include "service/members/seats.h"
 #include "wal/fields.h"
@@ -176,6 +177,16 @@ static uint32_t find_foreign(const struct survey *survey)
 
 /* ---- a cluster that has not formed ---- */
 
+void advice_add_forming(const struct replica *replica, struct error *out)
+{
+    bool is_unlisted = replica_settings_of(replica)->is_unlisted;
+    uint32_t voters = replica_view(replica)->voters & seats_of_members(replica);
+    uint32_t own = 1u << replica_settings_of(replica)->core.seat;
+    error_add(out, "%s is waiting for the cluster to form: all %u %s must be running",
+              replica_own_name(replica), mask_count(is_unlisted ? voters & ~own : voters),
+              is_unlisted ? "nodes of CONSENS_NODES, which omits it," : "nodes");
+}
+
 static void add_forming_steps(const struct replica *replica,
                               const struct survey *survey,
                               uint32_t mismatched,
@@ -216,10 +227,8 @@ add_forming(const struct replica *replica, const struct survey *survey, struct e
     if (!survey->is_restored && mismatched == 0) {
         return false;
     }
-    error_add(out,
-              "%s is waiting for the cluster to form: all %u nodes must be running and "
-              "%s",
-              replica_own_name(replica), survey->count,
+    advice_add_forming(replica, out);
+    error_add(out, " and %s",
               survey->is_restored ? "restored from the same backup"
                                   : "either empty or restored from the same backup");
     add_findings(replica, survey, out);
@@ -278,6 +287,32 @@ static void add_recovery_steps(const struct replica *replica,
     error_add(out, ": it writes a backup to restore");
 }
 
+/* The two sides of a cluster whose only voter has founded another one (Z8). */
+static bool add_stranded(const struct replica *replica, struct error *out)
+{
+    const char *own = replica_own_name(replica);
+    if (stranded_is_own_state(replica)) {
+        error_add(out, "%s holds the data of an earlier cluster, whose only voter", own);
+        advice_add_seats(replica, " ", replica_view(replica)->voters,
+                         " now serves another. To join that one, delete this node's "
+                         "volume or directory, which loses the earlier data, and start "
+                         "it with --join. To save the data first, stop it and run "
+                         "`consens recover --force FILE`",
+                         out);
+        return true;
+    }
+    if (!stranded_are_calling(replica) || !replica_view(replica)->happy) {
+        return false;
+    }
+    error_add(out,
+              "nodes that hold the data of an earlier cluster call %s, which was their "
+              "only voter and has lost that data. They are no members, and wait. Delete "
+              "their volumes or directories to let them join; to save the earlier data "
+              "first, run `consens recover --force FILE` on one of them",
+              own);
+    return true;
+}
+
 static bool
 add_formed(const struct replica *replica, const struct survey *survey, struct error *out)
 {
@@ -322,5 +357,5 @@ bool advice_add(const struct replica *replica, struct error *out)
     bool is_forming = survey.is_begun || (replica_view(replica)->role == PAXOS_FORMING &&
                                           !survey.is_learner);
     return is_forming ? add_forming(replica, &survey, out)
-                      : add_formed(replica, &survey, out);
+                      : add_stranded(replica, out) || add_formed(replica, &survey, out);
 }

@@ -28,6 +28,9 @@ void advice_add_seats(const struct replica *replica,
  */
 bool advice_add(const struct replica *replica, struct error *out);
 
+/* Appends "n1 is waiting for the cluster to form: all 3 nodes must be running". */
+void advice_add_forming(const struct replica *replica, struct error *out);
+
 /* Appends a sentence with this node's value for server/recover (Z13), if it has data. */
 void advice_add_recover_value(const struct replica *replica, struct error *out);
 

@@ -149,10 +149,8 @@ static void add_starting(const struct replica *replica, struct error *out)
         return;
     }
     if (replica_view(replica)->role == PAXOS_FORMING) {
-        error_add(out,
-                  "%s is waiting for the cluster to form: all %u nodes must be running "
-                  "for the first start",
-                  own, mask_count(voters));
+        advice_add_forming(replica, out);
+        error_add(out, " for the first start");
     } else if (replica_settings_of(replica)->core.adopts) {
         error_add(out,
                   "%s was started with --adopt and must first contact all other nodes. "
