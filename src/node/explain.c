@@ -249,7 +249,8 @@ static void explain_called(const struct engine *engine, struct error *out)
         "was lost. Writes that %s has acknowledged since then exist only there; consens "
         "recover saves them as a backup. To return to the cluster, move the directory "
         "aside or delete the volume, which loses those writes, and start with --join=URL "
-        "or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone, first run consens member rm %s "
+        "or with CONSENS_JOIN=1 and all members in CONSENS_NODES. To stay alone, "
+        "first run consens member rm %s "
         "in the other cluster. If this was its only voter, put the original directory "
         "back, or run consens recover --force on a learner or replica",
         own, engine->settings->data_directory, own, own);
