@@ -39,7 +39,9 @@ is 'pods start before their names resolve' 0 $?
 for i in 0 1 2 3; do echo "127.0.0.1$i kv-$i.kv"; done >>hosts
 like 'an unlisted pod does not stand in for a founder' '^1$' \
     "$("$consens" ready --wait 1s --endpoints http://kv-0.kv:3000,http://kv-3.kv:3000 2>/dev/null; echo $?)"
-like 'and does not count itself' 'all 3 nodes of CONSENS_NODES' "$(curl -s -m 10 http://127.0.0.13:3000/-/ready)"
+counts_three() { curl -s -m 10 http://127.0.0.13:3000/-/ready | grep -q 'all 3 nodes of CONSENS_NODES'; }
+until_true 20 counts_three
+is 'and does not count itself' 0 $?
 pod 2
 has_four() { [ "$("$consens" member ls 2>/dev/null | grep -c ' voter')" = 4 ]; }
 until_true 30 has_four
