@@ -450,6 +450,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .history_retention_ms = engine->settings->history_retention_ms,
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
         .state_bytes_max = engine->settings->limit_memory_bytes,
+        .expects_returning = engine->settings->is_rejoin,
         .is_unlisted = engine->settings->is_unlisted,
     };
     const struct replica_callbacks callbacks = callbacks_of_replica(engine);

@@ -39,6 +39,9 @@ bool stranded_admit(struct replica *replica, const struct paxos_message *message
     if (is_reply_of_successor(replica, message)) {
         replica->stranded_until_ms = replica->now_ms + 2 * (uint64_t)HEARD_MS;
     }
+    if (!replica->settings.expects_returning) {
+        return true;
+    }
     if (!is_stranded_call(replica, message)) {
         return true;
     }

@@ -1,8 +1,8 @@
 /*
  * stranded.h - calls from the nodes of an earlier cluster, whose only voter had this node's name.
  *
- * That cluster cannot go on, so its calls must not halt a node that has accepted writes (Z8). They
- * are withheld from the core, which tolerates lost messages.
+ * That cluster cannot go on. With server/rejoin its calls do not halt a node that has accepted
+ * writes (Z8): they are withheld from the core, which tolerates lost messages.
  *
  * Thread: engine only. No I/O.
  */

@@ -74,7 +74,7 @@ serve 2 --node n2 --http "127.0.0.1:${ports[0]}" --join="$(url 1)"
 until_true 20 grep -q 'event=halt reason=called' node-1.log
 is "a member whose URL leads to a lost disk starts, and that node halts" 0 $?
 
-# The replica of a lost only voter does not stop its successor, which has accepted a write.
+# With server/rejoin, the replica of a lost only voter does not stop its successor, which has accepted a write.
 kill_nine 1
 kill_nine 2
 named 1 --data only
@@ -83,7 +83,7 @@ named 2 --data stranded --replica --join="$(url 1)"
 expect "a single voter has a replica" "1 0 1" 2
 kill_nine 2
 kill_nine 1
-named 1 --data successor
+CONSENS_REJOIN=1 named 1 --data successor
 until_true 20 is_ready 1
 put_until 1 new v >/dev/null
 named 2 --data stranded

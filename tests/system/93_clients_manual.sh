@@ -18,17 +18,17 @@ sed -n '/^## Tokens/,/^## Rights/p' "$root/config/security.md" |
         -e "s/kv1.example.org:23000/127.0.0.1:$((ports[0] + 20000))/g" \
         -e "s/kv2.example.org:3000/127.0.0.1:${ports[1]}/g" |
     awk '/^```/ { file = file ? "" : ++count "." substr($0, 4); next } file { print >file }'
-is 'each example has its check below' '1. 2.sh 3.sh 4.python 5.js 6.python 7.c' "$(echo [0-9].*)"
+is 'each example has its check below' '1. 2. 3.sh 4.sh 5.python 6.js 7.python 8.c' "$(echo [0-9].*)"
 is 'no example has another address' '' "$(grep -l example.org [0-9].*)"
 [ "$failed" = 0 ] || exit
 
-is 'the commands for tokens' "$(grep -v '^\$ ' 1.)" "$(sed -n 's/^\$ //p' 1. | bash -e 2>&1)"
+is 'the commands for tokens' "$(grep -hv '^\$ ' 1. 2.)" "$(sed -n 's/^\$ //p' 1. 2. | bash -e 2>&1)"
 # shellcheck source=/dev/null
-. ./2.sh >put.out 2>&1
+. ./3.sh >put.out 2>&1
 is 'the command line' created "$(cat put.out)"
-is curl hello "$(sh 3.sh 2>curl.err)"
-is Python hello "$(/usr/bin/python3 4.python 2>&1)"
-is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 5.js 2>&1)"
-is pyzmq hello "$(/usr/bin/python3 6.python 2>&1)"
-cc -Wall -Werror -I"$root/include" 7.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
+is curl hello "$(sh 4.sh 2>curl.err)"
+is Python hello "$(/usr/bin/python3 5.python 2>&1)"
+is Node hello "$(NODE_EXTRA_CA_CERTS=ca.pem node --no-warnings 6.js 2>&1)"
+is pyzmq hello "$(/usr/bin/python3 7.python 2>&1)"
+cc -Wall -Werror -I"$root/include" 8.c "$root/build/release/libconsens.a" -lzmq -pthread -o example
 is 'libconsens, without OpenSSL' hello "$(./example 2>&1)"

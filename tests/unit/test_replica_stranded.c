@@ -15,6 +15,7 @@ static void only_the_calls_of_a_dead_cluster_to_a_used_one_are_withheld(void **s
     (void)nodes_run_until_led(nodes);
     nodes_run(nodes, 1000);
     struct replica *replica = nodes->node[0].replica;
+    replica->settings.expects_returning = true;
     struct paxos_message call = {.type = PAXOS_ROSTER};
     struct paxos_config *config = &call.roster.config;
     *config = *paxos_config_of(replica->core);
@@ -38,6 +39,9 @@ static void only_the_calls_of_a_dead_cluster_to_a_used_one_are_withheld(void **s
     nodes_run(nodes, 4000);
     assert_false(stranded_are_calling(replica));
 
+    replica->settings.expects_returning = false;
+    assert_true(stranded_admit(replica, &call));
+    replica->settings.expects_returning = true;
     config->cluster_id.low--; // a later Config of its own cluster proves a rollback
     assert_true(stranded_admit(replica, &call));
     config->cluster_id.low++;
