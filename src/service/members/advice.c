@@ -297,7 +297,7 @@ static bool add_stranded(const struct replica *replica, struct error *out)
                          " now serves another. To join that one, delete this node's "
                          "volume or directory, which loses the earlier data, and start "
                          "it with --join. To save the data first, stop it and run "
-                         "`consens recover --force FILE`",
+                         "`consens recover FILE`",
                          out);
         return true;
     }
@@ -308,7 +308,7 @@ static bool add_stranded(const struct replica *replica, struct error *out)
               "nodes that hold the data of an earlier cluster call %s, which was their "
               "only voter and has lost that data. They are no members, and wait. Delete "
               "their volumes or directories to let them join; to save the earlier data "
-              "first, run `consens recover --force FILE` on one of them",
+              "first, run `consens recover FILE` on one of them",
               own);
     return true;
 }
