@@ -2,7 +2,7 @@
 #
 #   docker build -f config/Dockerfile -t consens .
 
-FROM debian:13-slim AS build
+FROM debian:13 AS build
 WORKDIR /consens
 COPY config/deps.sh config/deps.sh
 RUN config/deps.sh run image

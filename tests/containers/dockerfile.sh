@@ -14,7 +14,7 @@ eval "$(apt-config shell proxy Acquire::http::Proxy)"
 
 from() {
     [ "$1" != scratch ] || return 0
-    [ "$1" = debian:13-slim ]
+    [ "$1" = debian:13 ]
     http_proxy=$proxy unshare -m debootstrap --variant=minbase trixie "$root" "$mirror" >/dev/null
     cp /etc/hosts /etc/resolv.conf "$root/etc"
     rm -rf "$root"/var/lib/apt/lists/* # the base image has none
