@@ -129,6 +129,7 @@ static void without_a_thread_it_fails_and_may_be_tried_again(void **state)
     while (count_from(SEARCH_NAME) == 0) {
         wait_for_result(lookup);
     }
+    wait_for_questions(2); // the next test would count a late one for the other family
     lookup_destroy(&lookup);
 }
 
