@@ -55,11 +55,13 @@ tier_check_full() {
     step system-full counts "${make[@]}" system-full
     step mistakes counts "${make[@]}" mistakes
     step chaos counts "${make[@]}" MINUTES=1 SEED=1 chaos
+    step robust counts "${make[@]}" ROBUST_SECONDS=30 SEED=1 robust
     step ui counts "${make[@]}" ui
     wait
     step flood counts "${make[@]}" flood
     step mutants counts "${make[@]}" WHICH=sample mutants
     {
+        step sim counts "${idle[@]}" "${make[@]}" FIRST_SEED=101 SEEDS=200 sim
         step sim-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan SEEDS=50 sim
         step scenarios-asan counts "${idle[@]}" "${make[@]}" VARIANT=asan scenarios
         step fuzz-corpus counts "${idle[@]}" "${make[@]}" fuzz-corpus
