@@ -1,4 +1,4 @@
-/* own_node.c - what flags and variables say about the node that starts (members.h). */
+/* own_node.c - applies flags and variables to the node that starts (members.h). */
 #include "config/members.h"
 
 #include "base/check.h"

@@ -50,7 +50,7 @@ struct settings_node {
     char client_secure[SETTINGS_TEXT_BYTES];  // a further one, always CURVE; or ""
     char peer_advertise[SETTINGS_TEXT_BYTES]; // where other nodes connect; default: peer
     char etcd[SETTINGS_TEXT_BYTES];           // host:port of etcd's API; "": off
-    // What clients are told instead of these three ports (advertised.h); "": not set.
+    // The addresses that clients get for these three ports (advertised.h); "": not set.
     char http_advertise[SETTINGS_TEXT_BYTES];
     char client_advertise[SETTINGS_TEXT_BYTES];
     char etcd_advertise[SETTINGS_TEXT_BYTES];

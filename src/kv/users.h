@@ -56,7 +56,7 @@ enum cs_status users_add(struct users *users, const struct user *user, uint64_t 
 uint64_t users_remove(struct users *users, struct cs_view name);
 /* The cause behind a status of users_add(). A session stores only the status. */
 enum kv_cause users_cause_of(enum cs_status status);
-/* What a user counts towards LIMIT_USERS_TEXT_BYTES. */
+/* The bytes of a user that count towards LIMIT_USERS_TEXT_BYTES. */
 uint64_t users_count_text_bytes(const struct user *user);
 /* An upper bound of what a token_add adds to `bytes`. */
 uint64_t users_growth(const struct operation *operation);

@@ -1,6 +1,6 @@
 /*
- * whereabouts.h - what the replica knows for the search for its peers (G9): who is missed, whose
- * calling address may be dialed, and whether it is in touch with the voters after its start (H2).
+ * whereabouts.h - the facts for the search for peers (G9): missed peers, calling addresses that
+ * may be dialed, and whether this node is in touch with the voters after its start (H2).
  *
  * Thread: engine only.
  */

@@ -26,7 +26,7 @@ struct endpoints_report { // views are borrowed
     struct member_ports members[PAXOS_MEMBERS_MAX];
 };
 
-/* What /-/live shows in place of a number: a digest that JSON's readers do not round. 0 for 0. */
+/* Mixes a number into a tag for /-/live, which JSON's readers do not round. 0 for 0. */
 uint64_t endpoints_tag_of(uint64_t number);
 
 void endpoints_report_pack(struct cs_buffer *out, const struct endpoints_report *report);
