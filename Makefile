@@ -96,7 +96,7 @@ COMPILE := $(CC) $(BASE_FLAGS) -MMD -MP $(CFLAGS)
 SHARED  := -fPIC -fvisibility=hidden
 LINK    := $(CC) -pthread $(SANITIZE_$(VARIANT)) -Wl,--as-needed $(CFLAGS) $(LDFLAGS)
 LIBS    := -lzmq -lczmq -lcivetweb -ljansson -lxxhash -lssl -lcrypto -lnghttp2 -lprotobuf-c \
-    -lpthread -lm
+    -lyaml -lcrypt -lpthread -lm
 
 # Rewritten only when the command changes, so that other flags rebuild the objects.
 $(B)/flags: FORCE
@@ -111,7 +111,7 @@ require = $(if $(call missing,$(1)),$(error The compiler does not find $(call mi
     `make $(2)` installs the packages that are missing))
 $(B)/has-headers: $(B)/flags | $(GENERATED)/etcd.pb-c.h
 	@$(call require,zmq.h czmq.h msgpack.h civetweb.h jansson.h xxhash.h openssl/ssl.h \
-	    nghttp2/nghttp2.h protobuf-c/protobuf-c.h,deps)touch $@
+	    nghttp2/nghttp2.h protobuf-c/protobuf-c.h yaml.h crypt.h,deps)touch $@
 
 # The C types of etcd's messages. All variants share them.
 generated: $(GENERATED)/etcd.pb-c.h

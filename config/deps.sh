@@ -7,7 +7,7 @@ set -f
 # Of `a|b` one is enough, and apt takes the first that it knows: names differ between Debian 12 and 13.
 run_packages='gcc libc6-dev libzmq3-dev libczmq-dev libmsgpack-c-dev|libmsgpack-dev libcivetweb-dev
     libjansson-dev libxxhash-dev libbsd-dev libssl-dev libnghttp2-dev libprotobuf-c-dev
-    protobuf-c-compiler curl'
+    libyaml-dev libcrypt-dev protobuf-c-compiler curl'
 deb_packages='build-essential debhelper'
 check_packages='libcmocka-dev python3 python3-zmq python3-msgpack procps xz-utils openssl'
 full_packages='clang clang-format-14|clang-format clang-tidy-14|clang-tidy cppcheck shellcheck

@@ -10,6 +10,7 @@
 #ifndef CONSENS_CONFIG_SETTINGS_H
 #define CONSENS_CONFIG_SETTINGS_H
 
+#include "config/as_etcd.h"
 #include "config/environment.h"
 
 #include <stdbool.h>
@@ -111,9 +112,10 @@ struct settings {
     uint64_t limit_memory_bytes; // 0: not known, so there is no limit
     uint64_t budget_bytes;       // of the whole process (base/memory.h); likewise
     uint32_t heartbeat_ms;
-    uint32_t progress_interval_ms;     // of etcd's progress notifications; 0: not set
-    uint32_t log_level;                // enum log_level
-    char step_trace[1024];             // file that traces the steps of the core, or ""
+    uint32_t progress_interval_ms; // of etcd's progress notifications; 0: not set
+    uint32_t log_level;            // enum log_level
+    char step_trace[1024];         // file that traces the steps of the core, or ""
+    struct as_etcd as_etcd;
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
     struct keyring *keyring;           // of a running node with a secret; otherwise NULL
     struct rejoining *rejoining;       // of a running node; otherwise NULL
