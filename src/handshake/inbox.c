@@ -9,6 +9,7 @@
 #include "base/check.h"
 #include "base/curve.h"
 #include "base/log.h"
+#include "handshake/bound.h"
 #include "handshake/frames.h"
 #include "handshake/routing_id.h"
 
@@ -35,14 +36,13 @@ enum {
     SENT_BEFORE_READY = 64 + 170,
     FULL_READ_BYTES = 512, // beyond the current frame, while the inbox is full
     REVIEWED_BYTES_MIN = 1024,
-    ENDPOINT_BYTES = 128,
     PAUSE_NS = 200 * 1000,
     LOG_INTERVAL_MS = 10 * 1000,
 };
 
 struct inbox {
     LIST_ENTRY(inbox) links;
-    struct address address;
+    struct bound bound;
     bool is_curve;
     bool has_handover;
     uint32_t descriptor_max;
@@ -136,26 +136,15 @@ void inbox_prepare_context(void *zmq_context)
     CHECK(zmq_ctx_set(zmq_context, ZERO_COPY_OPTION, 0) == 0);
 }
 
-/* Port 0: the socket does not listen on TCP. */
-static struct address read_address(void *socket)
-{
-    char endpoint[ENDPOINT_BYTES] = "";
-    size_t bytes = sizeof endpoint;
-    struct address address = {0};
-    struct error error = {0};
-    CHECK(zmq_getsockopt(socket, ZMQ_LAST_ENDPOINT, endpoint, &bytes) == 0);
-    return address_read("tcp://", endpoint, &address, &error) ? address
-                                                              : (struct address){0};
-}
-
 // The lock keeps the first connection waiting until the inbox knows the address.
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
 {
     struct inbox *inbox = NULL;
+    struct bound bound = {0};
     (void)pthread_mutex_lock(&lock);
-    if (zmq_bind(socket, settings->endpoint) == 0) {
+    if (bound_add(&bound, socket, settings->endpoint)) {
         inbox = alloc_bytes(sizeof *inbox);
-        *inbox = (struct inbox){.address = read_address(socket),
+        *inbox = (struct inbox){.bound = bound,
                                 .is_curve = settings->is_curve,
                                 .has_handover = settings->has_handover,
                                 .descriptor_max = settings->descriptor_max,
@@ -165,6 +154,14 @@ struct inbox *inbox_open(void *socket, const struct inbox_settings *settings)
     }
     (void)pthread_mutex_unlock(&lock);
     return inbox;
+}
+
+bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint)
+{
+    (void)pthread_mutex_lock(&lock);
+    bool is_bound = bound_add(&inbox->bound, socket, endpoint);
+    (void)pthread_mutex_unlock(&lock);
+    return is_bound;
 }
 
 void inbox_close(struct inbox **inbox)
@@ -256,7 +253,7 @@ doom(struct inbox *inbox, struct account *account, int socket, uint64_t now_ms)
                  "event=connection_closed port=%u reason=incomplete_message bytes=%llu "
                  "meaning=\"a ZeroMQ client began a message and did not finish it in "
                  "time, or its envelope is far too large\"",
-                 (unsigned)inbox->address.port,
+                 (unsigned)inbox->bound.addresses[0].port,
                  (unsigned long long)atomic_load(&account->held));
     }
 }
@@ -403,8 +400,7 @@ int inbox_accept(const struct address *local, int descriptor)
 {
     (void)pthread_mutex_lock(&lock);
     struct inbox *inbox = LIST_FIRST(&inboxes);
-    while (inbox != NULL && (inbox->address.port != local->port ||
-                             !address_has_same_ip(&inbox->address, local))) {
+    while (inbox != NULL && !bound_has(&inbox->bound, local)) {
         inbox = LIST_NEXT(inbox, links);
     }
     descriptor = inbox != NULL ? open_account(inbox, descriptor) : descriptor;

@@ -49,6 +49,8 @@ struct inbox;
  * passed inbox_prepare_context().
  */
 struct inbox *inbox_open(void *socket, const struct inbox_settings *settings);
+/* Binds it to a further address (bound.h). False: as above. */
+bool inbox_bind(struct inbox *inbox, void *socket, const char *endpoint);
 void inbox_close(struct inbox **inbox);
 
 /* Makes libzmq copy small frames. Otherwise each may keep a whole receive buffer of 18 KiB. */

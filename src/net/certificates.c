@@ -4,6 +4,7 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/log.h"
+#include "config/transport.h"
 #include "crypto/authority.h"
 #include "crypto/keyring.h"
 #include "net/tls_context.h"
@@ -50,6 +51,10 @@ static bool publish(struct certificates *all,
     SSL_CTX *context = tls_context_new(identity, client_cas, out_error);
     if (context == NULL) {
         return false;
+    }
+    if (transport_demands_certificate(all->settings)) {
+        SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
+                           NULL);
     }
     CHECK(pthread_mutex_lock(&all->lock) == 0);
     SSL_CTX_free(all->context);
@@ -266,7 +271,7 @@ struct certificates *
 certificates_open(const struct settings *settings, int64_t now_s, struct error *out_error)
 {
     struct certificates *all = alloc_bytes(sizeof *all);
-    CHECK(settings->keyring != NULL);
+    CHECK(settings->keyring != NULL || settings->tls_certificate[0] != '\0');
     *all = (struct certificates){.settings = settings,
                                  .lock = PTHREAD_MUTEX_INITIALIZER,
                                  .generation = 1};

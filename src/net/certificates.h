@@ -16,7 +16,7 @@
 
 struct certificates;
 
-/* The settings must have a keyring, and outlive the result. NULL: a file cannot be used. */
+/* The settings need a keyring or a certificate, and outlive the result. NULL: a file is unfit. */
 struct certificates *certificates_open(const struct settings *settings,
                                        int64_t now_s,
                                        struct error *out_error);

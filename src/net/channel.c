@@ -16,7 +16,8 @@ enum {
 
 bool channel_is_wanted(const struct connection *connection)
 {
-    return connection->is_etcd && connection->is_stranger &&
+    return connection->role.is_etcd && !connection->role.is_metrics &&
+           connection->is_stranger && !connection_lacks_tls(connection) &&
            view_is_text(view_of(connection->input.data, connection->head_bytes),
                         "PRI * HTTP/2.0\r\n\r\n");
 }

@@ -25,7 +25,7 @@ struct channel {
     uint8_t name_bytes[TLS_NAME_BYTES];
 };
 
-/* Whether the connection's first request head is the start of HTTP/2's preface. */
+/* Whether its first request head is the start of HTTP/2's preface, and its port takes that. */
 bool channel_is_wanted(const struct connection *connection);
 /* Takes the socket, TLS and input out of the connection, and starts TCP keepalive. */
 struct channel *channel_new(struct connection *connection);

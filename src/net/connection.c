@@ -118,6 +118,11 @@ void connection_await_body(struct connection *connection, size_t body_bytes)
     connection->head_bytes = 0;
 }
 
+bool connection_lacks_tls(const struct connection *connection)
+{
+    return connection->tls == NULL && connection->role.requires_tls;
+}
+
 bool connection_has_input(const struct connection *connection)
 {
     return connection->input.bytes > 0 ||

@@ -8,6 +8,7 @@
 #define CONSENS_NET_CONNECTION_H
 
 #include "net/http.h"
+#include "net/ports.h"
 #include "net/strangers.h"
 #include "net/tls.h"
 
@@ -26,7 +27,7 @@ struct connection {           // starts zeroed, except `descriptor`
     struct stranger stranger; // must come first
     TAILQ_ENTRY(connection) links;
     int descriptor;         // non-blocking
-    bool is_etcd;           // it came to the etcd port
+    struct port_role role;  // of the port that it came to
     bool is_new;            // nothing has been read, so it may begin with a handshake
     bool wants_tls;         // it does; the first byte is still unread
     struct tls *tls;        // or NULL
@@ -63,6 +64,8 @@ struct connection {           // starts zeroed, except `descriptor`
 bool connection_receive_head(struct connection *connection);
 /* Makes the current head count as incomplete, until `input` also holds its body. */
 void connection_await_body(struct connection *connection, size_t body_bytes);
+/* Whether it is plain, although its port takes only TLS. */
+bool connection_lacks_tls(const struct connection *connection);
 /* Whether a part of the next request has arrived. */
 bool connection_has_input(const struct connection *connection);
 /* The memory that this part, the state of TLS and the reserved output occupy. */

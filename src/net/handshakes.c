@@ -98,7 +98,7 @@ enum tls_step handshakes_step(struct handshakes *all, struct connection *connect
         connection->is_new = false;
         connection->wants_tls = false;
         connection->tls = tls_new(all->certificates, connection->descriptor);
-        if (connection->is_etcd) {
+        if (connection->role.is_etcd && !connection->role.is_metrics) {
             tls_offer_http2(connection->tls);
         }
         operation = EPOLL_CTL_ADD;

@@ -9,6 +9,7 @@
 #include "base/memory.h"
 #include "base/spare.h"
 #include "base/text.h"
+#include "config/transport.h"
 #include "net/group.h"
 #include "net/listen.h"
 #include "net/streams.h"
@@ -40,45 +41,22 @@ static const struct listener_limits LIMITS = {
     .partial_bytes = LIMIT_HTTP_PARTIAL_BYTES,
 };
 
-struct sockets {
-    int http;
-    int etcd; // -1: the node does not have this port
-};
-
 static bool open_ports(const struct settings *settings,
-                       struct sockets *out,
+                       struct ports *out,
                        int *out_exit_code,
                        struct error *out_error)
 {
-    CHECK(settings->node_index < settings->node_count);
     *out_exit_code = HTTP_EXIT_UNAVAILABLE;
-    const struct settings_node *own = &settings->nodes[settings->node_index];
-    *out = (struct sockets){.http = listen_open(own->http, out_error), .etcd = -1};
-    if (out->http < 0 || own->etcd[0] == '\0') {
-        return out->http >= 0;
-    }
-    out->etcd = listen_open_etcd(own->etcd, out_error);
-    if (out->etcd < 0) {
-        (void)close(out->http);
-    }
-    return out->etcd >= 0;
+    return ports_open(settings, out, out_error);
 }
 
-static void close_ports(struct sockets sockets)
-{
-    (void)close(sockets.http);
-    if (sockets.etcd >= 0) {
-        (void)close(sockets.etcd);
-    }
-}
-
-// *out stays NULL if the node has no secret.
+// *out stays NULL if no port takes TLS.
 static bool open_certificates(const struct settings *settings,
                               struct certificates **out,
                               int *out_exit_code,
                               struct error *out_error)
 {
-    if (settings_security(settings) == SETTINGS_OPEN) {
+    if (!transport_has_tls(settings)) {
         return true;
     }
     *out_exit_code = HTTP_EXIT_CONFIGURATION;
@@ -126,21 +104,20 @@ static bool make_workers(struct http *http)
 
 // Takes the sockets.
 static bool
-start_threads(struct http *http, struct sockets sockets, struct error *out_error)
+start_threads(struct http *http, const struct ports *ports, struct error *out_error)
 {
-    const struct listener_workers workers = {.take = give_connection, .context = http};
-    const struct listener_etcd etcd = {.socket = sockets.etcd,
-                                       .requires_tls = http->requires_tls,
-                                       .take_channel = http->fronts.take_channel,
-                                       .context = http->fronts.channel_context};
+    const struct listener_workers workers = {.take = give_connection,
+                                             .context = http,
+                                             .take_channel = http->fronts.take_channel,
+                                             .channel_context =
+                                                 http->fronts.channel_context};
     struct listener_limits limits = LIMITS;
     limits.handshakes = (uint32_t)memory_scale(limits.handshakes);
     limits.partial_bytes = memory_scale(limits.partial_bytes);
     if (make_workers(http)) {
-        http->listener =
-            listener_start(sockets.http, &etcd, &limits, http->certificates, &workers);
+        http->listener = listener_start(ports, &limits, http->certificates, &workers);
     } else {
-        close_ports(sockets);
+        ports_close(ports);
     }
     http->streams = http->listener == NULL ? NULL : streams_start();
     if (http->streams == NULL) {
@@ -199,11 +176,11 @@ bool http_try_port(const struct settings *settings,
     if (!http_try_certificates(settings, out_exit_code, out_error)) {
         return false;
     }
-    struct sockets sockets;
-    if (!open_ports(settings, &sockets, out_exit_code, out_error)) {
+    struct ports ports;
+    if (!open_ports(settings, &ports, out_exit_code, out_error)) {
         return false;
     }
-    close_ports(sockets);
+    ports_close(&ports);
     return true;
 }
 
@@ -216,8 +193,8 @@ struct http *http_start(const struct settings *settings,
     if (!open_certificates(settings, &certificates, out_exit_code, out_error)) {
         return NULL;
     }
-    struct sockets sockets;
-    if (!open_ports(settings, &sockets, out_exit_code, out_error)) {
+    struct ports ports;
+    if (!open_ports(settings, &ports, out_exit_code, out_error)) {
         certificates_close(&certificates);
         return NULL;
     }
@@ -225,12 +202,11 @@ struct http *http_start(const struct settings *settings,
     *http = (struct http){.settings = settings,
                           .fronts = *fronts,
                           .certificates = certificates,
-                          .requires_tls = settings_security(settings) == SETTINGS_SECURE,
                           .body_deadline_ms = BODY_DEADLINE_MS,
                           .worker_count = http_count_workers(),
-                          .port = listen_port(sockets.http)};
+                          .port = listen_port(ports.items[0].socket)};
     (void)mg_init_library(0);
-    if (!start_threads(http, sockets, out_error)) {
+    if (!start_threads(http, &ports, out_error)) {
         *out_exit_code = HTTP_EXIT_OS_ERROR;
         destroy(http);
         return NULL;

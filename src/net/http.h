@@ -70,6 +70,7 @@ struct http_request { // valid until finish()
     const char *address; // the client's IP address, without port or brackets
     int descriptor;      // of the connection, only to ask for its local address
     bool is_tls;
+    bool is_metrics_port; // the port serves only the metrics and the health checks
     // The CN of a verified client certificate, or empty unless it has exactly one. Without a
     // certificate, data is NULL.
     struct cs_view client_name;
@@ -192,7 +193,7 @@ void http_refresh(struct http *http, struct validity_report out[VALIDITY_SUBJECT
 uint32_t http_count_strangers(const struct http *http);
 /* Gives running requests a second to reply, then closes all connections. Close channels first. */
 void http_stop(struct http **http);
-/* The listening port; useful if the settings say port 0. */
+/* The first listening port; useful if the settings say port 0. */
 uint32_t http_port(const struct http *http);
 /* Changes the time allowed for a request body, initially 30 s. Any thread. */
 void http_set_body_deadline(struct http *http, uint64_t deadline_ms);

@@ -109,7 +109,9 @@ static enum job_outcome send_reply(struct job *job)
 
 static enum job_outcome begin_reply(struct job *job)
 {
-    const struct http_reply *reply = job->reply;
+    struct http_reply copy = *job->reply;
+    const struct http_reply *reply = &copy;
+    copy.is_stranger = job->connection->is_stranger;
     struct cs_buffer *out = &job->host->out;
     bool has_body = reply->content_fields != NULL && !job->request.is_head;
     bool is_apart =
@@ -217,12 +219,14 @@ static enum job_outcome respond(struct job *job)
     if (reply == NULL) {
         return JOB_WAITS;
     }
-    job->connection->is_stranger = reply->is_stranger;
+    // A front that demands no credential does not know that the port has refused its client.
+    bool is_stranger = reply->is_stranger || connection_lacks_tls(job->connection);
+    job->connection->is_stranger = is_stranger;
     if (reply->stream != NULL) {
         return begin_stream(job);
     }
     // The small body of a refused request is discarded, so that the connection can be reused.
-    bool must_close = job->refusal.must_close || reply->must_close || reply->is_stranger;
+    bool must_close = job->refusal.must_close || reply->must_close || is_stranger;
     return !must_close && job->body.name == NULL && begin_discarding(job, true)
                ? go_to(job, discard_and_reply)
                : begin_reply(job);
@@ -333,7 +337,7 @@ static enum job_outcome make_plan(struct job *job)
 static bool check_transport(struct job *job)
 {
     struct tls *tls = job->connection->tls;
-    if (tls == NULL && job->host->http->requires_tls) {
+    if (connection_lacks_tls(job->connection)) {
         return refuse_and_close(&job->refusal, CS_MALFORMED,
                                 "this node accepts only HTTPS: use https://");
     }
@@ -354,8 +358,8 @@ static enum job_outcome begin_exchange(struct job *job)
         !framing->is_chunked &&
         framing->content_bytes <= connection_unread(job->connection).bytes;
     job->plan = (struct http_plan){0};
-    job->exchange =
-        job->handler->begin(job->host->sessions[job->connection->is_etcd], &job->request);
+    job->exchange = job->handler->begin(
+        job->host->sessions[job->connection->role.is_etcd], &job->request);
     return go_to(job, make_plan);
 }
 
@@ -463,12 +467,14 @@ job_new(struct job_host *host, struct connection *connection, const struct job_h
     job->host = host;
     job->connection = connection;
     job->step = begin_exchange;
-    job->handler = connection->is_etcd ? http->fronts.etcd_handler : http->fronts.handler;
+    job->handler =
+        connection->role.is_etcd ? http->fronts.etcd_handler : http->fronts.handler;
     job->body.framing = head->framing;
     job->request.address = connection->address;
     job->request.descriptor = connection->descriptor;
     job->request.is_tls = connection->tls != NULL;
     job->request.is_stranger = connection->is_stranger;
+    job->request.is_metrics_port = connection->role.is_metrics;
     job->request.client = &job->client;
     job->request.is_stopping = &http->is_stopping;
     if (head->request.refusal != NULL) {

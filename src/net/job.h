@@ -26,7 +26,7 @@ enum job_outcome {
 
 struct job_host { // the state that the jobs of one worker share
     struct http *http;
-    void *sessions[2]; // of the handlers, by connection.is_etcd
+    void *sessions[2]; // of the handlers, by port_role.is_etcd
     struct line lines[SERVER_POOLS];
     struct cs_buffer out; // scratch space for a reply
 };

@@ -7,7 +7,11 @@
 #include <errno.h>
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stddef.h>
+#include <stdio.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
+#include <sys/un.h>
 #include <unistd.h>
 
 enum {
@@ -20,6 +24,12 @@ union endpoint {
     struct sockaddr any;
     struct sockaddr_in ipv4;
     struct sockaddr_in6 ipv6;
+    struct sockaddr_un local;
+};
+
+struct names { // of the setting, for errors
+    const char *of_port;
+    const char *of_host;
 };
 
 static uint32_t port_of(const union endpoint *endpoint)
@@ -75,11 +85,11 @@ static bool explain(int error,
                     const char *address,
                     const char *host,
                     uint32_t port,
-                    bool is_etcd,
+                    struct names names,
                     struct error *out_error)
 {
     char reason[REASON_BYTES] = "";
-    const char *setting = is_etcd ? "--etcd / etcd" : "PORT / http";
+    const char *setting = names.of_port;
     switch (error) {
     case EADDRINUSE:
         return error_set(
@@ -94,14 +104,14 @@ static bool explain(int error,
     case EAFNOSUPPORT:
         return error_set(out_error,
                          "%s is not an address of this machine: set %s to one that is",
-                         host, is_etcd ? "etcd" : "http");
+                         host, names.of_host);
     default:
         (void)strerror_r(error, reason, sizeof(reason));
         return error_set(out_error, "cannot serve HTTP at %s: %s", address, reason);
     }
 }
 
-static int open_socket(const char *address, bool is_etcd, struct error *out_error)
+static int open_socket(const char *address, struct names names, struct error *out_error)
 {
     char host[HOST_BYTES];
     union endpoint endpoint;
@@ -117,7 +127,7 @@ static int open_socket(const char *address, bool is_etcd, struct error *out_erro
     if (descriptor >= 0 && bind_and_listen(descriptor, &endpoint)) {
         return descriptor;
     }
-    (void)explain(errno, address, host, port_of(&endpoint), is_etcd, out_error);
+    (void)explain(errno, address, host, port_of(&endpoint), names, out_error);
     if (descriptor >= 0) {
         (void)close(descriptor);
     }
@@ -126,12 +136,79 @@ static int open_socket(const char *address, bool is_etcd, struct error *out_erro
 
 int listen_open(const char *address, struct error *out_error)
 {
-    return open_socket(address, false, out_error);
+    return open_socket(address, (struct names){"PORT / http", "http"}, out_error);
 }
 
 int listen_open_etcd(const char *address, struct error *out_error)
 {
-    return open_socket(address, true, out_error);
+    return open_socket(address, (struct names){"--etcd / etcd", "etcd"}, out_error);
+}
+
+int listen_open_named(const char *address, const char *setting, struct error *out_error)
+{
+    return open_socket(address, (struct names){setting, setting}, out_error);
+}
+
+static int new_unix_socket(void)
+{
+    return socket(AF_UNIX, SOCK_STREAM | SOCK_NONBLOCK | SOCK_CLOEXEC, 0);
+}
+
+// A process that was killed leaves its socket file behind.
+static void remove_if_stale(const union endpoint *endpoint)
+{
+    struct stat status;
+    if (lstat(endpoint->local.sun_path, &status) != 0 || !S_ISSOCK(status.st_mode)) {
+        return;
+    }
+    int probe = new_unix_socket();
+    if (probe >= 0) {
+        if (connect(probe, &endpoint->any, sizeof endpoint->local) != 0 &&
+            errno == ECONNREFUSED) {
+            (void)unlink(endpoint->local.sun_path);
+        }
+        (void)close(probe);
+    }
+}
+
+int listen_open_unix(const char *path, const char *setting, struct error *out_error)
+{
+    union endpoint endpoint = {.local.sun_family = AF_UNIX};
+    size_t bytes = strlen(path);
+    int descriptor = -1;
+    errno = ENAMETOOLONG;
+    if (bytes < sizeof endpoint.local.sun_path) {
+        memcpy(endpoint.local.sun_path, path, bytes);
+        endpoint.local.sun_path[0] = path[0] == '@' ? '\0' : path[0];
+        remove_if_stale(&endpoint);
+        descriptor = new_unix_socket();
+    }
+    bytes += offsetof(struct sockaddr_un, sun_path);
+    if (descriptor >= 0 && bind(descriptor, &endpoint.any, (socklen_t)bytes) == 0 &&
+        listen(descriptor, BACKLOG) == 0) {
+        return descriptor;
+    }
+    char reason[REASON_BYTES] = "another process or file has that name";
+    if (errno != EADDRINUSE) {
+        (void)strerror_r(errno, reason, sizeof reason);
+    }
+    (void)error_set(out_error, "cannot listen on the socket %s (%s): %s", path, setting,
+                    reason);
+    if (descriptor >= 0) {
+        (void)close(descriptor);
+    }
+    return -1;
+}
+
+void listen_close(int socket)
+{
+    union endpoint endpoint = {.local = {0}};
+    socklen_t bytes = sizeof endpoint;
+    if (getsockname(socket, &endpoint.any, &bytes) == 0 &&
+        endpoint.any.sa_family == AF_UNIX && endpoint.local.sun_path[0] != '\0') {
+        (void)unlink(endpoint.local.sun_path);
+    }
+    (void)close(socket);
 }
 
 uint32_t listen_port(int socket)
@@ -139,7 +216,7 @@ uint32_t listen_port(int socket)
     union endpoint endpoint = {.ipv6 = {0}};
     socklen_t bytes = sizeof endpoint;
     CHECK(getsockname(socket, &endpoint.any, &bytes) == 0);
-    return port_of(&endpoint);
+    return endpoint.any.sa_family == AF_UNIX ? 0 : port_of(&endpoint);
 }
 
 void listen_format_host(const struct sockaddr_storage *address,
@@ -150,7 +227,9 @@ void listen_format_host(const struct sockaddr_storage *address,
     struct sockaddr_in6 ipv6;
     memcpy(&ipv4, address, sizeof ipv4);
     memcpy(&ipv6, address, sizeof ipv6);
-    if (address->ss_family == AF_INET) {
+    if (address->ss_family == AF_UNIX) {
+        (void)snprintf(out, INET6_ADDRSTRLEN, "unix");
+    } else if (address->ss_family == AF_INET) {
         (void)inet_ntop(AF_INET, &ipv4.sin_addr, out, INET6_ADDRSTRLEN);
     } else if (IN6_IS_ADDR_V4MAPPED(&ipv6.sin6_addr)) {
         (void)inet_ntop(AF_INET, &ipv6.sin6_addr.s6_addr[MAPPED_IPV4_AT], out,

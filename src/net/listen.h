@@ -18,11 +18,17 @@
 int listen_open(const char *address, struct error *out_error);
 /* The same for the etcd port, whose setting the errors name. */
 int listen_open_etcd(const char *address, struct error *out_error);
+/* The same for any other setting. */
+int listen_open_named(const char *address, const char *setting, struct error *out_error);
+/* A Unix socket; an abstract name begins with @. Replaces a socket file that nobody listens on. */
+int listen_open_unix(const char *path, const char *setting, struct error *out_error);
+/* Also removes the file of a Unix socket. */
+void listen_close(int socket);
 
-/* The port of a socket. */
+/* The port of a socket; 0 for a Unix socket. */
 uint32_t listen_port(int socket);
 
-/* The IP address of an accepted client. A mapped IPv4 address is written as IPv4. */
+/* The IP address of an accepted client, or "unix". A mapped IPv4 address is written as IPv4. */
 void listen_format_host(const struct sockaddr_storage *address,
                         char out[INET6_ADDRSTRLEN]);
 

@@ -45,23 +45,16 @@ enum state { // the order matters for find_oldest()
     STATES
 };
 
-enum { PORT_HTTP, PORT_ETCD, PORTS };
-
-struct port {
-    int socket;       // -1: the node does not have this port
-    bool must_accept; // the socket is not armed
-};
-
 struct listener {
     struct listener_limits limits;
     struct listener_workers workers;
-    struct port ports[PORTS];
-    struct listener_etcd etcd;
+    struct ports ports;
     int poll;
     pthread_t thread;
     atomic_bool is_ending;
     atomic_uint count; // of all connections
     // Private to the thread:
+    bool must_accept[PORTS_MAX]; // the socket is not armed
     struct handshakes handshakes;
     struct tls_log log;
     uint64_t counted; // bytes in MEMORY_CONNECTIONS
@@ -141,10 +134,10 @@ static void hand_over(struct listener *listener, struct connection *connection)
 {
     unlist(listener, connection);
     strangers_remove(&listener->strangers, &connection->stranger);
-    if (channel_is_wanted(connection) &&
-        (connection->tls != NULL || !listener->etcd.requires_tls)) {
+    if (channel_is_wanted(connection)) {
         (void)epoll_ctl(listener->poll, EPOLL_CTL_DEL, connection->descriptor, NULL);
-        listener->etcd.take_channel(listener->etcd.context, channel_new(connection));
+        listener->workers.take_channel(listener->workers.channel_context,
+                                       channel_new(connection));
         listener_drop(listener, connection);
         return;
     }
@@ -183,7 +176,7 @@ static void receive(struct listener *listener, struct connection *connection)
         return;
     }
     if (connection->head_bytes == 1 && connection->input.data[0] == TLS_FIRST_BYTE &&
-        listener->handshakes.certificates == NULL) {
+        !connection->role.allows_tls) {
         tls_log_cause(&listener->log, connection->address, TLS_CAUSE_NO_TLS);
     }
     if (connection->head_bytes > 0 || (!is_open && connection->input.bytes > 0)) {
@@ -375,9 +368,9 @@ static void adopt(struct listener *listener,
 {
     struct connection *connection = alloc_zeroed(1, sizeof *connection);
     connection->descriptor = descriptor;
-    connection->is_etcd = port == &listener->ports[PORT_ETCD];
+    connection->role = port->role;
     connection->is_stranger = true;
-    connection->is_new = listener->handshakes.certificates != NULL;
+    connection->is_new = port->role.allows_tls;
     listen_format_host(address, connection->address);
     (void)atomic_fetch_add(&listener->count, 1);
     descriptors_count(DESCRIPTORS_HTTP, 1);
@@ -408,21 +401,23 @@ static bool accept_some(struct listener *listener, const struct port *port)
 static bool accept_all(struct listener *listener, uint32_t turn)
 {
     bool must_accept = false;
-    for (uint32_t i = 0; i < PORTS; i++) {
-        struct port *port = &listener->ports[(turn + i) % PORTS];
-        port->must_accept =
-            port->must_accept && !(accept_some(listener, port) &&
-                                   arm(listener, EPOLL_CTL_MOD, port->socket, port));
-        must_accept = must_accept || port->must_accept;
+    for (uint32_t i = 0; i < listener->ports.count; i++) {
+        uint32_t index = (turn + i) % listener->ports.count;
+        struct port *port = &listener->ports.items[index];
+        if (listener->must_accept[index] && accept_some(listener, port) &&
+            arm(listener, EPOLL_CTL_MOD, port->socket, port)) {
+            listener->must_accept[index] = false;
+        }
+        must_accept = must_accept || listener->must_accept[index];
     }
     return must_accept;
 }
 
 static void take_event(struct listener *listener, void *source)
 {
-    if (source == &listener->ports[PORT_HTTP] || source == &listener->ports[PORT_ETCD]) {
-        struct port *port = source;
-        port->must_accept = true;
+    uintptr_t offset = (uintptr_t)source - (uintptr_t)listener->ports.items;
+    if (offset < sizeof listener->ports.items) {
+        listener->must_accept[offset / sizeof(struct port)] = true;
     } else if (source != &listener->handshakes) { // which only ends the wait
         struct connection *connection = source;
         if (connection->state >= SENDING) {
@@ -475,24 +470,14 @@ static bool poll_handshakes(struct listener *listener)
 static bool poll_ports(struct listener *listener)
 {
     bool is_polled = true;
-    for (struct port *port = listener->ports; port < listener->ports + PORTS; port++) {
-        is_polled = is_polled && (port->socket < 0 ||
-                                  arm(listener, EPOLL_CTL_ADD, port->socket, port));
+    for (uint32_t i = 0; is_polled && i < listener->ports.count; i++) {
+        struct port *port = &listener->ports.items[i];
+        is_polled = arm(listener, EPOLL_CTL_ADD, port->socket, port);
     }
     return is_polled;
 }
 
-static void close_ports(const struct listener *listener)
-{
-    for (size_t i = 0; i < PORTS; i++) {
-        if (listener->ports[i].socket >= 0) {
-            (void)close(listener->ports[i].socket);
-        }
-    }
-}
-
-struct listener *listener_start(int socket,
-                                const struct listener_etcd *etcd,
+struct listener *listener_start(const struct ports *ports,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
                                 const struct listener_workers *workers)
@@ -500,17 +485,13 @@ struct listener *listener_start(int socket,
     struct listener *listener = alloc_bytes(sizeof *listener);
     *listener = (struct listener){.limits = *limits,
                                   .workers = *workers,
-                                  .ports = {{.socket = socket}, {.socket = -1}},
+                                  .ports = *ports,
                                   .poll = epoll_create1(EPOLL_CLOEXEC),
                                   .handshakes = {.certificates = certificates,
                                                  .count_max = limits->handshakes,
                                                  .grace_ms = limits->stalled_ms},
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .strangers.share = limits->address_share};
-    if (etcd != NULL) {
-        listener->etcd = *etcd;
-        listener->ports[PORT_ETCD].socket = etcd->socket;
-    }
     for (int state = 0; state < STATES; state++) {
         TAILQ_INIT(&listener->held[state]);
     }
@@ -518,7 +499,7 @@ struct listener *listener_start(int socket,
         pthread_create(&listener->thread, NULL, run, listener) != 0) {
         handshakes_fini(&listener->handshakes);
         (void)close(listener->poll);
-        close_ports(listener);
+        ports_close(ports);
         free(listener);
         return NULL;
     }
@@ -528,9 +509,9 @@ struct listener *listener_start(int socket,
 void listener_stop(struct listener *listener)
 {
     atomic_store(&listener->is_ending, true);
-    (void)shutdown(listener->ports[PORT_HTTP].socket, SHUT_RD); // wakes the thread
+    (void)shutdown(listener->ports.items[0].socket, SHUT_RD); // wakes the thread
     CHECK(pthread_join(listener->thread, NULL) == 0);
-    close_ports(listener);
+    ports_close(&listener->ports);
 }
 
 void listener_destroy(struct listener **listener)

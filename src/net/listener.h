@@ -33,25 +33,20 @@ struct listener_limits {
     size_t partial_bytes;
 };
 
-struct listener_workers {
-    /* Takes a connection whose head has arrived. Any thread; it must not block. */
+struct listener_workers { // any thread may call these; they must not block
+    /* Takes a connection whose head has arrived. */
     void (*take)(void *context, struct connection *connection);
     void *context;
-};
-
-struct listener_etcd { // the second port
-    int socket;
-    bool requires_tls; // a plain connection goes to a worker, which refuses it
+    /* Needed only with a port of etcd's API. */
     void (*take_channel)(void *context, struct channel *channel);
-    void *context;
+    void *channel_context;
 };
 
 /*
- * `etcd` may be NULL. Takes the listening sockets, even on failure. With `certificates`, clients
- * may use TLS. NULL: no thread or descriptor is available.
+ * Takes the listening sockets, even on failure. `certificates` is NULL if no port allows TLS.
+ * NULL: no thread or descriptor is available.
  */
-struct listener *listener_start(int socket,
-                                const struct listener_etcd *etcd,
+struct listener *listener_start(const struct ports *ports,
                                 const struct listener_limits *limits,
                                 struct certificates *certificates,
                                 const struct listener_workers *workers);

@@ -14,10 +14,9 @@ enum { SERVER_REGULAR, SERVER_LONG_POLLS, SERVER_POOLS };
 struct http {
     const struct settings *settings;
     struct http_fronts fronts;
-    struct certificates *certificates; // NULL: the node has no secret
-    bool requires_tls;
-    atomic_bool is_stopping; // each reply closes its connection
-    atomic_bool is_ending;   // the time for replies is over
+    struct certificates *certificates; // NULL: no port takes TLS
+    atomic_bool is_stopping;           // each reply closes its connection
+    atomic_bool is_ending;             // the time for replies is over
     _Atomic uint64_t body_deadline_ms;
     struct admission pools[SERVER_POOLS];
     struct worker *workers[ADMISSION_LINES_MAX];

@@ -27,7 +27,7 @@ static struct in6_addr network_of(const struct sockaddr_storage *address)
         memcpy(&ipv4, address, sizeof ipv4);
         network.s6_addr[MAPPED_IPV4_AT - 2] = network.s6_addr[MAPPED_IPV4_AT - 1] = 0xff;
         memcpy(&network.s6_addr[MAPPED_IPV4_AT], &ipv4.sin_addr, sizeof ipv4.sin_addr);
-    } else {
+    } else if (address->ss_family == AF_INET6) { // all clients of Unix sockets are one
         struct sockaddr_in6 ipv6;
         memcpy(&ipv6, address, sizeof ipv6);
         memcpy(&network, &ipv6.sin6_addr,

@@ -5,12 +5,12 @@
 #include "base/entropy.h"
 #include "base/limits.h"
 #include "base/log.h"
-#include "config/members.h"
 #include "config/outgoing.h"
 #include "fs/owner.h"
 #include "kv/record.h"
 #include "node/backup.h"
 #include "node/explain.h"
+#include "node/peering.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
 #include "node/state_file.h"
@@ -532,40 +532,6 @@ boot_replay(struct engine *engine, const char *version, struct error *out_error)
 
 /* ---- sockets and threads ---- */
 
-static enum engine_exit
-open_peers(struct engine *engine, void *zmq_context, struct error *out_error)
-{
-    const struct settings *settings = engine->settings;
-    const struct settings_node *own = &settings->nodes[settings->node_index];
-    struct peers_settings peers_settings = {
-        .name = own->name,
-        .bind_endpoint = own->peer,
-        .advertised_endpoint = own->peer_advertise,
-        .is_port_optional = engine_count_members(engine) == 1,
-        .frame_bytes_max = LIMIT_FRAME_BYTES,
-        .queue_messages_max = LIMIT_PEER_QUEUE_MESSAGES,
-        .faults = settings->faults,
-        .keyring = settings->keyring,
-        .zap = engine->zap,
-        .is_mixed = settings_security(settings) == SETTINGS_MIXED,
-    };
-    for (uint32_t i = 0; i < settings->node_count; i++) {
-        if (members_is_ipv6_only(&settings->nodes[i])) {
-            peers_settings.ipv6_only_names[i] = settings->nodes[i].name;
-        }
-    }
-    engine->peers = peers_open(zmq_context, &peers_settings, out_error);
-    if (engine->peers == NULL) {
-        return ENGINE_EXIT_PORT_BUSY;
-    }
-    // A node joins by URL only at cluster level 5, and no member would know the key of its name.
-    const struct address_book *book = replica_book(engine->replica);
-    if (book->cards[book->own_seat].has_joined) {
-        peers_switch(engine->peers);
-    }
-    return ENGINE_EXIT_OK;
-}
-
 enum engine_exit
 boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
 {
@@ -575,7 +541,7 @@ boot_connect(struct engine *engine, void *zmq_context, struct error *out_error)
         code = engine->zap != NULL ? ENGINE_EXIT_OK : ENGINE_EXIT_OS_ERROR;
     }
     if (code == ENGINE_EXIT_OK) {
-        code = open_peers(engine, zmq_context, out_error);
+        code = peering_open(engine, zmq_context, out_error);
     }
     if (code == ENGINE_EXIT_OK) {
         code = routers_open(engine, zmq_context, out_error);

@@ -2,6 +2,7 @@
 
 #include "base/check.h"
 #include "base/work.h"
+#include "config/transport.h"
 #include "wire/client_request.h"
 
 #include <string.h>
@@ -74,7 +75,7 @@ routers_open(struct engine *engine, void *zmq_context, struct error *out_error)
     } else {
         secure.endpoint = ""; // without a secret, it could only be plain
     }
-    if (settings_security(settings) == SETTINGS_SECURE) {
+    if (transport_is_curve(settings) && own->client[0] != '\0') {
         CHECK(engine->zap != NULL);
         clients.curve = secure.curve;
         clients.curve.port = CURVE_PORT_CLIENT;

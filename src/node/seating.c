@@ -1,6 +1,7 @@
 #include "node/seating.h"
 
 #include "config/members.h"
+#include "config/transport.h"
 
 #include <string.h>
 
@@ -21,7 +22,7 @@ static struct card make_card(const struct settings *settings,
                              const struct settings_node *node)
 {
     // While `insecure` is set, the clients that do not use TLS yet must keep working.
-    bool is_secure = settings_security(settings) == SETTINGS_SECURE;
+    bool is_secure = transport_is_https(settings);
     struct card card = {0};
     memcpy(card.name, node->name, sizeof card.name);
     set_address(card.peer, node->peer_advertise);

@@ -12,11 +12,11 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "base/spare.h"
-#include "config/members.h"
-#include "config/outgoing.h"
+#include "config/transport.h"
 #include "crypto/keyring.h"
 #include "front/rest/rest.h"
 #include "handshake/guard.h"
+#include "node/announce.h"
 #include "node/declared.h"
 #include "node/engine.h"
 #include "node/etcd_port.h"
@@ -69,52 +69,6 @@ static int fail(const struct error *error, int code)
 {
     log_message("%s", error->text);
     return code;
-}
-
-static void announce_start(const struct settings *settings, const char *version)
-{
-    const struct settings_node *own = &settings->nodes[settings->node_index];
-    log_line(LOG_LEVEL_INFO,
-             "event=starting version=%s node=%s nodes=%u http=%s peer=%s data=%s join=%d",
-             version, own->name, settings->node_count, own->http, own->peer,
-             settings->data_directory, settings->is_join ? 1 : 0);
-    if (settings->log_durability != SETTINGS_SYNC) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=durability_reduced mode=%s interval_ms=%u "
-                 "meaning=\"acknowledged writes can be lost when machines lose power\"",
-                 settings_durability_word(settings->log_durability),
-                 settings->log_interval_ms);
-    }
-    if (settings->is_insecure) {
-        log_line(LOG_LEVEL_WARN,
-                 "event=insecure meaning=\"no token is required: anyone who can reach "
-                 "these ports can read and write all keys\"");
-    }
-    struct error warning;
-    if (outgoing_warn(OUTGOING_DIRECTORY, settings, &warning)) {
-        log_line(LOG_LEVEL_WARN, "event=port_not_reserved meaning=\"%s\"", warning.text);
-    }
-    (void)notify_send(NOTIFY_LOADING);
-}
-
-static void announce_ready(const struct settings *settings,
-                           const char *version,
-                           uint32_t member_count)
-{
-    const struct settings_node *own = &settings->nodes[settings->node_index];
-    log_message("consens %s: node %s of %u, HTTP on %s://%s, data in %s", version,
-                own->name, member_count, settings->keyring != NULL ? "https" : "http",
-                own->http, settings->data_directory);
-    char url[SETTINGS_TEXT_BYTES];
-    members_http_url(&settings->own_written,
-                     settings->keyring != NULL ? "https://" : "http://", url);
-    members_advertise(own->http_advertise, url);
-    log_message("web page on %s/-/ui/", url);
-    if (own->etcd[0] != '\0') {
-        log_message("etcd's API on %s://%s", settings->keyring != NULL ? "https" : "http",
-                    own->etcd);
-    }
-    (void)notify_send(NOTIFY_READY);
 }
 
 // Used on a second signal, and before the node serves. A starting node has no leadership to
@@ -204,6 +158,8 @@ static int wait_for_signal(struct run *run)
         struct trim_usage usage = trim_measure();
         if (keyring != NULL) {
             keyring_poll(keyring);
+        }
+        if (transport_has_tls(run->settings) || keyring != NULL) {
             http_refresh(run->http, run->progress.expiries);
             usage.stranger_count =
                 http_count_strangers(run->http) + guard_count_strangers();
@@ -365,12 +321,25 @@ static int serve(struct settings *settings, const char *version)
     return code;
 }
 
+static bool check_without_secret(const struct settings *settings, struct error *out_error)
+{
+    const struct settings_node *own = &settings->nodes[settings->node_index];
+    return own->client[0] == '\0' || !transport_is_curve(settings) ||
+           error_set(out_error,
+                     "the client port %s (CONSENS_CLIENT) would admit anybody, while "
+                     "etcd's port demands a client certificate. Close it, or protect it: "
+                     "make a secret with \"consens init --secret FILE\", and set "
+                     "CONSENS_SECRET=FILE on all members",
+                     own->client);
+}
+
 static bool open_keyring(struct settings *settings, struct error *out_error)
 {
-    if (settings_security(settings) == SETTINGS_OPEN) {
-        return true;
+    const char *secret = transport_secret(settings);
+    if (secret[0] == '\0') {
+        return check_without_secret(settings, out_error);
     }
-    settings->keyring = keyring_open(settings->secret, out_error);
+    settings->keyring = keyring_open(secret, out_error);
     return settings->keyring != NULL;
 }
 

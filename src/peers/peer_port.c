@@ -3,6 +3,8 @@
 #include "base/alloc.h"
 #include "base/log.h"
 #include "base/socket.h"
+#include "config/transport.h"
+#include "handshake/bound.h"
 #include "handshake/guard.h"
 #include "handshake/inbox.h"
 #include "peers/dealer.h"
@@ -24,14 +26,25 @@ enum {
     LINE_ID_LENGTH = CURVE_KEY_BYTES * 5 / 4, // a public key as text
 };
 
+enum { BINDINGS_MAX = 1 + AS_ETCD_PEER_LISTENERS_MAX };
+
+_Static_assert((int)BINDINGS_MAX <= (int)BOUND_ADDRESSES_MAX, "one inbox serves all");
+
+struct binding {
+    char endpoint[SETTINGS_TEXT_BYTES];
+    char bound[TEXT_BYTES]; // the endpoint as libzmq names it
+    struct guard *guard;    // only with CURVE
+};
+
 struct peer_port {
     struct peer_port_settings settings;
-    void *plain;                         // a ROUTER; NULL if only CURVE is allowed
-    void *curve;                         // a ROUTER; NULL without a secret
-    void *router;                        // the one in use
-    struct guard *guard;                 // only with CURVE
-    struct inbox *inbox;                 // only without: CURVE admits only members
-    char bound[TEXT_BYTES];              // the endpoint as libzmq names it; "": not bound
+    void *plain;         // a ROUTER; NULL if only CURVE is allowed
+    void *curve;         // a ROUTER; NULL without a secret
+    void *router;        // the one in use
+    struct inbox *inbox; // only without CURVE, which admits only members
+    struct binding bindings[BINDINGS_MAX];
+    uint32_t binding_count;
+    uint32_t bound_count;                // they are bound in order
     uint8_t public_key[CURVE_KEY_BYTES]; // with CURVE
     char line_id[LINE_ID_LENGTH + 1];    // that key as text
     zmq_msg_t connection;                // of the last frame
@@ -64,6 +77,13 @@ static bool is_curve(const struct peer_port *port)
     return port->router == port->curve;
 }
 
+static void close_guards(struct peer_port *port)
+{
+    for (uint32_t i = 0; i < port->binding_count; i++) {
+        guard_close(&port->bindings[i].guard);
+    }
+}
+
 /* Takes effect with the next bind. */
 static void set_mechanism(struct peer_port *port, bool needs_curve)
 {
@@ -71,33 +91,50 @@ static void set_mechanism(struct peer_port *port, bool needs_curve)
     port->router = needs_curve ? port->curve : port->plain;
     inbox_close(&port->inbox);
     if (!needs_curve) {
-        guard_close(&port->guard);
+        close_guards(port);
         return;
     }
     const struct curve_pair *own = &settings->keys->own[0];
     memcpy(port->public_key, own->public_key, CURVE_KEY_BYTES);
     CHECK(zmq_z85_encode(port->line_id, own->public_key, CURVE_KEY_BYTES) != NULL);
     zap_require(port->router, CURVE_PORT_PEER, own->secret_key);
-    if (port->guard == NULL && settings->endpoint[0] != '\0') {
-        port->guard = guard_open(CURVE_PORT_PEER, settings->endpoint);
+    for (uint32_t i = 0; i < port->binding_count; i++) {
+        struct binding *binding = &port->bindings[i];
+        if (binding->guard == NULL) {
+            binding->guard = guard_open(CURVE_PORT_PEER, binding->endpoint);
+        }
     }
+}
+
+static bool bind_endpoint(struct peer_port *port, const char *endpoint)
+{
+    socket_set(port->router, ZMQ_IPV6, strchr(endpoint, '[') != NULL);
+    if (is_curve(port)) {
+        return zmq_bind(port->router, endpoint) == 0;
+    }
+    if (port->inbox != NULL) {
+        return inbox_bind(port->inbox, port->router, endpoint);
+    }
+    const struct inbox_settings inbox = {.endpoint = endpoint,
+                                         .capacity_bytes = INBOX_BYTES};
+    port->inbox = inbox_open(port->router, &inbox);
+    return port->inbox != NULL;
 }
 
 static bool bind_port(struct peer_port *port, struct error *out_error)
 {
-    const char *endpoint = port->settings.endpoint;
-    size_t bytes = sizeof port->bound;
-    if (!is_curve(port)) {
-        const struct inbox_settings inbox = {.endpoint = endpoint,
-                                             .capacity_bytes = INBOX_BYTES};
-        port->inbox = inbox_open(port->router, &inbox);
+    for (; port->bound_count < port->binding_count; port->bound_count++) {
+        struct binding *binding = &port->bindings[port->bound_count];
+        size_t bytes = sizeof binding->bound;
+        if (!bind_endpoint(port, binding->endpoint)) {
+            bind_error_format(
+                port->settings.as_etcd != NULL ? "--listen-peer-urls" : "peer",
+                binding->endpoint, zmq_errno(), out_error->text, sizeof out_error->text);
+            return false;
+        }
+        CHECK(zmq_getsockopt(port->router, ZMQ_LAST_ENDPOINT, binding->bound, &bytes) ==
+              0);
     }
-    if (is_curve(port) ? zmq_bind(port->router, endpoint) != 0 : port->inbox == NULL) {
-        bind_error_format("peer", endpoint, zmq_errno(), out_error->text,
-                          sizeof out_error->text);
-        return false;
-    }
-    CHECK(zmq_getsockopt(port->router, ZMQ_LAST_ENDPOINT, port->bound, &bytes) == 0);
     port->was_bound = true;
     if (port->settings.keys != NULL) {
         log_line(LOG_LEVEL_INFO, "event=peer_port transport=%s",
@@ -109,7 +146,10 @@ static bool bind_port(struct peer_port *port, struct error *out_error)
 static bool bind_first(struct peer_port *port, struct error *out_error)
 {
     struct error why = {0};
-    if (port->settings.endpoint[0] == '\0') {
+    if (port->settings.as_etcd != NULL && port->settings.as_etcd->is_peer_closed) {
+        return true;
+    }
+    if (port->binding_count == 0) {
         (void)error_set(&why, "this node has no peer address; set one with `peer`");
     } else if (bind_port(port, &why)) {
         return true;
@@ -138,7 +178,6 @@ open_router(void *zmq_context, const struct peer_port_settings *settings, bool i
     socket_set(router, ZMQ_RCVHWM, is_plain ? 0 : (int)settings->queue_messages_max);
     socket_set(router, ZMQ_SNDHWM, PEER_RESPONSES_MAX);
     socket_set(router, ZMQ_BACKLOG, LISTEN_BACKLOG);
-    socket_set(router, ZMQ_IPV6, strchr(settings->endpoint, '[') != NULL);
     return router;
 }
 
@@ -161,12 +200,40 @@ open_routers(struct peer_port *port, void *zmq_context, struct error *out_error)
     return true;
 }
 
+static void add_binding(struct peer_port *port, const char *endpoint)
+{
+    char *added = port->bindings[port->binding_count].endpoint;
+    if (port->settings.as_etcd != NULL) {
+        transport_widen(endpoint, added);
+    } else {
+        (void)snprintf(added, SETTINGS_TEXT_BYTES, "%s", endpoint);
+    }
+    bool is_new = added[0] != '\0';
+    for (uint32_t i = 0; i < port->binding_count; i++) {
+        is_new = is_new && strcmp(port->bindings[i].endpoint, added) != 0;
+    }
+    port->binding_count += is_new ? 1 : 0;
+}
+
+static void list_bindings(struct peer_port *port)
+{
+    const struct as_etcd *as_etcd = port->settings.as_etcd;
+    if (as_etcd != NULL && as_etcd->is_peer_closed) {
+        return;
+    }
+    add_binding(port, port->settings.endpoint);
+    for (uint32_t i = 0; as_etcd != NULL && i < as_etcd->peer_listener_count; i++) {
+        add_binding(port, as_etcd->peer_listeners[i]);
+    }
+}
+
 struct peer_port *peer_port_open(void *zmq_context,
                                  const struct peer_port_settings *settings,
                                  struct error *out_error)
 {
     struct peer_port *port = alloc_zeroed(1, sizeof *port);
     port->settings = *settings;
+    list_bindings(port);
     (void)zmq_msg_init(&port->connection);
     (void)zmq_msg_init(&port->frame);
     if (settings->keys != NULL) {
@@ -194,7 +261,7 @@ void peer_port_close(struct peer_port **port_slot)
     if (port->curve != NULL) {
         (void)zmq_close(port->curve);
     }
-    guard_close(&port->guard);
+    close_guards(port);
     inbox_close(&port->inbox);
     (void)zmq_msg_close(&port->connection);
     (void)zmq_msg_close(&port->frame);
@@ -393,14 +460,18 @@ static bool follow_keys(struct peer_port *port, bool has_secure_peer)
     bool needs_curve = !port->settings.is_mixed || has_secure_peer;
     bool must_change = is_outdated(port, needs_curve);
     if (must_change) {
-        CHECK(port->bound[0] == '\0' || zmq_unbind(port->router, port->bound) == 0);
-        port->bound[0] = '\0';
+        while (port->bound_count > 0) {
+            CHECK(zmq_unbind(port->router, port->bindings[--port->bound_count].bound) ==
+                  0);
+        }
         port->log_bind_at_ms = port->now_ms + BIND_QUIET_MS;
         set_mechanism(port, needs_curve);
     }
     drain_unused(port);
-    if (port->guard != NULL) {
-        guard_review(port->guard, port->now_ms);
+    for (uint32_t i = 0; i < port->binding_count; i++) {
+        if (port->bindings[i].guard != NULL) {
+            guard_review(port->bindings[i].guard, port->now_ms);
+        }
     }
     return must_change;
 }
@@ -410,8 +481,7 @@ bool peer_port_update(struct peer_port *port, bool has_secure_peer, uint64_t now
     port->now_ms = now_ms;
     inbox_review(port->inbox, now_ms);
     bool has_changed = port->settings.keys != NULL && follow_keys(port, has_secure_peer);
-    if (port->bound[0] != '\0' || port->settings.endpoint[0] == '\0' ||
-        now_ms < port->bind_at_ms) {
+    if (port->bound_count == port->binding_count || now_ms < port->bind_at_ms) {
         return has_changed;
     }
     bind_again(port);

@@ -11,6 +11,7 @@
 
 #include "base/error.h"
 #include "base/shared.h"
+#include "config/as_etcd.h"
 #include "handshake/zap.h"
 #include "peers/keys.h"
 
@@ -18,10 +19,11 @@
 
 struct peer_port;
 
-struct peer_port_settings { // the pointers must outlive the port
-    const char *name;       // of this node
-    const char *endpoint;   // tcp://127.0.0.1:13000, numeric; "": none
-    bool is_optional;       // failing to bind is only a warning
+struct peer_port_settings {        // the pointers must outlive the port
+    const char *name;              // of this node
+    const char *endpoint;          // tcp://127.0.0.1:13000, numeric; "": none
+    const struct as_etcd *as_etcd; // for its further endpoints; or NULL
+    bool is_optional;              // failing to bind is only a warning
     uint32_t frame_bytes_max;
     uint32_t queue_messages_max;
     const struct peer_keys *keys; // NULL: this node has no secret

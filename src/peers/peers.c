@@ -57,6 +57,7 @@ static bool open_port(struct peers *peers, struct error *out_error)
     const struct peer_port_settings port_settings = {
         .name = settings->name,
         .endpoint = settings->bind_endpoint,
+        .as_etcd = settings->as_etcd,
         .is_optional = settings->is_port_optional,
         .frame_bytes_max = settings->frame_bytes_max,
         .queue_messages_max = settings->queue_messages_max,
@@ -181,6 +182,10 @@ static void check_listener(struct peers *peers)
         return;
     }
     peers->listener = bound;
+    const struct as_etcd *as_etcd = settings->as_etcd;
+    if (as_etcd != NULL && (as_etcd->peer_listener_count > 1 || address_is_any(&bound))) {
+        return; // it has further addresses, of either family
+    }
     if (address_is_loopback(&bound) && address_is_loopback(&given)) {
         peers->hidden = bound;
     }

@@ -18,6 +18,7 @@
 #include <netinet/in.h>
 #include <stdbool.h>
 
+struct as_etcd;
 struct peers;
 struct zap;
 
@@ -25,7 +26,8 @@ struct peers_settings {        // the texts must outlive the peers
     const char *name;          // of this node
     const char *bind_endpoint; // tcp://127.0.0.1:13000, numeric; "": none
     const char *advertised_endpoint;
-    bool is_port_optional; // a single node serves without its peer port
+    const struct as_etcd *as_etcd; // NULL, unless the node was started as etcd
+    bool is_port_optional;         // a single node serves without its peer port
     // The names of nodes that accept no IPv4, whatever their host names resolve to. NULL: unused.
     const char *ipv6_only_names[PEERS_SEATS_MAX];
     uint32_t frame_bytes_max;

@@ -39,7 +39,7 @@ static int set_up(void **state)
     return 0;
 }
 
-static struct listener_etcd etcd; // used if it has `take_channel`
+static struct port etcd; // used if its role says so
 static struct channel *_Atomic taken_channel;
 
 static void take_channel(void *context, struct channel *channel)
@@ -54,8 +54,10 @@ static void start(void)
     int listening = listen_open("127.0.0.1:0", &error);
     assert_true(listening >= 0);
     port = (uint16_t)listen_port(listening);
-    listener = listener_start(listening, etcd.take_channel != NULL ? &etcd : NULL,
-                              &limits, NULL, &TAKERS);
+    const struct ports ports = {etcd.role.is_etcd ? 2 : 1, {{.socket = listening}, etcd}};
+    struct listener_workers workers = TAKERS;
+    workers.take_channel = take_channel;
+    listener = listener_start(&ports, &limits, NULL, &workers);
     assert_non_null(listener);
 }
 
@@ -63,7 +65,7 @@ static int tear_down(void **state)
 {
     (void)state;
     taken_stop(&listener);
-    etcd = (struct listener_etcd){0};
+    etcd = (struct port){0};
     while (client_count > 0) {
         (void)close(clients[--client_count]);
     }
@@ -379,8 +381,8 @@ static void a_connection_that_falls_silent_has_a_deadline(void **state)
 static uint16_t start_with_etcd(bool requires_tls)
 {
     struct error error;
-    etcd = (struct listener_etcd){listen_open_etcd("127.0.0.1:0", &error), requires_tls,
-                                  take_channel, NULL};
+    etcd = (struct port){listen_open_etcd("127.0.0.1:0", &error),
+                         {.is_etcd = true, .requires_tls = requires_tls}};
     start();
     return (uint16_t)listen_port(etcd.socket);
 }
@@ -394,7 +396,7 @@ static void only_http_2_on_the_etcd_port_becomes_a_channel(void **state)
     port = etcd_port;
     (void)connect_from(1, HEAD);
     struct connection *connection = expect_head(HEAD);
-    assert_true(connection->is_etcd);
+    assert_true(connection->role.is_etcd);
     listener_drop(listener, connection);
     int client = connect_from(1, PREFACE "SM");
     for (int i = 0; i < SOON_MS && atomic_load(&taken_channel) == NULL; i++) {

@@ -49,6 +49,12 @@ bool paths_find_target(const struct http_request *request,
     if (is_options && (out->page == PAGE_NONE || out->page == PAGE_METRICS)) {
         *out = find_page(view_of_text("/livez"), view_of(NULL, 0));
     }
+    if (request->is_metrics_port && out->page != PAGE_METRICS &&
+        out->page != PAGE_PROBE) {
+        return refuse(refusal, CS_NOT_FOUND,
+                      "this port serves only /metrics, /health, /livez and /readyz; the "
+                      "API is on the client URLs");
+    }
     if (out->page != PAGE_NONE) {
         return view_is_text(request->method, "GET") || request->is_head || is_options ||
                refuse_method("GET, HEAD", refusal);

@@ -4,6 +4,7 @@
 #include "base/memory.h"
 #include "config/arrival.h"
 #include "config/members.h"
+#include "config/transport.h"
 #include "front/rest/endpoints.h"
 #include "wire/endpoints.h"
 #include "wire/member_list.h"
@@ -105,7 +106,7 @@ bool admin_serve_live(struct exchange *exchange)
     json_put_text(&json, "client_secure",
                   own->client_secure[0] != '\0' ? own->client_secure : NULL);
     put_advertised(&json, &exchange->shared->settings->own_written,
-                   settings_security(settings) == SETTINGS_SECURE);
+                   transport_is_https(settings));
     put_tags(&json, exchange->shared->progress);
     return close_body(exchange, &json);
 }
