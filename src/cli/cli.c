@@ -13,6 +13,7 @@
 #include "cli/pid_one.h"
 #include "client/request.h"
 #include "config/names.h"
+#include "config/program.h"
 
 #include <fcntl.h>
 #include <stdbool.h>
@@ -171,6 +172,21 @@ static void occupy_closed_streams(void)
     }
 }
 
+static int run_command(const struct cli_command *command, int argc, char **argv)
+{
+    bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev ||
+                      command->run == cli_run_etcd;
+    out_of_memory_install(runs_nodes);
+    int code = command->run != NULL ? command->run(argc, argv)
+                                    : cli_run_client(command, argc, argv);
+    if (code == CLI_SHOW_HELP) {
+        cli_print_help(command);
+        return console_flush(CLI_OK);
+    }
+    // The output of a command that runs nodes is no result.
+    return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
+}
+
 int cli_main(int argc, char **argv)
 {
     static char help[] = "help";
@@ -178,6 +194,13 @@ int cli_main(int argc, char **argv)
     pid_one_leave();
     occupy_closed_streams();
     requests_ask_for_long_keys();
+    if (argc > 0 && program_is_etcd(argv[0])) {
+        if (argc < 2 || strcmp(argv[1], "consens") != 0) {
+            return run_command(cli_find_command("etcd"), argc, argv);
+        }
+        argc--;
+        argv++;
+    }
     if (argc < 2) {
         print_overview(stderr);
         return CLI_USAGE;
@@ -193,14 +216,5 @@ int cli_main(int argc, char **argv)
     if (command == NULL) {
         return reject_command("consens", argv[1]);
     }
-    bool runs_nodes = command->run == cli_run_server || command->run == cli_run_dev;
-    out_of_memory_install(runs_nodes);
-    int code = command->run != NULL ? command->run(argc - 1, argv + 1)
-                                    : cli_run_client(command, argc - 1, argv + 1);
-    if (code == CLI_SHOW_HELP) {
-        cli_print_help(command);
-        return console_flush(CLI_OK);
-    }
-    // The output of a command that runs nodes is no result.
-    return code == CLI_OK && !runs_nodes ? console_flush(code) : code;
+    return run_command(command, argc - 1, argv + 1);
 }

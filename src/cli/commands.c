@@ -39,6 +39,16 @@ static const struct cli_command COMMANDS[] = {
       "stops it immediately.\n",
      .options = cli_server_options,
      .run = cli_run_server},
+    {.name = "etcd",
+     .about = "run a node from etcd's flags, variables or file",
+     .usage =
+      "usage: consens etcd [FLAGS]\n"
+      "\n"
+      "Takes the flags of etcd 3.4 to 3.7, their ETCD_* variables, or the YAML file of\n"
+      "config-file. The program does the same if it is installed under the name etcd;\n"
+      "\"etcd consens COMMAND\" then runs its other commands. See as-etcd.md.\n"
+      "\n",
+     .run = cli_run_etcd},
     {.name = "init",
      .about = "write the files of a new secure cluster",
      .usage =

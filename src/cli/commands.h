@@ -67,6 +67,7 @@ int cli_run_ca(int argc, char **argv);
 int cli_run_completion(int argc, char **argv);
 int cli_run_config(int argc, char **argv);
 int cli_run_dev(int argc, char **argv);
+int cli_run_etcd(int argc, char **argv);
 int cli_run_help(int argc, char **argv);
 int cli_run_init(int argc, char **argv);
 int cli_run_ready(int argc, char **argv);

@@ -10,6 +10,8 @@
 #include <stdbool.h>
 #include <stdint.h>
 
+#define AS_ETCD_VERSION "3.6.14" // front/etcd/etcd.h says why
+
 enum {
     AS_ETCD_LISTENERS_MAX = 16,
     AS_ETCD_PEER_LISTENERS_MAX = 4,
@@ -44,6 +46,7 @@ struct as_etcd { // all zero: the node was started by `consens server`
     char peer_listeners[AS_ETCD_PEER_LISTENERS_MAX][AS_ETCD_ADDRESS_BYTES];
     // It secures the peers only, and `secret` stays empty. "": the peers' URLs have http://.
     char peer_secret[AS_ETCD_TEXT_BYTES];
+    char default_secret[AS_ETCD_TEXT_BYTES]; // becomes peer_secret if a URL has https://
     bool is_peer_closed; // that file is missing, so the node must stay alone
     // These three are verbatim, separated by commas.
     char client_urls[AS_ETCD_TEXT_BYTES];

@@ -138,6 +138,13 @@ static void list_advertised(const struct settings_node *own,
     }
 }
 
+void machine_add_host(struct settings *settings, const struct address *address)
+{
+    char text[SETTINGS_TEXT_BYTES];
+    address_format("", address, text, sizeof text);
+    add_host_of(settings, "", text);
+}
+
 void machine_add_hosts(struct settings *settings, const struct settings_node *own)
 {
     add_host_of(settings, "", own->http);

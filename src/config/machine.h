@@ -31,4 +31,7 @@ bool machine_find_named_node(struct settings *settings, const char *machine_name
 /* Adds the node's hosts, http_names, the machine's name and loopback to own_hosts, each once. */
 void machine_add_hosts(struct settings *settings, const struct settings_node *own);
 
+/* Adds one more host to own_hosts. */
+void machine_add_host(struct settings *settings, const struct address *address);
+
 #endif

@@ -6,6 +6,7 @@
 #include "base/log.h"
 #include "base/memory.h"
 #include "config/address.h"
+#include "config/as_etcd_apply.h"
 #include "config/cgroup.h"
 #include "config/machine.h"
 #include "config/members.h"
@@ -410,6 +411,33 @@ static void choose_limits(const struct settings_source *source,
         takes_share ? share_bytes : settings->limit_history_bytes;
 }
 
+static bool load_native(const struct settings_source *source,
+                        struct settings *settings,
+                        struct error *out_error)
+{
+    if (!apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
+        !apply_flag("server/data", source->data, "--data", settings, out_error) ||
+        !choose_members(source, settings, out_error)) {
+        return false;
+    }
+    if (!source->is_client && (!check_security(source, settings, out_error) ||
+                               !recovery_check(settings->recover, out_error) ||
+                               !apply_flags(source, settings, out_error))) {
+        return false;
+    }
+    choose_directory(source, settings);
+    return true;
+}
+
+static bool load_as_etcd(const struct settings_source *source,
+                         struct settings *settings,
+                         struct error *out_error)
+{
+    return as_etcd_apply(source, settings, out_error) &&
+           recovery_check(settings->recover, out_error) &&
+           parse_step_trace(source->step_trace, settings, out_error);
+}
+
 static bool load(const struct settings_source *source,
                  struct settings *settings,
                  struct error *out_error)
@@ -425,23 +453,18 @@ static bool load(const struct settings_source *source,
     if (source->file != NULL && !load_file(source, settings, out_error)) {
         return false;
     }
-    if (!variables_apply(source, settings, out_error) ||
-        !apply_flag("cluster/secret", source->secret, "--secret", settings, out_error) ||
-        !apply_flag("server/data", source->data, "--data", settings, out_error) ||
-        !choose_members(source, settings, out_error)) {
-        return false;
-    }
-    if (!source->is_client && (!check_security(source, settings, out_error) ||
-                               !recovery_check(settings->recover, out_error) ||
-                               !apply_flags(source, settings, out_error))) {
+    if (!variables_apply(source, settings, out_error)) {
         return false;
     }
     for (char *at = settings->http_names; (at = strchr(at, ',')) != NULL;) {
         *at = ' '; // as in the other lists
     }
+    if (source->as_etcd != NULL ? !load_as_etcd(source, settings, out_error)
+                                : !load_native(source, settings, out_error)) {
+        return false;
+    }
     settings->is_adopt = settings->is_adopt || source->is_adopt;
     machine_add_hosts(settings, &settings->nodes[settings->node_index]);
-    choose_directory(source, settings);
     choose_memory(settings);
     choose_limits(source, value_bytes, history_bytes, settings);
     CHECK(settings->node_index < settings->node_count);

@@ -30,6 +30,7 @@ enum {
 #define SETTINGS_DATA_DEFAULT "./consens-data"
 #define SETTINGS_NAME_DEFAULT "n1" // of the node that CONSENS_HTTP alone describes
 
+struct as_etcd_given;
 struct fault_switch;
 struct keyring;
 struct rejoining;
@@ -142,6 +143,7 @@ struct settings_source {
     bool is_client;  // only addresses and the secret are needed: nothing is resolved
     char *const *variables; // like `environ`, for those of variables.h; or NULL
     bool has_etcd_data;     // keys and values have the default limits of an etcd port
+    const struct as_etcd_given *as_etcd; // the node starts as etcd; or NULL
 };
 
 enum { SETTINGS_VARIABLES = 7 };

@@ -45,7 +45,7 @@ void variables_name_of(const struct schema_key *key, char out_name[NAMES_BYTES_M
  * Kubernetes describes each service in variables, and Docker each linked container. Those of one
  * whose name begins with "consens" look like ours. Docker's CONSENS_NAME=/web/consens is one.
  */
-static bool is_of_service(const char *name, const char *value)
+bool variables_is_of_service(const char *name, const char *value)
 {
     for (const char *at = strstr(name, "_PORT_"); at != NULL;
          at = strstr(at + 1, "_PORT_")) {
@@ -71,7 +71,7 @@ static bool find(const struct settings_source *source,
 {
     variables_name_of(key, out->name);
     out->value = environment_find(source->variables, out->name, out->text);
-    return out->value != NULL && !is_of_service(out->name, out->value);
+    return out->value != NULL && !variables_is_of_service(out->name, out->value);
 }
 
 static bool take_switch(const struct settings_source *source,
@@ -198,7 +198,8 @@ bool variables_is_unknown(const char *entry, struct error *out)
         return false;
     }
     (void)snprintf(name, sizeof name, "%.*s", (int)bytes, entry);
-    if (is_of_service(name, entry + bytes + 1) || begins(name, "CONSENS_TEST")) {
+    if (variables_is_of_service(name, entry + bytes + 1) ||
+        begins(name, "CONSENS_TEST")) {
         return false;
     }
     struct known known;

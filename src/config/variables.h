@@ -27,6 +27,9 @@ bool variables_apply_to_node(const struct settings_source *source,
 /* Appends the names of the variables of a node's keys that are set. False: there is none. */
 bool variables_list_of_node(const struct settings_source *source, struct error *out);
 
+/* True for a variable by which Kubernetes or Docker describes a service. */
+bool variables_is_of_service(const char *name, const char *value);
+
 /*
  * True, with a warning in `out`, if the entry (NAME=VALUE) looks like one of our variables but has
  * no meaning. The warning never repeats the value.

@@ -23,7 +23,7 @@
  * Patroni 3.4 for the paths under /v3. kube-apiserver finds RangeStream by calling it. Patroni
  * parses three plain numbers, so there is no suffix.
  */
-#define ETCD_VERSION         "3.6.14"
+#define ETCD_VERSION         AS_ETCD_VERSION
 #define ETCD_CLUSTER_VERSION "3.6.0" // also the storage version
 
 enum { ETCD_TIMEOUT_MS = 7000 }; // etcd's timeout of a request

@@ -1,0 +1,305 @@
+#include "config/as_etcd_apply.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "config/as_etcd_urls.h"
+
+enum {
+    PROGRESS_MS_MIN = 100, // the range of server/watch-progress-notify-interval
+    PROGRESS_MS_MAX = 3600 * 1000,
+    BCRYPT_COST_MIN = 4,
+    BCRYPT_COST_MAX = 31,
+};
+
+static const int64_t NS_PER_MS = 1000000;
+
+bool as_etcd_copy(const struct as_etcd_given *given,
+                  const char *name,
+                  const char *text,
+                  char out_text[AS_ETCD_TEXT_BYTES],
+                  struct error *out_error)
+{
+    if (strlen(text) >= AS_ETCD_TEXT_BYTES) {
+        return error_set(out_error, "%s has more than %d characters",
+                         as_etcd_label(given, name).text, AS_ETCD_TEXT_BYTES - 1);
+    }
+    memcpy(out_text, text, strlen(text) + 1);
+    return true;
+}
+
+static bool copy(const struct as_etcd_given *given,
+                 const char *name,
+                 char out_text[AS_ETCD_TEXT_BYTES],
+                 struct error *out_error)
+{
+    return as_etcd_copy(given, name, as_etcd_text(given, name), out_text, out_error);
+}
+
+// The result has no white space and no empty items.
+static bool copy_list(const struct as_etcd_given *given,
+                      const char *name,
+                      char *out_text,
+                      size_t text_bytes,
+                      struct error *out_error)
+{
+    struct cs_view rest = view_of_text(as_etcd_text(given, name));
+    struct cs_view item;
+    size_t used = 0;
+    while (as_etcd_take_item(&rest, &item)) {
+        used += (size_t)snprintf(out_text + used, text_bytes - used, "%s%.*s",
+                                 used > 0 ? "," : "", (int)item.bytes,
+                                 (const char *)item.data);
+        if (used >= text_bytes) {
+            return error_set(out_error, "%s has more than %zu characters",
+                             as_etcd_label(given, name).text, text_bytes - 1);
+        }
+    }
+    return true;
+}
+
+static bool refuse_value(const struct as_etcd_given *given,
+                         const char *name,
+                         const char *expected,
+                         struct error *out_error)
+{
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(view_of_text(as_etcd_text(given, name)), shown);
+    return error_set(out_error, "%s: \"%s\" is invalid: expected %s",
+                     as_etcd_label(given, name).text, shown, expected);
+}
+
+/* ---- our own settings ---- */
+
+static bool check_native(const struct settings_source *source,
+                         const struct settings *settings,
+                         struct error *out_error)
+{
+    const struct {
+        bool is_set;
+        const char *ours;
+        const char *theirs;
+    } clashes[] = {
+        {settings->node_count > 0 || source->nodes != NULL,
+         "CONSENS_NODES (cluster/node)",
+         "initial-cluster, and CONSENS_HTTP and CONSENS_CLIENT for the native ports"},
+        {source->node != NULL, "CONSENS_NODE", "name"},
+        {settings->data[0] != '\0', "CONSENS_DATA (server/data)", "data-dir"},
+        {settings->is_join || settings->join_url[0] != '\0' || source->join != NULL,
+         "CONSENS_JOIN (server/join)", "initial-cluster-state=existing"},
+        {settings->is_replica, "CONSENS_REPLICA", "etcdctl member add --learner"},
+        {settings->tls_certificate[0] != '\0',
+         "CONSENS_TLS_CERTIFICATE (server/tls/certificate)", "cert-file"},
+        {settings->tls_key[0] != '\0', "CONSENS_TLS_KEY (server/tls/key)", "key-file"},
+        {settings->tls_client_ca[0] != '\0',
+         "CONSENS_TLS_CLIENT_CA (server/tls/client-ca)", "trusted-ca-file"},
+    };
+    for (size_t i = 0; i < sizeof clashes / sizeof clashes[0]; i++) {
+        if (clashes[i].is_set) {
+            return error_set(
+                out_error,
+                "%s does not apply to a node that starts as etcd; unset it, and use %s",
+                clashes[i].ours, clashes[i].theirs);
+        }
+    }
+    return true;
+}
+
+/* ---- directories and files ---- */
+
+static bool take_directories(const struct as_etcd_given *given,
+                             struct settings *settings,
+                             struct error *out_error)
+{
+    struct as_etcd *etcd = &settings->as_etcd;
+    char preset[AS_ETCD_TEXT_BYTES];
+    const char *name = as_etcd_text(given, "name");
+    const char *directory = as_etcd_text(given, "data-dir");
+    (void)snprintf(preset, sizeof preset, "%.300s.etcd",
+                   name[0] != '\0' ? name : "default");
+    if (!as_etcd_copy(given, "data-dir", directory[0] != '\0' ? directory : preset,
+                      etcd->directory, out_error) ||
+        !copy(given, "wal-dir", etcd->wal_directory, out_error)) {
+        return false;
+    }
+    for (size_t bytes = strlen(etcd->directory);
+         bytes > 1 && etcd->directory[bytes - 1] == '/';) {
+        etcd->directory[--bytes] = '\0';
+    }
+    (void)snprintf(settings->data_directory, sizeof settings->data_directory,
+                   "%s/member/consens", etcd->directory);
+    return as_etcd_copy(given, "data-dir", settings->data_directory, settings->data,
+                        out_error);
+}
+
+static bool take_secret(const struct as_etcd_given *given,
+                        struct settings *settings,
+                        struct error *out_error)
+{
+    struct as_etcd *etcd = &settings->as_etcd;
+    memcpy(etcd->peer_secret, settings->secret, sizeof etcd->peer_secret);
+    memset(settings->secret, 0, sizeof settings->secret);
+    settings->is_insecure = true;
+    const char *key = as_etcd_text(given, "peer-key-file");
+    const char *slash = strrchr(key, '/');
+    char path[2 * AS_ETCD_TEXT_BYTES];
+    if (key[0] == '\0') {
+        (void)snprintf(path, sizeof path, "%s/consens.secret", etcd->directory);
+    } else {
+        (void)snprintf(path, sizeof path, "%.*sconsens.secret",
+                       slash != NULL ? (int)(slash - key) + 1 : 0, key);
+    }
+    return as_etcd_copy(given, "peer-key-file", path, etcd->default_secret, out_error);
+}
+
+/* ---- TLS ---- */
+
+static bool take_version(const struct as_etcd_given *given,
+                         const char *name,
+                         uint32_t *out_version,
+                         struct error *out_error)
+{
+    const char *text = as_etcd_text(given, name);
+    *out_version = strcmp(text, "TLS1.2") == 0   ? 12
+                   : strcmp(text, "TLS1.3") == 0 ? 13
+                                                 : 0;
+    return *out_version != 0 || text[0] == '\0' ||
+           refuse_value(given, name, "TLS1.2 or TLS1.3", out_error);
+}
+
+static bool has_tls_listener(const struct as_etcd *etcd)
+{
+    for (uint32_t i = 0; i < etcd->listener_count; i++) {
+        if (etcd->listeners[i].is_tls) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool check_tls(const struct as_etcd_given *given,
+                      const struct settings *settings,
+                      struct error *out_error)
+{
+    const struct as_etcd_tls *tls = &settings->as_etcd.tls;
+    if (settings->tls_certificate[0] == '\0' || settings->tls_key[0] == '\0') {
+        return error_set(out_error,
+                         "an https:// URL needs cert-file and key-file; set both");
+    }
+    const char *checking = tls->names_accounts   ? "client-cert-auth"
+                           : tls->crl[0] != '\0' ? "client-crl-file"
+                           : tls->allowed_hosts[0] != '\0'
+                               ? "client-cert-allowed-hostname"
+                               : NULL;
+    return checking == NULL || settings->tls_client_ca[0] != '\0' ||
+           error_set(out_error, "%s needs trusted-ca-file; set it to the clients' CA",
+                     as_etcd_label(given, checking).text);
+}
+
+static bool take_tls(const struct as_etcd_given *given,
+                     struct settings *settings,
+                     struct error *out_error)
+{
+    struct as_etcd_tls *tls = &settings->as_etcd.tls;
+    if (!take_version(given, "tls-min-version", &tls->version_min, out_error) ||
+        !take_version(given, "tls-max-version", &tls->version_max, out_error)) {
+        return false;
+    }
+    if (tls->version_max != 0 && tls->version_min > tls->version_max) {
+        return error_set(out_error,
+                         "tls-min-version is above tls-max-version; change one");
+    }
+    if (!has_tls_listener(&settings->as_etcd)) { // as_etcd_report() warns
+        return true;
+    }
+    tls->names_accounts = as_etcd_is_true(given, "client-cert-auth");
+    return copy(given, "cert-file", settings->tls_certificate, out_error) &&
+           copy(given, "key-file", settings->tls_key, out_error) &&
+           copy(given, "trusted-ca-file", settings->tls_client_ca, out_error) &&
+           copy(given, "client-crl-file", tls->crl, out_error) &&
+           copy_list(given, "client-cert-allowed-hostname", tls->allowed_hosts,
+                     sizeof tls->allowed_hosts, out_error) &&
+           copy_list(given, "cipher-suites", tls->cipher_suites,
+                     sizeof tls->cipher_suites, out_error) &&
+           check_tls(given, settings, out_error);
+}
+
+/* ---- the rest ---- */
+
+static bool take_cluster(const struct as_etcd_given *given,
+                         struct settings *settings,
+                         struct error *out_error)
+{
+    const char *state = as_etcd_text(given, "initial-cluster-state");
+    const char *token = as_etcd_text(given, "initial-cluster-token");
+    settings->is_join = strcmp(state, "existing") == 0;
+    if (!settings->is_join && state[0] != '\0' && strcmp(state, "new") != 0) {
+        return refuse_value(given, "initial-cluster-state", "new or existing", out_error);
+    }
+    return as_etcd_copy(given, "initial-cluster-token",
+                        token[0] != '\0' ? token : "etcd-cluster",
+                        settings->as_etcd.cluster_token, out_error);
+}
+
+static bool take_log_level(const struct as_etcd_given *given,
+                           struct settings *settings,
+                           struct error *out_error)
+{
+    static const struct {
+        const char *name;
+        enum log_level level;
+    } LEVELS[] = {{"debug", LOG_LEVEL_DEBUG}, {"info", LOG_LEVEL_INFO},
+                  {"warn", LOG_LEVEL_WARN},   {"warning", LOG_LEVEL_WARN},
+                  {"error", LOG_LEVEL_ERROR}, {"dpanic", LOG_LEVEL_ERROR},
+                  {"panic", LOG_LEVEL_ERROR}, {"fatal", LOG_LEVEL_ERROR}};
+    const char *text =
+        as_etcd_is_true(given, "debug") ? "debug" : as_etcd_text(given, "log-level");
+    for (size_t i = 0; i < sizeof LEVELS / sizeof LEVELS[0]; i++) {
+        if (text_equals_any_case(view_of_text(text), LEVELS[i].name)) {
+            settings->log_level = LEVELS[i].level;
+            return true;
+        }
+    }
+    return text[0] == '\0' ||
+           refuse_value(given, "log-level", "debug, info, warn, error, panic or fatal",
+                        out_error);
+}
+
+static int64_t clamp(int64_t value, int64_t least, int64_t most)
+{
+    return value < least ? least : value > most ? most : value;
+}
+
+// As in etcd, a value out of range selects the default or the nearest one.
+static void take_numbers(const struct as_etcd_given *given, struct settings *settings)
+{
+    int64_t progress_ns = as_etcd_number(given, "watch-progress-notify-interval");
+    if (progress_ns > 0) {
+        settings->progress_interval_ms =
+            (uint32_t)clamp(progress_ns / NS_PER_MS, PROGRESS_MS_MIN, PROGRESS_MS_MAX);
+    }
+    int64_t cost = as_etcd_number(given, "bcrypt-cost");
+    if (cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX) {
+        settings->as_etcd.bcrypt_cost = (uint32_t)cost;
+    }
+    settings->as_etcd.login_ttl_s =
+        (uint32_t)clamp(as_etcd_number(given, "auth-token-ttl"), 0, INT32_MAX);
+}
+
+bool as_etcd_apply(const struct settings_source *source,
+                   struct settings *settings,
+                   struct error *out_error)
+{
+    const struct as_etcd_given *given = source->as_etcd;
+    struct as_etcd *etcd = &settings->as_etcd;
+    etcd->is_on = true;
+    take_numbers(given, settings);
+    return as_etcd_check_refused(given, out_error) &&
+           check_native(source, settings, out_error) &&
+           take_directories(given, settings, out_error) &&
+           take_secret(given, settings, out_error) &&
+           as_etcd_apply_node(source, settings, out_error) &&
+           take_tls(given, settings, out_error) &&
+           take_cluster(given, settings, out_error) &&
+           take_log_level(given, settings, out_error) &&
+           copy_list(given, "cors", etcd->cors, sizeof etcd->cors, out_error);
+}

@@ -1,0 +1,38 @@
+/*
+ * as_etcd_apply.h - translates etcd's settings into `struct settings`, and reports the rest.
+ *
+ * Thread: any.
+ */
+#ifndef CONSENS_CONFIG_AS_ETCD_APPLY_H
+#define CONSENS_CONFIG_AS_ETCD_APPLY_H
+
+#include "config/as_etcd_given.h"
+#include "config/settings.h"
+
+/*
+ * For settings_load(), which has applied our own file and variables. Makes the own node the only
+ * one (as_etcd_members.h), and resolves the hosts on which it listens.
+ */
+bool as_etcd_apply(const struct settings_source *source,
+                   struct settings *settings,
+                   struct error *out_error);
+
+/* The part of it that fills the addresses of the own node. */
+bool as_etcd_apply_node(const struct settings_source *source,
+                        struct settings *settings,
+                        struct error *out_error);
+
+/* Copies a text that must fit. `name` is the setting from which it came. */
+bool as_etcd_copy(const struct as_etcd_given *given,
+                  const char *name,
+                  const char *text,
+                  char out_text[AS_ETCD_TEXT_BYTES],
+                  struct error *out_error);
+
+/* False if a setting asks for something that a node does not do, and must not ignore. */
+bool as_etcd_check_refused(const struct as_etcd_given *given, struct error *out_error);
+
+/* Logs each setting that has no effect. */
+void as_etcd_report(const struct as_etcd_given *given, const struct settings *settings);
+
+#endif

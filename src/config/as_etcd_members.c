@@ -1,0 +1,159 @@
+#include "config/as_etcd_members.h"
+
+#include "base/log.h"
+#include "base/text.h"
+#include "config/as_etcd_urls.h"
+#include "config/names.h"
+#include "config/program.h"
+
+#include <errno.h>
+#include <stdlib.h>
+#include <unistd.h>
+
+struct list {
+    uint32_t count;
+    struct settings_node nodes[SETTINGS_NODES_MAX];
+    bool has_tls;
+};
+
+static struct settings_node *find_node(struct list *list, const char *name)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (strcmp(list->nodes[i].name, name) == 0) {
+            return &list->nodes[i];
+        }
+    }
+    return NULL;
+}
+
+static bool
+add_node(struct list *list, const struct settings_node *node, struct error *out_error)
+{
+    for (uint32_t i = 0; i < list->count; i++) {
+        if (strcmp(list->nodes[i].peer, node->peer) == 0) {
+            return error_set(out_error,
+                             "%s and %s have the same peer URL; each needs its own",
+                             list->nodes[i].name, node->name);
+        }
+    }
+    if (list->count == SETTINGS_NODES_MAX) {
+        return error_set(out_error,
+                         "%s is one too many: a cluster has at most %d members. Remove "
+                         "the others with etcdctl member remove, or from the list",
+                         node->name, SETTINGS_NODES_MAX);
+    }
+    list->nodes[list->count++] = *node;
+    return true;
+}
+
+static bool
+add_entry(struct cs_view entry, bool is_join, struct list *list, struct error *out_error)
+{
+    char shown[TEXT_SHOWN_BYTES];
+    text_show(entry, shown);
+    struct cs_view name = {0};
+    struct as_etcd_url url;
+    if (memchr(entry.data, '=', entry.bytes) == NULL) {
+        return error_set(out_error, "\"%s\" is invalid: expected NAME=URL", shown);
+    }
+    (void)text_take_part(&entry, '=', &name);
+    name = text_trim(name);
+    if (!as_etcd_parse_peer_url(text_trim(entry), &url, out_error)) {
+        return false;
+    }
+    list->has_tls = list->has_tls || url.is_tls;
+    if (name.bytes == 0 &&
+        is_join) { // etcdctl prints this for a member that never started
+        return true;
+    }
+    struct settings_node node = {0};
+    (void)snprintf(node.name, sizeof node.name, "%.*s", (int)name.bytes,
+                   (const char *)name.data);
+    if (name.bytes >= sizeof node.name || !name_is_of_node(node.name)) {
+        text_show(name, shown);
+        return error_set(out_error, "\"%s\" " NAME_NOT_OF_NODE, shown);
+    }
+    address_format("tcp://", &url.address, node.peer, sizeof node.peer);
+    memcpy(node.peer_advertise, node.peer, sizeof node.peer);
+    return find_node(list, node.name) != NULL || add_node(list, &node, out_error);
+}
+
+static int compare_names(const void *left, const void *right)
+{
+    const struct settings_node *left_node = left;
+    const struct settings_node *right_node = right;
+    return strcmp(left_node->name, right_node->name);
+}
+
+bool as_etcd_set_members(struct settings *settings,
+                         const char *text,
+                         struct error *out_error)
+{
+    const struct settings_node own = settings->nodes[settings->node_index];
+    struct list list = {0};
+    struct cs_view rest = view_of_text(text);
+    struct cs_view entry;
+    while (as_etcd_take_item(&rest, &entry)) {
+        if (!add_entry(entry, settings->is_join, &list, out_error)) {
+            return false;
+        }
+    }
+    qsort(list.nodes, list.count, sizeof list.nodes[0], compare_names);
+    struct settings_node *listed = find_node(&list, own.name);
+    if (listed == NULL) {
+        (void)error_set(out_error,
+                        "no member is called %s; set name to one of:", own.name);
+        for (uint32_t i = 0; i < list.count; i++) {
+            error_add(out_error, " %s", list.nodes[i].name);
+        }
+        return false;
+    }
+    *listed = own;
+    memcpy(settings->nodes, list.nodes, sizeof settings->nodes);
+    settings->node_count = list.count;
+    settings->node_index = (uint32_t)(listed - list.nodes);
+    if (list.has_tls) {
+        as_etcd_require_secret(settings);
+    }
+    return true;
+}
+
+void as_etcd_require_secret(struct settings *settings)
+{
+    struct as_etcd *etcd = &settings->as_etcd;
+    if (etcd->peer_secret[0] == '\0') {
+        memcpy(etcd->peer_secret, etcd->default_secret, sizeof etcd->peer_secret);
+    }
+}
+
+bool as_etcd_check_secret(struct settings *settings,
+                          bool is_alone,
+                          struct error *out_error)
+{
+    struct as_etcd *etcd = &settings->as_etcd;
+    // The node reports other errors when it reads the file.
+    if (etcd->peer_secret[0] == '\0' || access(etcd->peer_secret, F_OK) == 0 ||
+        errno != ENOENT) {
+        return true;
+    }
+    struct error command = {0};
+    program_add_command(&command);
+    error_add(&command, " init --secret ");
+    program_add_path(&command, etcd->peer_secret);
+    if (!is_alone) {
+        return error_set(
+            out_error,
+            "the peers need a shared secret in place of their certificates, "
+            "and %.500s does not exist. Copy it from another member. If none "
+            "has it, make it once, as the user that runs the node, and copy "
+            "it to all members:\n  %.1200s",
+            etcd->peer_secret, command.text);
+    }
+    etcd->is_peer_closed = true;
+    log_line(
+        LOG_LEVEL_WARN,
+        "event=peer_port_closed meaning=\"no member can be added, because the peers' "
+        "secret does not exist; make it with the next line's command, and restart\"");
+    log_message("  %s", command.text);
+    return true;
+}

@@ -1,0 +1,243 @@
+#include "config/as_etcd_table.h"
+
+#include "base/check.h"
+
+#include <string.h>
+
+static const char TOKENS[] =
+    "the cluster signs logins with its own key, and accepts no JWT";
+static const char SYNCS[] =
+    "the node still syncs each write; CONSENS_LOG_DURABILITY=none turns that off";
+static const char QUORUM[] = "the checks of a change of members cannot be turned off";
+static const char NO_V2[] = "there is no v2 API; its clients must change to v3";
+static const char GATEWAY[] =
+    "the JSON gateway stays on, and checks certificates and rights as gRPC does";
+static const char STDERR[] = "the log goes to stderr; redirect that";
+static const char OWN_CERTIFICATE[] =
+    "Remove it, and give the node a certificate with cert-file and key-file";
+static const char PEER_SECRET[] =
+    "Peers use no certificates: the cluster's secret admits them, and encrypts their "
+    "traffic. Remove the setting, keep the https:// URLs, and give the "
+    "secret only to members";
+static const char HOSTS[] =
+    "Remove it. To keep strangers out, use https:// URLs with trusted-ca-file";
+static const char RECOVER[] =
+    "Remove it. To go on without the lost members, see \"Lost members\" in as-etcd.md";
+static const char LIST_MEMBERS[] =
+    "Remove it, and list the members in initial-cluster: NAME=URL,NAME=URL,NAME=URL";
+static const char NO_PROXY[] =
+    "Remove it. Give clients the URLs of all members, or run etcd's own grpc-proxy";
+
+// clang-format off
+#define HONORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_HONORED, NULL, NULL}
+#define PROTECTS(name, type) {name, AS_ETCD_##type, AS_ETCD_PROTECTS, NULL, NULL}
+#define PEER_TLS(name, type) {name, AS_ETCD_##type, AS_ETCD_PEER_TLS, NULL, NULL}
+#define IGNORED(name, type)  {name, AS_ETCD_##type, AS_ETCD_IGNORED, NULL, NULL}
+
+static const struct as_etcd_row ROWS[] = {
+    HONORED("name", TEXT),
+    HONORED("data-dir", TEXT),
+    HONORED("wal-dir", TEXT),
+    HONORED("config-file", TEXT),
+    HONORED("listen-client-urls", TEXT),
+    HONORED("listen-client-http-urls", TEXT),
+    HONORED("listen-metrics-urls", TEXT),
+    HONORED("listen-peer-urls", TEXT),
+    HONORED("advertise-client-urls", TEXT),
+    HONORED("initial-advertise-peer-urls", TEXT),
+    HONORED("initial-cluster", TEXT),
+    HONORED("initial-cluster-state", TEXT),
+    HONORED("initial-cluster-token", TEXT),
+    HONORED("log-level", TEXT),
+    HONORED("debug", BOOL),
+    HONORED("quota-backend-bytes", NUMBER),
+    HONORED("watch-progress-notify-interval", DURATION),
+    HONORED("max-txn-ops", NUMBER),
+    HONORED("max-request-bytes", NUMBER),
+
+    PROTECTS("cert-file", TEXT),
+    PROTECTS("key-file", TEXT),
+    PROTECTS("trusted-ca-file", TEXT),
+    PROTECTS("client-cert-auth", BOOL),
+    PROTECTS("client-crl-file", TEXT),
+    PROTECTS("client-cert-allowed-hostname", TEXT),
+    PROTECTS("cipher-suites", TEXT),
+    PROTECTS("tls-min-version", TEXT),
+    PROTECTS("tls-max-version", TEXT),
+    PROTECTS("cors", TEXT),
+    PROTECTS("bcrypt-cost", NUMBER),
+    PROTECTS("auth-token-ttl", NUMBER),
+
+    PEER_TLS("peer-cert-file", TEXT),
+    PEER_TLS("peer-key-file", TEXT),
+    PEER_TLS("peer-trusted-ca-file", TEXT),
+    PEER_TLS("peer-client-cert-auth", BOOL),
+    PEER_TLS("peer-client-cert-file", TEXT),
+    PEER_TLS("peer-client-key-file", TEXT),
+    PEER_TLS("peer-skip-client-san-verification", BOOL),
+
+    {"auth-token", AS_ETCD_TEXT, AS_ETCD_WARNED, "simple", TOKENS},
+    {"unsafe-no-fsync", AS_ETCD_BOOL, AS_ETCD_WARNED, "false", SYNCS},
+    {"strict-reconfig-check", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", QUORUM},
+    {"enable-v2", AS_ETCD_BOOL, AS_ETCD_WARNED, "false", NO_V2},
+    {"enable-v2v3", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, NO_V2},
+    {"enable-grpc-gateway", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", GATEWAY},
+    {"log-outputs", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, STDERR},
+    {"log-output", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, STDERR},
+
+    {"auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", OWN_CERTIFICATE},
+    {"peer-auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", PEER_SECRET},
+    {"peer-crl-file", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
+    {"peer-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
+    {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
+    {"host-whitelist", AS_ETCD_TEXT, AS_ETCD_REFUSED, "*", HOSTS},
+    {"force-new-cluster", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", RECOVER},
+    {"discovery", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
+    {"discovery-srv", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
+    {"discovery-token", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
+    {"discovery-endpoints", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
+    {"proxy", AS_ETCD_TEXT, AS_ETCD_REFUSED, "off", NO_PROXY},
+
+    IGNORED("auto-compaction-mode", TEXT),
+    IGNORED("auto-compaction-retention", TEXT),
+    IGNORED("backend-batch-interval", DURATION),
+    IGNORED("backend-batch-limit", NUMBER),
+    IGNORED("backend-bbolt-freelist-type", TEXT),
+    IGNORED("bootstrap-defrag-threshold-megabytes", NUMBER),
+    IGNORED("client-cert-file", TEXT),
+    IGNORED("client-key-file", TEXT),
+    IGNORED("compact-hash-check-enabled", BOOL),
+    IGNORED("compact-hash-check-time", DURATION),
+    IGNORED("compaction-batch-limit", NUMBER),
+    IGNORED("compaction-sleep-interval", DURATION),
+    IGNORED("corrupt-check-time", DURATION),
+    IGNORED("discovery-cacert", TEXT),
+    IGNORED("discovery-cert", TEXT),
+    IGNORED("discovery-dial-timeout", DURATION),
+    IGNORED("discovery-fallback", TEXT),
+    IGNORED("discovery-insecure-skip-tls-verify", BOOL),
+    IGNORED("discovery-insecure-transport", BOOL),
+    IGNORED("discovery-keepalive-time", DURATION),
+    IGNORED("discovery-keepalive-timeout", DURATION),
+    IGNORED("discovery-key", TEXT),
+    IGNORED("discovery-password", TEXT),
+    IGNORED("discovery-proxy", TEXT),
+    IGNORED("discovery-request-timeout", DURATION),
+    IGNORED("discovery-srv-name", TEXT),
+    IGNORED("discovery-user", TEXT),
+    IGNORED("distributed-tracing-address", TEXT),
+    IGNORED("distributed-tracing-instance-id", TEXT),
+    IGNORED("distributed-tracing-sampling-rate", NUMBER),
+    IGNORED("distributed-tracing-service-name", TEXT),
+    IGNORED("downgrade-check-time", DURATION),
+    IGNORED("election-timeout", NUMBER),
+    IGNORED("enable-distributed-tracing", BOOL),
+    IGNORED("enable-lease-checkpoint-persist", BOOL),
+    IGNORED("enable-lease-checkpoint", BOOL),
+    IGNORED("enable-log-rotation", BOOL),
+    IGNORED("enable-pprof", BOOL),
+    IGNORED("feature-gates", TEXT),
+    IGNORED("grpc-keepalive-interval", DURATION),
+    IGNORED("grpc-keepalive-min-time", DURATION),
+    IGNORED("grpc-keepalive-timeout", DURATION),
+    IGNORED("heartbeat-interval", NUMBER),
+    IGNORED("initial-corrupt-check", BOOL),
+    IGNORED("initial-election-tick-advance", BOOL),
+    IGNORED("log-format", TEXT),
+    IGNORED("log-package-levels", TEXT),
+    IGNORED("log-rotation-config-json", TEXT),
+    IGNORED("logger", TEXT),
+    IGNORED("max-concurrent-streams", NUMBER),
+    IGNORED("max-learners", NUMBER),
+    IGNORED("max-snapshots", NUMBER),
+    IGNORED("max-wals", NUMBER),
+    IGNORED("memory-mlock", BOOL),
+    IGNORED("metrics", TEXT),
+    IGNORED("pre-vote", BOOL),
+    IGNORED("proxy-dial-timeout", NUMBER),
+    IGNORED("proxy-failure-wait", NUMBER),
+    IGNORED("proxy-read-timeout", NUMBER),
+    IGNORED("proxy-refresh-interval", NUMBER),
+    IGNORED("proxy-write-timeout", NUMBER),
+    IGNORED("raft-read-timeout", DURATION),
+    IGNORED("raft-write-timeout", DURATION),
+    IGNORED("self-signed-cert-validity", NUMBER),
+    IGNORED("snapshot-catchup-entries", NUMBER),
+    IGNORED("snapshot-count", NUMBER),
+    IGNORED("socket-reuse-address", BOOL),
+    IGNORED("socket-reuse-port", BOOL),
+    IGNORED("stop-grpc-service-on-defrag", BOOL),
+    IGNORED("txn-mode-write-with-shared-buffer", BOOL),
+    IGNORED("v2-deprecation", TEXT),
+    IGNORED("warning-apply-duration", DURATION),
+    IGNORED("warning-unary-request-duration", DURATION),
+    // etcd itself ignores these.
+    IGNORED("cluster-active-size", TEXT),
+    IGNORED("cluster-remove-delay", TEXT),
+    IGNORED("cluster-sync-interval", TEXT),
+    IGNORED("config", TEXT),
+    IGNORED("force", BOOL),
+    IGNORED("max-result-buffer", TEXT),
+    IGNORED("max-retry-attempts", TEXT),
+    IGNORED("peer-election-timeout", TEXT),
+    IGNORED("peer-heartbeat-interval", TEXT),
+    IGNORED("retry-interval", TEXT),
+    IGNORED("snapshot", BOOL),
+    IGNORED("test.coverprofile", TEXT),
+    IGNORED("test.outputdir", TEXT),
+    IGNORED("v", BOOL),
+    IGNORED("vv", BOOL),
+};
+// clang-format on
+
+enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
+_Static_assert(ROW_COUNT <= (int)AS_ETCD_ROWS_MAX, "each row has a value");
+
+size_t as_etcd_row_count(void)
+{
+    return ROW_COUNT;
+}
+
+const struct as_etcd_row *as_etcd_row(size_t index)
+{
+    CHECK(index < ROW_COUNT);
+    return &ROWS[index];
+}
+
+size_t as_etcd_row_index(const struct as_etcd_row *row)
+{
+    return (size_t)(row - ROWS);
+}
+
+static const char *without_prefix(const char *name)
+{
+    static const char PREFIX[] = "experimental-";
+    return name + (strncmp(name, PREFIX, strlen(PREFIX)) == 0 ? strlen(PREFIX) : 0);
+}
+
+const struct as_etcd_row *as_etcd_find_row(const char *name)
+{
+    name = without_prefix(name);
+    for (size_t i = 0; i < ROW_COUNT; i++) {
+        if (strcmp(ROWS[i].name, name) == 0) {
+            return &ROWS[i];
+        }
+    }
+    return NULL;
+}
+
+const struct as_etcd_row *as_etcd_suggest_row(const char *name)
+{
+    const char *names[ROW_COUNT];
+    for (size_t i = 0; i < ROW_COUNT; i++) {
+        names[i] = ROWS[i].name;
+    }
+    const char *nearest = name_find_nearest(without_prefix(name), names, ROW_COUNT);
+    return nearest != NULL ? as_etcd_find_row(nearest) : NULL;
+}
+
+bool as_etcd_row_protects(const struct as_etcd_row *row)
+{
+    return row->treatment == AS_ETCD_PROTECTS || row->treatment == AS_ETCD_PEER_TLS ||
+           row->treatment == AS_ETCD_REFUSED;
+}

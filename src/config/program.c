@@ -1,0 +1,40 @@
+#include "config/program.h"
+
+#include <limits.h>
+#include <stdio.h>
+#include <string.h>
+#include <unistd.h>
+
+bool program_is_etcd(const char *path)
+{
+    const char *slash = strrchr(path, '/');
+    return strcmp(slash != NULL ? slash + 1 : path, "etcd") == 0;
+}
+
+void program_add_command(struct error *out)
+{
+    char path[PATH_MAX] = "";
+    if (readlink("/proc/self/exe", path, sizeof path - 1) <= 0) {
+        error_add(out, "etcd consens");
+        return;
+    }
+    program_add_path(out, path);
+    error_add(out, "%s", program_is_etcd(path) ? " consens" : "");
+}
+
+void program_add_path(struct error *out, const char *path)
+{
+    static const char PLAIN[] = "abcdefghijklmnopqrstuvwxyzABCDEFGHIJKLMNOPQRSTUVWXYZ"
+                                "0123456789/._-+:@";
+    char directory[PATH_MAX] = "";
+    char whole[2 * PATH_MAX];
+    bool is_joined = path[0] != '/' && getcwd(directory, sizeof directory) != NULL;
+    (void)snprintf(whole, sizeof whole, "%s%s%s", is_joined ? directory : "",
+                   is_joined ? "/" : "", path);
+    const char *quote = whole[strspn(whole, PLAIN)] == '\0' ? "" : "'";
+    error_add(out, "%s", quote);
+    for (const char *at = whole; *at != '\0'; at++) {
+        error_add(out, "%s%c", *at == '\'' ? "'\\'" : "", *at);
+    }
+    error_add(out, "%s", quote);
+}
