@@ -201,6 +201,14 @@ struct paxos_members {
  * The header's ballot is the accepted ballot that `config` belongs to, or none if the sender cannot
  * vouch for that. Unlike a stored Config, this one has `founders` and `name` in generation 0, too.
  */
+enum paxos_ticket {        // of a learner that starts as etcd, and needs an entry (Z15)
+    PAXOS_TICKET_NONE = 0, // it needs none; from a member: no verdict
+    PAXOS_TICKET_WANTED,   // the leader's caller clears this if the learner has its entry
+    // The leader's caller sets these in its reply.
+    PAXOS_TICKET_NO_ENTRY,
+    PAXOS_TICKET_NAME_TAKEN,
+};
+
 struct paxos_roster {
     struct paxos_config config; // is_guest: the sender applies for the index `from`
     uint64_t name;              // digest of the sender's
@@ -209,6 +217,7 @@ struct paxos_roster {
     uint32_t is_reply;   // 1: it travels back on the connection of the step's message
     uint32_t joins;      // 1: the sender was started with --join
     uint32_t is_replica; // 1: ... and with --replica
+    uint32_t ticket;     // enum paxos_ticket; the core sends none
 };
 
 enum paxos_change_kind {

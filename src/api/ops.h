@@ -192,6 +192,8 @@ enum op_target { // of an HTTP request
       TAKES_KEY | TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)    \
     X(CLUSTER, cluster, 31, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_NOTHING, TAKES_NOTHING,      \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(MEMBER_ENTRY, member_entry, 37, LEVEL_MEMBER_TABLE, OP_IS_WRITE, NEEDS_ADMIN,      \
+      TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                \
     X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
 #define MEMBER_OPS(X) /* the key is a member's name; service/admin/member_changes.c */   \
@@ -235,7 +237,7 @@ enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 38 // larger than any
+        OP_NUMBERS = 39 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates
@@ -293,7 +295,8 @@ static inline bool op_changes_members(uint32_t number)
 static inline bool op_changes_etcd(uint32_t number)
 {
     return number == OP_LEASE_GRANT || number == OP_LEASE_RENEW ||
-           number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE;
+           number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE ||
+           number == OP_MEMBER_ENTRY;
 }
 
 static inline bool op_takes(uint32_t number, uint32_t takes)

@@ -95,7 +95,8 @@ struct response {
     uint64_t lag_ms; // since the node last had all that the leader reported as decided
     bool knows_long_keys; // it has stored one; not sent
     bool sends_lag;       // true for local reads
-    uint64_t cluster_id;  // this and the next: only for requests of etcd's API
+    uint64_t cluster_id;  // this and the next two: only for requests of etcd's API
+    uint64_t member_id;   // of this node; 0: it follows from the name
     uint64_t term;        // rises with the leader's ballot
 
     // Only response_unpack() sets these, as a later release may send an unknown status.

@@ -82,6 +82,15 @@ static const struct {
     [CAUSE_READS_TOO_MUCH] =
         {CS_TOO_MANY, "the reads and previous items of the request would exceed 8 MiB in "
                       "total: request fewer keys"},
+    [CAUSE_ENTRY_MALFORMED] = {CS_MALFORMED, "the entry of the member is malformed"},
+    [CAUSE_ENTRY_MISSING] = {CS_NOT_FOUND, "no member has this id"},
+    [CAUSE_ENTRY_EXISTS] = {CS_PRECONDITION, "another member has this peer URL or name"},
+    [CAUSE_ENTRY_STAGE] = {CS_PRECONDITION, "the member has changed meanwhile: retry"},
+    [CAUSE_TOO_MANY_MEMBERS] =
+        {CS_TOO_MANY,
+         "the cluster has 7 members, which is the maximum: remove one first"},
+    [CAUSE_TOO_MANY_LEARNERS] = {CS_CHANGE_REFUSED,
+                                 "the cluster has too many learners: promote one first"},
 };
 
 enum cs_status cause_status(enum kv_cause cause)

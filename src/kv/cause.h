@@ -38,6 +38,12 @@ enum kv_cause { // append only: stored responses contain these numbers
     CAUSE_VISITS_TOO_MANY,
     CAUSE_READS_TOO_MUCH,
     CAUSE_COMPARES_TOO_MANY,
+    CAUSE_ENTRY_MALFORMED,
+    CAUSE_ENTRY_MISSING,
+    CAUSE_ENTRY_EXISTS,
+    CAUSE_ENTRY_STAGE,
+    CAUSE_TOO_MANY_MEMBERS,
+    CAUSE_TOO_MANY_LEARNERS,
     CAUSES,
 };
 

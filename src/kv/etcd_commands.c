@@ -144,6 +144,10 @@ void etcd_commands_apply(struct kv *kv,
     case OP_COMPACT:
         compact(kv, command->op.amount, out_response);
         break;
+    case OP_MEMBER_ENTRY:
+        kv_raise_level(kv, LEVEL_MEMBER_TABLE);
+        refuse(member_table_apply(&kv->members, command->op.value), out_response);
+        break;
     default:
         announce(kv, &command->op, out_response);
         break;

@@ -40,6 +40,7 @@ void kv_destroy(struct kv **kv)
     sessions_fini(&(*kv)->sessions);
     users_fini(&(*kv)->users);
     urls_fini(&(*kv)->urls);
+    member_table_fini(&(*kv)->members);
     deletions_fini(&(*kv)->deletions);
     CHECK(LIST_EMPTY(&(*kv)->scratch->scans));
     buffer_fini(&(*kv)->scratch->names);

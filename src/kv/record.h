@@ -24,6 +24,7 @@
  *   MARK    2^16 + 2; the compaction mark
  *   URL     2^16 + 3; bytes of the node's name; name; URL
  *   PROTECTED  2^16 + 4; no further field (U7)
+ *   MEMBER  2^16 + 5; etcd's cluster id, or 0; an entry (wire/member_entry.h), if there is any
  *
  * TOTALS comes first. LEVEL, USERS, the users and the sessions (by last use) follow in this order,
  * and all precede TXNS. Items and leases may be anywhere after TOTALS. The digests cover only the
@@ -63,6 +64,7 @@ enum { // any other kind is a level
     KV_LATER_MARK,
     KV_LATER_URL,
     KV_LATER_PROTECTED,
+    KV_LATER_MEMBER,
     KV_LATER_END, // follows the last kind
 };
 

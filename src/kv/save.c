@@ -49,6 +49,7 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     }
     users_save(&kv->users, &save->kept);
     urls_save(&kv->urls, &save->kept);
+    member_table_save(&kv->members, &save->kept);
     if (kv->compacted_revisions > 0) {
         const uint64_t mark[] = {KV_LATER_MARK, kv_compaction_mark(kv)};
         kv_record_put_words(&save->kept, KV_RECORD_LATER, mark, 2);

@@ -13,6 +13,7 @@
 #include "kv/history.h"
 #include "kv/idempotency.h"
 #include "kv/items.h"
+#include "kv/member_table.h"
 #include "kv/record.h"
 #include "kv/sessions.h"
 #include "kv/urls.h"
@@ -54,6 +55,7 @@ struct kv {
     struct users users;
     struct deletions deletions;
     struct urls urls;
+    struct member_table members;
     uint64_t compacted_revisions; // the compaction mark plus 1; 0: there is none
     bool is_protected; // it may only be served to callers with a credential (U7)
     struct kv_counts counts;

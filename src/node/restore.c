@@ -1,5 +1,6 @@
 #include "node/restore.h"
 
+#include "kv/member_table.h"
 #include "node/boot.h"
 #include "node/state_file.h"
 #include "replica/origin.h"
@@ -12,6 +13,7 @@ void restore_prepare(struct kv *kv,
                      const char *word,
                      uint64_t jump)
 {
+    kv_forget_members(kv);
     if (jump == ORIGIN_JUMP_BY_CLOCK) {
         kv_leave_cluster(kv, ORIGIN_REVISION_GAP, 0);
     } else {

@@ -146,6 +146,10 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only a node announces its URL: change its setting etcd instead");
+    } else if (request->command.op.number == OP_MEMBER_ENTRY && !request->is_etcd) {
+        responder_refuse_text(
+            &service->responder, &from, CS_FORBIDDEN,
+            "only etcd's API changes the member table: use etcdctl member");
     } else if (obstacles != 0) {
         responder_refuse(&service->responder, &from, obstacles_status(obstacles));
     } else {

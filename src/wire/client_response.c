@@ -429,6 +429,7 @@ static void put_info(struct cs_buffer *out, const struct response *response)
     }
     put_unless_zero(&map, "current", response->current_revision);
     put_unless_zero(&map, "cluster", response->cluster_id);
+    put_unless_zero(&map, "member", response->member_id);
     put_unless_zero(&map, "term", response->term);
     writer_end_map(&map);
 }
@@ -512,6 +513,7 @@ static uint64_t *find_number(struct cs_view key, struct response *out)
     } NUMBERS[] = {
         {"cluster", offsetof(struct response, cluster_id)},
         {"term", offsetof(struct response, term)},
+        {"member", offsetof(struct response, member_id)},
         {"limit", offsetof(struct response, limit)},
         {"actual", offsetof(struct response, actual)},
         {"session", offsetof(struct response, session)},

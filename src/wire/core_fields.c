@@ -119,6 +119,10 @@ static const struct field ROSTER[] = {
     FLAG(roster.is_reply), FLAG(roster.joins), FLAG(roster.is_replica),
 };
 
+static const struct field ROSTER_REST[] = {
+    {AT(roster.ticket), 4, PAXOS_TICKET_NAME_TAKEN},
+};
+
 static const struct field CHANGE_REPLY_REST[] = {TROUBLE(change.trouble)};
 
 static const struct field CHANGE[] = {
@@ -181,6 +185,7 @@ static const struct {
                            AT(accept_sync.config.generation)},
     [PAXOS_HEARTBEAT_REPLY] = {FIELDS_OF(HEARTBEAT_REPLY_REST),
                                AT(heartbeat_reply.trouble)},
+    [PAXOS_ROSTER] = {FIELDS_OF(ROSTER_REST), AT(roster.ticket)},
     [PAXOS_CHANGE_REPLY] = {FIELDS_OF(CHANGE_REPLY_REST), AT(change.trouble)},
 };
 

@@ -8,7 +8,7 @@
  *            ballot(3) field... entry...      fields: by type, see core_fields.c
  *     entry  time_ms type digest(2) payload   only in ACCEPT_SYNC, ACCEPT and ENTRIES
  *            A ROSTER ends with its cards: one bin, see card.c
- *   CORE_CHANGED   the same, with the rest of the message's Config, or its trouble, before entries
+ *   CORE_CHANGED   the same, with the rest of the message's Config, its trouble or its ticket
  *   FORWARD  from to cluster_id(2) boot sequence ballot(3) batch
  *   REFUSED  from to cluster_id(2) boot sequence status request_id...
  *   SNAPSHOT_ASK   from to cluster_id(2) slot least offset
@@ -23,8 +23,8 @@
  * exactly the length for its kind and type, with at most LIMIT_MESSAGE_ENTRIES entries and
  * WIRE_FORWARD_COMMANDS_MAX request ids; each field is within the range of its table row; each
  * encoding is minimal; nothing follows; each payload matches its entry's digest; a REFUSED status
- * means "not applied"; the generation or trouble in a CORE_CHANGED is above 0; and a ROSTER has at
- * most PAXOS_MEMBERS_MAX cards, all valid.
+ * means "not applied"; the generation, trouble or ticket in a CORE_CHANGED is above 0; and a ROSTER
+ * has at most PAXOS_MEMBERS_MAX cards, all valid.
  */
 #include "wire/peer_message.h"
 

@@ -21,6 +21,7 @@ static void writes_have_the_numbers_that_stand_in_logs(void **state)
     assert_int_equal(OP_LEASE_REVOKE, 26);
     assert_int_equal(OP_COMPACT, 29);
     assert_int_equal(OP_ANNOUNCE, 30);
+    assert_int_equal(OP_MEMBER_ENTRY, 37);
 }
 
 static void each_operation_is_found_by_its_word(void **state)
@@ -34,7 +35,7 @@ static void each_operation_is_found_by_its_word(void **state)
             assert_int_equal(op_find(view_of_text(row->word)), number);
         }
     }
-    assert_int_equal(count, 36);
+    assert_int_equal(count, 37);
     assert_int_equal(op_find(view_of("put", 3)), OP_PUT);
     assert_int_equal(op_find(view_of("puts", 4)), 0);
     assert_int_equal(op_find(view_of("pu", 2)), 0);

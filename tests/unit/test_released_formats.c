@@ -10,6 +10,7 @@
 #include "base/hex.h"
 #include "kv/import.h"
 #include "kv/load.h"
+#include "kv/member_table.h"
 #include "kv/record.h"
 #include "kv/save.h"
 #include "replica/slot.h"
@@ -435,6 +436,26 @@ static void write_guards(void)
     buffer_fini(&packed);
 }
 
+static void write_members(void)
+{
+    const struct entry_change change = {
+        .kind = ENTRY_FOUND,
+        .learners_max = 2,
+        .count = 1,
+        .entries = {{.id = 77,
+                     .stage = ENTRY_STARTED,
+                     .is_learner = true,
+                     .name = TEXT("m1"),
+                     .peer_urls = TEXT("http://a:2380"),
+                     .client_urls = TEXT("http://a:2379")}}};
+    struct cs_buffer value = {0};
+    entry_change_pack(&value, &change);
+    APPLY("member_entry", CS_OK,
+          .op = {.number = OP_MEMBER_ENTRY, .value = view_of_buffer(&value)});
+    buffer_fini(&value);
+    kv_import_cluster_id(samples.kv, 78);
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -457,6 +478,8 @@ static int make_samples(void **state)
     raise_level(LEVEL_GUARDS);
     write_guards();
     kv_protect(samples.kv);
+    save();
+    write_members();
     save();
     kv_destroy(&samples.kv);
     return 0;

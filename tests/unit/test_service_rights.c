@@ -35,6 +35,7 @@ static const uint32_t ADMITTED[OP_NUMBERS] = {
     [OP_TOKENS] = ADMIN,
     [OP_COMPACT] = ADMIN,
     [OP_ANNOUNCE] = NODES,
+    [OP_MEMBER_ENTRY] = NODES, // and admins, through etcd's API
     [OP_SESSION] = USERS,
     [OP_WHOAMI] = USERS,
     [OP_ENDPOINTS] = USERS,
