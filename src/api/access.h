@@ -17,9 +17,12 @@ enum { CREDENTIAL_BYTES = 32 }; // of a SHA-256 hash, and of a CURVE key
 
 enum credential_kind {
     CREDENTIAL_NONE = 0,
-    CREDENTIAL_HASH, // the SHA-256 of a bearer token's secret
-    CREDENTIAL_KEY,  // a CURVE public key, proven in the handshake
-    CREDENTIAL_NAME, // the CN of a verified client certificate
+    CREDENTIAL_HASH,  // the SHA-256 of a bearer token's secret
+    CREDENTIAL_KEY,   // a CURVE public key, proven in the handshake
+    CREDENTIAL_NAME,  // the CN of a verified client certificate
+    CREDENTIAL_LOGIN, // a login token (api/login.h); empty: a token of an unknown form
+    // The same on a call or connection for which it was accepted before: it does not expire.
+    CREDENTIAL_KEPT_LOGIN,
     CREDENTIAL_KINDS,
 };
 
@@ -51,7 +54,8 @@ struct caller {
     struct cs_view credential;
     struct cs_view address; // the remote IP address as text, for the audit log
     uint32_t undo_step;     // enum undo_step
-    uint64_t undo_id;       // names the call of etcd's API that the step belongs to
+    uint32_t source; // of a login: tells the connections of one address apart; 0: unknown
+    uint64_t undo_id; // names the call of etcd's API that the step belongs to
     struct scan_step scan;
 };
 
@@ -66,6 +70,8 @@ struct grant {
     bool may_write;        // includes reading
 };
 
+struct account;
+
 struct user {    // views are borrowed
     uint64_t id; // never reused; 0: root, or not stored yet
     struct cs_view name;
@@ -75,6 +81,8 @@ struct user {    // views are borrowed
     bool is_admin;      // has every right
     uint32_t grant_count;
     struct grant grants[LIMIT_USER_GRANTS];
+    const struct account
+        *account; // kv/accounts.h; it replaces the grants. NULL: a token.
     // Only in a request to add the user:
     bool replaces;             // a different user of this name is removed
     struct cs_view token_text; // over HTTP: the caller's own token; empty: none

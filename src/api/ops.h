@@ -196,6 +196,17 @@ enum op_target { // of an HTTP request
       TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                \
     X(PROGRESS, progress, 32, LEVEL_PLAIN, OP_IS_WATCH, NEEDS_USER, TAKES_NOTHING,       \
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
+#define AUTH_OPS(X) /* etcd's users and roles (accounts.h); see README.md */             \
+    X(AUTH_CHANGE, auth_change, 40, LEVEL_ACCOUNTS, OP_IS_WRITE, NEEDS_ADMIN,            \
+      TAKES_VALUE, RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                \
+    X(AUTH_READ, auth_read, 41, LEVEL_PLAIN, OP_IS_READ, NEEDS_ADMIN,                    \
+      TAKES_KEY | TAKES_PREFIX | TAKES_AMOUNT,                                           \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(LOGIN, login, 42, LEVEL_PLAIN, OP_IS_READ, NEEDS_NOTHING,                          \
+      TAKES_KEY | TAKES_VALUE,                                                           \
+      RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
+    X(PERMIT, permit, 43, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_AMOUNT,            \
+      RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)
 #define MEMBER_OPS(X) /* the key is a member's name; service/admin/member_changes.c */   \
     X(MEMBER_REMOVE, member_remove, 33, LEVEL_MEMBERS, OP_IS_ORDER, NEEDS_ADMIN,         \
       TAKES_KEY,                                                                         \
@@ -230,14 +241,14 @@ enum op_target { // of an HTTP request
       RETURNS_STATUS, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                             \
     X(ENDPOINTS, endpoints, 36, LEVEL_PLAIN, OP_IS_LOCAL, NEEDS_USER, TAKES_NOTHING,     \
       RETURNS_DATA, NO_STATE, NO_HTTP, NO_LIBRARY, NO_CLI)                               \
-    USER_OPS(X) ETCD_OPS(X) MEMBER_OPS(X)
+    USER_OPS(X) ETCD_OPS(X) AUTH_OPS(X) MEMBER_OPS(X)
 // clang-format on
 
 enum op {
 #define X(NAME, name, number, ...) OP_##NAME = (number),
     OPS(X)
 #undef X
-        OP_NUMBERS = 39 // larger than any
+        OP_NUMBERS = 45 // larger than any
 };
 
 enum { ADDED_NAME_BYTES = 20 }; // of the suffix that EFFECT_CREATES generates
@@ -291,12 +302,12 @@ static inline bool op_changes_members(uint32_t number)
            number == OP_MEMBER_DEMOTE;
 }
 
-/* True for the writes of ETCD_OPS. */
+/* True for the writes of ETCD_OPS and AUTH_OPS. */
 static inline bool op_changes_etcd(uint32_t number)
 {
     return number == OP_LEASE_GRANT || number == OP_LEASE_RENEW ||
            number == OP_LEASE_REVOKE || number == OP_COMPACT || number == OP_ANNOUNCE ||
-           number == OP_MEMBER_ENTRY;
+           number == OP_MEMBER_ENTRY || number == OP_AUTH_CHANGE;
 }
 
 static inline bool op_takes(uint32_t number, uint32_t takes)

@@ -69,6 +69,9 @@ struct command {
     struct operation op;
     struct cs_view branches; // of OP_TXN, packed
     uint32_t condition;      // enum command_condition
+    // Set by the service with `user` (U9): that of an account's password, or GENERATION_ANY.
+    // 0: a token's user, or a caller without a credential.
+    uint32_t generation;
     uint64_t condition_revision;
     // The fencing token: this key must have this created revision (K6). Empty: none.
     struct cs_view fence;

@@ -56,6 +56,8 @@ enum {
     LEVEL_IMPORTS = 6,
     // The ids and URLs of members that start as etcd, and the operation member_entry (Z15).
     LEVEL_MEMBER_TABLE = 6,
+    // etcd's users and roles, and commands with the generation of their credential (U9).
+    LEVEL_ACCOUNTS = 6,
     // A token_add that replaces the user of its name (U6).
     LEVEL_REPLACED_USERS = 6,
     // An announcement has inner addresses, and may lack the URL of etcd's API (N3).

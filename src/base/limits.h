@@ -109,6 +109,15 @@ enum {
     LIMIT_USERS = 4096,
     LIMIT_USERS_TEXT_BYTES = 512 * 1024, // of all their names and prefixes
 
+    /* ---- etcd's users (accounts) and roles; a save copies them at once ---- */
+    LIMIT_ACCOUNTS = 16384,
+    LIMIT_ROLES = 16384,
+    LIMIT_ACCOUNTS_BYTES = 4 * 1024 * 1024, // of the records of both
+    LIMIT_ACCOUNT_NAME_BYTES = 256,         // also of a role
+    LIMIT_ACCOUNT_ROLES = 128, // of one account; each key of a request is sought in all
+    LIMIT_ROLE_PERMISSIONS = 4096,
+    LIMIT_ROLE_BYTES = 1024 * 1024, // a role is one record
+
     /* ---- the history ---- */
     LIMIT_HISTORY_BYTES = 16 * 1024 * 1024, // default of limits/history
     LIMIT_HISTORY_MS =

@@ -1,11 +1,37 @@
 #include "kv/etcd.h"
 
+#include "kv/account_rights.h"
 #include "kv/state.h"
 
 static bool is_admin(const struct kv *kv, uint64_t id)
 {
     const struct user *user = users_find_id(&kv->users, id);
     return id == 0 || (user != NULL && user->is_admin);
+}
+
+/* Accounts share all leases but those of tokens. While auth is off, they are like anybody. */
+static bool is_open_to_account(const struct kv *kv,
+                               const struct account *account,
+                               const struct lease *lease)
+{
+    return !kv->accounts.is_enabled || account->user->is_admin ||
+           lease->terms.user == 0 || lease->terms.user == KV_LEASE_SHARED;
+}
+
+static enum kv_cause find_for_account(const struct kv *kv,
+                                      const struct account *account,
+                                      const struct lease *lease,
+                                      enum permission_type type,
+                                      struct kv_lease *out_lease)
+{
+    if (!is_open_to_account(kv, account, lease)) {
+        return CAUSE_LEASE_FOREIGN;
+    }
+    if (kv->accounts.is_enabled && !account_covers_lease(account, lease, type)) {
+        return CAUSE_LEASE_FOREIGN;
+    }
+    *out_lease = lease->terms;
+    return CAUSE_NONE;
 }
 
 static bool may_share(const struct kv *kv, uint64_t id, const struct lease *lease)
@@ -23,6 +49,10 @@ kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *
     if (lease == NULL) {
         return CAUSE_LEASE_MISSING;
     }
+    const struct account *account = kv_account_by_id(kv, user);
+    if (account != NULL) {
+        return find_for_account(kv, account, lease, PERMISSION_WRITE, out_lease);
+    }
     if (lease->terms.user != user && !is_admin(kv, user) && !may_share(kv, user, lease)) {
         return CAUSE_LEASE_FOREIGN;
     }
@@ -30,10 +60,28 @@ kv_find_lease(const struct kv *kv, uint64_t user, uint64_t id, struct kv_lease *
     return CAUSE_NONE;
 }
 
+enum kv_cause kv_look_at_lease(const struct kv *kv,
+                               uint64_t user,
+                               uint64_t id,
+                               bool shows_keys,
+                               struct kv_lease *out_lease)
+{
+    const struct lease *lease = leases_find(&kv->items.leases, id);
+    const struct account *account = kv_account_by_id(kv, user);
+    if (lease == NULL || account == NULL) {
+        return kv_find_lease(kv, user, id, out_lease);
+    }
+    if (shows_keys) {
+        return find_for_account(kv, account, lease, PERMISSION_READ, out_lease);
+    }
+    *out_lease = lease->terms;
+    return is_open_to_account(kv, account, lease) ? CAUSE_NONE : CAUSE_LEASE_FOREIGN;
+}
+
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id)
 {
     const struct leases *leases = &kv->items.leases;
-    const struct lease *lease = is_admin(kv, user)
+    const struct lease *lease = is_admin(kv, user) || kv_account_by_id(kv, user) != NULL
                                     ? leases_find_after(leases, id)
                                     : leases_find_own_after(leases, user, id);
     return lease != NULL ? lease->terms.id : 0;

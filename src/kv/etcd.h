@@ -9,7 +9,7 @@
 
 #include "kv/kv.h"
 
-// The user of a lease that came from etcd, where leases have none (N2).
+// The user of a lease of an account, or from etcd, where leases have none (N2).
 #define KV_LEASE_SHARED UINT64_MAX
 
 struct kv_lease {
@@ -27,7 +27,13 @@ enum kv_cause kv_find_lease(const struct kv *kv,
                             uint64_t user,
                             uint64_t id,
                             struct kv_lease *out_lease);
-/* The next greater id among the user's own leases, or among all for an admin. 0: none. */
+/* Likewise for a read. An account needs the right to read the keys, and only if they are shown. */
+enum kv_cause kv_look_at_lease(const struct kv *kv,
+                               uint64_t user,
+                               uint64_t id,
+                               bool shows_keys,
+                               struct kv_lease *out_lease);
+/* The next greater id among a token's own leases, or among all for any other caller. 0: none. */
 uint64_t kv_lease_after(const struct kv *kv, uint64_t user, uint64_t id);
 /* Visits the lease's items that follow the key, in key order, until `visit` returns false. */
 void kv_walk_lease(const struct kv *kv,

@@ -42,8 +42,9 @@ static void grant_lease(struct kv *kv,
                         uint64_t time_ms,
                         struct response *out_response)
 {
+    bool is_account = command->user != 0 && command->generation != 0;
     const struct kv_lease terms = {.id = command->op.lease,
-                                   .user = command->user,
+                                   .user = is_account ? KV_LEASE_SHARED : command->user,
                                    .ttl_ms = (uint64_t)command->op.amount,
                                    .deadline_ms = time_ms + (uint64_t)command->op.amount};
     if (terms.id == 0 || terms.ttl_ms < 1 || terms.ttl_ms > LIMIT_LEASE_MS) {

@@ -3,6 +3,8 @@
 #include "base/alloc.h"
 #include "base/check.h"
 #include "base/limits.h"
+#include "kv/account_rights.h"
+#include "kv/auth_commands.h"
 #include "kv/compact.h"
 #include "kv/conditions.h"
 #include "kv/etcd_commands.h"
@@ -39,6 +41,7 @@ void kv_destroy(struct kv **kv)
     items_fini(&(*kv)->items);
     sessions_fini(&(*kv)->sessions);
     users_fini(&(*kv)->users);
+    accounts_fini(&(*kv)->accounts);
     urls_fini(&(*kv)->urls);
     member_table_fini(&(*kv)->members);
     deletions_fini(&(*kv)->deletions);
@@ -98,6 +101,7 @@ void kv_leave_cluster(struct kv *kv, uint64_t revision_gap, uint64_t session_gap
     }
     history_forget(&kv->history, kv->revision);
     sessions_end_all(&kv->sessions, session_gap);
+    accounts_forget_key(&kv->accounts);
     urls_fini(&kv->urls);
 }
 
@@ -175,6 +179,11 @@ add_user(struct kv *kv, const struct operation *operation, struct response *out_
         return;
     }
     kv_raise_level(kv, user_level(operation->value));
+    if (kv_account_by_name(kv, user.name) != NULL) { // a certificate's CN would name both
+        out_response->result.status = cause_status(CAUSE_NAME_IN_USE);
+        out_response->trace.cause = CAUSE_NAME_IN_USE;
+        return;
+    }
     const struct user *namesake = users_find(&kv->users, USERS_BY_NAME, user.name);
     uint64_t former_id = namesake != NULL ? namesake->id : 0;
     out_response->result.status = users_add(&kv->users, &user, kv->revision);
@@ -208,6 +217,8 @@ static void apply(struct kv *kv,
         add_user(kv, &command->op, out_response);
     } else if (command->op.number == OP_TOKEN_RM) {
         out_response->result.status = remove_user(kv, command->op.key);
+    } else if (command->op.number == OP_AUTH_CHANGE) {
+        auth_commands_apply(kv, &command->op, out_response);
     } else if (op_changes_etcd(command->op.number)) {
         kv_raise_level(kv, LEVEL_ETCD);
         etcd_commands_apply(kv, command, time_ms, out_response);
@@ -270,8 +281,11 @@ void kv_apply(struct kv *kv,
     kv->time_ms = time_ms;
     sessions_expire(&kv->sessions, time_ms);
     // This comes first, because a stored response may contain values (U4).
-    if (command->user != 0 && users_find_id(&kv->users, command->user) == NULL) {
-        out_response->result.status = CS_UNAUTHORIZED;
+    enum cs_status refusal = command->user != 0 || kv->accounts.is_enabled
+                                 ? kv_check_caller(kv, command)
+                                 : CS_OK;
+    if (refusal != CS_OK) {
+        out_response->result.status = refusal;
     } else if (command->session != 0) {
         write_in_session(kv, command, time_ms, out_response);
     } else {
@@ -452,7 +466,7 @@ uint64_t kv_session_count(const struct kv *kv)
 uint64_t kv_bytes(const struct kv *kv)
 {
     return kv->items.bytes + kv->items.expiries.bytes + kv->idempotency.bytes +
-           kv->users.bytes + kv->items.leases.count * LEASE_BYTES;
+           kv->users.bytes + kv->accounts.bytes + kv->items.leases.count * LEASE_BYTES;
 }
 
 uint64_t kv_idempotency_bytes(const struct kv *kv)

@@ -184,14 +184,17 @@ struct item *lease_next_key(struct item *item)
     return next != NULL ? item_of_expiry(next) : NULL;
 }
 
-struct item *lease_find_key_after(const struct lease *lease, struct cs_view key)
+struct item *lease_find_key_from(const struct lease *lease, struct cs_view key)
 {
     struct expiry *first = lease_keys_find_from(&lease->keys, key);
-    if (first == NULL) {
-        return NULL;
-    }
-    struct item *item = item_of_expiry(first);
-    return view_compare(item_key(item), key) == 0 ? lease_next_key(item) : item;
+    return first != NULL ? item_of_expiry(first) : NULL;
+}
+
+struct item *lease_find_key_after(const struct lease *lease, struct cs_view key)
+{
+    struct item *item = lease_find_key_from(lease, key);
+    return item != NULL && view_compare(item_key(item), key) == 0 ? lease_next_key(item)
+                                                                  : item;
 }
 
 bool lease_find_prefix(const struct lease *lease, struct cs_view *out_prefix)

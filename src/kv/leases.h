@@ -70,6 +70,7 @@ void leases_detach(struct leases *leases, struct item *item);
 void leases_relink_key(struct leases *leases, struct item *old, struct item *moved);
 /* The lease's items in key order, marked ones included. NULL: there is no further one. */
 struct item *lease_find_key_after(const struct lease *lease, struct cs_view key);
+struct item *lease_find_key_from(const struct lease *lease, struct cs_view key);
 struct item *lease_next_key(struct item *item);
 /* The longest prefix of all its keys, marked ones included. False: it has none. */
 bool lease_find_prefix(const struct lease *lease, struct cs_view *out_prefix);

@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/limits.h"
+#include "kv/account_records.h"
 #include "kv/record.h"
 #include "kv/state.h"
 
@@ -115,6 +116,10 @@ static bool load_later(struct kv_load *load, const struct state_record *record)
         return kv->level >= LEVEL_USERS && users_load_counters(&kv->users, fields);
     case KV_LATER_USER:
         return users_load(&kv->users, fields);
+    case KV_LATER_AUTH:
+    case KV_LATER_ROLE:
+    case KV_LATER_ACCOUNT:
+        return kv->level >= LEVEL_ACCOUNTS && accounts_load(kv, fields);
     case KV_LATER_LEASE:
         return load_lease(&kv->items.leases, fields);
     case KV_LATER_LEASED:

@@ -42,12 +42,14 @@ void kv_save_begin(struct kv *kv, struct cs_buffer *out)
     save->kept_sum = kv->sessions.sum;
     digest_add(&save->kept_sum, kv->idempotency.sum);
     digest_add(&save->kept_sum, kv->users.sum);
+    digest_add(&save->kept_sum, kv->accounts.sum);
     // This comes first, or an earlier release would report the records of this level as damaged.
     if (kv->level > LEVEL_FIRST) {
         const uint64_t level = kv->level;
         kv_record_put_words(&save->kept, KV_RECORD_LATER, &level, 1);
     }
     users_save(&kv->users, &save->kept);
+    accounts_save(&kv->accounts, &save->kept);
     urls_save(&kv->urls, &save->kept);
     member_table_save(&kv->members, &save->kept);
     if (kv->compacted_revisions > 0) {
@@ -137,6 +139,7 @@ static size_t append_kept(struct save *save)
         digest_subtract(&save->kept_sum, idempotency_digest_record(record.fields));
     } else if (record.type == KV_RECORD_LATER) {
         digest_subtract(&save->kept_sum, users_digest_record(record.fields));
+        digest_subtract(&save->kept_sum, accounts_digest_record(record.fields));
     }
     save->kept_left = rest;
     return bytes;

@@ -7,6 +7,7 @@
 #ifndef CONSENS_KV_STATE_H
 #define CONSENS_KV_STATE_H
 
+#include "kv/account_table.h"
 #include "kv/deletions.h"
 #include "kv/etcd.h"
 #include "kv/guards.h"
@@ -53,6 +54,7 @@ struct kv {
     struct sessions sessions;
     struct idempotency idempotency;
     struct users users;
+    struct accounts accounts;
     struct deletions deletions;
     struct urls urls;
     struct member_table members;

@@ -5,6 +5,7 @@
  *   sum of the items' digests, revision, number of items, digest of the sessions
  *   and, if there are any: sum of the digests of stored responses
  * If there ever was a user, the digest of the users is added to it.
+ * So is that of the accounts and roles, if there ever was one.
  * If there is a lease, a compaction mark or a URL, the XXH3-128 of these numbers is added, too:
  *   sum of the leases' digests, number of leases, the mark plus 1 (or 0), digest of the URLs
  * If there is a member table, the XXH3-128 of KV_LATER_MEMBER and its digest is added.
@@ -39,6 +40,9 @@ struct cs_digest kv_digest(const struct kv *kv)
         digest_words(words, kv->idempotency.count == 0 ? count - 2 : count);
     if (kv->users.last_id != 0) {
         digest_add(&digest, users_digest(&kv->users));
+    }
+    if (accounts_exist(&kv->accounts)) {
+        digest_add(&digest, accounts_digest(&kv->accounts));
     }
     if (state_has_etcd(kv)) {
         digest_add(&digest, digest_etcd(kv));

@@ -4,6 +4,7 @@
 #include "base/limits.h"
 #include "base/work.h"
 #include "kv/added.h"
+#include "kv/auth_commands.h"
 #include "kv/conditions.h"
 #include "kv/operations.h"
 #include "kv/pace.h"
@@ -360,6 +361,9 @@ bool kv_stores(const struct kv *kv, const struct command *command)
     struct branches branches;
     bool stores =
         command->op.number == OP_TOKEN_ADD || command->op.number == OP_LEASE_GRANT;
+    if (command->op.number == OP_AUTH_CHANGE) {
+        return auth_commands_growth(&command->op) > 0;
+    }
     if (!state_decode(kv, command, &branches)) {
         return false;
     }
@@ -375,6 +379,9 @@ bool kv_deletes(const struct kv *kv, const struct command *command)
     bool deletes = false;
     if (command->op.number == OP_TOKEN_RM) {
         return true; // even if this node does not know the user yet (U4)
+    }
+    if (command->op.number == OP_AUTH_CHANGE) {
+        return auth_commands_growth(&command->op) == 0;
     }
     if (command->op.number == OP_LEASE_REVOKE) {
         return leases_find(&kv->items.leases, command->op.lease) != NULL;
@@ -398,6 +405,9 @@ uint64_t kv_growth(const struct kv *kv, const struct command *command)
     uint64_t most = 0;
     if (command->op.number == OP_TOKEN_ADD) {
         return users_growth(&command->op);
+    }
+    if (command->op.number == OP_AUTH_CHANGE) {
+        return auth_commands_growth(&command->op);
     }
     if (command->op.number == OP_LEASE_GRANT) {
         return LEASE_BYTES;

@@ -213,10 +213,15 @@ void users_fini(struct users *users)
     }
 }
 
-static enum cs_status add(struct users *users, const struct user *user, uint64_t revision)
+uint64_t users_next_id(const struct users *users, uint64_t revision)
 {
     // A restore skips revisions (C10), and with them the ids that were assigned after the backup.
-    uint64_t id = (users->last_id > revision ? users->last_id : revision) + 1;
+    return (users->last_id > revision ? users->last_id : revision) + 1;
+}
+
+static enum cs_status add(struct users *users, const struct user *user, uint64_t revision)
+{
+    uint64_t id = users_next_id(users, revision);
     struct stored *stored = stored_from_user(user, id);
     enum kv_cause cause = find_obstacle(users, stored);
     if (cause == CAUSE_NONE) {

@@ -47,6 +47,8 @@ users_find(const struct users *users, enum users_index index, struct cs_view key
 const struct user *users_find_id(const struct users *users, uint64_t id);
 const struct user *users_find_after(const struct users *users, struct cs_view name);
 
+/* The id for the next user or account, in a state with this revision (U6). */
+uint64_t users_next_id(const struct users *users, uint64_t revision);
 /*
  * Applies a token_add in a state with this revision. CS_CREATED; CS_OK: an equal user exists;
  * CS_UPDATED: a different one was removed for it; otherwise the status of a cause.

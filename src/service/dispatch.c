@@ -150,6 +150,8 @@ check_and_serve(struct service *service, uint64_t client, struct request *reques
         responder_refuse_text(
             &service->responder, &from, CS_FORBIDDEN,
             "only etcd's API changes the member table: use etcdctl member");
+    } else if (request->command.op.number >= OP_AUTH_CHANGE) {
+        responder_refuse(&service->responder, &from, CS_MALFORMED); // not offered yet
     } else if (obstacles != 0) {
         responder_refuse(&service->responder, &from, obstacles_status(obstacles));
     } else {

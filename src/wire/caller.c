@@ -1,7 +1,7 @@
 #include "wire/caller.h"
 
 enum { MARK = 0xc1, HEAD_BYTES = 2, UNDO_BYTES = 9 };
-enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, KIND_MASK = 0x3f };
+enum { HAS_UNDO = 0x80, HAS_SCAN = 0x40, HAS_SOURCE = 0x20, KIND_MASK = 0x1f };
 
 _Static_assert(LIMIT_USER_NAME_BYTES < UINT8_MAX, "a name that was cut matches no user");
 
@@ -22,12 +22,13 @@ void caller_pack(struct cs_buffer *out, const struct caller *caller)
     bool has_undo = caller->undo_step != UNDO_NONE;
     bool has_scan = is_scan(&caller->scan);
     if (caller->kind == CREDENTIAL_NONE && caller->address.bytes == 0 && !has_undo &&
-        !has_scan) {
+        !has_scan && caller->source == 0) {
         return;
     }
-    const uint8_t head[HEAD_BYTES] = {
-        MARK,
-        (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) | (has_scan ? HAS_SCAN : 0))};
+    const uint8_t head[HEAD_BYTES] = {MARK,
+                                      (uint8_t)(caller->kind | (has_undo ? HAS_UNDO : 0) |
+                                                (has_scan ? HAS_SCAN : 0) |
+                                                (caller->source != 0 ? HAS_SOURCE : 0))};
     buffer_append(out, head, sizeof head);
     pack_field(out, caller->credential);
     pack_field(out, caller->address);
@@ -38,6 +39,9 @@ void caller_pack(struct cs_buffer *out, const struct caller *caller)
     }
     if (has_scan) {
         buffer_append(out, &caller->scan, sizeof caller->scan);
+    }
+    if (caller->source != 0) {
+        store_u32(buffer_extend(out, sizeof caller->source), caller->source);
     }
 }
 
@@ -73,6 +77,16 @@ static bool take_scan(struct cs_view *rest, struct scan_step *out_scan)
     return is_scan(out_scan);
 }
 
+static bool take_source(struct cs_view *rest, uint32_t *out_source)
+{
+    if (rest->bytes < sizeof *out_source) {
+        return false;
+    }
+    *out_source = load_u32(rest->data);
+    *rest = view_of(rest->data + sizeof *out_source, rest->bytes - sizeof *out_source);
+    return *out_source != 0;
+}
+
 struct caller caller_take(struct cs_view *message)
 {
     if (message->bytes < HEAD_BYTES || message->data[0] != MARK ||
@@ -84,7 +98,8 @@ struct caller caller_take(struct cs_view *message)
         view_of(message->data + HEAD_BYTES, message->bytes - HEAD_BYTES);
     if (!take_field(&rest, &caller.credential) || !take_field(&rest, &caller.address) ||
         ((message->data[1] & HAS_UNDO) != 0 && !take_undo(&rest, &caller)) ||
-        ((message->data[1] & HAS_SCAN) != 0 && !take_scan(&rest, &caller.scan))) {
+        ((message->data[1] & HAS_SCAN) != 0 && !take_scan(&rest, &caller.scan)) ||
+        ((message->data[1] & HAS_SOURCE) != 0 && !take_source(&rest, &caller.source))) {
         return (struct caller){0};
     }
     *message = rest;

@@ -9,6 +9,7 @@
  *          | 93 branches once 01                              the same for a blocking write
  *          | 92 branches 93 session sequence acknowledged
  *          | 92 command user                                  one of the above; user is not 0
+ *          | 93 command user generation                       generation is not 0 (U9)
  *   element  94 origin_seat origin_boot request_id command
  *   batch    dd count(4, big endian) element...               the payload of a slot
  *   level    an integer from 2 on                             the payload that raises the level
@@ -40,7 +41,7 @@ enum {
     BATCH_HEAD_FORM = 0xdd, // array with a count of four bytes
     BATCH_HEAD_BYTES = 5,
     BRANCHES_OVERHEAD_BYTES_MAX = 192, // beside the key, which a condition repeats
-    COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9,
+    COMMAND_OVERHEAD_BYTES_MAX = 1 + 1 + 3 + 5 + 1 + 9 + 3 * 9 + 1 + 9 + 5,
 };
 
 _Static_assert(PAXOS_MEMBERS_MAX <= 128, "a seat packs into one byte");
@@ -144,13 +145,15 @@ pack(struct cs_buffer *out, const struct command *command, struct cs_view branch
                                ? branches.bytes + command->once.bytes
                                : command->op.key.bytes + command->op.value.bytes;
     uint8_t *to = buffer_reserve(out, COMMAND_OVERHEAD_BYTES_MAX + content_bytes);
-    if (command->user != 0) {
-        to = writer_store_array(to, USER_FIELDS);
+    bool has_user = (command->user | command->generation) != 0;
+    if (has_user) {
+        to = writer_store_array(to, USER_FIELDS + (command->generation != 0 ? 1U : 0U));
     }
     to = branches.bytes > 0 ? store_branches(to, command, branches)
                             : store_plain(to, command);
-    if (command->user != 0) {
+    if (has_user) {
         to = writer_store_u64(to, command->user);
+        to = command->generation != 0 ? writer_store_u64(to, command->generation) : to;
     }
     writer_commit(out, to);
 }
@@ -217,10 +220,21 @@ static void take_branches(struct reader *reader, uint32_t fields, struct command
     reader->has_failed = reader->has_failed || !is_valid;
 }
 
+static bool take_user(struct reader *reader, bool has_generation, struct command *out)
+{
+    out->user = reader_take_u64(reader, UINT64_MAX);
+    if (has_generation) {
+        out->generation = (uint32_t)reader_take_u64(reader, UINT32_MAX);
+    }
+    return has_generation ? out->generation != 0 : out->user != 0;
+}
+
 bool command_unpack(struct reader *reader, struct command *out_command)
 {
     uint32_t fields = reader_take_array(reader, 1, COMMAND_FIELDS + SESSION_FIELDS);
-    bool has_user = fields == USER_FIELDS && reader_is_at_array(reader);
+    bool has_generation = fields == USER_FIELDS + 1;
+    bool has_user =
+        (fields == USER_FIELDS || has_generation) && reader_is_at_array(reader);
     *out_command = (struct command){0};
     if (has_user) {
         fields = reader_take_array(reader, 1, COMMAND_FIELDS + SESSION_FIELDS);
@@ -230,8 +244,8 @@ bool command_unpack(struct reader *reader, struct command *out_command)
     } else {
         take_branches(reader, fields, out_command);
     }
-    out_command->user = has_user ? reader_take_u64(reader, UINT64_MAX) : 0;
-    if (!is_for_log(out_command) || (has_user && out_command->user == 0)) {
+    if ((has_user && !take_user(reader, has_generation, out_command)) ||
+        !is_for_log(out_command)) {
         reader->has_failed = true;
     }
     return !reader->has_failed;

@@ -8,12 +8,14 @@
  */
 #include "api/txn.h"
 #include "base/hex.h"
+#include "kv/accounts.h"
 #include "kv/import.h"
 #include "kv/load.h"
 #include "kv/member_table.h"
 #include "kv/record.h"
 #include "kv/save.h"
 #include "replica/slot.h"
+#include "wire/auth_change.h"
 #include "wire/branches.h"
 #include "wire/slot_key.h"
 #include "wire/user.h"
@@ -456,6 +458,52 @@ static void write_members(void)
     kv_import_cluster_id(samples.kv, 78);
 }
 
+static void change_auth(struct auth_change change)
+{
+    struct cs_buffer value = {0};
+    auth_change_pack(&value, &change);
+    APPLY(auth_action_word(change.action), CS_OK,
+          .op = {.number = OP_AUTH_CHANGE, .value = view_of_buffer(&value)},
+          .generation = GENERATION_ANY);
+    buffer_fini(&value);
+}
+
+static void write_accounts(void)
+{
+    const struct cs_view key = TEXT("0123456789abcdef0123456789ABCDEF");
+    const struct cs_view root = TEXT("root");
+    const struct cs_view pg = TEXT("pg");
+    const struct cs_view old = TEXT("old");
+    const struct permission range = {PERMISSION_READWRITE, TEXT("pg/"), TEXT("pg0")};
+    const struct permission flag = {.type = PERMISSION_WRITE, .key = TEXT("flag")};
+    const struct auth_change changes[] = {
+        {AUTH_USER_ADD, .user = root, .secret_kind = SECRET_NONE},
+        {AUTH_USER_GRANT, .user = root, .role = root},
+        {AUTH_USER_ADD, .user = pg, .secret = TEXT("first")},
+        {AUTH_USER_PASSWORD, .user = pg, .secret = TEXT("second")},
+        {AUTH_USER_ADD, .user = old},
+        {AUTH_ROLE_ADD, .role = pg},
+        {AUTH_ROLE_ADD, .role = old},
+        {AUTH_ROLE_GRANT, .role = pg, .permission = range},
+        {AUTH_ROLE_GRANT, .role = pg, .permission = flag},
+        {AUTH_ROLE_GRANT, .role = old, .permission = flag},
+        {AUTH_ROLE_REVOKE, .role = old, .permission = flag},
+        {AUTH_USER_GRANT, .user = pg, .role = pg},
+        {AUTH_USER_GRANT, .user = old, .role = pg},
+        {AUTH_USER_REVOKE, .user = old, .role = pg},
+        {AUTH_ROLE_DELETE, .role = old},
+        {AUTH_USER_DELETE, .user = old},
+        {.action = AUTH_DISABLE},
+        {AUTH_ENABLE, .secret = key},
+        {AUTH_SET_KEY, .secret = key},
+    };
+    for (uint32_t i = 0; i < COUNT(changes); i++) {
+        change_auth(changes[i]);
+    }
+    APPLY("put-of-account", CS_CREATED, .op = {.number = OP_PUT, .key = TEXT("pg/k")},
+          .user = kv_account_by_name(samples.kv, pg)->user->id, .generation = 2);
+}
+
 static int make_samples(void **state)
 {
     (void)state;
@@ -480,6 +528,8 @@ static int make_samples(void **state)
     kv_protect(samples.kv);
     save();
     write_members();
+    save();
+    write_accounts();
     save();
     kv_destroy(&samples.kv);
     return 0;

@@ -298,6 +298,13 @@ bool admin_serve_limits(struct exchange *exchange)
         {"user_grants", LIMIT_USER_GRANTS},
         {"user_prefix_bytes", LIMIT_USER_PREFIX_BYTES},
         {"users_text_bytes", LIMIT_USERS_TEXT_BYTES},
+        {"accounts", LIMIT_ACCOUNTS},
+        {"roles", LIMIT_ROLES},
+        {"accounts_bytes", LIMIT_ACCOUNTS_BYTES},
+        {"account_name_bytes", LIMIT_ACCOUNT_NAME_BYTES},
+        {"account_roles", LIMIT_ACCOUNT_ROLES},
+        {"role_permissions", LIMIT_ROLE_PERMISSIONS},
+        {"role_bytes", LIMIT_ROLE_BYTES},
         {"log_bytes", LIMIT_LOG_BYTES},
         {"cluster_nodes", SETTINGS_NODES_MAX},
     };

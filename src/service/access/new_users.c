@@ -1,6 +1,7 @@
 #include "service/access/new_users.h"
 
 #include "base/level.h"
+#include "kv/accounts.h"
 #include "kv/cause.h"
 #include "kv/users.h"
 #include "wire/user.h"
@@ -77,6 +78,11 @@ void new_users_explain(const struct kv *kv,
                         "this token belongs to the user %.*s already, and cannot have a "
                         "second name; \"consens token new\" prints another",
                         (int)holder->name.bytes, (const char *)holder->name.data);
+        return;
+    }
+    if (kv_account_by_name(kv, user.name) != NULL) {
+        (void)error_set(message, "a user of etcd's API has this name: choose another, or "
+                                 "remove that user with etcdctl user delete");
         return;
     }
     if (namesake == NULL || response->trace.cause != CAUSE_NAME_IN_USE) {

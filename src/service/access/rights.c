@@ -114,6 +114,9 @@ bool rights_suffice(const struct user *user,
                     struct missing_right *out_missing)
 {
     const struct inquiry inquiry = {user, out_missing};
+    if (user->account != NULL) {
+        return account_may_run(user->account, command, branches, out_missing);
+    }
     if (user->is_admin) {
         return true;
     }

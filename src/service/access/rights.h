@@ -7,14 +7,7 @@
 #ifndef CONSENS_SERVICE_RIGHTS_H
 #define CONSENS_SERVICE_RIGHTS_H
 
-#include "api/txn.h"
-
-struct missing_right {
-    const char *right; // "read", "write", "monitor" or "admin"
-    const char *role; // of the key in the command, such as "owner"; NULL: there is no key
-    struct cs_view key;
-    struct cs_view end; // of the range that begins at the key; empty: it is no range
-};
+#include "kv/account_rights.h"
 
 /* `branches` are those of a transaction, and empty otherwise. False: a right is missing. */
 bool rights_suffice(const struct user *user,

@@ -1,0 +1,17 @@
+/*
+ * auth_commands.h - the effect of auth_change, which carries all changes of accounts and roles.
+ *
+ * Thread: engine only.
+ */
+#ifndef CONSENS_KV_AUTH_COMMANDS_H
+#define CONSENS_KV_AUTH_COMMANDS_H
+
+#include "kv/accounts.h"
+
+void auth_commands_apply(struct kv *kv,
+                         const struct operation *operation,
+                         struct response *out_response);
+/* An upper bound of its growth. 0: it needs no space, so a full store accepts it (S9). */
+uint64_t auth_commands_growth(const struct operation *operation);
+
+#endif
