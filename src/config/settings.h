@@ -34,6 +34,7 @@ struct as_etcd_given;
 struct fault_switch;
 struct keyring;
 struct rejoining;
+struct takeover;
 
 enum settings_security {
     SETTINGS_OPEN,   // no secret: neither encryption nor authentication
@@ -120,6 +121,7 @@ struct settings {
     const struct fault_switch *faults; // NULL, except in nodes of `consens dev`
     struct keyring *keyring;           // of a running node with a secret; otherwise NULL
     struct rejoining *rejoining;       // of a running node; otherwise NULL
+    struct takeover *takeover;         // likewise, if it was started as etcd
 };
 
 struct settings_source {

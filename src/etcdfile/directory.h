@@ -38,7 +38,7 @@ void etcd_directory_explain_lag(const struct etcd_directory *directory,
                                 uint64_t index,
                                 struct error *out_error);
 
-/* False if the database or a segment was written, replaced, added or removed since it was opened. */
+/* False if the database or a segment was written, replaced, added or removed meanwhile. */
 bool etcd_directory_is_unchanged(const struct etcd_directory *directory);
 
 void etcd_directory_close(struct etcd_directory *directory);

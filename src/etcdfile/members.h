@@ -2,8 +2,8 @@
  * members.h - the members of an etcd cluster, as one member's directory knows them.
  *
  * The newest snapshot and the WAL's changes after it say who is a member. The bucket `members`
- * (the id in hexadecimal -> JSON) only adds names and URLs: a restore by etcd 3.4 leaves the rows of
- * the former cluster in it, and writes none for the new one.
+ * (the id in hexadecimal -> JSON) only adds names and URLs: a restore by etcd 3.4 leaves the rows
+ * of the former cluster in it, and writes none for the new one.
  *
  * Thread: one at a time.
  */

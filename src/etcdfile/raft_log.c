@@ -172,7 +172,7 @@ static bool take_record(struct raft_log *log, uint64_t type, struct cs_view data
     case TYPE_STATE:
         log->commit_index = message_get(data, 3).value;
         commit_snapshot(log);
-        return true;
+        return !message_get(data, 4).has_bytes; // an entry: no checksum covers the type
     case TYPE_SNAPSHOT:
         take_snapshot(log, data);
         commit_snapshot(log);

@@ -367,7 +367,7 @@ changes_nothing(struct replay *replay, struct message_field request, uint64_t in
     }
 }
 
-/* True if etcd refuses the write because its user has no role. Ranges of rights are not compared. */
+/* True if etcd refuses the write because its user has no role. Rights are not compared. */
 static bool is_denied(const struct replay *replay, struct cs_view data)
 {
     enum { USER = 2, ROLES = 3 };

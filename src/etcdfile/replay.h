@@ -2,8 +2,8 @@
  * replay.h - proves that the requests after a database's index would not change it (C12).
  *
  * etcd applies these requests again at its next start. etcd 3.4 stores its index only with a change
- * of keys, users or roles, so they also exist after an orderly stop. No request is executed here: one
- * that may have an effect counts as lacking.
+ * of keys, users or roles, so they also exist after an orderly stop. No request is executed here:
+ * one that may have an effect counts as lacking.
  *
  * Thread: one at a time.
  */

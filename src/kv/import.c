@@ -46,12 +46,44 @@ kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgo
     if (forgotten > kv->deletions.forgotten) {
         deletions_forget(&kv->deletions, forgotten);
     }
+    return kv_import_digest(kv);
+}
+
+struct cs_digest kv_import_digest(const struct kv *kv)
+{
     struct cs_buffer records = {0};
     deletions_save(&kv->deletions, &records);
     struct cs_digest digest = kv_digest(kv);
     digest_add(&digest, digest_128(records.data, records.bytes, kv->deletions.forgotten));
     buffer_fini(&records);
     return digest;
+}
+
+void kv_import_align(struct kv *kv, uint64_t time_ms)
+{
+    struct leases *leases = &kv->items.leases;
+    for (uint64_t id = 0; (id = kv_lease_after(kv, 0, id)) != 0;) {
+        struct lease *lease = leases_find(leases, id);
+        leases_renew(leases, lease, time_ms + lease->terms.ttl_ms);
+    }
+    if (kv->compacted_revisions > kv->deletions.forgotten + 1) {
+        deletions_forget(&kv->deletions, kv->compacted_revisions - 1);
+    }
+}
+
+struct cs_digest kv_import_digest_data(struct kv *kv)
+{
+    uint64_t compacted_revisions = kv->compacted_revisions;
+    kv->compacted_revisions = 0;
+    struct cs_digest digest = kv_digest(kv);
+    kv->compacted_revisions = compacted_revisions;
+    return digest;
+}
+
+void kv_import_drop_past(struct kv *kv)
+{
+    kv->compacted_revisions = 0;
+    deletions_forget(&kv->deletions, kv->revision);
 }
 
 void kv_protect(struct kv *kv)

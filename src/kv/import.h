@@ -29,6 +29,18 @@ void kv_import_deletion(struct kv *kv, struct cs_view key, uint64_t revision);
 struct cs_digest
 kv_import_finish(struct kv *kv, uint64_t revision, uint64_t mark, uint64_t forgotten);
 
+/* That digest again. */
+struct cs_digest kv_import_digest(const struct kv *kv);
+
+/* ---- afterwards, to get equal states from the members of one cluster (C12) ---- */
+
+/* Gives each lease its whole TTL, and discards the tombstones at the compaction mark. */
+void kv_import_align(struct kv *kv, uint64_t time_ms);
+/* A digest of the state without its compaction mark and its tombstones. It changes nothing. */
+struct cs_digest kv_import_digest_data(struct kv *kv);
+/* Discards both. */
+void kv_import_drop_past(struct kv *kv);
+
 /* Marks any state, for good, as one that only callers with a credential may be served (U7). */
 void kv_protect(struct kv *kv);
 bool kv_is_protected(const struct kv *kv);

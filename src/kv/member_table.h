@@ -29,7 +29,7 @@ const struct member_entry *member_table_find_name(const struct member_table *tab
 const struct member_entry *member_table_find_urls(const struct member_table *table,
                                                   struct cs_view urls);
 
-/* ---- a takeover: call these before kv_import_finish(), so that the origin covers them ---- */
+/* ---- a takeover: call these before the origin is computed, so that it covers them ---- */
 
 /*
  * Copies one of etcd's members; their order does not matter. It reads only id, name, peer_urls,

@@ -5,6 +5,7 @@
 #include "config/outgoing.h"
 #include "config/transport.h"
 #include "node/notify.h"
+#include "node/takeover.h"
 
 #include <string.h>
 
@@ -123,5 +124,5 @@ void announce_ready(const struct settings *settings,
     } else if (own->etcd[0] != '\0') {
         log_message("etcd's API on %s%s", scheme, own->etcd);
     }
-    (void)notify_send(NOTIFY_READY);
+    (void)notify_send(takeover_is_pending(settings) ? NOTIFY_WAITING : NOTIFY_READY);
 }

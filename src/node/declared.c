@@ -1,6 +1,7 @@
 #include "node/declared.h"
 
 #include "node/boot.h"
+#include "node/takeover_import.h"
 
 enum { WATCH_EVERY_MS = 100 };
 
@@ -23,6 +24,8 @@ enum engine_exit declared_prepare(struct engine *engine, struct error *out_error
     enum engine_exit code = declared_recover_prepare(engine, step, out_error);
     declared->holds_forming =
         engine->settings->restore[0] != '\0' || declared_recover_is_outside(engine);
+    code =
+        code == ENGINE_EXIT_OK ? takeover_import_prepare(engine, step, out_error) : code;
     return code == ENGINE_EXIT_OK ? declared_restore_prepare(engine, step, out_error)
                                   : code;
 }
@@ -40,6 +43,9 @@ void declared_watch(struct engine *engine, uint64_t now_ms)
     declared->step = declared_recover_watch(engine, now_ms);
     if (declared->step == DECLARED_NONE) {
         declared->step = declared_restore_watch(engine, now_ms);
+    }
+    if (declared->step == DECLARED_NONE) {
+        declared->step = takeover_import_watch(engine, now_ms);
     }
     if (declared->step != DECLARED_NONE) {
         engine->exit_code = ENGINE_EXIT_AGAIN;

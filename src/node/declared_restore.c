@@ -6,11 +6,8 @@
 #include "node/boot.h"
 #include "node/rejoining.h"
 #include "node/restore.h"
-#include "node/state_file.h"
-#include "node/survivor.h"
 #include "wal/fields.h"
 #include "wal/restored.h"
-#include "wal/superblock.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -126,13 +123,8 @@ write_backup(struct engine *engine, struct backup *backup, struct error *out_err
     describe_backup(path, revision, modified, &note);
     restore_prepare(backup->kv, &backup->head, "",
                     restore_choose_jump(&(struct restore_order){0}, backup));
-    struct wal_base base = snapshot_base_of(&backup->head);
-    base.origin = backup->head.cluster_id;
     int error = clear_directory(engine);
-    error = error != 0 ? error
-                       : restored_format_cleared(&engine->files, &base, boot_draw_id());
-    if (error == 0 &&
-        !state_file_write(&engine->files, backup->kv, &backup->head, &why)) {
+    if (error == 0 && !restore_write_cleared(&engine->files, backup, &why)) {
         (void)error_set(
             out_error,
             "the backup cannot be written to %s: %s. Free space on its disk or "
@@ -172,35 +164,6 @@ static enum engine_exit restore(struct engine *engine, struct error *out_error)
     return code;
 }
 
-enum usage { // of a directory
-    USAGE_UNKNOWN,
-    USAGE_STARTED, // it has been part of a cluster
-    USAGE_NONE,    // it has not; and no cluster can start with it unless it runs again
-};
-
-/* Member 0 writes START before all others, so its Config without START binds nobody (C8). */
-static enum usage inspect(const struct engine *engine, struct wal_recovery *out)
-{
-    struct superblock_file file;
-    struct superblock superblock = {0};
-    superblock_init(&file, &engine->files);
-    bool is_valid = superblock_read(&file, &superblock) == SUPERBLOCK_VALID;
-    superblock_fini(&file);
-    if (!is_valid || superblock.config.started != 0) {
-        return is_valid ? USAGE_STARTED : USAGE_UNKNOWN;
-    }
-    if (!survivor_inspect(&engine->files, out)) {
-        return USAGE_UNKNOWN;
-    }
-    const struct paxos_config *config = &out->core.config;
-    if (config->started != 0 || out->core.length > out->base.slot) {
-        return USAGE_STARTED;
-    }
-    bool is_free = config->member_count == 0 ||
-                   field_same_id(config->incarnation[0], out->incarnation);
-    return is_free && out->damaged_places == 0 ? USAGE_NONE : USAGE_UNKNOWN;
-}
-
 /* The settings or the file may have changed since the last process, so a restore is not reused. */
 static int repair(struct engine *engine)
 {
@@ -208,13 +171,14 @@ static int repair(struct engine *engine)
     struct wal_recovery found = {0};
     if (declared_read_note(engine, RESTORING_NAME, &note)) {
         // A release that does not know the note may have used the directory since.
-        return inspect(engine, &found) == USAGE_STARTED
+        return declared_inspect(&engine->files, &found) == USAGE_STARTED
                    ? declared_remove_note(engine, RESTORING_NAME)
                    : discard(engine);
     }
     bool is_set = engine->settings->restore[0] != '\0';
     bool has_note = declared_read_note(engine, RESTORED_NOTE_NAME, &note);
-    if ((!is_set && !has_note) || inspect(engine, &found) != USAGE_NONE) {
+    if ((!is_set && !has_note) ||
+        declared_inspect(&engine->files, &found) != USAGE_NONE) {
         return 0;
     }
     bool is_outdated = origin_is_one(found.base.origin)
@@ -268,7 +232,7 @@ static void note_later_members(struct engine *engine)
     }
 }
 
-static struct restore_facts gather_facts(const struct engine *engine, uint64_t now_ms)
+struct restore_facts declared_restore_gather(const struct engine *engine, uint64_t now_ms)
 {
     const struct declared_restore *own = &engine->declared.restore;
     const struct seating *seating = &engine->membership.seating;
@@ -387,7 +351,7 @@ enum declared_step declared_restore_watch(struct engine *engine, uint64_t now_ms
     enum declared_step step = DECLARED_NONE;
     if (is_pending) {
         note_later_members(engine);
-        const struct restore_facts facts = gather_facts(engine, now_ms);
+        const struct restore_facts facts = declared_restore_gather(engine, now_ms);
         step = declared_await(&own->timer, declared_judge_restore(&facts), now_ms);
         if (step == DECLARED_RESTORE && !is_worth_reading(engine, now_ms)) {
             step = DECLARED_NONE;

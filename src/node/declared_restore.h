@@ -28,4 +28,8 @@ enum engine_exit declared_restore_prepare(struct engine *engine,
                                           struct error *out_error);
 enum declared_step declared_restore_watch(struct engine *engine, uint64_t now_ms);
 
+/* The facts of a node whose cluster has not started. */
+struct restore_facts declared_restore_gather(const struct engine *engine,
+                                             uint64_t now_ms);
+
 #endif

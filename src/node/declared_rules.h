@@ -26,6 +26,7 @@ enum declared_step { // all but the first take a restart within the process
     DECLARED_RECOVER,   // begin a cluster of one with the directory's data
     DECLARED_SET_ASIDE, // keep the directory's data in a subdirectory, and join empty
     DECLARED_YIELD,     // keep the directory as it is, and serve no more
+    DECLARED_IMPORT,    // replace the directory with a new import of etcd's files
 };
 
 struct declared_verdict {

@@ -2,8 +2,11 @@
 
 #include "base/log.h"
 #include "node/boot.h"
+#include "node/survivor.h"
+#include "wal/fields.h"
 #include "wal/restored.h"
 #include "wal/small_file.h"
+#include "wal/superblock.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -52,10 +55,38 @@ declared_see(const struct engine *engine, uint32_t seat, uint64_t now_ms)
 
 /* ---- the data directory ---- */
 
+/* Member 0 writes START before all others, so its Config without START binds nobody (C8). */
+enum declared_usage declared_inspect(const struct files *files, struct wal_recovery *out)
+{
+    struct superblock_file file;
+    struct superblock superblock = {0};
+    superblock_init(&file, files);
+    bool is_valid = superblock_read(&file, &superblock) == SUPERBLOCK_VALID;
+    superblock_fini(&file);
+    if (!is_valid || superblock.config.started != 0) {
+        return is_valid ? USAGE_STARTED : USAGE_UNKNOWN;
+    }
+    if (!survivor_inspect(files, out)) {
+        return USAGE_UNKNOWN;
+    }
+    const struct paxos_config *config = &out->core.config;
+    if (config->started != 0 || out->core.length > out->base.slot) {
+        return USAGE_STARTED;
+    }
+    bool is_free = config->member_count == 0 ||
+                   field_same_id(config->incarnation[0], out->incarnation);
+    return is_free && out->damaged_places == 0 ? USAGE_NONE : USAGE_UNKNOWN;
+}
+
 bool declared_read_note(const struct engine *engine, const char *name, struct error *out)
 {
+    return declared_read_file(engine->settings->data_directory, name, out);
+}
+
+bool declared_read_file(const char *directory, const char *name, struct error *out)
+{
     char path[PATH_BYTES];
-    (void)snprintf(path, sizeof path, "%s/%s", engine->settings->data_directory, name);
+    (void)snprintf(path, sizeof path, "%s/%s", directory, name);
     *out = (struct error){0};
     FILE *file = fopen(path, "re");
     if (file == NULL) {

@@ -39,8 +39,21 @@ declared_see(const struct engine *engine, uint32_t seat, uint64_t now_ms);
 
 /* ---- the data directory ---- */
 
+enum declared_usage { // of a directory
+    USAGE_UNKNOWN,
+    USAGE_STARTED, // it has been part of a cluster
+    USAGE_NONE,    // it has not; and no cluster can start with it unless it runs again
+};
+
+struct files;
+struct wal_recovery;
+
+/* Before the log is opened. Fills in `out`, unless the superblock has START or is unreadable. */
+enum declared_usage declared_inspect(const struct files *files, struct wal_recovery *out);
+
 /* False: there is no such file, or it cannot be read. */
 bool declared_read_note(const struct engine *engine, const char *name, struct error *out);
+bool declared_read_file(const char *directory, const char *name, struct error *out);
 /* These two are durable on return. */
 int declared_write_note(const struct engine *engine, const char *name, const char *text);
 int declared_remove_note(const struct engine *engine, const char *name);

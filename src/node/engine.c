@@ -11,6 +11,7 @@
 #include "node/explain.h"
 #include "node/routers.h"
 #include "node/saved_history.h"
+#include "node/takeover_import.h"
 #include "paxos/disks.h"
 #include "service/reports/endpoints.h"
 #include "service/reports/health.h"
@@ -108,6 +109,7 @@ bool engine_load(struct engine *engine,
     if (code == ENGINE_EXIT_OK) {
         code = boot_replay(engine, version, out_error);
     }
+    code = code == ENGINE_EXIT_OK ? takeover_import_finish(engine, out_error) : code;
     if (code == ENGINE_EXIT_OK) {
         code = boot_connect(engine, zmq_context, out_error);
     }
@@ -244,7 +246,9 @@ static void on_completion(struct engine *engine, struct wal_completion *completi
     case WAL_COMPLETION_DURABLE:
         done =
             (struct wal_commit){completion->token, completion->block, completion->bytes};
-        replica_on_durable(replica, &done, completion->sync_us, clock_now_ms());
+        if (takeover_import_may_vote(engine)) {
+            replica_on_durable(replica, &done, completion->sync_us, clock_now_ms());
+        }
         break;
     case WAL_COMPLETION_SLICE:
         on_slice(engine, completion);

@@ -19,8 +19,8 @@ static const char *own_name(const struct settings *settings)
 
 static bool is_in_etcd(const struct settings *settings)
 {
-    return neighbors_is_etcd(settings->data) ||
-           neighbors_is_etcd(settings->data_directory);
+    return !settings->as_etcd.is_on && (neighbors_is_etcd(settings->data) ||
+                                        neighbors_is_etcd(settings->data_directory));
 }
 
 static enum engine_exit refuse_etcd(const struct settings *settings,
@@ -31,10 +31,11 @@ static enum engine_exit refuse_etcd(const struct settings *settings,
     }
     (void)error_set(
         out_error,
-        "%s holds etcd's data, which consens cannot read. A new cluster there would be "
-        "empty, and clients would take all keys for deleted. Choose another directory "
-        "with --data or server/data. Then copy the keys from the running etcd, as "
-        "\"Move from etcd\" in etcd.md describes",
+        "%s holds etcd's data, which consens server does not read. A new cluster there "
+        "would be empty, and clients would take all keys for deleted. To serve that "
+        "data, run consens etcd with etcd's flags (\"Swap the binary\" in etcd.md). "
+        "Choose another directory with --data or server/data to restore a snapshot "
+        "instead (\"Move from etcd\")",
         neighbors_is_etcd(settings->data) ? settings->data : settings->data_directory);
     return ENGINE_EXIT_DAMAGED;
 }
@@ -85,8 +86,8 @@ static void explain_etcd(const struct settings *settings, struct error *out)
     (void)error_set(
         out,
         "the data directory %s also holds etcd's data, which %s does not serve. If "
-        "clients need those keys, start etcd and copy them (etcd.md, Move from "
-        "etcd). Then move etcd's files elsewhere",
+        "clients need those keys, copy them, or serve them with consens etcd (etcd.md). "
+        "Otherwise move etcd's files elsewhere",
         settings->data, own_name(settings));
 }
 

@@ -57,6 +57,17 @@ int restore_write(const struct files *files,
     return ENGINE_EXIT_DISK_FAILED;
 }
 
+bool restore_write_cleared(const struct files *files,
+                           struct backup *backup,
+                           struct error *out_why)
+{
+    struct wal_base base = snapshot_base_of(&backup->head);
+    base.origin = backup->head.cluster_id;
+    int error = restored_format_cleared(files, &base, boot_draw_id());
+    return error == 0 ? state_file_write(files, backup->kv, &backup->head, out_why)
+                      : error_set(out_why, "%s", files_strerror(error).text);
+}
+
 static int write_directory(const struct settings *settings,
                            struct kv *kv,
                            const struct snapshot_head *head,

@@ -58,4 +58,9 @@ int restore_write(const struct files *files,
                   struct meter *meter,
                   struct error *out_error);
 
+/* Likewise, into a directory from which the caller has removed all files of a node. */
+bool restore_write_cleared(const struct files *files,
+                           struct backup *backup,
+                           struct error *out_why);
+
 #endif

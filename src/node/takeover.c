@@ -1,14 +1,313 @@
 #include "node/takeover.h"
 
+#include "base/log.h"
 #include "config/as_etcd_members.h"
-#include "fs/files.h"
+#include "config/as_etcd_urls.h"
+#include "config/names.h"
+#include "fs/owner.h"
+#include "node/book_store.h"
 #include "node/neighbors.h"
+#include "node/takeover_files.h"
+#include "replica/origin.h"
+#include "wal/wal.h"
 
 #include <errno.h>
-#include <string.h>
 #include <sys/stat.h>
 
-enum { EXIT_CONFIGURATION = 2, EXIT_DAMAGED = 65, EXIT_UNUSABLE = 73 };
+#define IN_ETCD "Start etcd again on all members, "
+
+struct own_files {
+    bool has_note;
+    bool has_config; // or cannot be read
+    bool is_restored;
+    bool is_started;
+    struct card card; // its own, from the file `members`; or all zero
+    struct error outdated_url;
+};
+
+bool takeover_is_pending(const struct settings *settings)
+{
+    return settings->takeover != NULL && settings->takeover->stage == TAKEOVER_PENDING;
+}
+
+/* ---- the own node ---- */
+
+static void set_name(struct settings *settings, const char *name)
+{
+    struct settings_node *own = &settings->nodes[settings->node_index];
+    if (strcmp(own->name, name) != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=name_ignored meaning=\"the setting name is %s, but the data "
+                 "directory is that of the member %s, which keeps its name\"",
+                 own->name, name);
+    }
+    (void)snprintf(own->name, sizeof own->name, "%.*s", SETTINGS_NAME_BYTES - 1, name);
+    memcpy(settings->own_written.name, own->name, sizeof own->name);
+}
+
+static void set_advertised(struct settings *settings, const char *address)
+{
+    struct settings_node *own = &settings->nodes[settings->node_index];
+    (void)snprintf(own->peer_advertise, sizeof own->peer_advertise, "%s", address);
+    memcpy(settings->own_written.peer_advertise, own->peer_advertise,
+           sizeof own->peer_advertise);
+}
+
+static enum engine_exit read_own_files(const struct settings *settings,
+                                       struct own_files *out,
+                                       struct error *out_error)
+{
+    const char *path = settings->data_directory;
+    struct error note;
+    struct files files;
+    *out = (struct own_files){0};
+    out->has_note = declared_read_file(path, TAKEOVER_NOTE_NAME, &note);
+    if (!neighbors_is_node(path)) {
+        return ENGINE_EXIT_OK;
+    }
+    if (files_inspect_directory(&files, path, out_error->text, sizeof out_error->text) !=
+        0) {
+        return ENGINE_EXIT_DIRECTORY;
+    }
+    struct wal_recovery found = {0};
+    enum declared_usage usage = declared_inspect(&files, &found);
+    out->is_started = usage == USAGE_STARTED;
+    out->has_config = usage != USAGE_NONE || found.core.config.member_count > 0;
+    out->is_restored = origin_is_one(found.base.origin);
+    struct book_store store = {0};
+    struct address_book book;
+    book_store_load(&store, &files, &book);
+    book_store_fini(&store);
+    out->card = book.cards[book.own_seat];
+    (void)declared_read_file(path, TAKEOVER_URL_NAME, &out->outdated_url);
+    files_close_directory(&files);
+    return ENGINE_EXIT_OK;
+}
+
+/* ---- etcd's members ---- */
+
+static bool is_name_usable(const struct etcd_members *members, const char *name)
+{
+    uint32_t count = 0;
+    for (uint32_t i = 0; i < members->count; i++) {
+        count += strcmp(members->items[i].name, name) == 0;
+    }
+    return count == 1 && strlen(name) < SETTINGS_NAME_BYTES && name_is_of_node(name);
+}
+
+/*
+ * Gives each founder a name that is valid here, if need be its id. Members without a name have not
+ * started. They are left out only if the others meet each of etcd's quorums (C12).
+ */
+static void name_founders(struct etcd_members *members)
+{
+    uint32_t voters = 0;
+    uint32_t named = 0;
+    uint32_t renamed = 0; // a mask
+    for (uint32_t i = 0; i < members->count; i++) {
+        voters += !members->items[i].is_learner;
+        named += !members->items[i].is_learner && members->items[i].name[0] != '\0';
+    }
+    for (uint32_t i = 0; i < members->count; i++) {
+        const struct etcd_member *member = &members->items[i];
+        bool needs_name = member->name[0] == '\0'
+                              ? 2 * named < voters && !member->is_learner
+                              : !is_name_usable(members, member->name);
+        renamed |= (uint32_t)needs_name << i;
+    }
+    for (uint32_t i = 0; i < members->count; i++) {
+        if (mask_has(renamed, i)) {
+            (void)snprintf(members->items[i].name, sizeof members->items[i].name, "%llx",
+                           (unsigned long long)members->items[i].id);
+        }
+    }
+}
+
+static bool check_members(struct etcd_directory *etcd, struct error *out_error)
+{
+    struct etcd_members *members = &etcd->members;
+    unsigned long long id = etcd->log.member_id;
+    const struct etcd_member *own = etcd_members_find(members, id);
+    uint32_t learners = 0;
+    for (uint32_t i = 0; i < members->count; i++) {
+        learners += members->items[i].is_learner && members->items[i].name[0] != '\0';
+    }
+    if (own == NULL || own->name[0] == '\0') {
+        return error_set(out_error,
+                         "by its own files, the member %llx was removed from etcd's "
+                         "cluster or has not finished joining it. " IN_ETCD
+                         "and look at etcdctl member list",
+                         id);
+    }
+    // Learners vote until the first leader has demoted them, and must not outvote etcd's quorum.
+    return (members->count <= SETTINGS_NODES_MAX && learners <= 1) ||
+           error_set(out_error,
+                     "etcd has %u members and %u of them are running learners, but a "
+                     "takeover allows %d and 1. " IN_ETCD
+                     "and use etcdctl member remove or promote",
+                     members->count, learners, SETTINGS_NODES_MAX);
+}
+
+/* As in etcd, the stored peer URL counts, and not that of the settings. */
+static void adopt_peer_url(struct settings *settings, const struct etcd_member *own)
+{
+    struct takeover *takeover = settings->takeover;
+    struct as_etcd_url url;
+    struct error unused;
+    char address[SETTINGS_TEXT_BYTES];
+    const char *given = settings->own_written.peer_advertise;
+    (void)snprintf(takeover->outdated_url, sizeof takeover->outdated_url, "-");
+    if (!as_etcd_parse_peer_url(view_of(own->peer_urls, strcspn(own->peer_urls, ",")),
+                                &url, &unused)) {
+        return;
+    }
+    address_format("tcp://", &url.address, address, sizeof address);
+    if (strcmp(address, given) != 0) {
+        (void)snprintf(takeover->outdated_url, sizeof takeover->outdated_url, "%s",
+                       given);
+        set_advertised(settings, address);
+    }
+}
+
+static bool list_founders(struct settings *settings, struct error *out_error)
+{
+    struct etcd_directory *etcd = &settings->takeover->etcd;
+    char list[SETTINGS_NODES_MAX * 2 * ETCD_MEMBER_TEXT_BYTES + 1] = "";
+    struct error why;
+    name_founders(&etcd->members);
+    if (!check_members(etcd, out_error)) {
+        return false;
+    }
+    for (uint32_t i = 0; i < etcd->members.count; i++) {
+        const struct etcd_member *member = &etcd->members.items[i];
+        size_t used = strlen(list);
+        if (member->name[0] != '\0') {
+            (void)snprintf(list + used, sizeof list - used, "%s%s=%.*s",
+                           used > 0 ? "," : "", member->name,
+                           (int)strcspn(member->peer_urls, ","), member->peer_urls);
+        }
+        if (member->id == etcd->log.member_id) {
+            set_name(settings, member->name);
+            adopt_peer_url(settings, member);
+        }
+    }
+    return as_etcd_set_members(settings, list, &why) ||
+           error_set(out_error,
+                     "etcd's members cannot be used: %.1000s. " IN_ETCD
+                     "and use etcdctl member update",
+                     why.text);
+}
+
+/* ---- the three kinds of directories ---- */
+
+static enum engine_exit begin_takeover(struct settings *settings, struct error *out_error)
+{
+    struct takeover *takeover = settings->takeover;
+    enum etcd_opening opening = etcd_directory_open(&takeover->etcd, out_error);
+    enum engine_exit code = ENGINE_EXIT_OK;
+    settings->is_join = false;
+    settings->join_url[0] = '\0';
+    if (opening != ETCD_OPENED) {
+        code = opening == ETCD_INCOMPLETE ? ENGINE_EXIT_DAMAGED : ENGINE_EXIT_DIRECTORY;
+    } else if (!takeover_files_check(takeover->member, out_error)) {
+        code = ENGINE_EXIT_DIRECTORY;
+    } else if (!list_founders(settings, out_error)) {
+        code = ENGINE_EXIT_DAMAGED;
+    }
+    if (code != ENGINE_EXIT_OK) {
+        error_add(out_error, TAKEOVER_UNCHANGED);
+        etcd_directory_close(&takeover->etcd);
+    }
+    takeover->stage = TAKEOVER_PENDING;
+    return code;
+}
+
+static enum engine_exit list_initial(struct settings *settings, struct error *out_error)
+{
+    struct error why;
+    if (!as_etcd_set_members(settings, settings->as_etcd.initial_cluster, &why)) {
+        (void)error_set(out_error, "initial-cluster: %.1000s", why.text);
+        return ENGINE_EXIT_SETTINGS;
+    }
+    return ENGINE_EXIT_OK;
+}
+
+static enum engine_exit
+resume(struct settings *settings, const struct own_files *own, struct error *out_error)
+{
+    settings->is_join = false;
+    if (own->card.name[0] == '\0') {
+        return list_initial(settings, out_error); // nothing else has the addresses
+    }
+    set_name(settings, own->card.name);
+    if (strcmp(own->outdated_url.text, settings->own_written.peer_advertise) == 0) {
+        set_advertised(settings, own->card.peer);
+    }
+    return ENGINE_EXIT_OK;
+}
+
+static enum engine_exit refuse_both(const struct takeover *takeover,
+                                    const struct member_files *files,
+                                    struct error *out_error)
+{
+    (void)error_set(
+        out_error,
+        "%s holds the data of consens, and also files of etcd (%s), as a restore leaves "
+        "them. Nothing was changed. To serve etcd's, replace the whole directory by the "
+        "restored one. To keep the data of consens, move etcd's files elsewhere",
+        takeover->member,
+        files->has_nested ? "member"
+        : files->has_snap ? "snap and wal"
+                          : "wal");
+    return ENGINE_EXIT_DAMAGED;
+}
+
+static enum engine_exit choose(struct settings *settings,
+                               const struct member_files *files,
+                               const struct own_files *own,
+                               struct error *out_error)
+{
+    struct takeover *takeover = settings->takeover;
+    bool is_used = !own->has_note && (own->has_config || own->is_restored);
+    bool has_etcd = files->has_snap || files->has_wal;
+    if (files->has_nested || (is_used && has_etcd)) {
+        return refuse_both(takeover, files, out_error);
+    }
+    if (own->has_note && own->is_started && !files->has_snap && files->has_kept) {
+        takeover->stage = TAKEOVER_MOVING;
+        return resume(settings, own, out_error);
+    }
+    if (is_used) {
+        takeover->stage = files->is_closed ? TAKEOVER_CLOSED : TAKEOVER_OPEN;
+        return (own->has_config ? resume(settings, own, out_error)
+                                : list_initial(settings, out_error));
+    }
+    if (files->has_kept && !has_etcd && !own->has_note && !settings->is_join) {
+        (void)error_set(out_error,
+                        "%s was taken over from etcd, but the data in its directory "
+                        "consens is gone. To rejoin the other members, set "
+                        "initial-cluster-state=existing. Otherwise restore a snapshot; "
+                        "or, to begin empty, remove that whole directory",
+                        takeover->member);
+        return ENGINE_EXIT_DAMAGED;
+    }
+    bool has_own_wal =
+        !files->is_closed && etcd_directory_has_segments(takeover->etcd.wal_path);
+    return has_etcd || has_own_wal || own->has_note ? begin_takeover(settings, out_error)
+                                                    : list_initial(settings, out_error);
+}
+
+static void set_paths(const struct as_etcd *given, struct takeover *takeover)
+{
+    struct etcd_directory *etcd = &takeover->etcd;
+    (void)snprintf(takeover->member, sizeof takeover->member, "%s/member",
+                   given->directory);
+    (void)snprintf(etcd->snap_path, sizeof etcd->snap_path, "%s/snap", takeover->member);
+    (void)snprintf(etcd->wal_path, sizeof etcd->wal_path, "%s/wal", takeover->member);
+    if (given->wal_directory[0] != '\0') {
+        (void)snprintf(etcd->wal_path, sizeof etcd->wal_path, "%s", given->wal_directory);
+    }
+}
 
 // Like etcd, creates all missing parents. The node creates its own directory.
 static bool make_parents(const struct settings *settings, struct error *out_error)
@@ -31,22 +330,31 @@ static bool make_parents(const struct settings *settings, struct error *out_erro
 
 int takeover_prepare(struct settings *settings, struct error *out_error)
 {
-    bool is_new = !neighbors_is_node(settings->data_directory);
-    struct error why;
-    if (is_new && neighbors_is_etcd(settings->as_etcd.directory)) {
-        (void)error_set(out_error, "%s holds etcd's data; choose another data-dir",
-                        settings->as_etcd.directory);
-        return EXIT_DAMAGED;
+    static struct takeover takeover;
+    struct member_files files;
+    struct own_files own;
+    settings->takeover = &takeover;
+    set_paths(&settings->as_etcd, &takeover);
+    int error = takeover_files_look(takeover.member, &files);
+    if (error != 0) {
+        (void)error_set(out_error, "%s cannot be read: %s. %s", takeover.member,
+                        files_strerror(error).text,
+                        error == EACCES ? "Run this program as etcd's user, or give this "
+                                          "user the whole data directory with chown -R"
+                                        : "Check the disk");
+        return ENGINE_EXIT_DIRECTORY;
     }
-    if (!is_new) {
-        settings->is_join = false;
-    } else if (!as_etcd_set_members(settings, settings->as_etcd.initial_cluster, &why)) {
-        (void)error_set(out_error, "initial-cluster: %.1000s", why.text);
-        return EXIT_CONFIGURATION;
+    enum engine_exit code = read_own_files(settings, &own, out_error);
+    code = code == ENGINE_EXIT_OK ? choose(settings, &files, &own, out_error) : code;
+    if (code != ENGINE_EXIT_OK) {
+        return (int)code;
     }
-    if (!make_parents(settings, out_error)) {
-        return EXIT_UNUSABLE;
+    if (takeover_is_pending(settings)) {
+        owner_make_directory(takeover.member,
+                             settings->data_directory); // for etcd's user
+    } else if (!make_parents(settings, out_error)) {
+        return ENGINE_EXIT_DIRECTORY;
     }
     bool is_alone = settings->node_count == 1 && !settings->is_join;
-    return as_etcd_check_secret(settings, is_alone, out_error) ? 0 : EXIT_CONFIGURATION;
+    return as_etcd_check_secret(settings, is_alone, out_error) ? 0 : ENGINE_EXIT_SETTINGS;
 }

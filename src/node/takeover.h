@@ -1,15 +1,44 @@
 /*
- * takeover.h - prepares the directory of a node that was started as etcd, and chooses its members.
+ * takeover.h - looks at the directory of a node that was started as etcd, and chooses its members:
+ * those of the settings for a new directory, etcd's for etcd's, and the stored ones otherwise.
+ * takeover_import.h goes on from there.
  *
- * Thread: main, before the node runs.
+ * Thread: main, before the node runs; then the engine.
  */
 #ifndef CONSENS_NODE_TAKEOVER_H
 #define CONSENS_NODE_TAKEOVER_H
 
-#include "base/error.h"
 #include "config/settings.h"
+#include "etcdfile/directory.h"
+#include "node/declared_tools.h"
+
+// Notes in the node's directory.
+#define TAKEOVER_NOTE_NAME "taking-over"
+#define TAKEOVER_URL_NAME  "outdated-url"
+
+#define TAKEOVER_UNCHANGED ". etcd's files are unchanged"
+
+enum takeover_stage {
+    TAKEOVER_OPEN,    // there are no files of etcd, but it could start here
+    TAKEOVER_PENDING, // etcd's files are in place, and locked
+    TAKEOVER_MOVING,  // a crash has interrupted their move
+    TAKEOVER_CLOSED,
+};
+
+struct takeover { // lasts as long as the process
+    enum takeover_stage stage;
+    char member[ETCD_PATH_BYTES / 2 + 16]; // DATA-DIR/member
+    struct etcd_directory etcd;            // open while it is pending
+    // The advertised peer address of the settings, if etcd's data has another; or "-".
+    char outdated_url[SETTINGS_TEXT_BYTES];
+    bool is_bare; // the import leaves out all in which equal members can differ
+    struct declared_timer timer;
+};
 
 /* The settings have only the own node. Returns 0, or an exit code with a message. */
 int takeover_prepare(struct settings *settings, struct error *out_error);
+
+/* True until the cluster has formed from etcd's files. The node is not ready meanwhile. */
+bool takeover_is_pending(const struct settings *settings);
 
 #endif

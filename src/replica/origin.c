@@ -8,6 +8,7 @@ enum {
     MARK = 0x6f726967,
     MARK_CHOSEN = 0x6f726968,
     MARK_CHOSEN_CLUSTER = 0x6f726969,
+    MARK_TAKEOVER = 0x6f72696a,
     // Half of the range that JSON holds exactly: 71 years of the clock. The rest is for wraps.
     START_BITS = 52,
     // A start below the state's revision is raised by a multiple of 2^43. So each restore uses at
@@ -38,14 +39,34 @@ struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump
                              .low = marked(is_chosen ? MARK_CHOSEN : MARK, bits)};
 }
 
+struct paxos_id
+origin_of_takeover(uint64_t revision, struct cs_digest data, struct cs_digest state)
+{
+    return (struct paxos_id){.high = marked(revision, data.low),
+                             .low = marked(MARK_TAKEOVER, state.low)};
+}
+
+bool origin_is_takeover(struct paxos_id id)
+{
+    return id.low >> 32 == MARK_TAKEOVER;
+}
+
+uint64_t origin_revision_near(struct paxos_id origin, uint64_t revision)
+{
+    uint32_t ahead = (uint32_t)((origin.high >> 32) - revision);
+    uint32_t behind = 0 - ahead;
+    return ahead < behind || behind > revision ? revision + ahead : revision - behind;
+}
+
 bool origin_is_one(struct paxos_id id)
 {
-    return id.low >> 32 == MARK || id.low >> 32 == MARK_CHOSEN;
+    return id.low >> 32 == MARK || id.low >> 32 == MARK_CHOSEN || origin_is_takeover(id);
 }
 
 bool origin_has_chosen_jump(struct paxos_id id)
 {
-    return id.low >> 32 == MARK_CHOSEN || id.low >> 32 == MARK_CHOSEN_CLUSTER;
+    return id.low >> 32 == MARK_CHOSEN || id.low >> 32 == MARK_CHOSEN_CLUSTER ||
+           origin_is_takeover(id);
 }
 
 static struct paxos_id mark_restored(struct paxos_id id)

@@ -12,6 +12,9 @@
  * With a chosen jump, the origin has a second mark, and the jump seeds the word's digest. The low
  * half of the cluster id is then 32 bits of a third mark, and 32 random ones.
  *
+ * The origin of a takeover (C12) has a fourth mark, and the jump 0. Its high half has 32 bits of
+ * the revision and 32 of a digest of the data, so that members can say how they differ.
+ *
  * Thread: any. Time and randomness are passed in.
  */
 #ifndef CONSENS_REPLICA_ORIGIN_H
@@ -31,6 +34,13 @@
 #define ORIGIN_JUMP_BY_CLOCK UINT64_MAX
 
 struct paxos_id origin_of(struct cs_digest file, const char *word, uint64_t jump);
+
+/* `state` is a digest of the whole state; `data` leaves out the details of etcd's compaction. */
+struct paxos_id
+origin_of_takeover(uint64_t revision, struct cs_digest data, struct cs_digest state);
+bool origin_is_takeover(struct paxos_id id);
+/* The revision of such an origin, provided that it is within 2^31 of this one. */
+uint64_t origin_revision_near(struct paxos_id origin, uint64_t revision);
 
 /* True for an origin. False for none, and for all but one in 2^32 cluster ids. */
 bool origin_is_one(struct paxos_id id);

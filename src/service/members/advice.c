@@ -5,6 +5,7 @@
 #include "replica/stranded.h"
 #include "service/members/readmission.h"
 #include "service/members/seats.h"
+#include "service/members/takeover_advice.h"
 #include "wal/fields.h"
 
 enum { SEEN_MS = 3000 }; // nodes send Hello at least once a second (G4)
@@ -46,6 +47,13 @@ advice_add_names(const struct replica *replica, uint32_t seats, struct error *ou
     return count;
 }
 
+struct paxos_sight advice_see(const struct replica *replica, uint32_t seat)
+{
+    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
+    return replica_now_ms(replica) <= sight.seen_ms + SEEN_MS ? sight
+                                                              : (struct paxos_sight){0};
+}
+
 static enum kind find_kind_of_restored(const struct replica *replica,
                                        const struct survey *survey,
                                        struct paxos_id origin)
@@ -68,8 +76,8 @@ static enum kind
 find_kind(const struct replica *replica, const struct survey *survey, uint32_t seat)
 {
     const struct paxos_config *config = paxos_config_of(replica_core(replica));
-    const struct paxos_sight sight = paxos_sight_of(replica_core(replica), seat);
-    if (!sight.is_seen || replica_now_ms(replica) > sight.seen_ms + SEEN_MS) {
+    const struct paxos_sight sight = advice_see(replica, seat);
+    if (!sight.is_seen) {
         return UNREACHABLE;
     }
     if (id_is_awaited(sight.cluster_id)) {
@@ -345,7 +353,7 @@ add_formed(const struct replica *replica, const struct survey *survey, struct er
 
 bool advice_add(const struct replica *replica, struct error *out)
 {
-    if (readmission_add(replica, out)) {
+    if (readmission_add(replica, out) || takeover_advice_add(replica, out)) {
         return true;
     }
     // Members with a leader have replied to this learner, so the cluster needs no recovery.
