@@ -9,6 +9,11 @@ static const char *const SETTINGS[VALIDITY_SUBJECTS] = {
     [VALIDITY_CLIENT_CA] = "server/tls/client-ca",
 };
 
+static const char *const FLAGS[VALIDITY_SUBJECTS] = {
+    [VALIDITY_CERTIFICATE] = "--cert-file",
+    [VALIDITY_CLIENT_CA] = "--trusted-ca-file",
+};
+
 enum validity_state validity_find_state(struct validity validity, int64_t now_s)
 {
     if (validity.until_s == 0) {
@@ -25,9 +30,9 @@ enum validity_state validity_find_state(struct validity validity, int64_t now_s)
     return validity.until_s - now_s <= notice_s ? VALIDITY_ENDS_SOON : VALIDITY_GOOD;
 }
 
-const char *validity_setting(enum validity_subject subject)
+const char *validity_setting(enum validity_subject subject, bool is_as_etcd)
 {
-    return SETTINGS[subject];
+    return is_as_etcd ? FLAGS[subject] : SETTINGS[subject];
 }
 
 bool validity_warn_of_time(const struct validity_report *report,
@@ -41,7 +46,7 @@ bool validity_warn_of_time(const struct validity_report *report,
     if (state == VALIDITY_EARLY) {
         (void)error_set(
             out, "a certificate in %s is not valid yet: check this machine's clock",
-            SETTINGS[subject]);
+            validity_setting(subject, report->is_as_etcd));
         return true;
     }
     const time_t until_s = (time_t)atomic_load(&report->until_s);
@@ -52,8 +57,8 @@ bool validity_warn_of_time(const struct validity_report *report,
     (void)error_set(out,
                     "a certificate in %s %s on %s. Replace it: the node reloads the file "
                     "without a restart",
-                    SETTINGS[subject], state == VALIDITY_PAST ? "expired" : "expires",
-                    date);
+                    validity_setting(subject, report->is_as_etcd),
+                    state == VALIDITY_PAST ? "expired" : "expires", date);
     return true;
 }
 
@@ -71,7 +76,10 @@ void validity_add_warnings(const struct validity_report *report,
             "%s%s%s has changed but cannot be used, so the previous version stays in "
             "effect and a restart would fail or use an invalid certificate. The node's "
             "log has the reason",
-            out->text[0] != '\0' ? "; " : "", SETTINGS[subject],
-            subject == VALIDITY_CERTIFICATE ? " or its key" : "");
+            out->text[0] != '\0' ? "; " : "",
+            validity_setting(subject, report->is_as_etcd),
+            subject == VALIDITY_CERTIFICATE ? " or its key"
+            : report->is_as_etcd            ? " or --client-crl-file"
+                                            : "");
     }
 }

@@ -25,13 +25,14 @@ struct validity_report {     // starts zeroed
     _Atomic int64_t until_s; // 0: there is no certificate
     atomic_uint state;       // enum validity_state
     atomic_bool is_stale;    // the file has changed, but cannot be used
+    atomic_bool is_as_etcd;  // etcd's flags name the files
 };
 
 /* Expiry is near in the last fifth of the validity, but for 30 days at most. */
 enum validity_state validity_find_state(struct validity validity, int64_t now_s);
 
 /* The setting that names the subject's file. */
-const char *validity_setting(enum validity_subject subject);
+const char *validity_setting(enum validity_subject subject, bool is_as_etcd);
 
 /* Sets a warning for the operator about `state`. False: there is none, and `out` is unchanged. */
 bool validity_warn_of_time(const struct validity_report *report,

@@ -52,11 +52,9 @@ add_listener(struct loading *loading, struct as_etcd_url *url, bool is_metrics)
     }
     for (uint32_t i = 0; i < etcd->listener_count; i++) {
         const struct as_etcd_listener *other = &etcd->listeners[i];
-        if (strcmp(other->address, listener.address) == 0) { // localhost and 127.0.0.1
-            return other->is_tls == listener.is_tls ||
-                   error_set(&loading->why,
-                             "%s is listed with and without TLS; give each its own port",
-                             listener.address);
+        if (strcmp(other->address, listener.address) == 0 &&
+            other->is_tls == listener.is_tls) {
+            return true; // localhost and 127.0.0.1
         }
     }
     if (etcd->listener_count == AS_ETCD_LISTENERS_MAX) {

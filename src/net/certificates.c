@@ -4,10 +4,10 @@
 #include "base/check.h"
 #include "base/digest.h"
 #include "base/log.h"
-#include "config/transport.h"
 #include "crypto/authority.h"
 #include "crypto/keyring.h"
 #include "net/tls_context.h"
+#include "net/tls_flags.h"
 
 #include <pthread.h>
 #include <stdlib.h>
@@ -34,6 +34,7 @@ struct certificates {
     // For the thread that refreshes:
     struct identity identity;
     STACK_OF(X509) * client_cas; // NULL: not set
+    STACK_OF(X509_CRL) * crls;   // likewise
     struct source sources[VALIDITY_SUBJECTS];
     uint64_t keyring_generation;
     struct secrets secrets;
@@ -52,9 +53,8 @@ static bool publish(struct certificates *all,
     if (context == NULL) {
         return false;
     }
-    if (transport_demands_certificate(all->settings)) {
-        SSL_CTX_set_verify(context, SSL_VERIFY_PEER | SSL_VERIFY_FAIL_IF_NO_PEER_CERT,
-                           NULL);
+    if (all->settings->as_etcd.is_on) {
+        tls_flags_apply(context, all->settings, all->crls);
     }
     CHECK(pthread_mutex_lock(&all->lock) == 0);
     SSL_CTX_free(all->context);
@@ -95,9 +95,10 @@ static bool check_dates(struct certificates *all,
     int64_t from_s = pem_validity_of(sk_X509_value(next->chain, 0)).from_s;
     bool is_early = all->polled_s < from_s;
     all->sources[VALIDITY_CERTIFICATE].retry_s = is_early ? from_s : 0;
-    return error_set(
-        out_error, "%s (server/tls/certificate) %s", all->settings->tls_certificate,
-        is_early ? "is not valid yet, and will be loaded when it is" : "has expired");
+    return error_set(out_error, "%s (%s) %s", all->settings->tls_certificate,
+                     validity_setting(VALIDITY_CERTIFICATE, all->settings->as_etcd.is_on),
+                     is_early ? "is not valid yet, and will be loaded when it is"
+                              : "has expired");
 }
 
 static bool load_identity(struct certificates *all,
@@ -124,14 +125,24 @@ static bool load_identity(struct certificates *all,
 // A blank file is valid, so that the last CA can be removed.
 static bool load_client_cas(struct certificates *all,
                             const struct pem_file *file,
+                            const struct pem_file *crl,
                             struct error *out_error)
 {
+    STACK_OF(X509_CRL) *earlier_crls = all->crls;
+    STACK_OF(X509_CRL) *crls = NULL;
+    if (crl->path[0] != '\0' && (crls = pem_parse_crls(crl, out_error)) == NULL) {
+        return false;
+    }
+    all->crls = crls;
     STACK_OF(X509) *client_cas =
         pem_is_blank(file) ? sk_X509_new_null() : pem_parse_certificates(file, out_error);
     if (client_cas == NULL || !publish(all, &all->identity, client_cas, out_error)) {
         pem_free_certificates(client_cas);
+        pem_free_crls(crls);
+        all->crls = earlier_crls;
         return false;
     }
+    pem_free_crls(earlier_crls);
     pem_free_certificates(all->client_cas);
     all->client_cas = client_cas;
     all->sources[VALIDITY_CLIENT_CA].validity = pem_find_validity(client_cas);
@@ -169,7 +180,8 @@ static const char *path_of(const struct settings *settings, enum validity_subjec
 
 struct contents {
     struct pem_file certificates;
-    struct pem_file key; // only for VALIDITY_CERTIFICATE
+    struct pem_file
+        other; // the key of the node's certificate; the CRL of the clients' CAs
 };
 
 // Compares contents, since neither time nor inode shows every change behind a symbolic link.
@@ -177,17 +189,22 @@ static uint64_t read_contents(const struct settings *settings,
                               enum validity_subject subject,
                               struct contents *out)
 {
+    bool is_as_etcd = settings->as_etcd.is_on;
     *out = (struct contents){
-        .certificates = {.setting = validity_setting(subject),
+        .certificates = {.setting = validity_setting(subject, is_as_etcd),
                          .path = path_of(settings, subject)},
-        .key = {.setting = "server/tls/key", .path = settings->tls_key}};
-    pem_read(&out->certificates);
+        .other = {.setting = "--client-crl-file", .path = settings->as_etcd.tls.crl}};
     if (subject == VALIDITY_CERTIFICATE) {
-        pem_read(&out->key);
+        out->other.setting = is_as_etcd ? "--key-file" : "server/tls/key";
+        out->other.path = settings->tls_key;
+    }
+    pem_read(&out->certificates);
+    if (subject == VALIDITY_CERTIFICATE || out->other.path[0] != '\0') {
+        pem_read(&out->other);
     }
     uint64_t digest =
-        digest_64(out->key.content.data, out->key.content.bytes,
-                  (uint64_t)out->key.error << 32 | (uint32_t)out->certificates.error);
+        digest_64(out->other.content.data, out->other.content.bytes,
+                  (uint64_t)out->other.error << 32 | (uint32_t)out->certificates.error);
     return digest_64(out->certificates.content.data, out->certificates.content.bytes,
                      digest);
 }
@@ -195,7 +212,7 @@ static uint64_t read_contents(const struct settings *settings,
 static void contents_fini(struct contents *contents)
 {
     pem_fini(&contents->certificates);
-    pem_fini(&contents->key);
+    pem_fini(&contents->other);
 }
 
 static bool load(struct certificates *all,
@@ -208,8 +225,8 @@ static bool load(struct certificates *all,
     source->retry_s = 0;
     source->is_stale =
         subject == VALIDITY_CERTIFICATE
-            ? !load_identity(all, &contents->certificates, &contents->key, out_error)
-            : !load_client_cas(all, &contents->certificates, out_error);
+            ? !load_identity(all, &contents->certificates, &contents->other, out_error)
+            : !load_client_cas(all, &contents->certificates, &contents->other, out_error);
     return !source->is_stale;
 }
 
@@ -237,7 +254,7 @@ static void maybe_reload(struct certificates *all, enum validity_subject subject
     if (is_due && load(all, subject, &contents, &error)) {
         source->warned_s = 0;
         log_line(LOG_LEVEL_INFO, "event=tls_reloaded setting=%s",
-                 validity_setting(subject));
+                 validity_setting(subject, all->settings->as_etcd.is_on));
     } else if (is_due) {
         log_line(
             LOG_LEVEL_WARN,
@@ -295,6 +312,7 @@ void certificates_close(struct certificates **certificates)
     SSL_CTX_free(all->context);
     identity_fini(&all->identity);
     pem_free_certificates(all->client_cas);
+    pem_free_crls(all->crls);
     OPENSSL_cleanse(&all->secrets, sizeof all->secrets);
     free(all);
 }
@@ -309,17 +327,24 @@ void certificates_refresh(struct certificates *certificates,
         !maybe_issue(certificates, now_s, &error)) {
         log_line(LOG_LEVEL_ERROR, "event=tls_not_renewed meaning=\"%s\"", error.text);
     }
-    bool is_new_second = now_s != certificates->polled_s;
+    // etcd reads the files for each handshake, so its scripts expect a change to apply at once.
+    bool is_due = now_s != certificates->polled_s || settings->as_etcd.is_on;
     certificates->polled_s = now_s;
     for (uint32_t subject = 0; subject < VALIDITY_SUBJECTS; subject++) {
-        if (is_new_second && path_of(settings, subject)[0] != '\0') {
+        if (is_due && path_of(settings, subject)[0] != '\0') {
             maybe_reload(certificates, subject);
         }
+        atomic_store(&out[subject].is_as_etcd, settings->as_etcd.is_on);
         report(&certificates->sources[subject], subject, now_s, &out[subject]);
     }
 }
 
 /* ---- other threads ----------------------------------------------------------------- */
+
+const struct settings *certificates_settings(const struct certificates *certificates)
+{
+    return certificates->settings;
+}
 
 SSL *certificates_new_ssl(struct certificates *certificates)
 {

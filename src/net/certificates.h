@@ -24,13 +24,15 @@ struct certificates *certificates_open(const struct settings *settings,
 void certificates_close(struct certificates **certificates);
 
 /*
- * Renews the certificate if that is due, and reads the files once in each second. Takes a changed
- * file when it has read the same content twice in a row; logs and ignores one that cannot be used.
+ * Renews the certificate if that is due, and reads the files once in each second; as etcd, in each
+ * call. Takes a changed file when it has read the same content twice in a row; logs and ignores one
+ * that cannot be used.
  */
 void certificates_refresh(struct certificates *certificates,
                           int64_t now_s,
                           struct validity_report out[VALIDITY_SUBJECTS]);
 
+const struct settings *certificates_settings(const struct certificates *certificates);
 SSL *certificates_new_ssl(struct certificates *certificates);
 void certificates_free_ssl(struct certificates *certificates, SSL *ssl);
 

@@ -13,6 +13,7 @@
 #include "net/group.h"
 #include "net/listen.h"
 #include "net/streams.h"
+#include "net/tls_flags.h"
 #include "net/worker.h"
 
 #include <errno.h>
@@ -56,10 +57,13 @@ static bool open_certificates(const struct settings *settings,
                               int *out_exit_code,
                               struct error *out_error)
 {
+    *out_exit_code = HTTP_EXIT_CONFIGURATION;
+    if (!tls_flags_check(&settings->as_etcd.tls, out_error)) {
+        return false;
+    }
     if (!transport_has_tls(settings)) {
         return true;
     }
-    *out_exit_code = HTTP_EXIT_CONFIGURATION;
     *out = certificates_open(settings, clock_wall_s(), out_error);
     return *out != NULL;
 }

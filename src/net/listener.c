@@ -490,6 +490,7 @@ struct listener *listener_start(const struct ports *ports,
                                   .handshakes = {.certificates = certificates,
                                                  .count_max = limits->handshakes,
                                                  .grace_ms = limits->stalled_ms},
+                                  .log.is_as_etcd = ports->is_as_etcd,
                                   .lock = PTHREAD_MUTEX_INITIALIZER,
                                   .strangers.share = limits->address_share};
     for (int state = 0; state < STATES; state++) {

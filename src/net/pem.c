@@ -150,6 +150,40 @@ void pem_free_certificates(STACK_OF(X509) * certificates)
     sk_X509_pop_free(certificates, X509_free);
 }
 
+STACK_OF(X509_CRL) * pem_parse_crls(const struct pem_file *file, struct error *out_error)
+{
+    BIO *content = open_content(file, out_error);
+    if (content == NULL) {
+        return NULL;
+    }
+    STACK_OF(X509_CRL) *all = sk_X509_CRL_new_null();
+    X509_CRL *one = NULL;
+    bool is_encrypted = false;
+    bool is_binary = is_der(file);
+    while ((one = is_binary ? d2i_X509_CRL_bio(content, NULL)
+                            : PEM_read_bio_X509_CRL(content, NULL, refuse_passphrase,
+                                                    &is_encrypted)) != NULL) {
+        CHECK(sk_X509_CRL_push(all, one) > 0);
+        // The first search sorts the list, which then stays constant for all threads.
+        (void)X509_CRL_get0_by_serial(one, NULL, &(ASN1_INTEGER){.type = V_ASN1_INTEGER});
+    }
+    BIO_free(content);
+    bool is_whole =
+        is_binary || ERR_GET_REASON(ERR_peek_last_error()) == PEM_R_NO_START_LINE;
+    ERR_clear_error();
+    if (!is_whole || sk_X509_CRL_num(all) <= 0) {
+        (void)reject(file, "is not a complete revocation list in PEM or DER", out_error);
+        pem_free_crls(all);
+        return NULL;
+    }
+    return all;
+}
+
+void pem_free_crls(STACK_OF(X509_CRL) * crls)
+{
+    sk_X509_CRL_pop_free(crls, X509_CRL_free);
+}
+
 static EVP_PKEY *parse_key(const struct pem_file *file, struct error *out_error)
 {
     BIO *content = open_content(file, out_error);

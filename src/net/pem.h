@@ -37,6 +37,10 @@ STACK_OF(X509) *
     pem_parse_certificates(const struct pem_file *file, struct error *out_error);
 void pem_free_certificates(STACK_OF(X509) * certificates);
 
+/* Returns one revocation list or more, from PEM or DER, or NULL. */
+STACK_OF(X509_CRL) * pem_parse_crls(const struct pem_file *file, struct error *out_error);
+void pem_free_crls(STACK_OF(X509_CRL) * crls);
+
 /* Both may be the same file. On failure, *out stays zeroed. */
 bool pem_parse_identity(const struct pem_file *certificate,
                         const struct pem_file *key,

@@ -79,7 +79,7 @@ bool ports_open(const struct settings *settings,
                 struct error *out_error)
 {
     CHECK(settings->node_index < settings->node_count);
-    *out = (struct ports){0};
+    *out = (struct ports){.is_as_etcd = settings->as_etcd.is_on};
     if (!add_all(settings, out, out_error)) {
         ports_close(out);
         return false;

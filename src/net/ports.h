@@ -26,6 +26,7 @@ struct port {
 struct ports { // the HTTP port comes first, if there is one
     uint32_t count;
     struct port items[PORTS_MAX];
+    bool is_as_etcd; // etcd's flags name them
 };
 
 /* Opens at least one. On failure, none stays open. */

@@ -275,6 +275,10 @@ void tls_end(struct tls *tls)
 
 struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_BYTES])
 {
+    const struct as_etcd *as_etcd = &certificates_settings(tls->certificates)->as_etcd;
+    if (as_etcd->is_on && !as_etcd->tls.names_accounts) {
+        return view_of(NULL, 0);
+    }
     if (tls->name_bytes > 0) {
         memcpy(out, tls->name, tls->name_bytes);
     }
@@ -288,7 +292,9 @@ bool tls_check_client(struct tls *tls, struct refusal *out_refusal)
     }
     certificates_verify(tls->certificates, tls->ssl, clock_wall_s(), &tls->verdict);
     return tls->verdict.result == X509_V_OK ||
-           refuse_and_close(out_refusal, CS_UNAUTHORIZED,
-                            "the client certificate is no longer valid: %s",
-                            tls_log_distrust(tls->verdict.result));
+           refuse_and_close(
+               out_refusal, CS_UNAUTHORIZED,
+               "the client certificate is no longer valid: %s",
+               tls_log_distrust(tls->verdict.result,
+                                certificates_settings(tls->certificates)->as_etcd.is_on));
 }

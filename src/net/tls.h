@@ -56,7 +56,7 @@ void tls_end(struct tls *tls);
 
 /*
  * Copies the CN of the client's certificate; it is empty unless there is exactly one. Without a
- * certificate, the view's data is NULL.
+ * certificate, or if a CN is no credential on this node, the view's data is NULL.
  */
 struct cs_view tls_copy_client_name(const struct tls *tls, uint8_t out[TLS_NAME_BYTES]);
 /* False if the client has a certificate that is no longer valid. `tls` may be NULL. */

@@ -1,6 +1,7 @@
 #include "net/tls_context.h"
 
 #include "base/check.h"
+#include "net/tls_flags.h"
 
 #include <openssl/err.h>
 
@@ -122,7 +123,7 @@ int tls_context_verify(const SSL_CTX *context,
     CHECK(X509_STORE_CTX_set_default(check, "ssl_client") == 1);
     X509_STORE_CTX_set_time(check, 0, (time_t)now_s);
     int result = X509_V_OK;
-    if (X509_verify_cert(check) != 1) {
+    if (tls_flags_verify(check) != 1) {
         result = X509_STORE_CTX_get_error(check);
         result = result != X509_V_OK ? result : X509_V_ERR_UNSPECIFIED;
     }

@@ -43,6 +43,16 @@ static const struct {
     [TLS_CAUSE_MALFORMED] = {"malformed", "the client's handshake is not valid TLS"},
 };
 
+// Where the advice differs for a node that was started as etcd.
+static const char *const MEANINGS_AS_ETCD[TLS_CAUSES] = {
+    [TLS_CAUSE_CA] = "the client does not trust the CA of --cert-file",
+    [TLS_CAUSE_NAME] = "the client left, probably because the certificate in --cert-file "
+                       "lacks the name that it used",
+    [TLS_CAUSE_PROTOCOL] = "the client and this node share no version of TLS or cipher "
+                           "suite: check --tls-min-version and --cipher-suites",
+    [TLS_CAUSE_NO_TLS] = "the client uses HTTPS, but this port has an http:// URL",
+};
+
 static void write_line(struct tls_log *log,
                        const char *address,
                        enum tls_cause cause,
@@ -58,10 +68,13 @@ static void write_line(struct tls_log *log,
         rate->omitted_count++;
         return;
     }
+    const char *meaning = log->is_as_etcd && MEANINGS_AS_ETCD[cause] != NULL
+                              ? MEANINGS_AS_ETCD[cause]
+                              : CAUSES[cause].meaning;
     log_line(LOG_LEVEL_WARN,
              "event=tls_failed address=%s cause=%s omitted=%llu meaning=\"%s%s%s\"",
              address, CAUSES[cause].word, (unsigned long long)rate->omitted_count,
-             CAUSES[cause].meaning, detail[0] != '\0' ? ": " : "", detail);
+             meaning, detail[0] != '\0' ? ": " : "", detail);
     rate->line_count++;
     rate->omitted_count = 0;
 }
@@ -71,7 +84,7 @@ void tls_log_cause(struct tls_log *log, const char *address, enum tls_cause caus
     write_line(log, address, cause, "");
 }
 
-const char *tls_log_distrust(long result)
+const char *tls_log_distrust(long result, bool is_as_etcd)
 {
     switch (result) {
     case X509_V_ERR_CERT_HAS_EXPIRED:
@@ -86,7 +99,12 @@ const char *tls_log_distrust(long result)
     case X509_V_ERR_DEPTH_ZERO_SELF_SIGNED_CERT:
     case X509_V_ERR_SELF_SIGNED_CERT_IN_CHAIN:
     case X509_V_ERR_CERT_SIGNATURE_FAILURE:
-        return "no CA in server/tls/client-ca has issued it";
+        return is_as_etcd ? "no CA in --trusted-ca-file has issued it"
+                          : "no CA in server/tls/client-ca has issued it";
+    case X509_V_ERR_CERT_REVOKED:
+        return "--client-crl-file lists it";
+    case X509_V_ERR_HOSTNAME_MISMATCH:
+        return "it has none of the names in --client-cert-allowed-hostname";
     default:
         return X509_verify_cert_error_string(result);
     }
@@ -158,7 +176,10 @@ void tls_log_failure(struct tls_log *log,
     char host[HOST_BYTES];
     if (SSL_get_verify_result(ssl) != X509_V_OK) {
         write_line(log, address, TLS_CAUSE_CLIENT_CERTIFICATE,
-                   tls_log_distrust(SSL_get_verify_result(ssl)));
+                   tls_log_distrust(SSL_get_verify_result(ssl), log->is_as_etcd));
+    } else if (ERR_GET_REASON(error) == SSL_R_PEER_DID_NOT_RETURN_A_CERTIFICATE) {
+        write_line(log, address, TLS_CAUSE_CLIENT_CERTIFICATE,
+                   "it has sent none, or has none from a CA in --trusted-ca-file");
     } else if ((cause == TLS_CAUSE_CLOSED || cause == TLS_CAUSE_REJECTED) &&
                find_wrong_host(ssl, descriptor, host)) {
         char shown[TEXT_SHOWN_BYTES];

@@ -8,6 +8,7 @@
 #define CONSENS_NET_TLS_LOG_H
 
 #include <openssl/types.h>
+#include <stdbool.h>
 #include <stdint.h>
 
 enum tls_cause {
@@ -27,7 +28,8 @@ enum tls_cause {
 
 enum { TLS_LOG_LINES = 5, TLS_LOG_PERIOD_MS = 10 * 1000 }; // for each cause
 
-struct tls_log { // starts zeroed
+struct tls_log {     // starts zeroed, except the first
+    bool is_as_etcd; // the advice names etcd's flags
     struct tls_log_rate {
         uint64_t until_ms;
         uint32_t line_count;
@@ -49,6 +51,6 @@ void tls_log_failure(struct tls_log *log,
                      int descriptor);
 
 /* Why a client's certificate is refused, for an X509_V_ERR code. */
-const char *tls_log_distrust(long result);
+const char *tls_log_distrust(long result, bool is_as_etcd);
 
 #endif

@@ -66,16 +66,34 @@ static void require_authority(SSL_CTX *context, const struct secret *secret)
     buffer_fini(&file);
 }
 
+static bool use_certificate(SSL_CTX *context,
+                            const struct fetch_request *request,
+                            struct error *out_error)
+{
+    const char *key = request->key != NULL ? request->key : request->certificate;
+    static char no_passphrase[] = ""; // without one, OpenSSL would prompt
+    SSL_CTX_set_default_passwd_cb_userdata(context, no_passphrase);
+    return (SSL_CTX_use_certificate_chain_file(context, request->certificate) == 1 &&
+            SSL_CTX_use_PrivateKey_file(context, key, SSL_FILETYPE_PEM) == 1) ||
+           error_set(out_error, "cannot read a certificate from %s and its key from %s",
+                     request->certificate, key);
+}
+
 /* Puts TLS in front of *stream. */
 static enum fetch_outcome shake_hands(BIO **stream,
-                                      const struct secret *secret,
+                                      const struct fetch_request *request,
                                       bool *out_lacks_tls,
                                       struct error *out_error)
 {
+    const struct secret *secret = request->secret;
     SSL *ssl = NULL;
     SSL_CTX *context = SSL_CTX_new(TLS_client_method());
     if (context == NULL) {
         (void)error_set(out_error, "OpenSSL cannot start TLS; check its configuration");
+        return FETCH_REFUSED;
+    }
+    if (request->certificate != NULL && !use_certificate(context, request, out_error)) {
+        SSL_CTX_free(context);
         return FETCH_REFUSED;
     }
     if (secret != NULL) {
@@ -175,12 +193,22 @@ enum fetch_outcome fetch_get(const struct fetch_request *request,
         return report_down(errno, out_error);
     }
     enum fetch_outcome outcome =
-        request->is_https
-            ? shake_hands(&stream, request->secret, &out->lacks_tls, out_error)
-            : FETCH_OK;
+        request->is_https ? shake_hands(&stream, request, &out->lacks_tls, out_error)
+                          : FETCH_OK;
     if (outcome == FETCH_OK) {
         send_request(stream, request);
         outcome = receive(stream, clock_now_ms() + request->patience_ms, out, out_error);
+    }
+    // In TLS 1.3, the verdict on the client's certificate arrives after the handshake.
+    unsigned long error = request->is_https ? ERR_peek_last_error() : 0;
+    int alert = ERR_GET_LIB(error) == ERR_LIB_SSL
+                    ? ERR_GET_REASON(error) - SSL_AD_REASON_OFFSET
+                    : 0;
+    if (outcome == FETCH_DOWN && alert > 0 && alert <= UINT8_MAX) {
+        out->has_alert = true;
+        outcome = FETCH_REFUSED;
+        (void)error_set(out_error, "it refuses the TLS handshake (%s)",
+                        ERR_reason_error_string(error));
     }
     BIO_free_all(stream);
     return outcome;

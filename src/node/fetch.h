@@ -27,13 +27,17 @@ struct fetch_request {
     // Only for HTTPS. The request carries this secret's root token, so the server must first show a
     // certificate from its CA. NULL: there is no token, and the certificate is not verified.
     const struct secret *secret;
+    const char *certificate; // the PEM file of a client certificate; or NULL
+    const char *key;         // NULL: it is in that file
 };
 
 struct fetch_response {
     uint32_t status; // 0: it is not HTTP
     json_t *body;    // NULL: it is not JSON. The caller releases it with json_decref()
     bool is_zeromq;  // the server speaks ZMTP
-    bool lacks_tls;  // the cause of FETCH_REFUSED
+    // Causes of FETCH_REFUSED:
+    bool lacks_tls;
+    bool has_alert; // the server has refused the handshake
 };
 
 /* The error is a clause about the server. Only FETCH_OK yields a body. */

@@ -140,7 +140,7 @@ static void log_ignored_tokens(struct operator_log *logged,
                                const struct replica *replica,
                                const struct settings *settings)
 {
-    if (settings->keyring == NULL && !logged->has_logged_tokens &&
+    if (settings_security(settings) == SETTINGS_OPEN && !logged->has_logged_tokens &&
         kv_user_count(replica_state(replica)) > 0) {
         logged->has_logged_tokens = true;
         log_line(LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",

@@ -183,7 +183,7 @@ static void check_listener(struct peers *peers)
     }
     peers->listener = bound;
     const struct as_etcd *as_etcd = settings->as_etcd;
-    if (as_etcd != NULL && (as_etcd->peer_listener_count > 1 || address_is_any(&bound))) {
+    if (as_etcd != NULL && (as_etcd->peer_listener_count > 0 || address_is_any(&bound))) {
         return; // it has further addresses, of either family
     }
     if (address_is_loopback(&bound) && address_is_loopback(&given)) {

@@ -55,7 +55,9 @@ static void start(void)
     struct error error;
     int listening = listen_open("127.0.0.1:0", &error);
     port = listen_port(listening);
-    const struct ports ports = {1, {{listening, {.allows_tls = certificates != NULL}}}};
+    const struct ports ports = {
+        .count = 1,
+        .items = {{listening, {.allows_tls = certificates != NULL}}}};
     listener = listener_start(&ports, &limits, certificates, &TAKERS);
     assert_non_null(listener);
 }

@@ -54,7 +54,8 @@ static void start(void)
     int listening = listen_open("127.0.0.1:0", &error);
     assert_true(listening >= 0);
     port = (uint16_t)listen_port(listening);
-    const struct ports ports = {etcd.role.is_etcd ? 2 : 1, {{.socket = listening}, etcd}};
+    const struct ports ports = {.count = etcd.role.is_etcd ? 2 : 1,
+                                .items = {{.socket = listening}, etcd}};
     struct listener_workers workers = TAKERS;
     workers.take_channel = take_channel;
     listener = listener_start(&ports, &limits, NULL, &workers);

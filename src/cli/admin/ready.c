@@ -27,7 +27,13 @@ struct given {
     struct settings_source source;
     const char *endpoints;
     const char *wait;
+    const char *certificate;
+    const char *key;
 };
+
+// For the threads that ask, which may outlast the command. Set before they start.
+static const char *own_certificate;
+static const char *own_key;
 
 /* ---- one node ---- */
 
@@ -49,6 +55,25 @@ static void describe(const struct fetch_response *response,
     }
 }
 
+static bool is_etcd_port(const struct fetch_response *response)
+{
+    return response->status == 404 &&
+           json_is_integer(json_object_get(response->body, "code"));
+}
+
+static void ask_etcd_port(struct fetch_request *request,
+                          char out_reason[HOST_ERROR_BYTES])
+{
+    struct fetch_response response;
+    struct error reason = {0};
+    request->path = "/readyz";
+    if (fetch_get(request, &response, &reason) == FETCH_OK && response.status != 200) {
+        (void)error_set(&reason, "/readyz has status %u", response.status);
+    }
+    (void)snprintf(out_reason, HOST_ERROR_BYTES, "%.300s", reason.text);
+    json_decref(response.body);
+}
+
 // The server may have got its secret from a flag, so the other scheme is tried, too.
 static void
 ask(const struct address *address, bool is_https, char out_reason[HOST_ERROR_BYTES])
@@ -56,7 +81,9 @@ ask(const struct address *address, bool is_https, char out_reason[HOST_ERROR_BYT
     struct fetch_request request = {.address = *address,
                                     .path = "/-/ready",
                                     .patience_ms = FETCH_PATIENCE_MS,
-                                    .is_https = is_https};
+                                    .is_https = is_https,
+                                    .certificate = own_certificate,
+                                    .key = own_key};
     struct fetch_response response;
     struct error reason = {0};
     enum fetch_outcome outcome = fetch_get(&request, &response, &reason);
@@ -65,10 +92,15 @@ ask(const struct address *address, bool is_https, char out_reason[HOST_ERROR_BYT
         request.is_https = !is_https;
         outcome = fetch_get(&request, &response, &reason);
     }
-    if (outcome == FETCH_OK) {
+    if (outcome == FETCH_OK && is_etcd_port(&response)) {
+        ask_etcd_port(&request, out_reason);
+    } else if (outcome == FETCH_OK) {
         describe(&response, out_reason);
     } else {
-        (void)snprintf(out_reason, HOST_ERROR_BYTES, "%.300s", reason.text);
+        (void)snprintf(out_reason, HOST_ERROR_BYTES, "%.300s%s", reason.text,
+                       response.has_alert
+                           ? "; pass a valid client certificate with --cert and --key"
+                           : "");
     }
     json_decref(response.body);
 }
@@ -208,6 +240,8 @@ const struct cli_option cli_ready_options[] = {
     {"endpoints", "LIST", FIELD(endpoints),
      "ask these URLs instead; one ready node is enough"},
     {"wait", "TIME", FIELD(wait), "keep asking for this long, such as 5m"},
+    {"cert", "FILE", FIELD(certificate), "a client certificate, if the node demands one"},
+    {"key", "FILE", FIELD(key), "its key, unless that is in the same file"},
     {.help = "  --config, --node, --http, --secret   see \"consens help server\"\n"},
     {"config", "FILE", FIELD(source.file)},
     {"node", "NAME", FIELD(source.node)},
@@ -237,6 +271,8 @@ int cli_run_ready(int argc, char **argv)
     if (!cli_allow_arguments(argv[0], &arguments, 0, "pass URLs with --endpoints")) {
         return NOT_READY;
     }
+    own_certificate = given.certificate;
+    own_key = given.key;
     struct endpoints endpoints;
     struct value wait = {0};
     struct error error = {0};

@@ -69,6 +69,7 @@ struct listeners { // a port of 0: not reported
     struct address client_advertised; // may be a name
     struct address http_advertised;   // likewise
     struct node_tags tags;
+    bool has_no_client;
 };
 
 static bool read_address(const json_t *value, const char *prefix, struct address *out)
@@ -87,6 +88,8 @@ static bool read_listeners(const json_t *body, struct listeners *out)
     out->tags = (struct node_tags){
         .process = (uint64_t)json_integer_value(json_object_get(body, "process_tag")),
         .cluster = (uint64_t)json_integer_value(json_object_get(body, "cluster_tag"))};
+    const char *client = json_string_value(json_object_get(body, "client"));
+    out->has_no_client = client != NULL && client[0] == '\0';
     if (out->tags.process != 0) { // an advertised port is never used unconfirmed
         (void)read_address(json_object_get(body, "client_advertise"), "tcp://",
                            &out->client_advertised);
@@ -181,6 +184,11 @@ static void choose_port(const struct endpoint *endpoint,
     const struct address *port = endpoint->has_credential && node->client_secure.port != 0
                                      ? &node->client_secure
                                      : &node->client;
+    if (port->port == 0 && node->has_no_client) {
+        refuse(host, "the node was started as etcd, and has no client port; restart it "
+                     "with CONSENS_CLIENT=tcp://HOST:PORT");
+        return;
+    }
     if (port->port == 0) {
         format_default(reached, text);
         refuse(host,
@@ -232,7 +240,8 @@ void url_take_response(const struct endpoint *endpoint,
         choose_port(endpoint, reached, &node, out_host);
     } else if (response->status == 404 && json_integer_value(code) == GRPC_NOT_FOUND) {
         refuse(out_host, "it is the port of etcd's API; pass the node's HTTP port, by "
-                         "default 3000");
+                         "default 3000. A node that was started as etcd needs "
+                         "CONSENS_HTTP and CONSENS_CLIENT for that");
     } else if (response->status == 400 && is_malformed && !url_is_https(endpoint)) {
         refuse(out_host, "the node accepts only HTTPS; write https://");
     } else if (json_is_true(json_object_get(response->body, "retryable"))) {
@@ -262,6 +271,11 @@ ask(const struct endpoint *endpoint, const struct address *address, struct host 
         refuse(out_host,
                "%s; a client port needs tcp://, and a node without a secret needs "
                "http:// and no token",
+               reason.text);
+    } else if (response.has_alert) {
+        refuse(out_host,
+               "%s; if it demands a client certificate, pass its client port, "
+               "tcp://HOST:PORT, and --secret",
                reason.text);
     } else {
         report_down(out_host, address, reason.text);

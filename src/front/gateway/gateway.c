@@ -10,6 +10,7 @@
 #include "base/limits.h"
 #include "base/text.h"
 #include "front/etcd/failure.h"
+#include "front/gateway/cors.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/paths.h"
 #include "front/gateway/relay.h"
@@ -261,6 +262,9 @@ static bool check_head(struct exchange *exchange)
     const struct http_request *request = exchange->request;
     const struct host_head head = host_head_of(request);
     struct refusal *refusal = &exchange->refusal;
+    if (request->refusal == NULL && cors_allows(settings, &head)) {
+        return paths_find_target(request, &exchange->target, refusal);
+    }
     return request->refusal == NULL && host_check(&head, settings, refusal) &&
            paths_find_target(request, &exchange->target, refusal) &&
            (exchange->target.page != PAGE_NONE || host_check_origin(&head, refusal));
@@ -440,11 +444,14 @@ static enum http_step serve(struct exchange *exchange)
     }
     exchange->reply.stream = stream_open(exchange->session->gateway->etcd, method,
                                          &exchange->caller, exchange->request);
+    cors_put_fields(exchange->session->gateway->settings, exchange->request,
+                    stream_fields(exchange->reply.stream));
     return HTTP_STEP_DONE;
 }
 
 static void put_refusal(struct exchange *exchange, const struct refusal *refusal)
 {
+    exchange->fields.bytes = 0;
     if (refusal->allow != NULL) {
         text_append(&exchange->fields, "Allow: ");
         text_append(&exchange->fields, refusal->allow);
@@ -456,6 +463,18 @@ static void put_refusal(struct exchange *exchange, const struct refusal *refusal
                                           .fields = view_of_buffer(&exchange->fields),
                                           .body = view_of_buffer(&exchange->body),
                                           .must_close = refusal->must_close};
+}
+
+static void add_cors(struct exchange *exchange)
+{
+    struct cs_buffer fields = {0};
+    cors_put_fields(exchange->session->gateway->settings, exchange->request, &fields);
+    if (fields.bytes > 0) {
+        buffer_append(&fields, exchange->reply.fields.data, exchange->reply.fields.bytes);
+        buffer_fini(&exchange->fields);
+        exchange->fields = fields;
+        exchange->reply.fields = view_of_buffer(&fields);
+    }
 }
 
 static const struct http_reply *respond(void *state)
@@ -476,6 +495,7 @@ static const struct http_reply *respond(void *state)
         put_refusal(exchange, &exchange->refusal);
     }
     leave_unpooled(exchange);
+    add_cors(exchange);
     exchange->reply.is_stranger = !exchange->is_trusted;
     return &exchange->reply;
 }

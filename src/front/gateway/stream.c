@@ -2,6 +2,7 @@
 
 #include "base/alloc.h"
 #include "base/memory.h"
+#include "base/text.h"
 #include "front/etcd/failure.h"
 #include "front/gateway/errors.h"
 #include "front/gateway/relay.h"
@@ -21,6 +22,7 @@ struct stream {
     struct relay relay;
     size_t taken_bytes; // of the relay's output
     struct http_reply reply;
+    struct cs_buffer fields; // of the reply
     bool needs_leader;
     const atomic_bool *is_stopping;
 };
@@ -48,10 +50,11 @@ static const struct http_reply *begin(struct http_stream *http, uint64_t waited_
     stream->reply = relay_head(relay);
     if (relay->method->gives_stream && relay->has_response) {
         stream->reply.stream = http;
-        stream->reply.fields = view_of_text("X-Accel-Buffering: no\r\n"); // for nginx
+        text_append(&stream->fields, "X-Accel-Buffering: no\r\n"); // for nginx
     } else {
         stream->reply.body = view_of_buffer(&relay->output);
     }
+    stream->reply.fields = view_of_buffer(&stream->fields);
     return &stream->reply;
 }
 
@@ -103,7 +106,13 @@ static void destroy(struct http_stream *http)
     relay_close(&stream->relay);
     etcd_link_close(&stream->link);
     lane_close(&http->lane);
+    buffer_fini(&stream->fields);
     free(stream);
+}
+
+struct cs_buffer *stream_fields(struct http_stream *stream)
+{
+    return &((struct stream *)stream)->fields;
 }
 
 struct http_stream *stream_open(struct etcd *etcd,

@@ -15,5 +15,7 @@ struct http_stream *stream_open(struct etcd *etcd,
                                 const struct etcd_method *method,
                                 const struct etcd_caller *caller,
                                 const struct http_request *request);
+/* The caller may append header lines for the reply, until the server has the stream. */
+struct cs_buffer *stream_fields(struct http_stream *stream);
 
 #endif
