@@ -143,8 +143,12 @@ static void log_ignored_tokens(struct operator_log *logged,
     if (settings_security(settings) == SETTINGS_OPEN && !logged->has_logged_tokens &&
         kv_user_count(replica_state(replica)) > 0) {
         logged->has_logged_tokens = true;
-        log_line(LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",
-                 WARNING_TOKENS_IGNORED);
+        log_line(
+            LOG_LEVEL_WARN, "event=tokens_ignored text=\"%s\"",
+            settings->as_etcd.is_on
+                ? "the data holds tokens, but their rights do not apply on a node that "
+                  "starts as etcd: its flags decide who is admitted"
+                : WARNING_TOKENS_IGNORED);
     }
 }
 
