@@ -13,7 +13,8 @@ static const struct {
 } REASONS[REFUSAL_REASONS] = {
     [REFUSED_PLAIN] = {"plain",
                        "a client without a token connected, but this port requires "
-                       "CURVE. Give the client a token (CONSENS_TOKEN)",
+                       "CURVE. Give the client a token (CONSENS_TOKEN), or the "
+                       "secret (--secret)",
                        "a node without a secret connected, but this port requires CURVE. "
                        "This is normal while a cluster is being secured; otherwise set "
                        "cluster/secret on all nodes"},

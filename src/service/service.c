@@ -220,8 +220,10 @@ enum service_verdict
 service_identify(struct service *service, const struct caller *caller, uint64_t *barrier)
 {
     struct identity identity;
-    if (callers_find(&service->callers, caller, &identity) != NULL) {
-        return SERVICE_KNOWN;
+    const struct user *user = callers_find(&service->callers, caller, &identity);
+    if (user != NULL) { // an open node would give it all rights (B3)
+        bool is_limited = !user->is_admin && service->settings.security == SERVICE_OPEN;
+        return is_limited ? SERVICE_UNKNOWN : SERVICE_KNOWN;
     }
     if (barrier == NULL) {
         return SERVICE_UNKNOWN;

@@ -83,6 +83,11 @@ static void an_open_cluster_ignores_credentials_and_has_no_tokens(void **state)
 {
     (void)state;
     secure_set_mode(SERVICE_OPEN, false);
+    const struct caller root = secure_caller("root", CREDENTIAL_KEY);
+    const struct caller web = secure_caller("web", CREDENTIAL_KEY);
+    struct service *service = service_of(secure.leader);
+    assert_int_equal(service_identify(service, &root, NULL), SERVICE_KNOWN);
+    assert_int_equal(service_identify(service, &web, NULL), SERVICE_UNKNOWN);
     secure_expect(secure_request("who", OP_GET, "db/password"), CS_OK, "hunter2");
     secure_expect(secure_request("web", OP_STATUS, ""), CS_OK, "\"security\":\"open\"");
     secure_expect(secure_token_add("root", "new", "{'monitor':true}"), CS_FORBIDDEN,
