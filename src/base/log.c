@@ -45,6 +45,8 @@ static atomic_int level_now = LOG_LEVEL_INFO;
 static _Atomic uint64_t write_began_ms; // 0: the writer is not in a write
 static pthread_mutex_t lock = PTHREAD_MUTEX_INITIALIZER; // protects everything below
 static char name_now[NAME_BYTES];
+static const char *glossary_key;
+static const struct log_term *glossary;
 static char line[LOG_LINE_BYTES]; // being formatted
 static size_t line_bytes;
 static struct lines buffers[2];
@@ -60,6 +62,14 @@ static const char *const LEVEL_WORDS[] = {"error", "warn", "info", "debug"};
 void log_set_level(enum log_level level)
 {
     atomic_store(&level_now, (int)level);
+}
+
+void log_set_glossary(const char *key, const struct log_term *terms)
+{
+    (void)pthread_mutex_lock(&lock);
+    glossary_key = key;
+    glossary = terms;
+    (void)pthread_mutex_unlock(&lock);
 }
 
 void log_set_name(const char *name)
@@ -126,6 +136,35 @@ __attribute__((format(printf, 1, 2))) static void append(const char *format, ...
     va_start(arguments, format);
     append_list(format, arguments);
     va_end(arguments);
+}
+
+static bool has_term(size_t bytes, const char *term)
+{
+    for (const char *at = strstr(line, term); at != NULL && at < line + bytes;
+         at = strstr(at + 1, term)) {
+        char next = at[strlen(term)];
+        if (next != '-' && !isalnum((unsigned char)next)) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static void append_glossary(const char *separator)
+{
+    size_t bytes = line_bytes;
+    for (const struct log_term *at = glossary; at != NULL && at->term != NULL; at++) {
+        if (!has_term(bytes, at->term)) {
+            continue;
+        }
+        if (line_bytes == bytes) {
+            append("%s%s=\"", separator, glossary_key);
+        } else {
+            append("; ");
+        }
+        append("for %s, use %s", at->term, at->meaning);
+    }
+    append("%s", line_bytes > bytes ? "\"" : "");
 }
 
 static void append_head(enum log_level level)
@@ -330,6 +369,9 @@ void log_line(enum log_level level, const char *format, ...)
     (void)pthread_mutex_lock(&lock);
     append_head(level);
     append_list(format, arguments);
+    if (level <= LOG_LEVEL_WARN) {
+        append_glossary(" ");
+    }
     queue_line(LOG_QUEUE_BYTES - (is_urgent ? NOTE_BYTES : LOG_QUEUE_RESERVED_BYTES));
     (void)pthread_mutex_unlock(&lock);
     va_end(arguments);
@@ -363,6 +405,7 @@ void log_message(const char *format, ...)
     va_start(arguments, format);
     (void)pthread_mutex_lock(&lock);
     append_list(format, arguments);
+    append_glossary("\n");
     for (size_t at = 0, bytes = 0; at < line_bytes; at += bytes + 1) {
         bytes = strcspn(line + at, "\n\t");
         escape_mask(line + at, bytes);

@@ -42,6 +42,14 @@ void log_set_level(enum log_level level);
 /* Adds the node's name ("n1") to each line, truncated to 31 characters. */
 void log_set_name(const char *name);
 
+struct log_term {
+    const char *term; // NULL ends a list
+    const char *meaning;
+};
+
+/* A warning, an error or a message that has such terms gets `key="for TERM, use MEANING"`. */
+void log_set_glossary(const char *key, const struct log_term *terms);
+
 /*
  * Starts the writer thread, once per process. Returns 0 or the error of pthread_create(). Call
  * log_flush() before the process exits.

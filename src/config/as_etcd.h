@@ -57,6 +57,7 @@ struct as_etcd { // all zero: the node was started by `consens server`
         directory[AS_ETCD_TEXT_BYTES]; // data-dir; the node's own is member/consens in it
     char wal_directory[AS_ETCD_TEXT_BYTES]; // wal-dir, or ""
     char cors[AS_ETCD_TEXT_BYTES];          // origins, separated by commas; "": not set
+    uint64_t quota_bytes;                   // quota-backend-bytes; 0: not set
     uint32_t bcrypt_cost;                   // 0: not set
     uint32_t login_ttl_s;                   // auth-token-ttl; 0: not set
 };

@@ -83,7 +83,9 @@ static bool check_native(const struct settings_source *source,
          "CONSENS_NODES (cluster/node)",
          "initial-cluster, and CONSENS_HTTP and CONSENS_CLIENT for the native ports"},
         {source->node != NULL, "CONSENS_NODE", "name"},
-        {settings->data[0] != '\0', "CONSENS_DATA (server/data)", "data-dir"},
+        {settings->data[0] != '\0' &&
+             as_etcd_text(source->as_etcd, "data-dir")[0] == '\0',
+         "CONSENS_DATA (server/data)", "data-dir"},
         {settings->is_join || settings->join_url[0] != '\0' || source->join != NULL,
          "CONSENS_JOIN (server/join)", "initial-cluster-state=existing"},
         {settings->is_replica, "CONSENS_REPLICA", "etcdctl member add --learner"},
@@ -120,6 +122,11 @@ static bool take_directories(const struct as_etcd_given *given,
                       etcd->directory, out_error) ||
         !copy(given, "wal-dir", etcd->wal_directory, out_error)) {
         return false;
+    }
+    if (settings->data[0] != '\0') { // the image sets it
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=setting_ignored name=CONSENS_DATA meaning=\"data-dir overrides it\"");
     }
     for (size_t bytes = strlen(etcd->directory);
          bytes > 1 && etcd->directory[bytes - 1] == '/';) {
@@ -240,6 +247,22 @@ static bool take_cluster(const struct as_etcd_given *given,
                         settings->as_etcd.cluster_token, out_error);
 }
 
+// Somebody has added our own setting on purpose, so it counts.
+static void take_unless_set(const char *name,
+                            const char *variable,
+                            uint32_t value,
+                            uint32_t preset,
+                            uint32_t *field)
+{
+    if (*field == preset) {
+        *field = value;
+    } else if (*field != value) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=setting_ignored name=%s meaning=\"%s, or its key, overrides it\"",
+                 name, variable);
+    }
+}
+
 static bool take_log_level(const struct as_etcd_given *given,
                            struct settings *settings,
                            struct error *out_error)
@@ -255,7 +278,8 @@ static bool take_log_level(const struct as_etcd_given *given,
         as_etcd_is_true(given, "debug") ? "debug" : as_etcd_text(given, "log-level");
     for (size_t i = 0; i < sizeof LEVELS / sizeof LEVELS[0]; i++) {
         if (text_equals_any_case(view_of_text(text), LEVELS[i].name)) {
-            settings->log_level = LEVELS[i].level;
+            take_unless_set("log-level", "CONSENS_LOG_LEVEL", LEVELS[i].level,
+                            LOG_LEVEL_INFO, &settings->log_level);
             return true;
         }
     }
@@ -269,20 +293,44 @@ static int64_t clamp(int64_t value, int64_t least, int64_t most)
     return value < least ? least : value > most ? most : value;
 }
 
+// The option ttl of `jwt,...` takes the place of auth-token-ttl.
+static int64_t find_login_ttl_s(const struct as_etcd_given *given)
+{
+    const char *option = strstr(as_etcd_text(given, "auth-token"), ",ttl=");
+    char text[TEXT_SHOWN_BYTES] = "";
+    int64_t ns = 0;
+    if (option != NULL) {
+        option += strlen(",ttl=");
+        (void)snprintf(text, sizeof text, "%.*s", (int)strcspn(option, ","), option);
+    }
+    return as_etcd_parse_duration(text, &ns) && ns > 0
+               ? (ns - 1) / (1000 * NS_PER_MS) + 1
+               : as_etcd_number(given, "auth-token-ttl");
+}
+
 // As in etcd, a value out of range selects the default or the nearest one.
 static void take_numbers(const struct as_etcd_given *given, struct settings *settings)
 {
     int64_t progress_ns = as_etcd_number(given, "watch-progress-notify-interval");
     if (progress_ns > 0) {
-        settings->progress_interval_ms =
-            (uint32_t)clamp(progress_ns / NS_PER_MS, PROGRESS_MS_MIN, PROGRESS_MS_MAX);
+        int64_t ms = clamp(progress_ns / NS_PER_MS, PROGRESS_MS_MIN, PROGRESS_MS_MAX);
+        take_unless_set("watch-progress-notify-interval",
+                        "CONSENS_WATCH_PROGRESS_NOTIFY_INTERVAL", (uint32_t)ms, 0,
+                        &settings->progress_interval_ms);
     }
     int64_t cost = as_etcd_number(given, "bcrypt-cost");
     if (cost >= BCRYPT_COST_MIN && cost <= BCRYPT_COST_MAX) {
         settings->as_etcd.bcrypt_cost = (uint32_t)cost;
+    } else if (cost != 0) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=setting_ignored name=bcrypt-cost meaning=\"it is not between %d "
+                 "and %d\"",
+                 BCRYPT_COST_MIN, BCRYPT_COST_MAX);
     }
+    settings->as_etcd.quota_bytes =
+        (uint64_t)clamp(as_etcd_number(given, "quota-backend-bytes"), 0, INT64_MAX / 2);
     settings->as_etcd.login_ttl_s =
-        (uint32_t)clamp(as_etcd_number(given, "auth-token-ttl"), 0, INT32_MAX);
+        (uint32_t)clamp(find_login_ttl_s(given), 0, INT32_MAX);
 }
 
 bool as_etcd_apply(const struct settings_source *source,
@@ -293,9 +341,9 @@ bool as_etcd_apply(const struct settings_source *source,
     struct as_etcd *etcd = &settings->as_etcd;
     etcd->is_on = true;
     take_numbers(given, settings);
-    return as_etcd_check_refused(given, out_error) &&
-           check_native(source, settings, out_error) &&
+    return check_native(source, settings, out_error) &&
            take_directories(given, settings, out_error) &&
+           as_etcd_check_refused(given, etcd, out_error) &&
            take_secret(given, settings, out_error) &&
            as_etcd_apply_node(source, settings, out_error) &&
            take_tls(given, settings, out_error) &&

@@ -30,8 +30,14 @@ bool as_etcd_copy(const struct as_etcd_given *given,
                   struct error *out_error);
 
 /* False if a setting asks for something that a node does not do, and must not ignore. */
-bool as_etcd_check_refused(const struct as_etcd_given *given, struct error *out_error);
+bool as_etcd_check_refused(const struct as_etcd_given *given,
+                           const struct as_etcd *etcd,
+                           struct error *out_error);
+/* True if the members were to be found by discovery, so that no setting lists them. */
+bool as_etcd_has_discovery(const struct as_etcd_given *given);
 
+/* Logs the names that are no settings, or that another source has replaced. */
+void as_etcd_report_sources(const struct as_etcd_given *given);
 /* Logs each setting that has no effect. */
 void as_etcd_report(const struct as_etcd_given *given, const struct settings *settings);
 

@@ -127,7 +127,7 @@ bool as_etcd_give(struct as_etcd_given *given,
                   struct error *out_error)
 {
     char canonical[NUMBER_BYTES];
-    if (row->type != AS_ETCD_TEXT) {
+    if (row->type != AS_ETCD_TEXT && row->type != AS_ETCD_ANY) {
         int64_t value = 0;
         const char *expected = parse_typed(row->type, origin, text, &value);
         if (expected != NULL) {
@@ -179,12 +179,17 @@ int64_t as_etcd_number(const struct as_etcd_given *given, const char *name)
 struct as_etcd_label as_etcd_label(const struct as_etcd_given *given, const char *name)
 {
     struct as_etcd_label label;
+    char capitals[NAMES_BYTES_MAX] = "";
     enum as_etcd_origin origin = given->values[index_of(name)].origin;
-    const char *prefix = origin == AS_ETCD_FLAG ? "--" : "";
-    (void)snprintf(label.text, sizeof label.text, "%s%s",
-                   origin == AS_ETCD_VARIABLE ? PREFIX : prefix, name);
-    for (char *at = label.text; origin == AS_ETCD_VARIABLE && *at != '\0'; at++) {
-        *at = (char)(*at == '-' ? '_' : toupper((unsigned char)*at));
+    for (size_t i = 0; name[i] != '\0'; i++) {
+        capitals[i] = (char)(name[i] == '-' ? '_' : toupper((unsigned char)name[i]));
+    }
+    if (origin == AS_ETCD_VARIABLE) {
+        (void)snprintf(label.text, sizeof label.text, "%s%s (--%s)", PREFIX, capitals,
+                       name);
+    } else {
+        (void)snprintf(label.text, sizeof label.text, "%s%s",
+                       origin == AS_ETCD_FLAG ? "--" : "", name);
     }
     return label;
 }
@@ -233,6 +238,12 @@ static bool refuse_flag(const char *name, struct error *out_error)
     text_show(view_of_text(name), shown);
     const struct as_etcd_row *meant = as_etcd_suggest_row(name);
     (void)error_set(out_error, "unknown flag --%s; ", shown);
+    for (const struct log_term *at = AS_ETCD_GLOSSARY; at->term != NULL; at++) {
+        if (strncmp(at->term, "--", 2) == 0 && strcmp(at->term + 2, name) == 0) {
+            error_add(out_error, "use %s", at->meaning);
+            return false;
+        }
+    }
     if (meant != NULL) {
         error_add(out_error, "did you mean --%s?", meant->name);
     } else {
@@ -270,7 +281,7 @@ read_flags(char *const *at, struct as_etcd_given *given, struct error *out_error
         if (row == NULL) {
             return refuse_flag(name, out_error);
         }
-        follows_bool = row->type == AS_ETCD_BOOL;
+        follows_bool = row->type == AS_ETCD_BOOL || row->type == AS_ETCD_ANY;
         if (equals == NULL && !follows_bool && (value = *++at) == NULL) {
             return error_set(out_error, "--%s needs a value", name);
         }

@@ -64,9 +64,9 @@ bool as_etcd_is_true(const struct as_etcd_given *given, const char *name);
 int64_t as_etcd_number(const struct as_etcd_given *given,
                        const char *name); // durations: ns
 
-/* The setting as it was written: --data-dir, ETCD_DATA_DIR, or the file's data-dir. */
+/* As it was written: --data-dir, ETCD_DATA_DIR (--data-dir), or the file's data-dir. */
 struct as_etcd_label {
-    char text[NAMES_BYTES_MAX];
+    char text[3 * NAMES_BYTES_MAX];
 };
 struct as_etcd_label as_etcd_label(const struct as_etcd_given *given, const char *name);
 

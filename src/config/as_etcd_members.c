@@ -100,6 +100,9 @@ bool as_etcd_set_members(struct settings *settings,
     }
     qsort(list.nodes, list.count, sizeof list.nodes[0], compare_names);
     struct settings_node *listed = find_node(&list, own.name);
+    if (list.count == 0) {
+        return error_set(out_error, "it is empty; list the members as NAME=URL,NAME=URL");
+    }
     if (listed == NULL) {
         (void)error_set(out_error,
                         "no member is called %s; set name to one of:", own.name);
@@ -116,6 +119,53 @@ bool as_etcd_set_members(struct settings *settings,
         as_etcd_require_secret(settings);
     }
     return true;
+}
+
+// Host names may be aliases of each other, and are not resolved here.
+static bool may_be_advertised(const struct as_etcd *etcd, const struct address *listed)
+{
+    struct cs_view rest = view_of_text(etcd->peer_urls);
+    struct cs_view item;
+    struct as_etcd_url url;
+    struct error unused;
+    while (as_etcd_take_item(&rest, &item) && as_etcd_parse_url(item, &url, &unused)) {
+        if (url.address.port == listed->port &&
+            (url.address.name[0] != '\0' || listed->name[0] != '\0' ||
+             address_has_same_ip(&url.address, listed))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool check_own_entries(const struct settings *settings, struct error *out_error)
+{
+    const struct as_etcd *etcd = &settings->as_etcd;
+    const char *own = settings->nodes[settings->node_index].name;
+    struct cs_view rest = view_of_text(etcd->initial_cluster);
+    struct cs_view entry;
+    struct cs_view name;
+    while (as_etcd_take_item(&rest, &entry) && text_take_part(&entry, '=', &name)) {
+        struct as_etcd_url url;
+        if (view_compare(text_trim(name), view_of_text(own)) == 0 &&
+            as_etcd_parse_url(text_trim(entry), &url, out_error) &&
+            may_be_advertised(etcd, &url.address)) {
+            return true;
+        }
+    }
+    return error_set(
+        out_error,
+        "the URL of %s differs from this node's initial-advertise-peer-urls, %s; "
+        "correct one of them, or the name",
+        own, etcd->peer_urls);
+}
+
+bool as_etcd_set_initial_members(struct settings *settings, struct error *out_error)
+{
+    struct error why;
+    return (as_etcd_set_members(settings, settings->as_etcd.initial_cluster, &why) &&
+            check_own_entries(settings, &why)) ||
+           error_set(out_error, "initial-cluster: %.1500s", why.text);
 }
 
 void as_etcd_require_secret(struct settings *settings)

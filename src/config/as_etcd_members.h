@@ -20,6 +20,9 @@ bool as_etcd_set_members(struct settings *settings,
                          const char *list,
                          struct error *out_error);
 
+/* The same with initial-cluster, which must also have a URL that this node advertises. */
+bool as_etcd_set_initial_members(struct settings *settings, struct error *out_error);
+
 /*
  * Checks that the peers' secret exists, if they need one. Without it, a member that is alone gets
  * is_peer_closed and a warning, and any other an error. Both have the command that makes the file.

@@ -15,7 +15,8 @@ struct loading {
     const struct as_etcd_given *given;
     struct settings *settings;
     struct settings_node *own;
-    const char *name; // of the setting that is being read
+    const char *name;           // of the setting that is being read
+    struct address client_host; // of the first advertised client URL that has one
     struct error why;
 };
 
@@ -158,25 +159,55 @@ static bool advertise_clients(struct loading *loading)
         if (!url.is_unix) {
             machine_add_host(loading->settings, &url.address);
         }
+        if (!url.is_unix && !address_is_any(&url.address) &&
+            loading->client_host.port == 0) {
+            loading->client_host = url.address;
+        }
     }
     return true;
 }
 
+// Nobody can connect to 0.0.0.0, so the host of the clients stands in for it.
+static struct address reachable(const struct loading *loading,
+                                const struct address *address)
+{
+    if (!address_is_any(address)) {
+        return *address;
+    }
+    struct address host = loading->client_host.port != 0
+                              ? loading->client_host
+                              : address_of_ipv4(INADDR_LOOPBACK, 0);
+    host.port = address->port;
+    return host;
+}
+
+// etcd reads the setting only for a new directory, so people remove it afterwards.
 static bool advertise_peers(struct loading *loading)
 {
     struct as_etcd *etcd = &loading->settings->as_etcd;
     struct settings_node *own = loading->own;
     loading->name = "initial-advertise-peer-urls";
-    struct cs_view rest = view_of_text(text_or(loading, loading->name, PEER_DEFAULT));
+    const char *preset = text_or(loading, "listen-peer-urls", PEER_DEFAULT);
+    const char *text = text_or(loading, loading->name, preset);
+    struct cs_view rest = view_of_text(text);
     struct cs_view item;
     while (as_etcd_take_item(&rest, &item)) {
         struct as_etcd_url url;
-        if (!as_etcd_parse_peer_url(item, &url, &loading->why) ||
-            !append_item(loading, "", item, etcd->peer_urls, sizeof etcd->peer_urls)) {
+        char derived[SETTINGS_TEXT_BYTES];
+        if (!as_etcd_parse_peer_url(item, &url, &loading->why)) {
+            return false;
+        }
+        const struct address address = reachable(loading, &url.address);
+        if (text == preset && address_is_any(&url.address)) {
+            address_format(url.is_tls ? "https://" : "http://", &address, derived,
+                           sizeof derived);
+            item = view_of_text(derived);
+        }
+        if (!append_item(loading, "", item, etcd->peer_urls, sizeof etcd->peer_urls)) {
             return false;
         }
         if (own->peer_advertise[0] == '\0') {
-            address_format("tcp://", &url.address, own->peer_advertise,
+            address_format("tcp://", &address, own->peer_advertise,
                            sizeof own->peer_advertise);
         }
         if (url.is_tls) {
@@ -194,6 +225,9 @@ static bool take_initial_cluster(struct loading *loading)
     const char *text = text_or(loading, loading->name, CLUSTER_DEFAULT);
     bool is_derived = strcmp(text, CLUSTER_DEFAULT) == 0;
     char prefix[SETTINGS_NAME_BYTES + 1] = "";
+    if (is_derived && as_etcd_has_discovery(loading->given)) {
+        return true; // an empty list founds no cluster
+    }
     if (is_derived) {
         (void)snprintf(prefix, sizeof prefix, "%s=", loading->own->name);
     }

@@ -1,7 +1,17 @@
 /* as_etcd_report.c - refuses or logs the settings of etcd that have no effect (as_etcd_apply.h). */
 #include "config/as_etcd_apply.h"
 
+#include "base/limits.h"
 #include "base/log.h"
+#include "config/program.h"
+
+#include <unistd.h>
+
+static bool is_given(const struct as_etcd_given *given, const char *name)
+{
+    const char *text = as_etcd_text(given, name);
+    return text[0] != '\0' && strcmp(text, "false") != 0;
+}
 
 static bool is_harmless(const struct as_etcd_given *given, const struct as_etcd_row *row)
 {
@@ -9,29 +19,179 @@ static bool is_harmless(const struct as_etcd_given *given, const struct as_etcd_
     return text[0] == '\0' || (row->harmless != NULL && strcmp(text, row->harmless) == 0);
 }
 
-bool as_etcd_check_refused(const struct as_etcd_given *given, struct error *out_error)
+/* ---- refusals ---- */
+
+static bool is_discovery(const struct as_etcd_row *row)
+{
+    return row->treatment == AS_ETCD_REFUSED &&
+           strncmp(row->name, "discovery", strlen("discovery")) == 0;
+}
+
+bool as_etcd_has_discovery(const struct as_etcd_given *given)
+{
+    for (size_t i = 0; i < as_etcd_row_count(); i++) {
+        if (is_discovery(as_etcd_row(i)) && !is_harmless(given, as_etcd_row(i))) {
+            return true;
+        }
+    }
+    return false;
+}
+
+static bool has_entry(const struct as_etcd *etcd, const char *name)
+{
+    char path[2 * AS_ETCD_TEXT_BYTES];
+    (void)snprintf(path, sizeof path, "%s/member/%s", etcd->directory, name);
+    return access(path, F_OK) == 0;
+}
+
+// etcd would ignore it, too.
+static bool is_moot(const struct as_etcd_given *given,
+                    const struct as_etcd *etcd,
+                    const struct as_etcd_row *row)
+{
+    if (strcmp(row->name, "auto-tls") == 0) {
+        return is_given(given, "cert-file");
+    }
+    if (strcmp(row->name, "peer-auto-tls") == 0) {
+        return is_given(given, "peer-cert-file");
+    }
+    return is_discovery(row) && has_entry(etcd, "snap");
+}
+
+static void add_recovery(const struct as_etcd *etcd, struct error *out)
+{
+    if (has_entry(etcd, "wal")) {
+        error_add(
+            out,
+            ". The directory is still etcd's, so start etcd itself with this setting "
+            "once, and stop it");
+        return;
+    }
+    error_add(out, ". To make this stopped member a cluster of one, run:\n  ");
+    program_add_command(out);
+    error_add(out, " recover --force --data-dir ");
+    program_add_path(out, etcd->directory);
+}
+
+bool as_etcd_check_refused(const struct as_etcd_given *given,
+                           const struct as_etcd *etcd,
+                           struct error *out_error)
 {
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
-        if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row)) {
-            return error_set(out_error, "%s is not supported. %s",
-                             as_etcd_label(given, row->name).text, row->advice);
+        if (row->treatment == AS_ETCD_REFUSED && !is_harmless(given, row) &&
+            !is_moot(given, etcd, row)) {
+            (void)error_set(out_error, "%s is not supported. %s",
+                            as_etcd_label(given, row->name).text, row->advice);
+            if (strcmp(row->name, "force-new-cluster") == 0) {
+                add_recovery(etcd, out_error);
+            }
+            return false;
         }
     }
     return true;
 }
 
-void as_etcd_report(const struct as_etcd_given *given, const struct settings *settings)
+/* ---- the log ---- */
+
+static void report(enum log_level level,
+                   const char *event,
+                   const struct error *names,
+                   const char *meaning)
 {
-    (void)settings;
-    struct error names = {0};
+    if (names->text[0] != '\0') {
+        log_line(level, "event=%s names=\"%s\" meaning=\"%s\"", event, names->text,
+                 meaning);
+    }
+}
+
+static void report_rows(const struct as_etcd_given *given, const struct as_etcd *etcd)
+{
+    struct error ignored = {0};
+    struct error peer_tls = {0};
     for (size_t i = 0; i < as_etcd_row_count(); i++) {
         const struct as_etcd_row *row = as_etcd_row(i);
-        if (row->treatment > AS_ETCD_PROTECTS && !is_harmless(given, row)) {
-            as_etcd_list_add(&names, row->name);
+        if (is_harmless(given, row) || row->treatment == AS_ETCD_HONORED ||
+            row->treatment == AS_ETCD_PROTECTS) {
+            continue;
+        }
+        if (row->treatment != AS_ETCD_PEER_TLS) {
+            as_etcd_list_add(&ignored, row->name);
+        } else if (is_given(given, row->name)) {
+            as_etcd_list_add(&peer_tls, row->name);
+        }
+        if (row->treatment == AS_ETCD_WARNED) {
+            log_line(LOG_LEVEL_WARN, "event=setting_ignored name=%s meaning=\"%s\"",
+                     row->name, row->advice);
         }
     }
-    if (names.text[0] != '\0') {
-        log_line(LOG_LEVEL_INFO, "event=settings_ignored names=%s", names.text);
+    report(LOG_LEVEL_INFO, "settings_ignored", &ignored,
+           "these settings of etcd have no effect here");
+    bool has_secret = etcd->peer_secret[0] != '\0';
+    report(has_secret ? LOG_LEVEL_INFO : LOG_LEVEL_WARN, "peer_certificates_unused",
+           &peer_tls,
+           has_secret
+               ? "peer certificates are unused: the cluster's secret authenticates the "
+                 "peers, and encrypts their traffic"
+               : "peer certificates are unused, and this node's peer URLs have http://. "
+                 "Use https:// on all members, or CONSENS_SECRET");
+}
+
+static void report_tls(const struct as_etcd_given *given, const struct settings *settings)
+{
+    static const char *const NAMES[] = {
+        "cert-file",        "key-file",        "trusted-ca-file",
+        "client-cert-auth", "client-crl-file", "client-cert-allowed-hostname",
+        "cipher-suites",    "tls-min-version", "tls-max-version"};
+    struct error names = {0};
+    for (size_t i = 0; i < sizeof NAMES / sizeof NAMES[0]; i++) {
+        if (settings->tls_certificate[0] == '\0' && is_given(given, NAMES[i])) {
+            as_etcd_list_add(&names, NAMES[i]);
+        }
     }
+    report(LOG_LEVEL_WARN, "tls_unused", &names,
+           "these settings protect nothing, because no client URL has https://; change "
+           "listen-client-urls");
+    names.text[0] = '\0';
+    for (uint32_t i = 0; i < settings->as_etcd.listener_count; i++) {
+        const struct as_etcd_listener *listener = &settings->as_etcd.listeners[i];
+        if (settings->tls_client_ca[0] != '\0' && !listener->is_tls &&
+            !listener->is_metrics) {
+            as_etcd_list_add(&names, listener->address);
+        }
+    }
+    report(LOG_LEVEL_WARN, "tls_bypassed", &names,
+           "these client URLs have no TLS, so client-cert-auth and trusted-ca-file do "
+           "not apply to them");
+}
+
+static void report_limit(const struct as_etcd_given *given, const char *name, int limit)
+{
+    if (as_etcd_number(given, name) > limit) {
+        log_line(LOG_LEVEL_WARN,
+                 "event=limit_lower name=%s given=%s limit=%d meaning=\"larger requests "
+                 "are refused; clients must split them\"",
+                 name, as_etcd_text(given, name), limit);
+    }
+}
+
+void as_etcd_report(const struct as_etcd_given *given, const struct settings *settings)
+{
+    report_rows(given, &settings->as_etcd);
+    report_tls(given, settings);
+    report_limit(given, "max-txn-ops", LIMIT_ETCD_TXN_OPERATIONS);
+    report_limit(given, "max-request-bytes", LIMIT_ETCD_REQUEST_BYTES);
+}
+
+void as_etcd_report_sources(const struct as_etcd_given *given)
+{
+    report(LOG_LEVEL_INFO, "settings_unknown", &given->unknown,
+           "etcd has no such settings, so they are ignored");
+    report(LOG_LEVEL_WARN, "settings_misspelt", &given->misspelt,
+           "these are ignored, and protect nothing; correct or remove them");
+    report(LOG_LEVEL_WARN, "variables_overridden", &given->shadowed,
+           "their flags are set too, and count");
+    report(LOG_LEVEL_WARN, "settings_replaced", &given->dropped,
+           "these are ignored, because config-file replaces all flags and variables; "
+           "move them into the file");
 }

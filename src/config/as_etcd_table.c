@@ -12,7 +12,6 @@ static const char QUORUM[] = "the checks of a change of members cannot be turned
 static const char NO_V2[] = "there is no v2 API; its clients must change to v3";
 static const char GATEWAY[] =
     "the JSON gateway stays on, and checks certificates and rights as gRPC does";
-static const char STDERR[] = "the log goes to stderr; redirect that";
 static const char OWN_CERTIFICATE[] =
     "Remove it, and give the node a certificate with cert-file and key-file";
 static const char PEER_SECRET[] =
@@ -20,9 +19,12 @@ static const char PEER_SECRET[] =
     "traffic. Remove the setting, keep the https:// URLs, and give the "
     "secret only to members";
 static const char HOSTS[] =
-    "Remove it. To keep strangers out, use https:// URLs with trusted-ca-file";
-static const char RECOVER[] =
-    "Remove it. To go on without the lost members, see \"Lost members\" in as-etcd.md";
+    "Remove it. Without TLS, browsers are served only under IP addresses, localhost, "
+    "and the hosts in CONSENS_HTTP_NAMES";
+static const char RECOVER[] = "Remove it";
+static const char ACCOUNTS[] =
+    "Remove it. Set client-cert-auth, add a user for each CN, and run etcdctl auth "
+    "enable";
 static const char LIST_MEMBERS[] =
     "Remove it, and list the members in initial-cluster: NAME=URL,NAME=URL,NAME=URL";
 static const char NO_PROXY[] =
@@ -49,11 +51,10 @@ static const struct as_etcd_row ROWS[] = {
     HONORED("initial-cluster-state", TEXT),
     HONORED("initial-cluster-token", TEXT),
     HONORED("log-level", TEXT),
+    HONORED("log-outputs", TEXT),
     HONORED("debug", BOOL),
     HONORED("quota-backend-bytes", NUMBER),
     HONORED("watch-progress-notify-interval", DURATION),
-    HONORED("max-txn-ops", NUMBER),
-    HONORED("max-request-bytes", NUMBER),
 
     PROTECTS("cert-file", TEXT),
     PROTECTS("key-file", TEXT),
@@ -82,14 +83,13 @@ static const struct as_etcd_row ROWS[] = {
     {"enable-v2", AS_ETCD_BOOL, AS_ETCD_WARNED, "false", NO_V2},
     {"enable-v2v3", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, NO_V2},
     {"enable-grpc-gateway", AS_ETCD_BOOL, AS_ETCD_WARNED, "true", GATEWAY},
-    {"log-outputs", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, STDERR},
-    {"log-output", AS_ETCD_TEXT, AS_ETCD_WARNED, NULL, STDERR},
 
     {"auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", OWN_CERTIFICATE},
     {"peer-auto-tls", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", PEER_SECRET},
     {"peer-crl-file", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
     {"peer-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
     {"peer-cert-allowed-hostname", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, PEER_SECRET},
+    {"client-cert-allowed-cn", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, ACCOUNTS},
     {"host-whitelist", AS_ETCD_TEXT, AS_ETCD_REFUSED, "*", HOSTS},
     {"force-new-cluster", AS_ETCD_BOOL, AS_ETCD_REFUSED, "false", RECOVER},
     {"discovery", AS_ETCD_TEXT, AS_ETCD_REFUSED, NULL, LIST_MEMBERS},
@@ -144,12 +144,15 @@ static const struct as_etcd_row ROWS[] = {
     IGNORED("initial-corrupt-check", BOOL),
     IGNORED("initial-election-tick-advance", BOOL),
     IGNORED("log-format", TEXT),
+    IGNORED("log-output", TEXT),
     IGNORED("log-package-levels", TEXT),
     IGNORED("log-rotation-config-json", TEXT),
     IGNORED("logger", TEXT),
     IGNORED("max-concurrent-streams", NUMBER),
     IGNORED("max-learners", NUMBER),
+    IGNORED("max-request-bytes", NUMBER),
     IGNORED("max-snapshots", NUMBER),
+    IGNORED("max-txn-ops", NUMBER),
     IGNORED("max-wals", NUMBER),
     IGNORED("memory-mlock", BOOL),
     IGNORED("metrics", TEXT),
@@ -162,6 +165,7 @@ static const struct as_etcd_row ROWS[] = {
     IGNORED("raft-read-timeout", DURATION),
     IGNORED("raft-write-timeout", DURATION),
     IGNORED("self-signed-cert-validity", NUMBER),
+    IGNORED("snapshot-catch-up-entries", NUMBER),
     IGNORED("snapshot-catchup-entries", NUMBER),
     IGNORED("snapshot-count", NUMBER),
     IGNORED("socket-reuse-address", BOOL),
@@ -172,23 +176,49 @@ static const struct as_etcd_row ROWS[] = {
     IGNORED("warning-apply-duration", DURATION),
     IGNORED("warning-unary-request-duration", DURATION),
     // etcd itself ignores these.
-    IGNORED("cluster-active-size", TEXT),
-    IGNORED("cluster-remove-delay", TEXT),
-    IGNORED("cluster-sync-interval", TEXT),
-    IGNORED("config", TEXT),
-    IGNORED("force", BOOL),
-    IGNORED("max-result-buffer", TEXT),
-    IGNORED("max-retry-attempts", TEXT),
-    IGNORED("peer-election-timeout", TEXT),
-    IGNORED("peer-heartbeat-interval", TEXT),
-    IGNORED("retry-interval", TEXT),
-    IGNORED("snapshot", BOOL),
-    IGNORED("test.coverprofile", TEXT),
-    IGNORED("test.outputdir", TEXT),
-    IGNORED("v", BOOL),
-    IGNORED("vv", BOOL),
+    IGNORED("cluster-active-size", ANY),
+    IGNORED("cluster-remove-delay", ANY),
+    IGNORED("cluster-sync-interval", ANY),
+    IGNORED("config", ANY),
+    IGNORED("force", ANY),
+    IGNORED("max-result-buffer", ANY),
+    IGNORED("max-retry-attempts", ANY),
+    IGNORED("peer-election-timeout", ANY),
+    IGNORED("peer-heartbeat-interval", ANY),
+    IGNORED("retry-interval", ANY),
+    IGNORED("snapshot", ANY),
+    IGNORED("test.coverprofile", ANY),
+    IGNORED("test.outputdir", ANY),
+    IGNORED("v", ANY),
+    IGNORED("vv", ANY),
 };
 // clang-format on
+
+const struct log_term AS_ETCD_GLOSSARY[] = {
+    {"--join", "etcdctl member add and initial-cluster-state=existing"},
+    {"server/join", "initial-cluster-state=existing"},
+    {"CONSENS_NODES", "initial-cluster"},
+    {"--adopt", "CONSENS_ADOPT=1"},
+    {"--node", "--name"},
+    {"--data", "--data-dir"},
+    {"`data`", "--data-dir"},
+    {"--secret", "CONSENS_SECRET"},
+    {"cluster/secret", "CONSENS_SECRET, or consens.secret beside peer-key-file"},
+    {"peer-advertise", "--initial-advertise-peer-urls"},
+    {"server/tls/certificate", "--cert-file"},
+    {"server/tls/key", "--key-file"},
+    {"server/tls/client-ca", "--trusted-ca-file"},
+    {"server/limits/memory", "CONSENS_LIMITS_MEMORY and --quota-backend-bytes"},
+    {"server/limits/history", "CONSENS_LIMITS_HISTORY"},
+    {"server/heartbeat", "CONSENS_HEARTBEAT"},
+    {"server/http/threads", "CONSENS_HTTP_THREADS"},
+    {"server/http/names", "CONSENS_HTTP_NAMES"},
+    {"consens recover", "consens recover --data-dir DIR"},
+    {"consens snapshot restore", "consens snapshot restore --data-dir DIR"},
+    {"consens member rm", "etcdctl member remove"},
+    {"consens member ls", "etcdctl member list"},
+    {0},
+};
 
 enum { ROW_COUNT = sizeof ROWS / sizeof ROWS[0] };
 _Static_assert(ROW_COUNT <= (int)AS_ETCD_ROWS_MAX, "each row has a value");

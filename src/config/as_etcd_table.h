@@ -8,11 +8,18 @@
 #ifndef CONSENS_CONFIG_AS_ETCD_TABLE_H
 #define CONSENS_CONFIG_AS_ETCD_TABLE_H
 
+#include "base/log.h"
 #include "config/names.h"
 
 enum { AS_ETCD_ROWS_MAX = 160 };
 
-enum as_etcd_type { AS_ETCD_TEXT, AS_ETCD_BOOL, AS_ETCD_NUMBER, AS_ETCD_DURATION };
+enum as_etcd_type {
+    AS_ETCD_TEXT,
+    AS_ETCD_BOOL,
+    AS_ETCD_NUMBER,
+    AS_ETCD_DURATION,
+    AS_ETCD_ANY, // a switch that takes any value
+};
 
 enum as_etcd_treatment {
     AS_ETCD_HONORED,
@@ -42,5 +49,8 @@ const struct as_etcd_row *as_etcd_suggest_row(const char *name);
 
 /* True if the setting restricts access, or may do so. */
 bool as_etcd_row_protects(const struct as_etcd_row *row);
+
+/* Our own flags and keys, as messages name them, and what to use instead. */
+extern const struct log_term AS_ETCD_GLOSSARY[];
 
 #endif

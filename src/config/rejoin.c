@@ -7,7 +7,9 @@
 
 bool rejoin_is_missing(const struct settings *settings)
 {
-    return settings->node_count == 1 && settings->join_url[0] == '\0';
+    // As in etcd, initial-cluster is not read again, and its installers edit it before a rejoin.
+    return settings->node_count == 1 && settings->join_url[0] == '\0' &&
+           !settings->as_etcd.is_on;
 }
 
 static bool is_loopback(const char *scheme, const char *text)

@@ -7,6 +7,7 @@
 #include "base/log.h"
 #include "config/outgoing.h"
 #include "fs/owner.h"
+#include "fs/parents.h"
 #include "kv/record.h"
 #include "node/backup.h"
 #include "node/explain.h"
@@ -80,6 +81,13 @@ static void warn_default_directory(const struct settings *settings)
 enum engine_exit boot_make_parent(const struct settings *settings,
                                   struct error *out_error)
 {
+    int refusal = settings->as_etcd.is_on ? parents_make(settings->data_directory) : 0;
+    if (refusal != 0) {
+        (void)error_set(out_error,
+                        "cannot create %.1100s: %s; check data-dir and its owner",
+                        settings->data_directory, files_strerror(refusal).text);
+        return ENGINE_EXIT_DIRECTORY;
+    }
     size_t bytes = strlen(settings->data);
     bool is_parent = bytes > 0 &&
                      strncmp(settings->data, settings->data_directory, bytes) == 0 &&
@@ -449,6 +457,7 @@ static void create_replica(struct engine *engine, const struct kv *kv)
         .history_min_bytes = engine->settings->limit_history_bytes,
         .history_retention_ms = engine->settings->history_retention_ms,
         .absence_ms = engine->settings->has_etcd ? LIMIT_HISTORY_MS : 0,
+        .quota_bytes = engine->settings->as_etcd.quota_bytes,
         .state_bytes_max = engine->settings->limit_memory_bytes,
         .expects_returning = engine->settings->is_rejoin,
         .is_unlisted = engine->settings->is_unlisted,

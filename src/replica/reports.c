@@ -2,6 +2,7 @@
  * reports.c - exchanges state reports between the nodes: the digest after each checkpoint, to
  * detect a wrong state (S8), and the size limit of the state (S9).
  */
+#include "kv/surplus.h"
 #include "replica/internal.h"
 
 enum {
@@ -10,11 +11,16 @@ enum {
     RESTART_MS = 60 * 1000, // the disk limit of an unheard node counts this long
 };
 
-/* The limit that the memory sets. */
+/* The limit that the memory sets, or the quota. Data that fitted in etcd fits here. */
 static uint64_t memory_limit(const struct replica *replica)
 {
-    uint64_t bytes_max = replica->settings.state_bytes_max;
-    return bytes_max > 0 ? bytes_max : UINT64_MAX;
+    const struct replica_settings *settings = &replica->settings;
+    uint64_t bytes_max =
+        settings->state_bytes_max > 0 ? settings->state_bytes_max : UINT64_MAX;
+    uint64_t quota = settings->quota_bytes > 0
+                         ? settings->quota_bytes + kv_surplus_bytes(replica->kv)
+                         : UINT64_MAX;
+    return quota < bytes_max ? quota : bytes_max;
 }
 
 void reports_init(struct replica *replica)

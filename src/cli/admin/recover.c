@@ -5,9 +5,11 @@
  */
 #include "base/json.h"
 #include "base/log.h"
+#include "cli/admin/offline.h"
 #include "cli/commands.h"
 #include "cli/options.h"
 #include "cli/output.h"
+#include "config/program.h"
 #include "config/settings.h"
 #include "kv/record.h"
 #include "node/refound.h"
@@ -24,6 +26,7 @@
 struct recovery {
     struct settings_source source;
     struct settings settings;
+    const char *data_dir;
     bool is_forced;
     bool is_partial;
     bool is_json;
@@ -142,8 +145,16 @@ static struct error restore_command(const struct recovery *recovery, uint32_t se
 {
     const struct settings *settings = &recovery->settings;
     struct error command = {0};
-    error_add(&command, "consens snapshot restore");
+    if (recovery->data_dir != NULL) {
+        program_add_command(&command);
+    }
+    error_add(&command, "%s snapshot restore",
+              recovery->data_dir != NULL ? "" : "consens");
     add_argument(&command, recovery->output.stream >= 0 ? "FILE" : recovery->output.path);
+    if (recovery->data_dir != NULL) {
+        add_option(&command, "--data-dir", recovery->data_dir);
+        return command;
+    }
     add_option(&command, "--config", recovery->source.file);
     add_option(&command, "--node",
                settings->is_file_cluster ? settings->nodes[seat].name : NULL);
@@ -258,7 +269,12 @@ static bool print_text(const struct recovery *recovery)
     (void)fputs("Next, stop all nodes and move their data directories aside; do not "
                 "delete them. ",
                 stream);
-    if (settings->node_count == 1) {
+    if (settings->as_etcd.is_on) {
+        (void)fputs(
+            "Restore the chosen file for each member that initial-cluster lists, on "
+            "its machine, then start them all:\n",
+            stream);
+    } else if (settings->node_count == 1) {
         (void)fputs("Restore the chosen file on one node only, start it, and join any "
                     "others to it with empty directories:\n",
                     stream);
@@ -285,14 +301,20 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
         "Start this node under the same name. Then move the data directory of each other "
         "node aside and start it with --join=URL, where URL is this node's. Never start "
         "a node on its old directory: a majority of those would resume the old cluster.";
+    static const char NEXT_AS_ETCD[] =
+        "Start this member as before. Then move the data directory of each other "
+        "member aside, add it with etcdctl member add, and start it with the printed "
+        "variables. Never start a member on its old directory: a majority of those "
+        "would resume the old cluster.";
     const struct settings *settings = &recovery->settings;
+    const char *next = settings->as_etcd.is_on ? NEXT_AS_ETCD : NEXT;
     if (recovery->is_json) {
         struct cs_buffer line = {0};
         struct json json = json_over(&line);
         json_open_object(&json, NULL);
         put_survivor(&json, recovery);
         json_put_bytes_flat(&json, "kept", view_of_text(refound->kept));
-        json_put_text(&json, "next", NEXT);
+        json_put_text(&json, "next", next);
         return json_print_line(&json);
     }
     (void)printf(
@@ -301,7 +323,7 @@ static bool print_forced(const struct recovery *recovery, const struct refound *
         settings->nodes[settings->node_index].name,
         (unsigned long long)recovery->survivor.head.revision,
         (unsigned long long)kv_item_count(recovery->survivor.kv),
-        settings->data_directory, refound->kept, describe_loss(recovery).text, NEXT);
+        settings->data_directory, refound->kept, describe_loss(recovery).text, next);
     return fflush(stdout) == 0 && ferror(stdout) == 0;
 }
 
@@ -424,6 +446,7 @@ const struct cli_option cli_recover_options[] = {
     {"http", "HOST:PORT", FIELD(source.http)},
     {"data", "DIR", FIELD(source.data)},
     {"secret", "FILE", FIELD(source.secret)},
+    {"data-dir", "DIR", FIELD(data_dir), "the data-dir of a node that starts as etcd"},
     {"force", NULL, FIELD(is_forced),
      "write no backup, but make this node a new cluster of one,\n"
      "which the others join empty. Its old files are kept"},
@@ -454,7 +477,7 @@ int cli_run_recover(int argc, char **argv)
     // Nothing listens, so no host name is needed.
     source->is_any_node = source->node != NULL;
     source->is_offline = true;
-    code = settings_load(source, &recovery.settings, error.text, sizeof error.text);
+    code = offline_load(source, recovery.data_dir, &recovery.settings, &error);
     if (code == CLI_OK) {
         code = recovery.is_forced ? recover_in_place(&recovery, &error)
                                   : recover(&recovery, arguments.values[0], &error);

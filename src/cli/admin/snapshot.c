@@ -5,6 +5,7 @@
 #include "base/log.h"
 #include "base/state_record.h"
 #include "base/text.h"
+#include "cli/admin/offline.h"
 #include "cli/admin/snapshot_survey.h"
 #include "cli/commands.h"
 #include "cli/console.h"
@@ -27,6 +28,7 @@ struct given {
     struct remote remote;
     struct settings_source source;
     const char *word;
+    const char *data_dir;
     const char *jump;
     const char *keep;
     bool accepts_database;
@@ -247,7 +249,11 @@ static void print_restored(const struct settings *settings, const struct restore
                  settings->nodes[settings->node_index].name,
                  (unsigned long long)seed->revision, (unsigned long long)seed->keys,
                  origin, settings->data_directory);
-    if (settings->node_count > 1) {
+    if (settings->as_etcd.is_on) {
+        (void)puts(
+            "Restore the same file for each member that initial-cluster lists, then "
+            "start them all");
+    } else if (settings->node_count > 1) {
         (void)printf("Restore the same file for each of the %u nodes, then start them "
                      "all. They form a new cluster once all nodes with this origin have "
                      "connected\n",
@@ -273,10 +279,11 @@ static int restore_file(const struct given *given, const char *path)
     if (!read_jump(given->jump, &order)) {
         return CLI_USAGE;
     }
-    int code = settings_load(&given->source, &settings, error.text, sizeof error.text);
+    int code = offline_load(&given->source, given->data_dir, &settings, &error);
     if (code == 0) {
         code = backup_read(&source, &backup, &error);
     }
+
     if (code == 0) {
         code = restore_directory(&settings, &backup, &order, &seed, &error);
     }
@@ -321,6 +328,7 @@ const struct cli_option cli_snapshot_options[] = {
      .subcommands = SAVE | VERIFY | RESTORE},
     {"node", "NAME", FIELD(source.node), .subcommands = RESTORE},
     {"data", "DIR", FIELD(source.data), .subcommands = RESTORE},
+    {"data-dir", "DIR", FIELD(data_dir), .subcommands = RESTORE},
     {"word", "WORD", FIELD(word), .subcommands = RESTORE},
     {"bump-revision", "N", FIELD(jump), .subcommands = RESTORE},
     {"skip-hash-check", NULL, FIELD(accepts_database), .subcommands = VERIFY | RESTORE},

@@ -4,13 +4,129 @@
 #include "cli/commands.h"
 #include "cli/console.h"
 #include "config/as_etcd_apply.h"
+#include "config/as_etcd_urls.h"
+#include "fs/files.h"
 #include "node/server.h"
 #include "node/takeover.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <unistd.h>
+
+enum { HELP_COLUMNS = 80, LOG_MODE = 0640 };
+
+/* ---- --help and --version ---- */
+
+static void print_flags(const char *title, uint32_t treatments)
+{
+    size_t column = HELP_COLUMNS;
+    (void)printf("\n%s:", title);
+    for (size_t i = 0; i < as_etcd_row_count(); i++) {
+        const struct as_etcd_row *row = as_etcd_row(i);
+        size_t bytes = strlen(" --") + strlen(row->name);
+        if ((treatments & 1u << row->treatment) == 0) {
+            continue;
+        }
+        bool is_full = column + bytes > HELP_COLUMNS;
+        column = (is_full ? 1 : column) + bytes;
+        (void)printf("%s --%s", is_full ? "\n " : "", row->name);
+    }
+    (void)putchar('\n');
+}
+
+static int print_help(void)
+{
+    cli_print_help(cli_find_command("etcd"));
+    print_flags("Honored", 1u << AS_ETCD_HONORED | 1u << AS_ETCD_PROTECTS);
+    print_flags("Replaced by the file consens.secret beside peer-key-file",
+                1u << AS_ETCD_PEER_TLS);
+    print_flags("Refused", 1u << AS_ETCD_REFUSED);
+    print_flags("Ignored, and named in the log",
+                1u << AS_ETCD_WARNED | 1u << AS_ETCD_IGNORED);
+    return console_flush(CLI_OK);
+}
+
+static int print_version(void)
+{
+    (void)printf("etcd Version: %s\nServed by consens %s\n", AS_ETCD_VERSION,
+                 RELEASE_VERSION);
+    return console_flush(CLI_OK);
+}
+
+/* ---- the log ---- */
+
+static bool is_stderr(struct cs_view output)
+{
+    return view_compare(output, view_of_text("stderr")) == 0 ||
+           view_compare(output, view_of_text("default")) == 0 ||
+           view_compare(output, view_of_text("systemd/journal")) == 0;
+}
+
+/* The log has one destination. A file that etcd would rotate must not grow without a bound. */
+static bool redirect_log(const struct as_etcd_given *given, struct error *out_error)
+{
+    struct cs_view rest = view_of_text(as_etcd_text(given, "log-outputs"));
+    struct cs_view output;
+    struct cs_view further;
+    if (!as_etcd_take_item(&rest, &output)) {
+        return true;
+    }
+    bool has_several = as_etcd_take_item(&rest, &further);
+    if (has_several || as_etcd_is_true(given, "enable-log-rotation")) {
+        log_line(
+            LOG_LEVEL_WARN,
+            "event=setting_ignored name=log-outputs meaning=\"with several outputs or "
+            "with rotation, the log goes only to stderr\"");
+        return true;
+    }
+    if (is_stderr(output)) {
+        return true;
+    }
+    char path[SETTINGS_PATH_BYTES];
+    (void)snprintf(path, sizeof path, "%.*s", (int)output.bytes,
+                   (const char *)output.data);
+    int handle = strcmp(path, "stdout") == 0
+                     ? dup(STDOUT_FILENO)
+                     : open(path, O_WRONLY | O_APPEND | O_CREAT | O_CLOEXEC, LOG_MODE);
+    if (handle < 0 || dup2(handle, STDERR_FILENO) < 0) {
+        return error_set(
+            out_error, "%s: cannot write to %s: %s; correct it, or use stderr",
+            as_etcd_label(given, "log-outputs").text, path, files_strerror(errno).text);
+    }
+    (void)close(handle);
+    return true;
+}
+
+/* ---- the command ---- */
 
 static int fail(int code, const struct error *error)
 {
     log_message("consens etcd: %s", error->text);
     return code;
+}
+
+static int serve(const struct settings_source *source)
+{
+    struct settings settings;
+    struct error error = {0};
+    settings_warn_of_unknown(source);
+    as_etcd_report_sources(source->as_etcd);
+    int code = settings_load(source, &settings, error.text, sizeof error.text);
+    if (code != 0) {
+        return fail(code, &error);
+    }
+    if (!redirect_log(source->as_etcd, &error)) {
+        return fail(CLI_USAGE, &error);
+    }
+    as_etcd_report(source->as_etcd, &settings);
+    code = takeover_prepare(&settings, &error);
+    if (code != 0) {
+        return fail(code, &error);
+    }
+    log_set_name(settings.nodes[settings.node_index].name);
+    log_set_glossary("as_etcd", AS_ETCD_GLOSSARY);
+    settings.adopts_once = true;
+    return server_run(&settings, RELEASE_VERSION);
 }
 
 int cli_run_etcd(int argc, char **argv)
@@ -20,32 +136,14 @@ int cli_run_etcd(int argc, char **argv)
     struct settings_environment environment = {0};
     struct settings_source source;
     struct error error = {0};
+    char join[ENVIRONMENT_TEXT_BYTES];
     settings_source_from_environment(&environment, &source);
+    source.join = environment_read("CONSENS_JOIN", join); // JOIN may mean anything
+    source.as_etcd = &given;
     if (!as_etcd_gather(argv + 1, source.variables, &given, &error)) {
         return fail(CLI_USAGE, &error);
     }
-    if (given.wants_help) {
-        return CLI_SHOW_HELP;
-    }
-    if (given.wants_version) {
-        (void)printf("etcd Version: %s\nServed by consens %s\n", AS_ETCD_VERSION,
-                     RELEASE_VERSION);
-        return console_flush(CLI_OK);
-    }
-    source.as_etcd = &given;
-    source.join = environment_read("CONSENS_JOIN", environment.texts[4]); // not JOIN
-    settings_warn_of_unknown(&source);
-    struct settings settings;
-    int code = settings_load(&source, &settings, error.text, sizeof error.text);
-    if (code != 0) {
-        return fail(code, &error);
-    }
-    as_etcd_report(&given, &settings);
-    code = takeover_prepare(&settings, &error);
-    if (code != 0) {
-        return fail(code, &error);
-    }
-    log_set_name(settings.nodes[settings.node_index].name);
-    settings.adopts_once = true;
-    return server_run(&settings, RELEASE_VERSION);
+    return given.wants_help      ? print_help()
+           : given.wants_version ? print_version()
+                                 : serve(&source);
 }

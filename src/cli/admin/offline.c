@@ -1,0 +1,66 @@
+#include "cli/admin/offline.h"
+
+#include "cli/commands.h"
+#include "config/as_etcd_given.h"
+#include "node/book_store.h"
+#include "wal/restored.h"
+
+#include <string.h>
+
+static void
+read_name(const char *data_dir, const char *within, char out_name[SETTINGS_NAME_BYTES])
+{
+    char path[2 * SETTINGS_PATH_BYTES];
+    struct files files;
+    struct error unused; // the command reports it
+    (void)snprintf(path, sizeof path, "%s/member/consens/%s", data_dir, within);
+    if (files_inspect_directory(&files, path, unused.text, sizeof unused.text) == 0) {
+        struct book_store store = {0};
+        struct address_book book;
+        book_store_load(&store, &files, &book);
+        book_store_fini(&store);
+        memcpy(out_name, book.cards[book.own_seat].name, SETTINGS_NAME_BYTES);
+    }
+    files_close_directory(&files);
+}
+
+static bool give(struct as_etcd_given *given,
+                 const char *name,
+                 const char *text,
+                 struct error *out_error)
+{
+    return as_etcd_give(given, as_etcd_find_row(name), AS_ETCD_FLAG, text, out_error);
+}
+
+int offline_load(const struct settings_source *source,
+                 const char *data_dir,
+                 struct settings *out_settings,
+                 struct error *out_error)
+{
+    static struct as_etcd_given given;
+    struct settings_source changed = *source;
+    if (data_dir != NULL) {
+        if (source->data != NULL || source->http != NULL || data_dir[0] == '\0') {
+            (void)error_set(
+                out_error,
+                "--data-dir needs a directory, and cannot be combined with --data or "
+                "--http");
+            return CLI_USAGE;
+        }
+        char name[SETTINGS_NAME_BYTES] = "";
+        read_name(data_dir, "", name);
+        if (name[0] == '\0') { // a recovery was interrupted
+            read_name(data_dir, RESTORED_RECOVERING_NAME, name);
+        }
+        memset(&given, 0, sizeof given);
+        if (!give(&given, "data-dir", data_dir, out_error) ||
+            !give(&given, "name", source->node != NULL ? source->node : name,
+                  out_error)) {
+            return CLI_USAGE;
+        }
+        changed.as_etcd = &given;
+        changed.node = NULL;
+        changed.join = NULL;
+    }
+    return settings_load(&changed, out_settings, out_error->text, sizeof out_error->text);
+}
