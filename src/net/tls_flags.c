@@ -174,6 +174,17 @@ static bool has_allowed_host(X509 *certificate, const char *hosts)
     return is_found;
 }
 
+// OpenSSL's own check would also refuse anyExtendedKeyUsage, and key usages that etcd ignores.
+static bool is_for_clients(const STACK_OF(X509) * chain)
+{
+    bool is_fit = true;
+    for (int i = 0; i < sk_X509_num(chain); i++) {
+        uint32_t usage = X509_get_extended_key_usage(sk_X509_value(chain, i));
+        is_fit = is_fit && (usage & (XKU_SSL_CLIENT | XKU_ANYEKU)) != 0;
+    }
+    return is_fit;
+}
+
 static int find_objection(X509_STORE_CTX *check, const struct as_etcd_tls *flags)
 {
     X509_STORE *store = X509_STORE_CTX_get0_store(check);
@@ -186,6 +197,9 @@ static int find_objection(X509_STORE_CTX *check, const struct as_etcd_tls *flags
     if (has_revoked) {
         return X509_V_ERR_CERT_REVOKED;
     }
+    if (!is_for_clients(X509_STORE_CTX_get0_chain(check))) {
+        return X509_V_ERR_INVALID_PURPOSE;
+    }
     return has_allowed_host(certificate, flags->allowed_hosts)
                ? X509_V_OK
                : X509_V_ERR_HOSTNAME_MISMATCH;
@@ -195,8 +209,13 @@ int tls_flags_verify(X509_STORE_CTX *check)
 {
     const struct as_etcd_tls *flags =
         X509_STORE_get_ex_data(X509_STORE_CTX_get0_store(check), FLAGS_INDEX);
+    if (flags == NULL) {
+        return X509_verify_cert(check);
+    }
+    CHECK(X509_VERIFY_PARAM_set_purpose(X509_STORE_CTX_get0_param(check),
+                                        X509_PURPOSE_ANY) == 1);
     int result = X509_verify_cert(check);
-    if (result != 1 || flags == NULL) {
+    if (result != 1) {
         return result;
     }
     int objection = find_objection(check, flags);

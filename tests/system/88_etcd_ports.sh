@@ -21,6 +21,10 @@ issue member ca /CN=member "${names[@]}"
 issue renewed ca /CN=renewed "${names[@]}"
 issue node ca /O=system:nodes/CN=system:node:a -addext 'subjectAltName=DNS:*.example.org'
 issue nameless middle-ca /O=nobody
+issue server-only ca /CN=server -addext extendedKeyUsage=serverAuth
+issue any-use ca /CN=any -addext extendedKeyUsage=anyExtendedKeyUsage -addext keyUsage=keyEncipherment
+issue forged node /CN=root
+cat node.crt >>forged.crt
 issue stranger other-ca /CN=root
 cat middle-ca.crt >>nameless.crt
 openssl ec -in member.key -out member.key 2>/dev/null # as cfssl writes it
@@ -78,6 +82,8 @@ is 'JSON without a CN, from an intermediate CA' 200 "$(https nameless "$secure/v
 is "the server's own file as a client" 200 "$(https '' "$secure/v3/kv/range" "${range[@]}" --cert server.pem)"
 is 'no handshake without a certificate, or with a foreign one' '000 000 000' \
     "$(https '' "$secure/health") $(https '' "$secure/health" --tls-max 1.2) $(https stranger "$secure/health")"
+is 'the uses of a certificate count as in etcd' '200 000 000' \
+    "$(https any-use "$secure/health") $(https server-only "$secure/health") $(https forged "$secure/health")"
 like 'the log says why' 'cause=client_certificate .*--trusted-ca-file' "$(cat node-0.log)"
 is 'an https listener serves no plain text' '400 000' \
     "$(code "http://$(at 0)/health") $(code --http2-prior-knowledge "http://$(at 0)/health")"
